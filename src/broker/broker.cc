@@ -311,6 +311,7 @@ void Broker::on_leader(BrokerId leader) {
 }
 
 void Broker::on_registered(BrokerEpoch epoch, bool first) {
+  identity_->note_registered();
   producer_ids_->set_broker_epoch(epoch);
   replication_->set_broker_epoch(epoch);
   if (!first) return;

@@ -14,6 +14,7 @@
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
 #include "broker/storage/topic_settings.h"
+#include "log/segment/file_names.h"
 
 namespace millrace::broker {
 namespace {
@@ -21,6 +22,16 @@ namespace {
 constexpr int64_t kDepartedMs = 10'000;  // View::names
 constexpr size_t kLeadersAtOnce = 12;    // leaves some threads of the sync lane to producers
 constexpr const char* kPutAside = ".stray";
+
+// Whether the log in `path`, which is not open, may end before `unclean_epoch`. Blocking.
+bool may_end_before(io::Disk& disk, const std::string& path, LeaderEpoch unclean_epoch) {
+  constexpr size_t kEpochFileMax = size_t{16} << 20;
+  if (unclean_epoch == kNoLeaderEpoch) return false;
+  const Result<Bytes> file = disk.read_file(io::join_path(path, log::kEpochCheckpointName), kEpochFileMax);
+  if (!file.ok()) return true;
+  const Result<log::EpochCache> epochs = log::EpochCache::parse(as_text(*file));
+  return !epochs.ok() || epochs->latest_epoch() < unclean_epoch;
+}
 
 void update_schema_policies(const meta::Delta& delta, View& view) {
   for (const Uuid& id : delta.topics) {
@@ -171,7 +182,9 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
         continue;
       }
       change.to_remove.push_back(row[i]);
-      change.tombstones.push_back(host_.tombstone(*row[i]));
+      const bool keep = row[i]->as_follower().may_have_lost_records(state.unclean_epoch);
+      change.tombstones.push_back(keep ? keep_moved(io::join_path(row[i]->directory(), row[i]->name().text()))
+                                       : host_.tombstone(*row[i]));
       host_.forget(*row[i]);
       host_.recorded().forget_checkpoints({topic->name, PartitionId(static_cast<int32_t>(i))});
       row[i] = nullptr;
@@ -212,6 +225,11 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     spec.has_peers = config_.has_peers();
     spec.expendable = !withheld && is_expendable(state);
     const log::CommitKey key{id, PartitionId(static_cast<int32_t>(i))};
+    spec.awaits_comparison = state.awaits_comparison();
+    if (leads && state.reset_epoch == state.leader_epoch && !spec.existing) {
+      spec.expendable = true;
+      host_.found_damaged(key);  // whatever is left of the log is renamed
+    }
     const bool may_begin_anew = spec.expendable && !host_.damaged().contains(key);
     Result<OpenPlan> plan = host_.plan(std::move(spec));
     if (plan.code() == ErrorCode::unknown_topic_id) {
@@ -248,6 +266,16 @@ bool ImageApplier::may_put_aside(const partition::Partition& partition, const me
          took_part_in < state.leader_epoch;
 }
 
+std::string ImageApplier::keep_moved(const std::string& path) const {
+  std::string kept = path + "." + env_.random->uuid().to_string() + kPutAside;
+  trace_.warn(
+      "{} is no longer assigned to this broker, but may have records that were lost in an unclean election "
+      "or a "
+      "recovery: it is kept as {}",
+      path, kept);
+  return kept;
+}
+
 // Renames the data that are here. The next change creates the replica again, empty, to be copied.
 void ImageApplier::put_aside(Change& change, PartitionRef& partition) {
   trace_.warn("{} is damaged here, where it was {}; it is put aside and copied from its leader",
@@ -281,6 +309,7 @@ partition::Partition::Leadership ImageApplier::leadership_of(const meta::Image& 
 // A follower begins here; leading may block and is begun in open_and_lead().
 void ImageApplier::settle_role(const PartitionRef& partition, const meta::Partition& state) {
   partition->as_follower().note_in_sync(contains(state.isr, config_.node_id));
+  partition->as_follower().note_unclean_epoch(state.unclean_epoch);
   if (state.leader == config_.node_id) {
     if (state.replicas.size() > 1) {
       replication_.lead(partition);
@@ -327,7 +356,9 @@ void ImageApplier::run_change(std::shared_ptr<Change> change) {
           trace_.error("{}", removed.error().message);
           return;
         }
-        const FoundPartitions::Stray& stray = change->strays[i - change->to_remove.size()];
+        FoundPartitions::Stray& stray = change->strays[i - change->to_remove.size()];
+        if (may_end_before(*env_.disk, stray.path, stray.unclean_epoch))
+          stray.tombstone = keep_moved(stray.path);
         Status renamed = env_.disk->rename(stray.path, stray.tombstone);
         if (renamed.ok()) renamed = env_.disk->sync_directory(io::parent_path(stray.path));
         if (renamed.ok()) return;
@@ -439,8 +470,8 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
   if (change->published) change->published();
   // The trees of deleted topics are removed in the background.
   std::vector<std::string> trees = std::move(change->tombstones);
-  std::erase_if(trees, [](const std::string& t) { return t.ends_with(kPutAside); });
   for (FoundPartitions::Stray& stray : change->strays) trees.push_back(std::move(stray.tombstone));
+  std::erase_if(trees, [](const std::string& t) { return t.ends_with(kPutAside); });
   for (std::string& leftover : host_.found().take_leftovers()) trees.push_back(std::move(leftover));
   if (!trees.empty()) {
     env_.disk->run(

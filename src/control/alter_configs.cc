@@ -8,6 +8,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/group_configs.h"
+#include "control/placement.h"
 #include "meta/min_insync.h"
 #include "meta/options.h"
 #include "meta/unsupported_settings.h"
@@ -198,6 +199,7 @@ Outcome check_value(const ConfigResource& resource, const meta::ConfigView& view
       resource.type == ResourceType::broker ? ErrorCode::invalid_request : ErrorCode::invalid_config;
   if (value.size() > limits.config_value_bytes)
     return refuse_config(bad, fmt::format("The value of {} is too long", option.name));
+  if (option.name == kCordonKey && value == "*" && !resource.name.empty()) return {};
   const Status fine = meta::check_option_value(option, value);
   if (!fine.ok()) return {bad, fine.error().message};
   if (const Status supported = meta::check_supported(option.name, value); !supported.ok())

@@ -40,6 +40,11 @@ struct RegisterBroker {
   /// True if the broker runs in the controller's process and is the cluster's only node. The broker then
   /// needs no heartbeat session, is unfenced at once, and keeps its leaderships.
   bool alone = false;
+  /// True if the data directories were restored from a backup: every replica may lack committed records.
+  bool restored = false;
+  /// Partitions that await a comparison, and of which the broker has a log although the metadata give it no
+  /// replica. Recovered metadata may lack the move that brought them here.
+  std::vector<PartitionKey> unassigned = {};
 };
 
 struct RegisterBrokerReply {
@@ -54,6 +59,22 @@ struct DamagedReplica {
   bool operator==(const DamagedReplica&) const = default;
 };
 
+/// What a broker has of a partition that has no leader, or that the broker should lead but cannot open.
+struct LogReport {
+  enum class State : uint8_t {
+    offline,  // the log cannot be read now, but may be intact
+    lost,     // its files are missing or damaged, although all data directories work
+    open,     // only in this state the offsets and `last_epoch` are valid
+  };
+  PartitionKey partition;
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // the report is valid only while the partition has this epoch
+  State state = State::offline;
+  LeaderEpoch last_epoch = kNoLeaderEpoch;  // of the last record; none: the log is empty
+  Offset log_start{0};
+  Offset log_end{0};
+  bool operator==(const LogReport&) const = default;
+};
+
 struct BrokerHeartbeat {
   BrokerId broker = kNoBroker;
   BrokerEpoch epoch{-1};
@@ -65,6 +86,8 @@ struct BrokerHeartbeat {
   std::vector<DamagedReplica> damaged = {};
   /// As in RegisterBroker, which a controller of an earlier release may have handled.
   meta::ConfigValues retention_defaults = {};
+  /// The reports of several heartbeats add up. Absent: the broker's release does not report logs.
+  std::optional<std::vector<LogReport>> logs = {};
 };
 
 struct BrokerHeartbeatReply {

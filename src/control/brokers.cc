@@ -1,5 +1,4 @@
-// The founding of a cluster, and requests of brokers on their own behalf: registration, producer ids,
-// directories.
+// The founding of a cluster, and requests of brokers on their own behalf: registration and directories.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/features.h"
+#include "control/placement.h"
 #include "meta/min_insync.h"
 
 namespace millrace::control {
@@ -32,6 +32,18 @@ bool is_last_copy(const meta::Partition& p, BrokerId broker) {
     return std::any_of(list.begin(), list.end(), [broker](BrokerId b) { return b != broker; });
   };
   return !p.directory_of(broker).is_zero() && !others(p.isr) && !others(p.elr);
+}
+
+// The broker's log takes part in the comparison, as that of a replica which is being moved away.
+void add_candidate(Draft& draft, const PartitionKey& key, BrokerId broker) {
+  const meta::Partition* before = draft.image().partition(key.topic, key.partition);
+  if (before == nullptr || !before->awaits_comparison() || contains(before->replicas, broker)) return;
+  meta::Partition p = *before;
+  for (std::vector<BrokerId>* list : {&p.replicas, &p.removing_replicas, &p.last_known_elr})
+    list->push_back(broker);
+  if (!p.directories.empty()) p.directories.emplace_back();
+  ++p.partition_epoch;
+  draft.add(meta::PartitionRecord{key.topic, key.partition, std::move(p)});
 }
 
 bool too_long(const std::string& text, const Limits& limits) {
@@ -77,6 +89,7 @@ Outcome Controller::check_registration(const RegisterBroker& request, Now now) {
       request.log_dirs.size() > limits_.log_dirs_per_broker ||
       request.features.size() > limits_.features_per_broker ||
       request.damaged.size() > limits_.listed_partitions_per_broker ||
+      request.unassigned.size() > limits_.listed_partitions_per_broker ||
       request.unsynced.size() > limits_.listed_partitions_per_broker) {
     return bad("A registration may not list so much");
   }
@@ -144,6 +157,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
     broker.in_controlled_shutdown = known->in_controlled_shutdown;
   }
   decision.reply.epoch = broker.epoch;
+  reported_logs_.erase(request.id);
   if (request.alone) {
     alone_.insert(request.id);
   } else {
@@ -176,31 +190,18 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
           }
         } else if (damaged.contains(key)) {
           change.mark_lossy(request.id);
+        } else if (request.restored) {
+          change.mark_restored(request.id);
         } else if (!clean && (unsynced.contains(key) || !rules.of(topic).fsync)) {
           change.drop(request.id);
         }
       }
       if (auto record = change.build()) draft.add(std::move(*record));
     });
+    for (const PartitionKey& key : request.unassigned) add_candidate(draft, key, request.id);
     if (!request.alone) draft.add(meta::RegisterBrokerRecord{std::move(broker)});
   }
   decision.records = draft.take();
-  return decision;
-}
-
-Decision<AllocateProducerIdsReply> Controller::handle(const AllocateProducerIds& request, Now) {
-  Decision<AllocateProducerIdsReply> decision;
-  decision.reply.outcome = check_broker_epoch(image_, request.broker, request.broker_epoch);
-  if (!decision.reply.outcome.ok()) return decision;
-  const ProducerId first = image_.next_producer_id();
-  if (first.v > INT64_MAX - kProducerIdBlock) {
-    decision.reply.outcome = {ErrorCode::unknown_server_error, "All producer ids have been given away"};
-    return decision;
-  }
-  decision.reply.first = first;
-  decision.reply.count = kProducerIdBlock;
-  decision.records.push_back(
-      meta::ProducerIdsRecord{request.broker, request.broker_epoch, first + kProducerIdBlock});
   return decision;
 }
 
@@ -258,6 +259,12 @@ Decision<UnregisterBrokerReply> Controller::handle(const UnregisterBroker& reque
   TopicRules rules(view(image_));
   if (!broker->fenced) leave(draft, rules, {request.broker});
   draft.add(meta::UnregisterBrokerRecord{request.broker, broker->epoch});
+  // A broker that later registers with this id is a new one.
+  if (is_cordoned(image_, request.broker)) {
+    draft.add(meta::ConfigRecord{{meta::ResourceType::broker, std::to_string(request.broker.v)},
+                                 std::string(kCordonKey)});
+  }
+  reported_logs_.erase(request.broker);
   sessions_.erase(request.broker);
   alone_.erase(request.broker);
   decision.records = draft.take();

@@ -135,6 +135,8 @@ void put(const RegisterBroker& m, pb::BrokerRequest& request) {
   if (m.clean_epoch) out.set_clean_epoch(m.clean_epoch->v);
   put_partitions(m.damaged, *out.mutable_damaged());
   put_partitions(m.unsynced, *out.mutable_unsynced());
+  put_partitions(m.unassigned, *out.mutable_unassigned());
+  out.set_restored(m.restored);
   if (m.min_insync_replicas) out.set_min_insync_replicas(*m.min_insync_replicas);
   put_settings(m.retention_defaults, *out.mutable_retention_defaults());
 }
@@ -165,6 +167,8 @@ Result<BrokerRequest> take(const pb::RegisterBrokerRequest& in) {
   if (in.has_clean_epoch()) m.clean_epoch = BrokerEpoch(in.clean_epoch());
   TRY(take_partitions(in.damaged(), m.damaged));
   TRY(take_partitions(in.unsynced(), m.unsynced));
+  TRY(take_partitions(in.unassigned(), m.unassigned));
+  m.restored = in.restored();
   if (in.has_min_insync_replicas()) m.min_insync_replicas = in.min_insync_replicas();
   TRY(take_settings(in.retention_defaults(), m.retention_defaults));
   return BrokerRequest(std::move(m));
@@ -185,6 +189,36 @@ Result<BrokerReply> take(const pb::RegisterBrokerAnswer& in) {
 
 // --- heartbeat ---
 
+void put_logs(const std::vector<LogReport>& logs, pb::LogReports& out) {
+  for (const LogReport& r : logs) {
+    pb::LogReport& to = *out.add_reports();
+    to.set_topic_id(protobuf_uuid(r.partition.topic));
+    to.set_partition(r.partition.partition.v);
+    to.set_leader_epoch(r.leader_epoch.v);
+    to.set_state(static_cast<int32_t>(r.state));
+    to.set_last_epoch(r.last_epoch.v);
+    to.set_log_start(r.log_start.v);
+    to.set_log_end(r.log_end.v);
+  }
+}
+
+Status take_logs(const pb::LogReports& in, std::vector<LogReport>& logs) {
+  if (in.reports_size() > kListMax) return not_asked("a list too long");
+  for (const pb::LogReport& r : in.reports()) {
+    LogReport& to = logs.emplace_back();
+    TRY(take_uuid(r.topic_id(), to.partition.topic));
+    to.partition.partition = PartitionId(r.partition());
+    to.leader_epoch = LeaderEpoch(r.leader_epoch());
+    // A state of a later release counts as offline.
+    if (r.state() >= 0 && r.state() <= static_cast<int32_t>(LogReport::State::open))
+      to.state = static_cast<LogReport::State>(r.state());
+    to.last_epoch = LeaderEpoch(r.last_epoch());
+    to.log_start = Offset(r.log_start());
+    to.log_end = Offset(r.log_end());
+  }
+  return {};
+}
+
 void put(const BrokerHeartbeat& m, pb::BrokerRequest& request) {
   pb::HeartbeatRequest& out = *request.mutable_heartbeat();
   out.set_broker(m.broker.v);
@@ -194,6 +228,7 @@ void put(const BrokerHeartbeat& m, pb::BrokerRequest& request) {
   out.set_want_shutdown(m.want_shutdown);
   put_settings(m.retention_defaults, *out.mutable_retention_defaults());
   for (const Uuid& d : m.offline_log_dirs) out.add_offline_log_dirs(protobuf_uuid(d));
+  if (m.logs) put_logs(*m.logs, *out.mutable_logs());
   for (const DamagedReplica& r : m.damaged) {
     pb::DamagedReplica& to = *out.add_damaged();
     to.set_topic_id(protobuf_uuid(r.partition.topic));
@@ -211,6 +246,7 @@ Result<BrokerRequest> take(const pb::HeartbeatRequest& in) {
   m.want_shutdown = in.want_shutdown();
   TRY(take_settings(in.retention_defaults(), m.retention_defaults));
   TRY(take_uuids(in.offline_log_dirs(), m.offline_log_dirs));
+  if (in.has_logs()) TRY(take_logs(in.logs(), m.logs.emplace()));
   if (in.damaged_size() > kListMax) return not_asked("a list too long");
   for (const pb::DamagedReplica& r : in.damaged()) {
     DamagedReplica& to = m.damaged.emplace_back();

@@ -38,6 +38,8 @@ Status Controller::apply(const meta::Record& record, meta::Delta* delta) {
     if (c->in_controlled_shutdown.value_or(false)) shutting_down_.push_back(c->id);
   } else if (const auto* u = std::get_if<meta::UnregisterBrokerRecord>(&record)) {
     milestones_.erase(u->id);
+  } else if (std::holds_alternative<meta::ProducerIdsRecord>(record)) {
+    gave_producer_ids_ = true;
   }
   return {};
 }

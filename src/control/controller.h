@@ -25,6 +25,7 @@
 #include "control/partition_requests.h"
 #include "control/requests.h"
 #include "control/security_requests.h"
+#include "control/unclean_recovery.h"
 #include "meta/image.h"
 
 namespace millrace::control {
@@ -115,6 +116,7 @@ class Controller {
   Decision<BrokerUnreachableReply> handle(const BrokerUnreachable& request, Now now);
   Decision<AssignDirectoriesReply> handle(const AssignDirectories& request, Now now);
   Decision<UnregisterBrokerReply> handle(const UnregisterBroker& request, Now now);
+  /// The ids are below 2^53, and are not repeated after a restore (see producer_ids.cc).
   /// Errors: broker_id_not_registered, stale_broker_epoch.
   Decision<AllocateProducerIdsReply> handle(const AllocateProducerIds& request, Now now);
 
@@ -142,14 +144,13 @@ class Controller {
   /// ineligible_replica, new_leader_elected (the change was made, and another broker leads now),
   /// operation_not_attempted (too many partitions).
   Decision<AlterPartitionReply> handle(const AlterPartition& request, Now now);
+  /// Errors per partition: unknown_topic_or_partition, preferred_leader_not_available, those of UncleanRecovery.
   Decision<ElectLeadersReply> handle(const ElectLeaders& request, Now now);
   Decision<AlterReassignmentsReply> handle(const AlterReassignments& request, Now now);
 
   /// Runs the timed work that is due: expires sessions and tokens, elects leaders, restores preferred leaders.
   /// Tokens are removed only if `clock_trusted`.
   Decision<Ticked> tick(Now now, bool clock_trusted = true);
-  /// Ends the sessions of all brokers: the next tick() fences them together.
-  void end_sessions();
 
   /// The only function that changes replicated state. Error: corrupt (the record contradicts the current
   /// state; discard the controller).
@@ -180,6 +181,8 @@ class Controller {
   Outcome check_registration(const RegisterBroker& request, Now now);
   void expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out);
   void elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked& out);
+  void elect_by_logs(Draft& draft, TopicRules& rules) const;
+  Outcome elect(Draft& draft, TopicRules& rules, const PartitionKey& key, ElectionType type) const;
   void remove_expired_tokens(Draft& draft, Now now);
 
   void leave(Draft& draft, TopicRules& rules, const std::vector<BrokerId>& brokers) const;
@@ -208,6 +211,7 @@ class Controller {
 
   // The following state is not replicated: a new controller starts without it.
   std::map<BrokerId, Session> sessions_;
+  std::map<BrokerId, ReportedLogs> reported_logs_;
   std::map<BrokerId, Milestones> milestones_;  // only from entries that this controller has applied
   std::vector<BrokerId> registering_;          // brokers that register in the entry being applied
   std::vector<BrokerId> shutting_down_;        // brokers whose shutdown starts in that entry
@@ -215,6 +219,7 @@ class Controller {
   DefaultsCheck defaults_;
   LogIndex began_at_{0};
   bool ticked_ = false;
+  bool gave_producer_ids_ = false;
   bool rebalance_pending_ = false;
   int64_t next_rebalance_mono_ms_ = 0;
   int64_t next_unclean_mono_ms_ = 0;

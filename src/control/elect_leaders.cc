@@ -11,39 +11,51 @@
 namespace millrace::control {
 namespace {
 
-Outcome not_needed() {
-  return {ErrorCode::election_not_needed, "Leader election not needed for topic partition."};
-}
-
-Outcome elect_one(Draft& draft, TopicRules& rules, const PartitionKey& key, ElectionType type) {
+Outcome elect_preferred(Draft& draft, TopicRules& rules, const PartitionKey& key) {
   const meta::Topic& topic = *draft.image().topic(key.topic);
   const meta::Partition& p = *topic.partitions.find(key.partition);
-  const bool preferred = type == ElectionType::preferred;
-  if (preferred && !p.replicas.empty() && p.leader == p.replicas.front()) return not_needed();
-  if (!preferred && p.leader != kNoBroker) return not_needed();
+  if (!p.replicas.empty() && p.leader == p.replicas.front())
+    return {ErrorCode::election_not_needed, "Leader election not needed for topic partition."};
+
   PartitionChange change(draft.image(), key.topic, key.partition, rules.of(topic));
-  change.set_election(preferred ? PartitionChange::Election::preferred : PartitionChange::Election::unclean);
-  auto record = change.build();
-  const BrokerId leader = record && record->leader ? *record->leader : p.leader;
-  const bool done = preferred ? !p.replicas.empty() && leader == p.replicas.front() : leader != kNoBroker;
-  if (!done) {
-    return preferred
-               ? Outcome{ErrorCode::preferred_leader_not_available, "The preferred leader was not available."}
-               : Outcome{ErrorCode::eligible_leaders_not_available,
-                         "No eligible leader was found for the partition."};
-  }
+  auto record = change.elect_preferred().build();
+  if (!record || p.replicas.empty() || record->leader != p.replicas.front())
+    return {ErrorCode::preferred_leader_not_available, "The preferred leader was not available."};
   draft.add(std::move(*record));
   return {};
 }
 
+bool is_reset(ElectionType type) {
+  return type == ElectionType::reset || type == ElectionType::reset_preview;
+}
+
 }  // namespace
+
+Outcome Controller::elect(Draft& draft, TopicRules& rules, const PartitionKey& key, ElectionType type) const {
+  if (type == ElectionType::preferred) return elect_preferred(draft, rules, key);
+  UncleanRecovery recovery(draft, key, rules.of(*image_.topic(key.topic)), reported_logs_);
+  return is_reset(type) ? recovery.reset() : recovery.elect();
+}
+
+// The unclean elections that need no operator. If a report is missing, a later heartbeat brings it.
+void Controller::elect_by_logs(Draft& draft, TopicRules& rules) const {
+  size_t elections = 0;
+  index_.leaderless().scan([&](const PartitionKey& key) {
+    const PartitionRules& rule = rules.of(*image_.topic(key.topic));
+    if (!rule.unclean && !image_.partition(key.topic, key.partition)->awaits_comparison()) return true;
+    UncleanRecovery recovery(draft, key, rule, reported_logs_);
+    if (recovery.is_automatic() && recovery.elect().ok()) ++elections;
+    return elections < limits_.partitions_per_request;
+  });
+}
 
 Decision<ElectLeadersReply> Controller::handle(const ElectLeaders& request, Now) {
   Decision<ElectLeadersReply> decision;
-  decision.atomic = false;
+  decision.atomic = is_reset(request.type);  // the permission to start empty must not outlast its election
   Draft draft(image_);
   TopicRules rules(view(image_));
-  const bool known_type = request.type == ElectionType::preferred || request.type == ElectionType::unclean;
+  const bool known_type = request.type == ElectionType::preferred || request.type == ElectionType::unclean ||
+                          is_reset(request.type) || is_preview(request.type);
   if (request.partitions) {
     for (const NamedPartition& named : *request.partitions) {
       const auto decide = [&]() -> Outcome {
@@ -56,7 +68,7 @@ Decision<ElectLeadersReply> Controller::handle(const ElectLeaders& request, Now)
         if (topic == nullptr || topic->partitions.find(named.partition) == nullptr) {
           return {ErrorCode::unknown_topic_or_partition, "This server does not host this topic-partition."};
         }
-        return elect_one(draft, rules, {topic->id, named.partition}, request.type);
+        return elect(draft, rules, {topic->id, named.partition}, request.type);
       };
       Outcome outcome = decide();
       decision.reply.partitions.push_back({named, std::move(outcome)});
@@ -65,18 +77,22 @@ Decision<ElectLeadersReply> Controller::handle(const ElectLeaders& request, Now)
     const PartitionSet& wanting =
         request.type == ElectionType::preferred ? index_.not_preferred() : index_.leaderless();
     wanting.scan([&](const PartitionKey& key) {
-      Outcome outcome = elect_one(draft, rules, key, request.type);
+      Outcome outcome = elect(draft, rules, key, request.type);
       decision.reply.partitions.push_back(
           {{image_.topic(key.topic)->name, key.partition}, std::move(outcome)});
       return decision.reply.partitions.size() < limits_.partitions_per_request;
     });
   }
-  decision.records = draft.take();
+  const auto lacks_report = [](const ElectedPartition& p) {
+    return p.outcome.error == ErrorCode::request_timed_out;
+  };
+  decision.reply.waits = request.may_wait && std::ranges::any_of(decision.reply.partitions, lacks_report);
+  if (!decision.reply.waits && !is_preview(request.type)) decision.records = draft.take();
   return decision;
 }
 
-// Elects leaders for leaderless partitions, first at once and then at intervals, as unclean elections may
-// have been allowed meanwhile. Also returns partitions to their preferred leader if that broker lacks more of
+// Elects leaders for leaderless partitions, first at once and then at intervals, as an earlier controller may
+// not have finished that. Also returns partitions to their preferred leader if that broker lacks more of
 // them than leader.imbalance.per.broker.percentage allows.
 void Controller::elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked& out) {
   const int64_t unclean_ms = setting("unclean.leader.election.interval.ms");
@@ -113,7 +129,7 @@ void Controller::elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked&
         const BrokerId preferred = image_.partition(key.topic, key.partition)->replicas.front();
         const bool too_many = missing[preferred] * 100 > percentage * index_.preferring(preferred);
         if (!(too_many || going_on) || !is_usable(draft.image(), preferred)) return true;
-        if (elect_one(draft, rules, key, ElectionType::preferred).ok()) ++out.elections;
+        if (elect_preferred(draft, rules, key).ok()) ++out.elections;
         if (out.elections < limits_.elections_per_tick) return true;
         rebalance_pending_ = true;
         next_rebalance_mono_ms_ = now.mono_ms;

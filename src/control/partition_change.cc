@@ -89,8 +89,22 @@ PartitionChange& PartitionChange::set_recovered() {
   return *this;
 }
 
-PartitionChange& PartitionChange::set_election(Election election) {
-  election_ = election;
+PartitionChange& PartitionChange::mark_restored(BrokerId broker) {
+  restored_ = broker;
+  return drop(broker);
+}
+
+PartitionChange& PartitionChange::elect_preferred() {
+  preferred_ = true;
+  return *this;
+}
+
+// From now on this replica's log is the partition's history: the other copies do not count.
+PartitionChange& PartitionChange::elect_uncleanly(BrokerId broker) {
+  unclean_done_ = anew_ = true;
+  next_.leader = broker;
+  next_.isr = {broker};
+  next_.leader_recovering = true;
   return *this;
 }
 
@@ -153,6 +167,7 @@ std::optional<meta::PartitionChangeRecord> PartitionChange::build() {
   put(r.elr, before_.elr, next_.elr);
   put(r.last_known_elr, before_.last_known_elr, next_.last_known_elr);
   put(r.leader_recovering, before_.leader_recovering, next_.leader_recovering);
+  if (unclean_done_) r.leader_recovering = true;  // even if it was true: it marks the new epoch as unclean
   put(r.leader, before_.leader, next_.leader);
   put(r.directories, before_.directories, directories());
   // Removed replicas must not take part any more: the new leader epoch excludes them.
@@ -172,12 +187,14 @@ bool PartitionChange::may_return(BrokerId broker) const {
 }
 
 // A reassignment is complete when every target replica is in sync. A dead replica that stays does not delay
-// it if enough others are in sync.
+// it if enough others are in sync, unless the replication factor is lowered: that would delete a good copy and
+// keep an outdated one (KAFKA-19975).
 void PartitionChange::finish_reassignment() {
   if (next_.adding_replicas.empty() && next_.removing_replicas.empty()) return;
   const Brokers target = minus(next_.replicas, next_.removing_replicas);
   const size_t staying = next_.isr.size() - minus(next_.isr, target).size();
-  const bool enough = has_all(next_.isr, next_.adding_replicas) && staying > 0 &&
+  const bool lowers = next_.removing_replicas.size() > next_.adding_replicas.size();
+  const bool enough = !lowers && has_all(next_.isr, next_.adding_replicas) && staying > 0 &&
                       staying >= meta::min_insync_replicas(rules_.min_insync, target.size());
   if (!has_all(next_.isr, target) && !enough) return;
   next_.isr = minus(next_.isr, next_.removing_replicas);
@@ -206,7 +223,7 @@ std::vector<BrokerId> PartitionChange::eligible() const {
 
 void PartitionChange::elect() {
   const auto serves = [this](BrokerId b) { return contains(next_.isr, b) && may_lead(b); };
-  if (election_ == Election::preferred && !next_.replicas.empty() && serves(next_.replicas.front())) {
+  if (preferred_ && !next_.replicas.empty() && serves(next_.replicas.front())) {
     next_.leader = next_.replicas.front();
     return;
   }
@@ -230,19 +247,14 @@ void PartitionChange::elect() {
     return;
   }
 
+  // Only a broker that is the whole cluster, which asks for a new epoch, has no other log to be compared with.
+  if (before_.awaits_comparison() && !anew_) return;
   Brokers last = next_.last_known_elr;
   if (was != kNoBroker) last = {was};
   if (next_.isr.empty() && candidates.empty() && last.size() == 1 && !contains(distrusted_, last.front()) &&
       may_return(last.front())) {
-    next_.leader = last.front();
-  } else if (election_ == Election::unclean || rules_.unclean) {
-    next_.leader = first_of([this](BrokerId b) { return may_return(b); });
+    elect_uncleanly(last.front());
   }
-  if (next_.leader == kNoBroker) return;
-  // From now on this replica's log is the partition's history: the other copies do not count.
-  unclean_done_ = true;
-  next_.isr = {next_.leader};
-  next_.leader_recovering = true;
 }
 
 void PartitionChange::settle_eligible() {
@@ -252,6 +264,8 @@ void PartitionChange::settle_eligible() {
   } else if (next_.leader == kNoBroker && before_.leader != kNoBroker) {
     next_.last_known_elr = {before_.leader};
   }
+  if (next_.leader == kNoBroker && contains(next_.last_known_elr, restored_))
+    next_.last_known_elr = next_.replicas;
   std::erase_if(next_.last_known_elr,
                 [this](BrokerId b) { return contains(distrusted_, b) || !contains(next_.replicas, b); });
   if (next_.isr.empty()) next_.leader = kNoBroker;

@@ -5,8 +5,8 @@
 // Rules: a broker that cannot serve is not in the ISR. A broker that leaves the ISR stays eligible (ELR) if
 // the ISR is or becomes smaller than the effective min.insync.replicas: the high watermark then stops, so the
 // broker still has all committed records. Elections choose, in this order: a member of the ISR, in the order
-// of replicas; a member of the ELR; the last known leader, if no other replica is known to have more records;
-// if unclean elections are allowed, any live replica. The last two cases set `leader_recovering`.
+// of replicas; a member of the ELR; the last known leader, if no other replica is known to have more records.
+// The last case sets `leader_recovering`, as does an unclean election (control/unclean_recovery.h).
 #pragma once
 
 #include <map>
@@ -38,8 +38,6 @@ class TopicRules {
 
 class PartitionChange {
  public:
-  enum class Election : uint8_t { keep_leader, preferred, unclean };
-
   /// Copies the state of the partition, which must exist. `image` must outlive this object.
   PartitionChange(const meta::Image& image, const Uuid& topic, PartitionId partition,
                   const PartitionRules& rules);
@@ -58,7 +56,13 @@ class PartitionChange {
 
   PartitionChange& set_isr(std::vector<BrokerId> isr);
   PartitionChange& set_recovered();
-  PartitionChange& set_election(Election election);
+  /// Like drop(), for a broker that was restored from a backup. If it is the last known leader, the logs of all
+  /// replicas have to be compared.
+  PartitionChange& mark_restored(BrokerId broker);
+  /// Makes the first replica the leader, if it is in sync and may lead.
+  PartitionChange& elect_preferred();
+  /// Makes `broker`, a usable replica, the leader and the only member of the ISR.
+  PartitionChange& elect_uncleanly(BrokerId broker);
   /// Makes one of `wanted` the leader, if one is in sync and may lead.
   PartitionChange& lead_by_one_of(std::vector<BrokerId> wanted);
   /// Starts a new leader epoch even if the leader stays.
@@ -91,7 +95,8 @@ class PartitionChange {
   std::vector<BrokerId> dropped_;
   std::vector<BrokerId> distrusted_;
   std::vector<BrokerId> wanted_;
-  Election election_ = Election::keep_leader;
+  BrokerId restored_ = kNoBroker;
+  bool preferred_ = false;
   bool anew_ = false;
   bool unclean_done_ = false;
 };

@@ -10,6 +10,7 @@
 #include "base/uuid.h"
 #include "control/partition_index.h"
 #include "control/requests.h"
+#include "wire/election_type.h"
 
 namespace millrace::control {
 
@@ -62,12 +63,12 @@ struct NamedPartition {
   PartitionId partition;
 };
 
-/// The values are those of Kafka's ElectLeaders request.
-enum class ElectionType : int8_t { preferred = 0, unclean = 1 };
+using wire::ElectionType;
 
 struct ElectLeaders {
   ElectionType type = ElectionType::preferred;
   std::optional<std::vector<NamedPartition>> partitions;  // absent: all that need an election
+  bool may_wait = false;                                  // see ElectLeadersReply::waits
 };
 
 struct ElectedPartition {
@@ -77,6 +78,9 @@ struct ElectedPartition {
 
 struct ElectLeadersReply {
   std::vector<ElectedPartition> partitions;
+  /// Nothing was done, because a live replica has not reported its log yet: repeat the request soon. Without
+  /// ElectLeaders::may_wait, only the partitions of that replica fail, with request_timed_out.
+  bool waits = false;
 };
 
 // --- reassignments ---

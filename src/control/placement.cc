@@ -24,7 +24,7 @@ std::vector<Candidate> interleaved(const meta::Image& image, bool usable) {
   std::map<std::string, std::vector<BrokerId>> racks;
   size_t count = 0;
   image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
-    if (is_usable(image, id) != usable) return;
+    if (is_usable(image, id) != usable || is_cordoned(image, id)) return;
     racks[b->rack.value_or("")].push_back(id);
     ++count;
   });
@@ -69,6 +69,21 @@ bool is_usable(const meta::Image& image, BrokerId broker) {
   return b != nullptr && !b->fenced && !b->in_controlled_shutdown;
 }
 
+bool is_cordoned(const meta::Image& image, BrokerId broker) {
+  const meta::ConfigValues* own = image.config({meta::ResourceType::broker, std::to_string(broker.v)});
+  if (own == nullptr) return false;
+  const auto value = own->find(kCordonKey);
+  return value != own->end() && value->second == "*";
+}
+
+Outcome check_not_cordoned(const meta::Image& image, BrokerId broker) {
+  if (!is_cordoned(image, broker)) return {};
+  return {ErrorCode::invalid_replica_assignment,
+          fmt::format(
+              "Broker {0} was drained, and gets no new replicas until you run `millrace cluster undrain {0}`",
+              broker.v)};
+}
+
 Uuid sole_directory(const meta::Image& image, BrokerId broker) {
   const meta::Broker* b = image.broker(broker);
   return b != nullptr && b->log_dirs.size() == 1 ? b->log_dirs.front() : Uuid{};
@@ -103,11 +118,13 @@ Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_
   const auto wanted = static_cast<size_t>(replication_factor);
   const std::vector<Candidate> usable = interleaved(image, true);
   const std::vector<Candidate> resting = interleaved(image, false);
-  if (wanted > usable.size() + resting.size()) {
+  const size_t available = usable.size() + resting.size();
+  if (wanted > available) {
+    const bool drained = available < image.brokers().size();
     return Error(
         ErrorCode::invalid_replication_factor,
-        fmt::format("Unable to replicate the partition {} time(s): only {} broker(s) can hold replicas",
-                    wanted, usable.size() + resting.size()));
+        fmt::format("Unable to replicate the partition {} time(s): only {} broker(s) can hold replicas{}",
+                    wanted, available, drained ? "; the others were drained" : ""));
   }
   if (usable.empty()) return Error(ErrorCode::invalid_replication_factor, "All brokers are currently fenced");
 
@@ -129,6 +146,12 @@ Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_
   return out;
 }
 
+BrokerId substitute(const meta::Image& image, const std::vector<BrokerId>& replicas, size_t start) {
+  std::vector<Candidate> others = interleaved(image, true);
+  std::erase_if(others, [&](const Candidate& c) { return contains(replicas, c.broker); });
+  return others.empty() ? kNoBroker : others[start % others.size()].broker;
+}
+
 Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& replicas,
                          size_t replication_factor) {
   const auto bad = [](std::string why) {
@@ -148,6 +171,7 @@ Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& 
       return bad(fmt::format(
           "The manual partition assignment includes broker {}, but no such broker is registered", b.v));
     }
+    if (Outcome open = check_not_cordoned(image, b); !open.ok()) return open;
   }
   if (std::none_of(replicas.begin(), replicas.end(), [&](BrokerId b) { return is_usable(image, b); })) {
     return bad("All brokers of the manual partition assignment are fenced or shutting down");

@@ -12,6 +12,12 @@ namespace millrace::control {
 /// Whether `broker` may lead and be in the ISR: registered, not fenced, not shutting down.
 bool is_usable(const meta::Image& image, BrokerId broker);
 
+/// With the value "*" as a dynamic setting of one broker, that broker gets no new replicas (KIP-1066).
+inline constexpr std::string_view kCordonKey = "cordoned.log.dirs";
+bool is_cordoned(const meta::Image& image, BrokerId broker);
+/// Error: invalid_replica_assignment, if the broker is cordoned.
+Outcome check_not_cordoned(const meta::Image& image, BrokerId broker);
+
 /// The data directory of a new replica on `broker` if the broker has only one; zero otherwise.
 Uuid sole_directory(const meta::Image& image, BrokerId broker);
 
@@ -30,7 +36,11 @@ meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> re
 Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_t partitions,
                                                  int16_t replication_factor, size_t start);
 
-/// Checks replicas that an operator has chosen: not empty, no broker twice, all registered, at least one
+/// A usable broker that takes new replicas and is not among `replicas`; kNoBroker if there is none. `start`
+/// rotates the order of the brokers.
+BrokerId substitute(const meta::Image& image, const std::vector<BrokerId>& replicas, size_t start);
+
+/// Checks replicas that an operator has chosen: not empty, no broker twice, all registered, none cordoned, at least one
 /// usable, and as many as `replication_factor` if that is not 0. Error: invalid_replica_assignment.
 Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& replicas,
                          size_t replication_factor);

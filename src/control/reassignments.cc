@@ -9,6 +9,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/placement.h"
+#include "meta/min_insync.h"
 
 namespace millrace::control {
 namespace {
@@ -17,7 +18,8 @@ bool is_moving(const meta::Partition& p) {
   return !p.adding_replicas.empty() || !p.removing_replicas.empty();
 }
 
-Outcome check_target(const meta::Image& image, const std::vector<BrokerId>& target) {
+Outcome check_target(const meta::Image& image, const meta::Partition& p,
+                     const std::vector<BrokerId>& target) {
   const auto bad = [](std::string why) {
     return Outcome{ErrorCode::invalid_replica_assignment, std::move(why)};
   };
@@ -30,8 +32,30 @@ Outcome check_target(const meta::Image& image, const std::vector<BrokerId>& targ
       return bad(fmt::format(
           "The manual partition assignment includes broker {}, but no such broker is registered", b.v));
     }
+    if (contains(p.replicas, b)) continue;
+    if (Outcome open = check_not_cordoned(image, b); !open.ok()) return open;
   }
   return {};
+}
+
+// A cancellation deletes the added replicas at once, so the original ones must have the committed records.
+Outcome check_cancellation(const meta::Partition& p, const PartitionRules& rules) {
+  const auto is_original = [&p](BrokerId b) { return !contains(p.adding_replicas, b); };
+  auto complete = static_cast<size_t>(std::ranges::count_if(p.isr, is_original));
+  // Without fsync, a broker that crashed may come back without records that it had confirmed.
+  if (rules.fsync) complete += static_cast<size_t>(std::ranges::count_if(p.elr, is_original));
+
+  const bool deletes_good_copy =
+      !std::ranges::all_of(p.isr, is_original) || !std::ranges::all_of(p.elr, is_original);
+  const size_t originals = p.replicas.size() - p.adding_replicas.size();
+  const size_t needed = deletes_good_copy ? meta::min_insync_replicas(rules.min_insync, originals) : 1;
+  // The brokers of the ELR are down, perhaps for good.
+  const bool deletes_live_copies = !p.isr.empty() && std::ranges::none_of(p.isr, is_original);
+  if (complete >= needed && !deletes_live_copies) return {};
+  return {
+      ErrorCode::invalid_replica_assignment,
+      "The move cannot be cancelled now, because too few of the original replicas are in sync. Reassign the "
+      "partition to its original replicas instead: that waits until they have caught up"};
 }
 
 }  // namespace
@@ -47,20 +71,10 @@ Outcome Controller::reassign(Draft& draft, TopicRules& rules, const Reassignment
   if (!item.replicas) {
     if (!is_moving(*p))
       return {ErrorCode::no_reassignment_in_progress, "No partition reassignment is in progress."};
-    const std::vector<BrokerId>& adding = p->adding_replicas;
-    const bool isr_is_new =
-        std::all_of(p->isr.begin(), p->isr.end(), [&adding](BrokerId b) { return contains(adding, b); });
-    const bool elr_helps =
-        std::any_of(p->elr.begin(), p->elr.end(), [&adding](BrokerId b) { return !contains(adding, b); });
-    // Without fsync, a broker that crashed may come back without records that it had confirmed.
-    const bool left_in_sync = !isr_is_new || (elr_helps && rules.of(*topic).fsync);
-    if (!left_in_sync && !rules.of(*topic).unclean) {
-      return {ErrorCode::invalid_replica_assignment,
-              "Cancelled, the partition would be left without any replica that is in sync"};
-    }
+    if (Outcome safe = check_cancellation(*p, rules.of(*topic)); !safe.ok()) return safe;
     change.cancel_reassignment();
   } else {
-    if (Outcome fine = check_target(draft.image(), *item.replicas); !fine.ok()) return fine;
+    if (Outcome fine = check_target(draft.image(), *p, *item.replicas); !fine.ok()) return fine;
     const size_t factor = p->replicas.size() - p->removing_replicas.size();
     if (!factor_may_change && item.replicas->size() != factor) {
       return {ErrorCode::invalid_replication_factor,

@@ -43,10 +43,6 @@ bool Controller::has_session(BrokerId broker, Now now) {
   return now.mono_ms - at->second.heard_mono_ms < setting("broker.session.timeout.ms");
 }
 
-void Controller::end_sessions() {
-  image_.brokers().for_each([this](BrokerId id, const meta::BrokerRef&) { sessions_[id] = {INT64_MIN / 2}; });
-}
-
 void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out) {
   std::vector<BrokerId> lost;
   image_.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
@@ -235,6 +231,8 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
     completed.retention_defaults = request.retention_defaults;
     draft.add(meta::RegisterBrokerRecord{std::move(completed)});
   }
+  reported_logs_[request.broker].update(request, image_);
+  elect_by_logs(draft, rules);
   reply.fenced = draft.image().broker(request.broker)->fenced;
   decision.records = draft.take();
   return decision;

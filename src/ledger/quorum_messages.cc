@@ -161,6 +161,7 @@ Bytes encode(const StoredIdentity& m) {
   put_founding(m.founding, *out.mutable_founding());
   if (!m.directory.is_zero()) out.set_directory_id(protobuf_uuid(m.directory));
   out.set_begun(m.begun);
+  out.set_restored(m.restored);
   if (m.others_vote) out.set_others_vote(*m.others_vote);
   return in_two_copies(protobuf_bytes(out));
 }
@@ -173,6 +174,7 @@ Result<StoredIdentity> decode_stored_identity(ByteView bytes) {
     TRY(get_founding(in.founding(), m.founding));
     TRY(get_uuid(in.directory_id(), m.directory));
     m.begun = in.begun();
+    m.restored = in.restored();
     if (in.has_others_vote()) m.others_vote = in.others_vote();
     return m;
   }
@@ -273,6 +275,7 @@ Bytes encode(const HelloReply& m) {
   out.set_is_duplicate(m.is_duplicate);
   if (m.clock.machine_ms) out.set_machine_time_ms(*m.clock.machine_ms);
   if (m.clock.cluster_ms) out.set_cluster_time_ms(*m.clock.cluster_ms);
+  out.set_committed(m.committed.v);
   for (const Generation& g : m.generations) put_generation(g, *out.add_generations());
   return protobuf_bytes(out);
 }
@@ -294,6 +297,7 @@ Result<HelloReply> decode_hello_reply(ByteView bytes) {
   m.is_duplicate = in.is_duplicate();
   if (in.has_machine_time_ms()) m.clock.machine_ms = in.machine_time_ms();
   if (in.has_cluster_time_ms()) m.clock.cluster_ms = in.cluster_time_ms();
+  m.committed = LogIndex(in.committed());
   TRY(get_all(in.generations(), m.generations, get_generation));
   return m;
 }

@@ -32,6 +32,8 @@ inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPriv
 
 /// The file in the first data directory that says how the quorum of this node began (StoredIdentity).
 inline constexpr std::string_view kFoundingFile = "quorum-founding";
+/// In each data directory (GenerationFile).
+inline constexpr std::string_view kGenerationFile = "generation";
 
 /// Compares the texts: two names of one host are different.
 inline bool same_address(const io::Endpoint& a, const io::Endpoint& b) {
@@ -87,6 +89,7 @@ struct StoredIdentity {
   bool begun = false;  // a metadata log has been created
   // Whether other nodes vote, according to the last membership in the metadata log. Absent: as in `founding`.
   std::optional<bool> others_vote = {};
+  bool restored = false;  // from a backup, and the broker has not registered since
 
   /// Whether this node, `self`, is the only voter.
   bool votes_alone(BrokerId self) const {
@@ -147,6 +150,7 @@ struct HelloReply {
   bool is_duplicate = false;  // another process has the sender's node id and came first
   std::vector<Generation> generations{};
   ClockReading clock{};
+  LogIndex committed{0};  // the last entry of the metadata log that the sender knows to be committed
 };
 
 struct JoinRequest {

@@ -2,6 +2,10 @@
 // new quorum, which continues that node's metadata log. Entries that only the lost voters had are gone, and
 // entries that the survivor has but that were not committed take effect.
 //
+// The brokers' logs may be newer or older than these metadata, so no stored leader, ISR or epoch is trusted: every
+// partition loses its leader, skips many leader epochs, and waits until the logs of its replicas have been compared
+// (control/unclean_recovery.h).
+//
 // The new quorum has another id, so former voters that come back cannot disturb it. They follow it without a
 // vote (broker/quorum/quorum.h).
 #pragma once
@@ -25,5 +29,11 @@ Result<StoredIdentity> read_stored_identity(io::Disk& disk, const std::string& d
 /// metadata log), corrupt, those of the disk.
 Status recover_quorum(io::Disk& disk, const io::Clock& clock, const std::string& data_directory,
                       BrokerId node, const Uuid& voter_directory);
+
+/// Lets `node` start from data directories that were restored from a backup. It has forgotten votes and records, so
+/// it gets the new directory id `voter_directory`, which has no vote, and its replicas no longer count as complete.
+/// If it was the only voter, it begins a new quorum instead. Otherwise as recover_quorum().
+Status accept_backup(io::Disk& disk, const io::Clock& clock, const std::string& data_directory, BrokerId node,
+                     const Uuid& voter_directory);
 
 }  // namespace millrace::ledger

@@ -27,16 +27,28 @@ struct Partition {
   std::vector<BrokerId> isr;
   std::vector<BrokerId> adding_replicas;
   std::vector<BrokerId> removing_replicas;
-  std::vector<BrokerId> elr;             // eligible leaders outside the ISR (KIP-966)
-  std::vector<BrokerId> last_known_elr;  // the last known leader; may be elected if ISR and ELR are empty
+  std::vector<BrokerId> elr;  // eligible leaders outside the ISR (KIP-966)
+  /// Counts only if ISR and ELR are empty: the last known leader, or the replicas of awaits_comparison().
+  std::vector<BrokerId> last_known_elr;
   BrokerId leader = kNoBroker;
   LeaderEpoch leader_epoch{0};
   int32_t partition_epoch = 0;     // incremented by every change
   bool leader_recovering = false;  // elected uncleanly, not yet recovered
   std::vector<Uuid> directories;   // the data directory of each of `replicas`, or empty
+  /// The last leader epoch that began with an unclean election or a forced recovery. A replica whose log ends in
+  /// an earlier epoch may have committed records that the leader lacks.
+  LeaderEpoch unclean_epoch = kNoLeaderEpoch;
+  /// The leader of this epoch may start with an empty log in place of a lost one (`millrace partition reset`).
+  LeaderEpoch reset_epoch = kNoLeaderEpoch;
 
   /// The data directory of this broker's replica; zero if it is not known or there is no replica.
   Uuid directory_of(BrokerId broker) const;
+  /// Whether the metadata do not show which replica is complete, after a forced recovery or a restore. The
+  /// controller then waits for all of `last_known_elr`, and elects the one with the best log (KIP-966).
+  bool awaits_comparison() const {
+    if (leader != kNoBroker || !isr.empty() || !elr.empty() || last_known_elr.empty()) return false;
+    return last_known_elr.size() > 1 || unclean_epoch == leader_epoch;
+  }
   bool operator==(const Partition&) const = default;
 };
 
@@ -131,7 +143,8 @@ struct PartitionRecord {
 };
 
 /// Absent fields stay unchanged. Applying the record increments the partition epoch. If `leader` is set, even
-/// to the current leader, the leader epoch is incremented too.
+/// to the current leader, the leader epoch is incremented too. If `leader_recovering` is true as well, the new
+/// epoch becomes the `unclean_epoch`.
 struct PartitionChangeRecord {
   static constexpr int16_t kLevel = kFormatFirst;
   Uuid topic_id;

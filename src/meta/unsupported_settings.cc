@@ -20,7 +20,7 @@ constexpr std::string_view kNoTiers = "Millrace has no tiered storage, so no seg
 constexpr UnsupportedKey kUnsupportedKeys[] = {
     {"confluent.log.placement.constraints", "", "replicas are placed only by broker.rack"},
     {"confluent.tier.enable", "false", kNoTiers},
-    {"cordoned.log.dirs", "", "new partitions would still be placed in these directories"},
+    {"cordoned.log.dirs", "", "only * is, as a dynamic setting of one broker (`millrace cluster drain`)"},
     {"log.message.timestamp.difference.max.ms", "9223372036854775807",
      "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms"},
     {"remote.log.storage.system.enable", "false", kNoTiers},

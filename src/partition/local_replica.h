@@ -86,6 +86,7 @@ class LocalReplica {
   /// The leader epoch in which this broker leads or follows; kNoLeaderEpoch without a role.
   LeaderEpoch epoch_locked() const;
   Offsets offsets_locked() const;
+  replica::LocalLog local_log_locked() const;
 
   // --- changes of role ---
   void lead_locked(const Leadership& leadership, Notices& notices);
@@ -115,7 +116,6 @@ class LocalReplica {
 
  private:
   void end_leadership_locked(Notices& notices);
-  replica::LocalLog local_log_locked() const;
   size_t min_insync_locked() const { return std::min(log_.config()->min_insync_replicas, replicas_); }
 
   std::enable_shared_from_this<Partition>& owner_;

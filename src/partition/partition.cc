@@ -28,6 +28,24 @@ std::optional<Appended> appended_before(const log::Log& log, ByteView batch) {
                   0};
 }
 
+// A transaction that was open at an unclean election may have lost its marker. The producer's next transaction
+// would then continue it, and commit records that were aborted. This error makes the producer abort instead.
+Status check_open_transactions(const log::Log& log, std::span<const MutableByteView> batches,
+                               LeaderEpoch unclean_epoch) {
+  for (const ByteView batch : batches) {
+    TRY_ASSIGN(const record::BatchView view, record::BatchView::parse(batch));
+    const log::BatchHeader header = log::BatchHeader::of(view);
+    const log::ProducerEntry* known =
+        header.is_transactional() ? log.producers().find(header.producer_id) : nullptr;
+    if (known == nullptr || !known->in_transaction()) continue;
+    const Offset first = std::max(known->txn_first_offset, log.log_start_offset());
+    if (log.epochs().epoch_of(first) >= unclean_epoch) continue;
+    return Error(ErrorCode::invalid_txn_state,
+                 "the transaction was open during an unclean election or a recovery, and must be aborted");
+  }
+  return {};
+}
+
 }  // namespace
 
 Partition::Partition(Environment environment, PartitionName name, Uuid topic_id, LogHome home,
@@ -143,6 +161,8 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
       const log::ProducerEntry* known = log_->producers().find(marker->content.producer_id);
       TRY(log_->txn_guard().check_marker(*marker, local_.leader()->epoch(), known));
     }
+    if (origin == Origin::client && following_.unclean_epoch() != kNoLeaderEpoch)
+      TRY(check_open_transactions(*log_, batches, following_.unclean_epoch()));
     Result<log::AppendResult> appended = log_->append_as_leader(batches, local_.leader()->epoch(), now);
     if (appended.ok()) {
       if (marker != nullptr) log_->txn_guard().on_marker(*marker);

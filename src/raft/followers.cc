@@ -228,7 +228,8 @@ bool Followers::is_majority_active(int64_t now_ms) const {
 
 std::vector<PeerStatus> Followers::statuses() const {
   std::vector<PeerStatus> out;
-  for (const auto& [node, p] : progress_) out.push_back({node, p.match, p.last_heard_ms, votes(node)});
+  for (const auto& [node, p] : progress_)
+    out.push_back({node, p.match, p.last_heard_ms, votes(node), p.answered_ms});
   return out;
 }
 

@@ -19,7 +19,8 @@ struct PeerStatus {
   NodeId node = kNobody;
   LogIndex match;
   int64_t last_heard_mono_ms = 0;
-  bool votes = false;  // see Followers::votes
+  bool votes = false;                    // see Followers::votes
+  int64_t answered_mono_ms = INT64_MIN;  // when the newest message that it has answered was sent
 };
 
 /// The leader's values that go into its messages.

@@ -65,6 +65,8 @@ class Lifecycle {
   void stop();
 
   BrokerEpoch epoch() const { return epoch_; }
+  /// Whether no heartbeats are sent; see adopt().
+  bool adopted() const { return adopted_; }
   /// What the broker is waiting for, as text for the operator; empty while it serves.
   std::string waiting_for() const;
 

@@ -38,6 +38,18 @@ void report_replicas_not_found(const View& view, control::RegisterBroker& reques
   });
 }
 
+void report_unassigned(const View& view, const PartitionHost& host, control::RegisterBroker& request) {
+  std::vector<log::CommitKey> logs = host.found().unopened();
+  for (const PartitionRef& p : view.hosted_partitions()) {
+    if (p->usage().offsets.log_end > Offset(0)) logs.push_back({p->topic_id(), p->name().partition});
+  }
+  for (const log::CommitKey& key : logs) {
+    const meta::Partition* p = view.image->partition(key.topic_id, key.partition);
+    if (p != nullptr && p->awaits_comparison() && !contains(p->replicas, request.id))
+      request.unassigned.push_back({key.topic_id, key.partition});
+  }
+}
+
 }  // namespace
 
 BrokerRegistration::BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config,
@@ -114,7 +126,9 @@ control::RegisterBroker BrokerRegistration::registration() const {
   for (const log::CommitKey& k : host_.damaged()) request.damaged.push_back({k.topic_id, k.partition});
   for (const log::CommitKey& k : host_.unsynced()) request.unsynced.push_back({k.topic_id, k.partition});
   report_replicas_not_found(views_.newest(), request);
+  report_unassigned(views_.newest(), host_, request);
   request.clean_epoch = host_.data_directories().clean_epoch();
+  request.restored = identity_.restored();
   // From the properties file, or the default: values that the cluster sets are the same on every broker.
   const meta::Image no_settings;
   request.min_insync_replicas =
@@ -149,19 +163,10 @@ Lifecycle::Links BrokerRegistration::lifecycle_links() {
   links.heartbeat = [this, defaults = meta::retention_defaults_of(*config_.settings)](
                         control::BrokerHeartbeat request, auto done) {
     request.retention_defaults = defaults;
+    request.logs = next_log_reports();
     controller_.heartbeat(std::move(request), std::move(done));
   };
-  // The survivor of a recovered quorum may have the only copies that are left. If it counted as stopped
-  // uncleanly, its partitions with durability=replicated would wait for the lost disks.
-  const std::optional<ledger::Recovery>& recovery = identity_.founding().recovery;
-  const bool survivor = recovery && ledger_.leading() &&
-                        ledger_.runner().core()->log().membership_index() == recovery->index + 1;
-  links.registration = [this, survivor] {
-    control::RegisterBroker request = registration();
-    const meta::Broker* before = views_.image().broker(config_.node_id);
-    if (survivor && before != nullptr) request.clean_epoch = before->epoch;
-    return request;
-  };
+  links.registration = [this] { return registration(); };
   links.published = [this] { return ledger_.published(); };
   links.offline_log_dirs = [this] {
     std::vector<Uuid> offline;
@@ -195,6 +200,20 @@ std::vector<control::DamagedReplica> BrokerRegistration::damaged_replicas() cons
   return damaged;
 }
 
+std::vector<control::LogReport> BrokerRegistration::next_log_reports() {
+  if (!is_registered(views_.image())) return {};
+  return log_reports_.next(views_.newest());
+}
+
+// A broker that registered alone sends a heartbeat only if it has something to report.
+void BrokerRegistration::report_logs_without_session() {
+  control::BrokerHeartbeat heartbeat{config_.node_id, broker_epoch_, ledger_.published()};
+  heartbeat.logs = next_log_reports();
+  if (heartbeat.logs->empty()) return;
+  heartbeat.damaged = damaged_replicas();
+  controller_.heartbeat(std::move(heartbeat), [](const Result<control::BrokerHeartbeatReply>&) {});
+}
+
 void BrokerRegistration::on_registered(BrokerEpoch epoch) {
   const bool first = broker_epoch_.v < 0;
   broker_epoch_ = epoch;
@@ -225,6 +244,7 @@ void BrokerRegistration::on_heard(int64_t asked_mono_ms) {
 void BrokerRegistration::watch_lease() {
   if (stopping_) return;
   env_.control_loop->call_after(kLeaseStepMs, [this] { watch_lease(); });
+  if (lifecycle_->adopted()) report_logs_without_session();
   const Now now = env_.clock->now();
   const bool over = lease_->session_over(now.mono_ms);
   if (over != std::exchange(session_over_, over)) {
@@ -248,11 +268,12 @@ void BrokerRegistration::watch_lease() {
 
 void BrokerRegistration::on_applied(const std::vector<Uuid>& topics) {
   hand_over_.on_published();
+  log_reports_.on_applied(views_.newest(), topics);
   report_directories(topics);
 }
 
 void BrokerRegistration::report_directories(const std::vector<Uuid>& topics) {
-  if (!config_.has_peers() || config_.log_dirs.size() < 2 || !is_registered(views_.image())) return;
+  if (!config_.has_peers() || !is_registered(views_.image())) return;
   std::map<std::string, Uuid> ids;
   for (const DirectoryInfo& d : host_.data_directories().describe()) ids[d.path] = d.id;
   for (const Uuid& id : topics) {
@@ -263,6 +284,9 @@ void BrokerRegistration::report_directories(const std::vector<Uuid>& topics) {
       if (!hosted->partitions[i]) continue;
       const meta::Partition& p = topic->partitions[i];
       if (!contains(p.replicas, config_.node_id)) continue;
+      // The controller knows a broker's only directory, unless it still names the lost one that had the last copy.
+      const bool follows = p.leader != kNoBroker && p.leader != config_.node_id;
+      if (ids.size() == 1 && (!follows || p.directory_of(config_.node_id).is_zero())) continue;
       const Uuid& here = ids[hosted->partitions[i]->directory()];
       if (here.is_zero() || p.directory_of(config_.node_id) == here) continue;
       directory_reports_.note({id, PartitionId(static_cast<int32_t>(i))}, here);

@@ -11,6 +11,7 @@
 #include "broker/cluster/directory_reports.h"
 #include "broker/cluster/hand_over.h"
 #include "broker/cluster/lifecycle.h"
+#include "broker/cluster/log_reports.h"
 #include "broker/request/broker_config.h"
 #include "partition/replication/lease.h"
 
@@ -71,6 +72,8 @@ class BrokerRegistration {
   void on_registered(BrokerEpoch epoch);
   void on_heard(int64_t asked_mono_ms);
   void watch_lease();
+  std::vector<control::LogReport> next_log_reports();
+  void report_logs_without_session();
   void report_directories(const std::vector<Uuid>& topics);
   std::vector<control::DamagedReplica> damaged_replicas() const;
 
@@ -88,6 +91,7 @@ class BrokerRegistration {
   HandOver hand_over_;
   std::unique_ptr<Lifecycle> lifecycle_;  // null until the metadata log has had a leader
   DirectoryReports directory_reports_;
+  LogReports log_reports_{config_.node_id, host_};
   Uuid incarnation_;  // identifies this run of the broker process
   BrokerEpoch broker_epoch_{-1};
   bool stopping_ = false;

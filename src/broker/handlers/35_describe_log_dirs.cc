@@ -3,7 +3,7 @@
 // lack.
 //   2 also, only in Millrace: how long an fdatasync takes there, whether clients may not write
 //   3 top-level error | 4 total and usable bytes of the volume
-//   5 whether the directory is cordoned (KIP-1066): never, because cordoned.log.dirs is not supported
+//   5 whether the directory is cordoned (KIP-1066): all directories of a drained broker are
 #include <algorithm>
 #include <map>
 #include <set>
@@ -13,6 +13,7 @@
 #include "broker/request/handler_context.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
+#include "control/placement.h"
 #include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::broker {
@@ -33,6 +34,7 @@ void run_log_dirs(LogDirsJob& job) {
   for (const DirectoryInfo& d : job.directories) {
     auto& r = results[d.path];
     r.log_dir = d.path;
+    r.is_cordoned = control::is_cordoned(*job.view->image, job.call->broker().config().node_id);
     if (d.state->failed()) {
       r.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
       continue;

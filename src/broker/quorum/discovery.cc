@@ -263,6 +263,14 @@ const Discovery::Probe* Discovery::twin() const {
   return nullptr;
 }
 
+const ledger::HelloReply* Discovery::committed_beyond(LogIndex index) const {
+  for (const auto& [address, p] : probes_) {
+    if (p.reply && is_member(*p.reply) && p.reply->node != config_.node_id && p.reply->committed > index)
+      return &*p.reply;
+  }
+  return nullptr;
+}
+
 const ledger::Founding* Discovery::successor() const {
   for (const auto& [address, p] : probes_) {
     if (p.reply && p.reply->founding && p.reply->founding->replaces(identity_.founding().quorum_id()))
@@ -319,8 +327,8 @@ std::string Discovery::waiting_for() const {
                                  members.majority(), members.voters.size(), faults);
   if (members.voters.size() - lost < members.majority()) {
     return text +
-           ". Start these nodes with their disks again; if the disks are gone, run "
-           "`millrace disk recover-quorum` on the node with the newest metadata";
+           ". Start these nodes with their disks again; if the disks are gone or were restored, run "
+           "`millrace disk recover-quorum` on the node with the newest metadata, which may be a broker";
   }
   if (faults.empty()) return text;
   return fmt::format("{}. A node with a new address is found through {}{}", text, quorum_key(config_),

@@ -70,6 +70,8 @@ class Discovery {
 
   /// Whether `node` has answered this process.
   bool has_answered(BrokerId node) const { return answered_.contains(node); }
+  /// The answer of a node of this quorum that has committed entries after `index`; null if there is none.
+  const ledger::HelloReply* committed_beyond(LogIndex index) const;
   /// A quorum that has replaced this node's; null if no answer names one.
   const ledger::Founding* successor() const;
   /// Why this node has no leader, as text for the operator that continues "waiting for".

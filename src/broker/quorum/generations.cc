@@ -28,11 +28,11 @@ std::optional<ledger::GenerationFile> generation_in(io::Disk& disk, const std::s
 Error old_copy(const std::string& directory, int64_t behind, const std::string& witness) {
   return Error(
       ErrorCode::inconsistent_cluster_id,
-      fmt::format(
-          "{} is an old copy or a clone: {} shows that this node has run on since, for about {} s, "
-          "so records and votes may be missing here. Start the node with its current "
-          "directories, or with empty ones. To restore a backup on purpose, see docs/operating/recovery.md",
-          directory, witness, behind * kGenerationMs / 1'000));
+      fmt::format("{} is an old copy or a clone: {} shows that this node has run on since, for about {} s, "
+                  "so records and votes may be missing here. Start the node with its current "
+                  "directories, or with empty ones. If you have restored a backup on purpose, run `millrace "
+                  "disk accept-backup` (docs/operating/recovery.md)",
+                  directory, witness, behind * kGenerationMs / 1'000));
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ namespace millrace::broker {
 
 class DataDirectories;
 
-inline constexpr std::string_view kGenerationFile = "generation";
+using ledger::kGenerationFile;
 
 /// The file of the first of `log_dirs`; nullopt if it is missing or damaged. Blocking; changes nothing on
 /// disk. Error: inconsistent_cluster_id, if one of the directories is older than another.

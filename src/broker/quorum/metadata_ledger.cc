@@ -144,7 +144,6 @@ void MetadataLedger::on_commit(const std::vector<raft::Entry>& entries) {
       if (const Status applied = committed_.apply(*records, &delta_); !applied.ok())
         return abandon(applied.error());
       bytes_since_snapshot_ += e.payload.size();
-      last_change_ = e.index;
     }
     committed_.set_applied(e.index, e.term);
   }
@@ -158,7 +157,6 @@ void MetadataLedger::on_snapshot(const raft::SnapshotMeta& meta, const Slice& st
   add_everything(committed_, delta_);
   committed_ = std::move(*image);
   committed_.set_applied(meta.index, meta.term);
-  last_change_ = meta.index;
   add_everything(committed_, delta_);
   bytes_since_snapshot_ = 0;
   publish();
@@ -185,7 +183,6 @@ void MetadataLedger::on_leadership(bool leading) {
   }
   controller_ = std::make_unique<control::Controller>(start_.quorum.self, start_.settings, committed_);
   appended_ = committed_.applied_index();
-  if (start_.recovered_at && last_change_ <= *start_.recovered_at) controller_->end_sessions();
   if (committed_.cluster_id().is_zero()) {
     const control::FoundCluster found{start_.cluster_id,
                                       {{std::string(meta::kFormatFeature), meta::kFormatLatest}}};

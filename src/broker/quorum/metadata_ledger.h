@@ -37,9 +37,7 @@ class MetadataLedger {
     /// A snapshot is written when this many bytes have been committed since the last one (Kafka:
     /// metadata.log.max.record.bytes.between.snapshots).
     size_t snapshot_every_bytes = size_t{20} << 20;
-    /// If the quorum has replaced another one: the last entry of that. The first controller after it fences all
-    /// brokers in one step, so that every replica that was in sync stays eligible as leader.
-    std::optional<LogIndex> recovered_at;
+
     std::shared_ptr<const meta::ConfigValues> settings;
     std::vector<meta::Record> first_users;  // see broker/cluster/credentials.h
     OnCommitted on_committed;
@@ -149,9 +147,8 @@ class MetadataLedger {
   meta::Delta delta_;     // since the last publication
   LogIndex appended_{0};  // the last entry that the controller has applied
   LogIndex published_{0};
-  LogIndex last_change_{0};          // no later committed entry has records
-  std::deque<Held> held_;            // until published
-  std::deque<Held> held_committed_;  // until committed
+  std::deque<Held> held_;                                                    // until published
+  std::deque<Held> held_committed_;                                          // until committed
   std::multimap<LogIndex, std::shared_ptr<std::function<void()>>> waiting_;  // for publication
   io::TimerId tick_timer_ = 0;
   bool stopped_ = false;

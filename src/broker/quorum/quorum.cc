@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/contains.h"
 #include "broker/cluster/cluster_clock.h"
 #include "broker/quorum/generations.h"
 #include "broker/quorum/quorum_identity.h"
@@ -22,6 +23,7 @@ constexpr size_t kJoinedMax = 10'000;
 constexpr int64_t kRaftHeartbeatMsMax = 300;
 constexpr int64_t kHandOverTimeoutMs = 1'500;
 constexpr int64_t kHandOverStepMs = 20;
+constexpr int64_t kVoterChangeStepMs = 20;
 constexpr int64_t kVoterChangeTimeoutMs = 10'000;
 
 }  // namespace
@@ -77,7 +79,6 @@ void Quorum::start() {
   start.quorum.snapshot_chunk_bytes = config_.metadata_log.snapshot_chunk_bytes;
   start.snapshot_every_bytes = config_.metadata_log.snapshot_every_bytes;
   start.cluster_id = founding.cluster_id;
-  if (founding.recovery) start.recovered_at = founding.recovery->index;
   start.settings = config_.settings;
   start.first_users.assign(config_.first_users.begin(), config_.first_users.end());
   start.clock_trusted = [this](Now now) { return env_.cluster_clock->trusted(now); };
@@ -87,6 +88,7 @@ void Quorum::start() {
   leader_heard_ms_ = env_.clock->now().mono_ms;
   ledger_.start(std::move(start));
   discovery_.compare_clocks();
+  refuse_if_behind();
   follow_recovery();
   keep_joined();
 }
@@ -155,9 +157,27 @@ void Quorum::step() {
   if (!ledger_.failed())
     generations_.step(has_leader(), peers_.knows_any(), [this] { discovery_.ask_voters(); });
   forget_silent_learners();
-  identity_.note_others_vote();
+  identity_.update_file();
+  refuse_if_behind();
   follow_recovery();
   keep_joined();
+}
+
+// Nothing is committed without the only voter. If it lacks a committed entry, it was started from a copy that the
+// generations do not reveal, and would write other entries under the same terms and indexes.
+void Quorum::refuse_if_behind() {
+  const ledger::RaftRunner& raft = ledger_.runner();
+  if (!raft.started() || ledger_.failed() || !raft.may_vote() ||
+      raft.membership().voters != std::vector{config_.node_id})
+    return;
+  const ledger::HelloReply* witness = discovery_.committed_beyond(raft.end_index());
+  if (witness == nullptr) return;
+  refuse(Error(
+      ErrorCode::inconsistent_cluster_id,
+      fmt::format(
+          "{} is an old copy: its metadata log ends at entry {}, but node {} has entry {}. Start this node "
+          "with its current directories, or see \"Restoring a backup\" in docs/operating/recovery.md",
+          config_.log_dirs.front(), raft.end_index().v, witness->node.v, witness->committed.v)));
 }
 
 // The recovered quorum has every committed entry of this node, unless this node's log is the more recent one
@@ -176,7 +196,11 @@ void Quorum::follow_recovery() {
   }
   refusal_ = fmt::format(
       "the metadata quorum was recovered on node {} from entry {} of term {}, but this node has entry {} of "
-      "term {}: to give up the later metadata, rename {} in {} and start this node again",
+      "term {}. To keep the later metadata, stop all nodes and run `millrace disk recover-quorum` on this "
+      "one "
+      "(\"The quorum was recovered on the wrong node\" in docs/operating/recovery.md). Or, "
+      "to give up the later metadata with their topics, settings and moves, rename {} in {} and start this "
+      "node again",
       survivor.v, from.index.v, from.term.v, log.last_index().v, log.last_term().v,
       ledger::kMetadataLogDirectory, config_.log_dirs.front());
   if (!had_leader_) refuse(Error(ErrorCode::inconsistent_cluster_id, refusal_));
@@ -273,6 +297,7 @@ void Quorum::on_raft_message(raft::Message message) {
 ledger::HelloReply Quorum::on_hello(const ledger::HelloRequest& request) {
   ledger::HelloReply reply = identity_.hello(leader_);
   discovery_.on_hello(request, reply);
+  reply.committed = ledger_.committed();
   reply.format_level_max = meta::kFormatLatest;
   reply.clock = env_.cluster_clock->reading();
   return reply;
@@ -364,31 +389,64 @@ Uuid Quorum::voting_directory(BrokerId node) const {
 
 void Quorum::change_voters(raft::ChangeKind kind, BrokerId node, const Uuid& directory,
                            const std::function<void(Status)>& done) {
-  if (!ledger_.leading()) return done(Error(ErrorCode::not_controller, "this node does not lead the log"));
+  try_change({kind, node, directory, done, env_.clock->now().mono_ms, ledger_.committed()});
+}
+
+Result<Uuid> Quorum::check_change(const VoterChange& change) const {
+  if (!ledger_.leading() || stopping_)
+    return Error(ErrorCode::not_controller, "this node does not lead the log");
   const raft::VoterSet& members = ledger_.runner().membership();
-  Uuid votes_with;
-  if (kind == raft::ChangeKind::promote_learner) {
-    if (members.is_voter(node)) return done(Error(ErrorCode::duplicate_voter, "it votes already"));
-    if (!members.is_learner(node)) {
-      return done(Error(ErrorCode::invalid_request, "no such node follows the metadata log: start it first"));
-    }
-    const auto joined = joined_directories_.find(node);
-    if (joined == joined_directories_.end()) {
-      return done(Error(ErrorCode::invalid_request,
-                        "the node has not said yet which directory it follows with: try again"));
-    }
-    if (!directory.is_zero() && joined->second != directory) {
-      return done(
-          Error(ErrorCode::invalid_request, "the node follows with directory " + joined->second.to_string()));
-    }
-    votes_with = joined->second;
-  } else if (!members.is_voter(node)) {
-    return done(Error(ErrorCode::voter_not_found, "it does not vote"));
-  } else if (!directory.is_zero() && voting_directory(node) != directory) {
-    return done(
-        Error(ErrorCode::voter_not_found, "it votes with directory " + voting_directory(node).to_string()));
+  const BrokerId node = change.node;
+  if (change.kind != raft::ChangeKind::promote_learner) {
+    if (!members.is_voter(node)) return Error(ErrorCode::voter_not_found, "it does not vote");
+    if (!change.directory.is_zero() && voting_directory(node) != change.directory)
+      return Error(ErrorCode::voter_not_found,
+                   "it votes with directory " + voting_directory(node).to_string());
+    return Uuid();
   }
-  const Result<LogIndex> changed = ledger_.runner().change_membership(kind, node, votes_with);
+  if (members.is_voter(node)) return Error(ErrorCode::duplicate_voter, "it votes already");
+  if (!members.is_learner(node))
+    return Error(ErrorCode::invalid_request, "no such node follows the metadata log: start it first");
+  const auto joined = joined_directories_.find(node);
+  if (joined == joined_directories_.end())
+    return Error(ErrorCode::invalid_request,
+                 "the node has not said yet which directory it follows with: try again");
+  if (!change.directory.is_zero() && joined->second != change.directory)
+    return Error(ErrorCode::invalid_request, "the node follows with directory " + joined->second.to_string());
+  return joined->second;
+}
+
+// New voters take effect at once (thesis 4.1), so without their majority not even the way back could be committed.
+// Only answers to messages that were sent after the request count, because a voter may have died just before it.
+Status Quorum::check_live_majority(const VoterChange& change) const {
+  std::vector<BrokerId> voters = ledger_.runner().membership().voters;
+  if (std::erase(voters, change.node) == 0) voters.push_back(change.node);
+  std::vector<int32_t> silent;
+  for (const raft::PeerStatus& p : ledger_.runner().peers()) {
+    const bool answers = p.answered_mono_ms > change.asked_mono_ms && p.match >= change.committed;
+    if (contains(voters, p.node) && !(answers && (p.votes || p.node == change.node)))
+      silent.push_back(p.node.v);
+  }
+  if (silent.empty() || 2 * silent.size() < voters.size()) return {};
+  return Error(
+      ErrorCode::invalid_request,
+      fmt::format(
+          "this would stop the cluster: the {} voters after the change need a majority, but node {} is down, "
+          "is behind or has lost its directory. Start, replace or remove that node first",
+          voters.size(), fmt::join(silent, " and node ")));
+}
+
+void Quorum::try_change(const VoterChange& change) {
+  const std::function<void(Status)>& done = change.done;
+  const Result<Uuid> votes_with = check_change(change);
+  if (!votes_with.ok()) return done(votes_with.error());
+  if (const Status live = check_live_majority(change); !live.ok()) {
+    if (env_.clock->now().mono_ms - change.asked_mono_ms >= 2 * config_.election_timeout_ms)
+      return done(live);
+    env_.control_loop->call_after(kVoterChangeStepMs, [this, change] { try_change(change); });
+    return;
+  }
+  const Result<LogIndex> changed = ledger_.runner().change_membership(change.kind, change.node, *votes_with);
   if (!changed.ok()) {
     const ErrorCode code =
         changed.code() == ErrorCode::invalid_argument ? ErrorCode::invalid_request : changed.code();

@@ -51,7 +51,8 @@ class Quorum {
   /// Error: not_controller, unless this node is the leader.
   Result<QuorumDescription> describe() const;
   /// Promotes a follower of the metadata log to voter, or removes a voter; `done` runs when the change is
-  /// committed. Errors: not_controller, duplicate_voter, voter_not_found, invalid_request,
+  /// committed. The change is rejected with invalid_request unless a majority of the new voters answers after the
+  /// call. Errors: not_controller, duplicate_voter, voter_not_found, invalid_request,
   /// concurrent_transactions, request_timed_out.
   void change_voters(raft::ChangeKind kind, BrokerId node, const Uuid& directory,
                      const std::function<void(Status)>& done);
@@ -62,6 +63,20 @@ class Quorum {
   ledger::JoinReply on_join(const ledger::JoinRequest& request);
 
  private:
+  struct VoterChange {
+    raft::ChangeKind kind;
+    BrokerId node;
+    Uuid directory;
+    std::function<void(Status)> done;
+    int64_t asked_mono_ms = 0;
+    LogIndex committed{0};  // at that time
+  };
+
+  void try_change(const VoterChange& change);
+  /// The directory id with which a new voter will vote; zero for a removal.
+  Result<Uuid> check_change(const VoterChange& change) const;
+  Status check_live_majority(const VoterChange& change) const;
+  void refuse_if_behind();
   void note_leader(BrokerId leader);
   /// Whether this node leads, or gets the messages of a leader.
   bool has_leader() const;

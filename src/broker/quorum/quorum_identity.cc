@@ -239,20 +239,23 @@ ledger::HelloReply QuorumIdentity::hello(BrokerId leader) const {
 
 // Records whether other nodes vote. A node that votes alone has the only copy of the metadata: if that is
 // lost, it must not try to fetch it from others.
-void QuorumIdentity::note_others_vote() {
+void QuorumIdentity::update_file() {
+  if (rewriting_ || ledger_.failed()) return;
   const ledger::RaftRunner& raft = ledger_.runner();
   const bool others = raft.membership().voters != std::vector{config_.node_id};
-  if (rewriting_ || ledger_.failed() || identity_->votes_alone(config_.node_id) == !others) return;
-  if (!others && (!ledger_.leading() || raft.commit_index() < raft.end_index())) return;
+  const bool settled = others || (ledger_.leading() && raft.commit_index() >= raft.end_index());
+  const bool voters_changed = settled && identity_->votes_alone(config_.node_id) == others;
+  if (!voters_changed && identity_->restored == restored()) return;
   ledger::StoredIdentity identity = *identity_;
-  identity.others_vote = others;
+  if (voters_changed) identity.others_vote = others;
+  identity.restored = restored();
   rewrite(identity);
 }
 
 // With its old directory id the node could still form a majority with other former voters.
 void QuorumIdentity::move_to(const ledger::Founding& recovered) {
   if (rewriting_) return;
-  ledger::StoredIdentity identity{recovered, env_.random->uuid(), true, true};
+  ledger::StoredIdentity identity{recovered, env_.random->uuid(), true, true, restored()};
   identity.founding.may_vote = false;
   ledger_.runner().replace_directory(identity.directory);
   rewrite(identity);

@@ -75,8 +75,13 @@ class QuorumIdentity {
   std::string obstacle() const;
   /// The answer to a node that looks for the quorum. `leader`: of the metadata log, or kNoBroker.
   ledger::HelloReply hello(BrokerId leader) const;
-  /// Updates the file if this node became, or ceased to be, the only voter. Call it regularly.
-  void note_others_vote();
+  /// See ledger::StoredIdentity::restored. Requires known().
+  bool restored() const { return identity_->restored && !registered_; }
+  /// Call it when the broker has registered.
+  void note_registered() { registered_ = true; }
+  /// Updates the file if this node became, or ceased to be, the only voter, or if restored() has changed. Call it
+  /// regularly.
+  void update_file();
   /// Makes this node a follower of `recovered`, a quorum that has replaced its own. The node stops voting at
   /// once, and takes part in the new quorum when the file is written. Call it again until founding() shows it.
   void move_to(const ledger::Founding& recovered);
@@ -103,6 +108,7 @@ class QuorumIdentity {
   std::vector<ledger::NodeAddress> stored_addresses_;
   std::unique_ptr<QuorumFounding> finding_;
   bool rewriting_ = false;
+  bool registered_ = false;
   TraceLimit not_noted_;
 };
 

@@ -221,13 +221,22 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
     }
     trace_.info("{} is removed: the {}", f.path,
                 moved ? "partition was moved to others" : "topic was deleted");
-    strays.push_back({f.path, directories_.tombstone(io::parent_path(f.path), key)});
+    strays.push_back({f.path, directories_.tombstone(io::parent_path(f.path), key),
+                      moved ? known->unclean_epoch : kNoLeaderEpoch});
     recorded_.forget_durable_end({*f.topic_id, key.partition});
     recorded_.forget_checkpoints(key);
     placement_.removed(f.directory);
     it = found_.erase(it);
   }
   return strays;
+}
+
+std::vector<log::CommitKey> FoundPartitions::unopened() const {
+  std::vector<log::CommitKey> keys;
+  for (const auto& [key, f] : found_) {
+    if (f.topic_id) keys.push_back({*f.topic_id, key.partition});
+  }
+  return keys;
 }
 
 void FoundPartitions::report_strays(const meta::Image& image) {

@@ -34,7 +34,8 @@ class FoundPartitions {
 
   struct Stray {
     std::string path;
-    std::string tombstone;  // `path` is renamed to it, then removed
+    std::string tombstone;                       // `path` is renamed to it, then removed
+    LeaderEpoch unclean_epoch = kNoLeaderEpoch;  // of the partition, if it still exists
   };
 
   FoundPartitions(io::Disk& disk, DataDirectories& directories, RecordedOffsets& recorded,
@@ -85,6 +86,8 @@ class FoundPartitions {
   /// if its topic was not in the metadata at the start, because the metadata log may have been recreated.
   /// `image` must not be older than this broker's registration.
   std::vector<Stray> take_strays(const meta::Image& image);
+  /// The partitions that the start found and that are not open.
+  std::vector<log::CommitKey> unopened() const;
   /// Call it after the first take_strays(): logs which directories are left alone, and drops the recorded
   /// durable ends (how far each log was synced) of topics that do not exist.
   void report_strays(const meta::Image& image);

@@ -47,6 +47,8 @@ Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offlin
 Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
   const PartitionSpec& spec = plan.spec;
   if (spec.expendable || spec.directory.is_zero() || directories_.has(spec.directory)) return {};
+  // Recovered metadata may name a disk that was replaced long ago. The controller compares this log with the others.
+  if (spec.awaits_comparison && unreadable_paths().empty()) return {};
   // A directory that was moved by hand has no durable end in its new place. This one was served here, before the
   // replica was copied anew to the directory that is missing now.
   if (plan.durable_end > Offset(0)) {

@@ -37,6 +37,9 @@ class MissingDirectories {
   Status check_may_adopt(const OpenPlan& plan) const;
   /// Reports that the partition was not found on disk. It then counts as missed if any directory is missing.
   void note_not_found(const log::TopicPartition& key, const Uuid& topic_id);
+  bool is_missed(const log::TopicPartition& key, const Uuid& topic_id) const {
+    return missed_.contains({key, topic_id});
+  }
   /// The partition is not missed any more: it was found or removed.
   void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }
 

@@ -23,12 +23,14 @@ struct PartitionSpec {
   /// the partition's data may be in it.
   bool existing = false;
   bool leads = true;  // false: opened as a follower that does not know its leader yet
-  /// Other replicas have the data, and this one is neither in the ISR nor in the ELR: it may start empty.
+  /// Other replicas have the data, and this one is neither in the ISR nor in the ELR: it may start empty. Also true
+  /// for the leader of a partition that an operator has reset.
   bool expendable = false;
   /// Its data directory according to the metadata; zero: not recorded.
   Uuid directory = {};
   /// The broker has peers. If `directory` is not zero, this replica can then be in sync only while that is online.
   bool has_peers = false;
+  bool awaits_comparison = false;  // see meta::Partition
 };
 
 /// Everything that PartitionHost::open() needs, so that many partitions can be opened at the same time.

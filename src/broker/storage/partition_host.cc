@@ -175,7 +175,9 @@ Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
 
 Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (plan.anew) {
-    trace_.warn("{}: what is here is damaged and others have it: it is copied anew", plan.spec.name.text());
+    trace_.warn("{}: {}", plan.spec.name.text(),
+                plan.spec.leads ? "the partition was reset, and starts empty"
+                                : "what is here is damaged and others have it: it is copied anew");
     for (const auto& recorder : directories_.recorders())
       if (recorder) TRY(recorder->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
     TRY(moved_.drop_pending({plan.spec.topic_id, plan.spec.name.partition}));

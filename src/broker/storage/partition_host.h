@@ -35,6 +35,7 @@ class PartitionHost {
   const MissingDirectories& missing() const { return missing_; }
   PartitionPlacement& placement() { return placement_; }
   FoundPartitions& found() { return found_; }
+  const FoundPartitions& found() const { return found_; }
   const MovedPartitions& moved() const { return moved_; }
 
   /// The broker's session, which replicated partitions check before an append. Set it before the first

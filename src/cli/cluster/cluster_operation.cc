@@ -77,39 +77,56 @@ bool is_empty(const client::ClusterState& state, int32_t node) {
   return true;
 }
 
+/// Fails before a long drain if the controller would reject the removal of `node` from the voters afterwards.
+Status check_remaining_voters(const client::QuorumState& quorum, int32_t node) {
+  if (quorum.voters.size() == 1)
+    return Error(ErrorCode::invalid_request,
+                 fmt::format("node {} is the only voter of the metadata quorum", node));
+  std::vector<int32_t> silent;
+  for (const client::QuorumReplica& voter : quorum.voters) {
+    if (voter.node != node && quorum.silent_ms(voter).value_or(INT64_MAX) >= kSilentMs)
+      silent.push_back(voter.node);
+  }
+  if (2 * silent.size() < quorum.voters.size() - 1) return {};
+  return Error(ErrorCode::invalid_request,
+               fmt::format("this would stop the cluster: without node {} the voters have no majority, "
+                           "because node {} is down or "
+                           "has lost its directory. Start, replace or remove that node first",
+                           node, fmt::join(silent, " and node ")));
+}
+
 struct Drained {
   ExitCode code = ExitCode::ok;
   size_t moved = 0;
 };
 
-/// Moves replicas until `node` has none, also those that are created there meanwhile.
+/// Cordons `node`, unless it cannot be drained, and moves replicas until it has none.
 Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
   Drained out;
-  while (true) {
+  for (bool cordoned = false;; cordoned = true) {
     const auto state = work.state();
     if (!state.ok()) {
       out.code = stopped_by(state.error());
       return out;
     }
-    const auto plan = plan_drain(state->layout(), node);
+    auto plan = plan_drain(plannable_layout(work.session, *state), node);
     if (!plan.ok()) {
       out.code = fail(plan.error());
+      return out;
+    }
+    if (!cordoned) {
+      const Status done = client::set_cordoned(work.session, node, true, work.deadline_ms);
+      if (done.ok()) continue;  // it may have got a replica since the plan
+      out.code = stopped_by(done.error());
       return out;
     }
     if (plan->empty()) {
       if (is_empty(*state, node)) return out;
       // The remaining replicas are being moved already.
-      if (work.over()) {
-        complain(fmt::format("broker {} is not empty yet: earlier moves are still running", node));
-        out.code = ExitCode::unfinished;
-        return out;
+      for (const auto& [partition, move] : state->moves) {
+        if (contains(move.replicas, node))
+          plan->push_back({partition.topic, partition.partition, move.replicas, move.target()});
       }
-      progress(fmt::format("waiting for earlier moves, {:.0f} s", work.seconds()));
-      if (const Status paused = work.session.pause(kStepMs); !paused.ok()) {
-        out.code = stopped_by(paused.error());
-        return out;
-      }
-      continue;
     }
     const auto report =
         carry_out_with_progress(work.session, *plan, {static_cast<size_t>(at_once), work.deadline_ms});
@@ -165,7 +182,7 @@ ExitCode run(const ClusterDrain& options, const CommandContext& context) {
   if (!state.ok()) return stopped_by(state.error());
   if (!state->brokers.contains(options.node)) return fail(no_such_broker(options.node));
   if (options.dry_run) {
-    const client::Layout layout = state->layout();
+    const client::Layout layout = plannable_layout(work.session, *state);
     const auto plan = plan_drain(layout, options.node);
     return plan.ok() ? show_plan(context, *plan, layout) : fail(plan.error());
   }
@@ -177,8 +194,35 @@ ExitCode run(const ClusterDrain& options, const CommandContext& context) {
   json["partitions_moved"] = drained.moved;
   json["seconds"] = work.seconds();
   return say(context, json,
-             fmt::format("broker {} is empty: {} moved in {:.1f} s\n", options.node,
-                         counted(drained.moved, "partition"), work.seconds()));
+             fmt::format("broker {0} is empty: {1} moved in {2:.1f} s\nit gets no new replicas until you run "
+                         "\"millrace cluster undrain {0}\"\n",
+                         options.node, counted(drained.moved, "partition"), work.seconds()));
+}
+
+ExitCode run(const ClusterUndrain& options, const CommandContext& context) {
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  Work work(**session, context);
+  const Status done = client::set_cordoned(work.session, options.node, false, work.deadline_ms);
+  if (!done.ok()) return fail(done.error());
+  return say(context, {{"node", options.node}},
+             fmt::format("broker {} takes replicas again; \"millrace cluster rebalance\" moves some to it\n",
+                         options.node));
+}
+
+ExitCode run(const ClusterRemoveVoter& options, const CommandContext& context) {
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  Work work(**session, context);
+  const auto quorum = work.quorum();
+  if (!quorum.ok()) return stopped_by(quorum.error());
+  const client::QuorumReplica* voter = quorum->voter(options.node);
+  if (voter != nullptr) {
+    if (const Status done = client::remove_voter(work.session, *voter, work.deadline_ms); !done.ok())
+      return fail(done.error());
+  }
+  return say(context, {{"node", options.node}, {"removed", voter != nullptr}},
+             fmt::format("node {} is {} a voter\n", options.node, voter != nullptr ? "no longer" : "not"));
 }
 
 // The vote is removed while the node still runs, so that the quorum never depends on a node that is gone.
@@ -193,9 +237,9 @@ ExitCode run(const ClusterDecommission& options, const CommandContext& context) 
   const bool registered = state->brokers.contains(options.node);
   const client::QuorumReplica* voter = quorum->voter(options.node);
   if (!registered && voter == nullptr) return fail(no_such_broker(options.node));
-  if (voter != nullptr && quorum->voters.size() == 1) {
-    return fail(Error(ErrorCode::invalid_request,
-                      fmt::format("node {} is the only voter of the metadata quorum", options.node)));
+  if (voter != nullptr) {
+    if (const Status safe = check_remaining_voters(*quorum, options.node); !safe.ok())
+      return fail(safe.error());
   }
   Drained drained;
   if (registered) {
@@ -224,14 +268,10 @@ ExitCode run(const ClusterDecommission& options, const CommandContext& context) 
                            voter != nullptr ? " and no longer a voter" : ""));
     }
     progress(fmt::format("waiting until node {} has stopped, {:.0f} s", options.node, work.seconds()));
-    // While the node runs it may be given replicas of new topics: these are moved before it stops, too.
-    const Drained more = empty_broker(work, options.node, options.at_once);
-    if (more.code != ExitCode::ok) return more.code;
-    drained.moved += more.moved;
     if (const Status paused = work.session.pause(kStepMs); !paused.ok()) return stopped_by(paused.error());
   }
   progress("");
-  // A topic may have been placed on it before it stopped.
+  // A controller of an earlier release ignores the cordon, and may have placed a topic there.
   if (registered) {
     const Drained rest = empty_broker(work, options.node, options.at_once);
     if (rest.code != ExitCode::ok) return rest.code;
@@ -258,7 +298,7 @@ ExitCode run(const ClusterRebalance& options, const CommandContext& context) {
   Work work(**session, context);
   const auto state = work.state();
   if (!state.ok()) return stopped_by(state.error());
-  const client::Layout layout = state->layout();
+  const client::Layout layout = plannable_layout(work.session, *state);
   const std::vector<client::PartitionMove> plan = plan_rebalance(layout);
   const ExitCode shown = show_plan(context, plan, layout);
   if (shown != ExitCode::ok || options.dry_run) return shown;
@@ -277,7 +317,8 @@ ExitCode run(const ClusterRebalance& options, const CommandContext& context) {
     if (!report.ok()) return stopped_by(report.error());
     if (!report->whole()) return complain_about(*report, context.wait_ms);
   }
-  const auto elections = elect_leaders(work.session, std::nullopt, false, work.deadline_ms);
+  const auto elections =
+      elect_leaders(work.session, std::nullopt, wire::ElectionType::preferred, work.deadline_ms);
   if (!elections.ok()) return stopped_by(elections.error());
   ExitCode code = ExitCode::ok;
   for (const client::Election& e : *elections) {

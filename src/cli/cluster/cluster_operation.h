@@ -1,4 +1,4 @@
-// `millrace cluster drain`, `decommission`, `rebalance` and `replace`: commands that move replicas between
+// `millrace cluster drain`, `undrain`, `decommission`, `rebalance`, `replace` and `remove-voter`: commands that move replicas between
 // brokers and change the voters of the metadata quorum. They wait until everything is done. If they are
 // interrupted and repeated, they continue with the rest.
 #pragma once
@@ -13,6 +13,10 @@ struct ClusterDrain {
   bool dry_run = false;
   int32_t at_once = client::kMovesAtOnce;
 };
+struct ClusterUndrain {
+  int32_t node = -1;
+};
+
 struct ClusterDecommission {
   int32_t node = -1;
   int32_t at_once = client::kMovesAtOnce;
@@ -25,7 +29,13 @@ struct ClusterReplace {
   int32_t node = -1;
 };
 
+struct ClusterRemoveVoter {
+  int32_t node = -1;
+};
+
 ExitCode run(const ClusterDrain& options, const CommandContext& context);
+ExitCode run(const ClusterUndrain& options, const CommandContext& context);
+ExitCode run(const ClusterRemoveVoter& options, const CommandContext& context);
 ExitCode run(const ClusterDecommission& options, const CommandContext& context);
 ExitCode run(const ClusterRebalance& options, const CommandContext& context);
 ExitCode run(const ClusterReplace& options, const CommandContext& context);

@@ -18,6 +18,7 @@ namespace {
 
 struct Room {
   bool known = false;
+  bool cordoned = false;
   int64_t total = 0;
   int64_t free = 0;
   int64_t failed_directories = 0;
@@ -30,6 +31,7 @@ Room room_of(Session& session, int32_t broker) {
   if (!answer.ok()) return out;
   out.known = true;
   for (const auto& d : *answer) {
+    out.cordoned = d.is_cordoned;
     if (d.error_code != 0) {
       ++out.failed_directories;
       continue;
@@ -130,6 +132,7 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
                {"failed_directories", "FAILED DIRS"}});
   std::vector<std::string> full;
   std::vector<std::string> suspended;
+  std::vector<int32_t> drained;
   for (const auto& [id, n] : nodes) {
     if (n.broker == nullptr) {
       const client::QuorumReplica* r = quorum->voter(id);
@@ -152,6 +155,7 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
     const Room room = b.alive ? room_of(session, id) : Room();
     if (const std::string why = room.known ? suspension_of(session, id) : ""; !why.empty())
       suspended.push_back(fmt::format("broker {} ({})", id, why));
+    if (room.cordoned) drained.push_back(id);
     for (const std::string& d : room.full_directories) full.push_back(fmt::format("{} on {}", d, id));
     table.add({int64_t{id}, roles_of(n), std::string(b.alive ? "alive" : "fenced"), b.endpoint.host,
                int64_t{b.endpoint.port}, b.rack ? Cell(*b.rack) : Cell(), leads[id], loads[id].preferred,
@@ -183,6 +187,7 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
     p["being_moved"] = state->moves.size();
     p["damaged_replicas"] = health.damaged;
     json["partitions"] = std::move(p);
+    json["drained_brokers"] = drained;
     json["topics_refusing_acks_all"] = health.refusing;
     json["directories_refusing_writes"] = full;
     json["deletion_suspended"] = suspended;
@@ -197,6 +202,10 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
       counted(state->view.topics().size(), "topic"), counted(health.partitions, "partition"),
       health.under_replicated, health.under_min_isr, health.at_min_isr, health.leaderless, health.offline,
       health.not_preferred, state->moves.size());
+  if (health.leaderless > 0)
+    text += "\"millrace partition elect --unclean --all --dry-run\" shows why partitions have no leader\n";
+  if (!drained.empty())
+    text += fmt::format("drained, taking no new replicas: {}\n", fmt::join(drained, ", "));
   if (!health.damaged.empty())
     text += fmt::format("damaged, or in a failed directory: {}\n", fmt::join(health.damaged, ", "));
   if (!health.refusing.empty()) {

@@ -56,11 +56,39 @@ class CopiedBytes {
   std::string text_;
 };
 
+// Names the moves that cannot finish as the cluster is now.
+void name_obstacles(Session& session, const std::vector<client::PartitionMove>& moves) {
+  constexpr size_t kObstaclesMax = 10;
+  const auto state = read_cluster(session);
+  size_t named = 0;
+  for (size_t i = 0; state.ok() && i < moves.size() && named < kObstaclesMax; ++i) {
+    const client::PartitionMove& m = moves[i];
+    const client::TopicInfo* topic = state->view.topic(m.topic);
+    const client::PartitionInfo* p = topic == nullptr ? nullptr : topic->partition(m.partition);
+    const auto is_awaited = [&](int32_t b) {
+      const bool down = state->brokers.contains(b) && !state->brokers.at(b).alive;
+      return down && (m.to.size() < m.from.size() || !contains(m.from, b));
+    };
+    if (p != nullptr && p->leader < 0) {
+      ++named;
+      complain(
+          fmt::format("{0}-{1} has no leader, so its move waits; \"millrace partition elect --unclean "
+                      "--dry-run {0}:{1}\" shows why",
+                      m.topic, m.partition));
+    } else if (const auto down = std::ranges::find_if(m.to, is_awaited); down != m.to.end()) {
+      ++named;
+      complain(
+          fmt::format("the move of {}-{} waits for broker {}, which is down", m.topic, m.partition, *down));
+    }
+  }
+}
+
 }  // namespace
 
 Result<client::MoveReport> carry_out_with_progress(Session& session,
                                                    const std::vector<client::PartitionMove>& moves,
                                                    const client::MoveLimits& limits) {
+  name_obstacles(session, moves);
   CopiedBytes copied(session, moves);
   return carry_out(session, moves, limits, [&copied](const std::string& line) {
     if (progress_wanted()) progress(line.empty() ? line : line + copied.text());

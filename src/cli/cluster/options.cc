@@ -31,12 +31,15 @@ void add_cluster(CommandTable& table) {
                        cluster_status);
   {
     auto& o = table.make_options<ClusterDrain>();
-    CLI::App* c =
-        table.waiting_command(*cluster, "drain", "Move all replicas and leaders away from a broker", o);
+    CLI::App* c = table.waiting_command(*cluster, "drain",
+                                        "Move all replicas away from a broker, and give it no new ones", o);
     add_node(c, o.node);
     c->add_flag("--dry-run", o.dry_run, "Only show what would be moved");
     add_at_once(c, o.at_once);
   }
+  auto& undrain = table.make_options<ClusterUndrain>();
+  add_node(table.waiting_command(*cluster, "undrain", "Let a drained broker take replicas again", undrain),
+           undrain.node);
   {
     auto& o = table.make_options<ClusterDecommission>();
     CLI::App* c = table.waiting_command(
@@ -67,6 +70,10 @@ void add_cluster(CommandTable& table) {
                                  "Make a node a voter again after it restarted with an empty directory",
                                  cluster_replace),
            cluster_replace.node);
+  auto& remove_voter = table.make_options<ClusterRemoveVoter>();
+  add_node(table.waiting_command(*cluster, "remove-voter", "Take a node's vote away; it keeps its replicas",
+                                 remove_voter),
+           remove_voter.node);
 }
 
 }  // namespace millrace::cli

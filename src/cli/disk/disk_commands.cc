@@ -30,7 +30,6 @@ namespace {
 
 constexpr size_t kVerifyThreadsMax = 8;
 constexpr size_t kPropertiesMax = 4 << 20;
-constexpr size_t kPartitionsNamed = 20;
 constexpr uint64_t kProgressBytes = 64 << 20;  // between two lines of progress
 
 std::string without_slash(std::string path) {
@@ -466,81 +465,110 @@ Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Outpu
 
 namespace {
 
-// --- recover-quorum ---
+// --- recover-quorum and accept-backup ---
 
-/// The partitions of which `node` may not have all committed records, as "TOPIC-N (brokers that have them)".
-std::vector<std::string> complete_only_elsewhere(const meta::Image& image, BrokerId node) {
-  std::vector<std::string> out;
-  image.topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
-    for (size_t i = 0; i < topic->partitions.size(); ++i) {
-      std::vector<int32_t> complete;
-      for (const BrokerId id : topic->partitions[i].isr) complete.push_back(id.v);
-      for (const BrokerId id : topic->partitions[i].elr) complete.push_back(id.v);
-      if (!contains(complete, node.v))
-        out.push_back(fmt::format("{}-{} ({})", name, i, fmt::join(complete, ", ")));
-    }
-  });
-  return out;
-}
+/// The metadata log of a stopped node.
+struct StoredMetadata {
+  std::string directory;
+  std::unique_ptr<io::DirectoryLock> lock;
+  BrokerId node;
+  ledger::MetadataVerdict log;
 
-std::string text_of_recovery(const ledger::MetadataVerdict& metadata, BrokerId node, bool done) {
-  std::string out = fmt::format(
-      "node {} has the metadata up to entry {} of term {}: {} topics, {} brokers\n"
-      "what may be lost:\n"
-      "  - changes of the metadata after that entry: topics, partitions, settings, ACLs, users, and leader\n"
-      "    changes, together with the records that this node did not get after them\n"
-      "  - with durability=replicated, the newest records, if this node's machine has crashed or lost "
-      "power\n",
-      node.v, metadata.index.v, metadata.term.v, metadata.image.topics().size(),
-      metadata.image.brokers().size());
-  const std::vector<std::string> elsewhere = complete_only_elsewhere(metadata.image, node);
-  if (!elsewhere.empty()) {
-    const size_t named = std::min(elsewhere.size(), kPartitionsNamed);
-    out += fmt::format(
-        "  - records of {} for which this node is not in sync; each stays without a leader until "
-        "one\n"
-        "    of the brokers in parentheses is back with its disk: {}{}\n",
-        counted(elsewhere.size(), "partition"), fmt::join(std::span(elsewhere).first(named), ", "),
-        named < elsewhere.size() ? ", and more (--json lists all)" : "");
+  std::string text() const {
+    return fmt::format("node {} has the metadata up to entry {} of term {}: {}, {}\n", node.v, log.index.v,
+                       log.term.v, counted(log.image.topics().size(), "topic"),
+                       counted(log.image.brokers().size(), "broker"));
   }
-  if (done) {
-    return out + fmt::format(
-                     "node {} is now the only voter. Start it, and the nodes that have their disks. Run "
-                     "`millrace partition list "
-                     "--leaderless` before you start a node with an empty directory "
-                     "(docs/operating/recovery.md); then "
-                     "`millrace cluster replace NODE` for each former voter\n",
-                     node.v);
+  Json json(bool done) const {
+    return {{"node", node.v},
+            {"term", log.term.v},
+            {"entry", log.index.v},
+            {"topics", log.image.topics().size()},
+            {"done", done}};
   }
-  return out +
-         "nothing was changed. Run this on every node that still has its disk. Then repeat it with --yes on "
-         "ONE of them: the one with the highest term, and in that term the highest entry\n";
-}
+};
 
-Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options, Output output,
-                                std::string& out) {
-  const std::string path = without_slash(options.path);
+Result<StoredMetadata> read_metadata(io::Disk& disk, const std::string& directory) {
+  const std::string path = without_slash(directory);
   const std::string log = io::join_path(path, ledger::kMetadataLogDirectory);
   if (!disk.exists(io::join_path(path, ledger::kFoundingFile)) || !disk.exists(log))
     return Error(ErrorCode::not_found, path + " has no metadata log: name the first directory of log.dirs");
-  TRY_ASSIGN(const auto lock, lock_against_broker(disk, path, "stop the node first"));
+  TRY_ASSIGN(auto lock, lock_against_broker(disk, path, "stop the node first"));
   TRY_ASSIGN(const Bytes properties, disk.read_file(io::join_path(path, "meta.properties"), kPropertiesMax));
   TRY_ASSIGN(const log::MetaProperties meta, log::parse_meta_properties(as_text(properties)));
-  TRY_ASSIGN(const ledger::MetadataVerdict metadata, ledger::verify_metadata_log(disk, log));
+  TRY_ASSIGN(ledger::MetadataVerdict metadata, ledger::verify_metadata_log(disk, log));
   if (metadata.index == LogIndex(0))
     return Error(ErrorCode::not_found, log + " is empty: use a node that still has its disk");
   if (metadata.findings.damages > 0)
     return Error(ErrorCode::corrupt, log + " is damaged: see `millrace verify disk`, and use another node");
+  return StoredMetadata{path, std::move(lock), meta.node_id, std::move(metadata)};
+}
+
+constexpr const char* kLostMetadata =
+    "  - changes of the metadata after that entry: topics, partitions, moves, settings, ACLs and users\n";
+constexpr const char* kAfterNewQuorum =
+    "Start it, and then the other nodes. Each partition gets a leader when the brokers of all its replicas\n"
+    "are back; `millrace partition elect --unclean --all --dry-run` shows which are missing.\n";
+
+Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options, Output output,
+                                std::string& out) {
+  TRY_ASSIGN(const StoredMetadata stored, read_metadata(disk, options.path));
+  if (output == Output::text) {
+    TRY(print(stored.text() + "what may be lost:\n" + kLostMetadata +
+              "  - records that are on no remaining disk; each partition continues from its best replica\n"));
+  }
+  if (options.yes) {
+    TRY(ledger::recover_quorum(disk, io::PosixClock(), stored.directory, stored.node,
+                               io::PosixRandom().uuid()));
+    out = fmt::format(
+        "node {} is now the only voter.\n{}Then run `millrace cluster replace NODE` for each other former "
+        "voter.\n",
+        stored.node.v, kAfterNewQuorum);
+  } else {
+    out =
+        "nothing was changed. Run this on every node that still has its disk, the brokers included. Then "
+        "repeat it\n"
+        "with --yes on ONE of them: the one with the highest term, and in that term the highest entry\n";
+  }
+  if (output == Output::json) out = render_json(stored.json(options.yes));
+  return ExitCode::ok;
+}
+
+Result<ExitCode> accept_backup(io::Disk& disk, const DiskAcceptBackup& options, Output output,
+                               std::string& out) {
+  TRY_ASSIGN(const StoredMetadata stored, read_metadata(disk, options.path));
+  TRY_ASSIGN(const ledger::StoredIdentity identity, ledger::read_stored_identity(disk, stored.directory));
+  const bool only_voter = identity.votes_alone(stored.node);
+  if (output == Output::text) {
+    std::string losses =
+        "  - records that were written after the backup, unless another replica still has them\n";
+    if (only_voter) {
+      losses += kLostMetadata;
+      losses +=
+          "    (if a broker still has its current disk, `millrace disk recover-quorum` there keeps them)\n";
+    }
+    TRY(print(stored.text() + "what may be lost:\n" + losses));
+  }
   if (options.yes)
-    TRY(ledger::recover_quorum(disk, io::PosixClock(), path, meta.node_id, io::PosixRandom().uuid()));
-  out = output == Output::json
-            ? render_json({{"node", meta.node_id.v},
-                           {"term", metadata.term.v},
-                           {"entry", metadata.index.v},
-                           {"topics", metadata.image.topics().size()},
-                           {"not_in_sync", complete_only_elsewhere(metadata.image, meta.node_id)},
-                           {"done", options.yes}})
-            : text_of_recovery(metadata, meta.node_id, options.yes);
+    TRY(ledger::accept_backup(disk, io::PosixClock(), stored.directory, stored.node,
+                              io::PosixRandom().uuid()));
+
+  if (output == Output::json) {
+    out = render_json(stored.json(options.yes));
+  } else if (!options.yes) {
+    out = "nothing was changed; repeat the command with --yes to accept the backup\n";
+  } else if (only_voter) {
+    out = fmt::format("the backup is accepted, and node {} is the only voter of a new quorum.\n{}",
+                      stored.node.v, kAfterNewQuorum);
+  } else {
+    out = fmt::format(
+        "the backup is accepted. If node {0} was a voter, it has no vote until you run `millrace cluster "
+        "replace {0}`.\n"
+        "If half of the voters or more were restored, first run `millrace disk recover-quorum DIR --yes` on "
+        "ONE\n"
+        "node: the one with the highest term, and in that term the highest entry.\n",
+        stored.node.v);
+  }
   return ExitCode::ok;
 }
 
@@ -581,6 +609,11 @@ ExitCode run(const DiskAdopt& options, const CommandContext& context) {
 ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context) {
   return on_this_disk(
       context, [&](io::Disk& d, Output o, std::string& s) { return recover_quorum(d, options, o, s); });
+}
+
+ExitCode run(const DiskAcceptBackup& options, const CommandContext& context) {
+  return on_this_disk(context,
+                      [&](io::Disk& d, Output o, std::string& s) { return accept_backup(d, options, o, s); });
 }
 
 }  // namespace millrace::cli

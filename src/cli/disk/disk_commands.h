@@ -1,5 +1,5 @@
 // Commands that work directly on data directories: check all files, remove damaged data, adopt a partition
-// from another cluster, recover the metadata quorum. They need no broker, and refuse a directory that a running broker has locked.
+// from another cluster, recover the metadata quorum, accept a backup. They need no broker, and refuse a directory that a running broker has locked.
 #pragma once
 
 #include <cstdint>
@@ -44,12 +44,18 @@ struct DiskRecoverQuorum {
   bool yes = false;  // false: only say what would happen
 };
 
+struct DiskAcceptBackup {
+  std::string path;  // the data directory with the metadata log
+  bool yes = false;  // false: only say what would happen
+};
+
 /// Exit code `damaged` if any damage is found.
 ExitCode run(const VerifyDisk& options, const CommandContext& context);
 ExitCode run(const DiskAcceptNew& options, const CommandContext& context);
 ExitCode run(const DiskRepair& options, const CommandContext& context);
 ExitCode run(const DiskAdopt& options, const CommandContext& context);
 ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context);
+ExitCode run(const DiskAcceptBackup& options, const CommandContext& context);
 
 // These functions run three of the commands on a given io::Disk, so that tests can call them. `out` gets the
 // text for standard output.

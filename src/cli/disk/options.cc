@@ -85,6 +85,15 @@ void add_disk(CommandTable& table) {
     c->add_flag("-y,--yes", o.yes, "Do it; without this the command only says what may be lost");
     table.add_output(c);
   }
+  {
+    auto& o = table.make_options<DiskAcceptBackup>();
+    CLI::App* c = table.command(*disk, "accept-backup",
+                                "Let a node start from directories that were restored from a backup",
+                                [&table, &o] { return cli::run(o, table.context()); });
+    c->add_option("directory", o.path, "The first directory of log.dirs")->required()->type_name("DIR");
+    c->add_flag("-y,--yes", o.yes, "Do it; without this the command only says what may be lost");
+    table.add_output(c);
+  }
   auto& o = table.make_options<DiskAdopt>();
   CLI::App* c =
       table.command(*disk, "adopt", "Assign a partition directory that was copied from elsewhere to a topic",

@@ -133,10 +133,24 @@ void add_partition(CommandTable& table) {
     CLI::App* c = table.waiting_command(*partition, "elect", "Elect leaders", o);
     c->add_option("partitions", o.partitions, "Partitions (default: all that need an election)")
         ->type_name("TOPIC[:0,3]...");
-    CLI::Option* unclean =
-        c->add_flag("--unclean", o.unclean, "Elect any replica if none is in sync: records may be lost");
+    CLI::Option* unclean = c->add_flag(
+        "--unclean", o.unclean, "If no replica is in sync, elect the best live one: records may be lost");
+    c->add_flag("--all", o.all, "With --unclean: every partition that has no leader")
+        ->needs(unclean)
+        ->excludes("partitions");
+    c->add_flag("--dry-run", o.dry_run, "With --unclean: only show the replicas and what would be lost")
+        ->needs(unclean);
     c->add_flag("--preferred", o.preferred, "Elect the preferred replica (the default)")->excludes(unclean);
     add_yes(c, o.yes);
+  }
+  {
+    auto& o = table.make_options<PartitionReset>();
+    CLI::App* c = table.waiting_command(*partition, "reset",
+                                        "Start a partition empty, after all its replicas were lost", o);
+    c->add_option("partitions", o.partitions, "Partitions; those that work are left as they are")
+        ->required()
+        ->type_name("TOPIC[:0,3]...");
+    c->add_flag("-y,--yes", o.yes, "Do it; without this the command only says what would be lost");
   }
   auto& o = table.make_options<PartitionList>();
   CLI::App* c = table.waiting_command(*partition, "list", "Show partitions", o);

@@ -89,6 +89,67 @@ ExitCode cancel(Session& session, const PartitionReassign& options, const Comman
   return show(table, context, code);
 }
 
+using ChosenPartitions = std::optional<std::vector<TopicPartition>>;  // nullopt: all that need an election
+
+/// Says which replicas would be elected and what would be lost: as the command's result if `is_result`, otherwise
+/// on standard error. `which` then names the partitions that were shown, so that no other one is changed.
+ExitCode preview(Session& session, ChosenPartitions& which, wire::ElectionType type, bool is_result,
+                 const CommandContext& context) {
+  const auto elections = elect_leaders(session, which, type, session.mono_ms() + context.wait_ms);
+  if (!elections.ok()) return fail(elections.error());
+  which.emplace();
+  Json rows = Json::array();
+  std::string text;
+  for (const client::Election& e : *elections) {
+    which->push_back(e.partition);
+    const bool possible = e.error == ErrorCode::none;
+    const std::string line = fmt::format("{}: {}", client::to_string(e.partition), printable(e.message));
+    if (!is_result && possible) complain(line);
+    text += line + "\n";
+    rows.push_back({{"topic", e.partition.topic},
+                    {"partition", e.partition.partition},
+                    {"possible", possible},
+                    {"description", e.message}});
+  }
+  if (!is_result) return ExitCode::ok;
+  if (text.empty()) text = "every partition has a leader\n";
+  const Status printed = print(context.output == Output::json ? render_json(rows) : text);
+  return printed.ok() ? ExitCode::ok : fail(printed.error());
+}
+
+ExitCode elect(Session& session, const ChosenPartitions& which, wire::ElectionType type,
+               const CommandContext& context) {
+  const int64_t deadline = session.mono_ms() + context.wait_ms;
+  auto elections = [&] {
+    const ProgressLine line("electing leaders");
+    return elect_leaders(session, which, type, deadline);
+  }();
+  if (!elections.ok()) return fail(elections.error());
+  const auto state = with_retries(session, deadline, [&] { return session.metadata(std::nullopt); });
+  if (!state.ok()) return fail(state.error());
+  std::sort(elections->begin(), elections->end(),
+            [](const client::Election& a, const client::Election& b) { return a.partition < b.partition; });
+  ExitCode code = ExitCode::ok;
+  Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"leader", "LEADER"}, {"elected", "ELECTED"}});
+  for (const client::Election& e : *elections) {
+    const bool not_needed = e.error == ErrorCode::election_not_needed;
+    if (e.error != ErrorCode::none && !not_needed) {
+      const ExitCode bad = fail_about(client::to_string(e.partition), Error(e.error, e.message));
+      if (code == ExitCode::ok) code = bad;
+    }
+    const client::TopicInfo* topic = state->topic(e.partition.topic);
+    const client::PartitionInfo* p = topic == nullptr ? nullptr : topic->partition(e.partition.partition);
+    table.add({e.partition.topic, int64_t{e.partition.partition},
+               p == nullptr || p->leader < 0 ? Cell() : Cell(int64_t{p->leader}),
+               e.error == ErrorCode::none});
+  }
+  if (table.size() == 0 && context.output == Output::text) {
+    complain("no partition needs an election");
+    return code;
+  }
+  return show(table, context, code);
+}
+
 }  // namespace
 
 ExitCode run(const PartitionReassign& options, const CommandContext& context) {
@@ -172,50 +233,41 @@ ExitCode run(const PartitionReassign& options, const CommandContext& context) {
 }
 
 ExitCode run(const PartitionElect& options, const CommandContext& context) {
-  if (options.unclean) {
-    if (options.partitions.empty())
-      return fail(Error(ErrorCode::invalid_argument, "--unclean can lose records: name the partitions"));
-    const Status sure = confirm(options.yes, "records that exist only on unreachable replicas will be lost");
-    if (!sure.ok()) return fail(sure.error());
-  }
-  auto opened = Session::open(context.connection);
-  if (!opened.ok()) return fail(opened.error());
-  Session& session = **opened;
-  std::optional<std::vector<TopicPartition>> which;
+  if (options.unclean && options.partitions.empty() && !options.all)
+    return fail(
+        Error(ErrorCode::invalid_argument, "--unclean can lose records: name the partitions, or use --all"));
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  ChosenPartitions which;
   if (!options.partitions.empty()) {
-    auto named = partitions_named(session, options.partitions);
+    auto named = partitions_named(**session, options.partitions);
     if (!named.ok()) return fail(named.error());
     which = std::move(*named);
   }
-  const int64_t deadline = session.mono_ms() + context.wait_ms;
-  auto elections = [&] {
-    const ProgressLine line("electing leaders");
-    return elect_leaders(session, which, options.unclean, deadline);
-  }();
-  if (!elections.ok()) return fail(elections.error());
-  const auto state = with_retries(session, deadline, [&] { return session.metadata(std::nullopt); });
-  if (!state.ok()) return fail(state.error());
-  std::sort(elections->begin(), elections->end(),
-            [](const client::Election& a, const client::Election& b) { return a.partition < b.partition; });
-  ExitCode code = ExitCode::ok;
-  Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"leader", "LEADER"}, {"elected", "ELECTED"}});
-  for (const client::Election& e : *elections) {
-    const bool not_needed = e.error == ErrorCode::election_not_needed;
-    if (e.error != ErrorCode::none && !not_needed) {
-      const ExitCode bad = fail_about(client::to_string(e.partition), Error(e.error, e.message));
-      if (code == ExitCode::ok) code = bad;
-    }
-    const client::TopicInfo* topic = state->topic(e.partition.topic);
-    const client::PartitionInfo* p = topic == nullptr ? nullptr : topic->partition(e.partition.partition);
-    table.add({e.partition.topic, int64_t{e.partition.partition},
-               p == nullptr || p->leader < 0 ? Cell() : Cell(int64_t{p->leader}),
-               e.error == ErrorCode::none});
-  }
-  if (table.size() == 0 && context.output == Output::text) {
-    complain("no partition needs an election");
-    return code;
-  }
-  return show(table, context, code);
+  if (!options.unclean) return elect(**session, which, wire::ElectionType::preferred, context);
+
+  const ExitCode shown =
+      preview(**session, which, wire::ElectionType::unclean_preview, options.dry_run, context);
+  if (shown != ExitCode::ok || options.dry_run) return shown;
+  if (const Status sure = confirm(options.yes, "an unclean election"); !sure.ok()) return fail(sure.error());
+  return elect(**session, which, wire::ElectionType::unclean, context);
+}
+
+ExitCode run(const PartitionReset& options, const CommandContext& context) {
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  auto named = partitions_named(**session, options.partitions);
+  if (!named.ok()) return fail(named.error());
+  ChosenPartitions which = std::move(*named);
+
+  const ExitCode shown = preview(**session, which, wire::ElectionType::reset_preview, !options.yes, context);
+  if (shown != ExitCode::ok) return shown;
+  complain(
+      "offsets that consumer groups have committed for a reset partition become invalid: see \"millrace "
+      "group reset-offsets\"");
+  if (options.yes) return elect(**session, which, wire::ElectionType::reset, context);
+  complain("nothing was changed; repeat the command with --yes to do it");
+  return ExitCode::ok;
 }
 
 ExitCode run(const PartitionList& options, const CommandContext& context) {

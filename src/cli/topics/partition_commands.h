@@ -20,7 +20,14 @@ struct PartitionElect {
   std::vector<std::string> partitions;  // TOPIC or TOPIC:P; empty: all partitions that need an election
   bool preferred = false;               // the default
   bool unclean = false;
+  bool all = false;  // with `unclean`: every partition without a leader
+  bool dry_run = false;
   bool yes = false;
+};
+
+struct PartitionReset {
+  std::vector<std::string> partitions;  // TOPIC or TOPIC:P
+  bool yes = false;                     // false: only say what would be lost
 };
 struct PartitionList {
   bool reassigning = false;
@@ -30,6 +37,7 @@ struct PartitionList {
 
 ExitCode run(const PartitionReassign& options, const CommandContext& context);
 ExitCode run(const PartitionElect& options, const CommandContext& context);
+ExitCode run(const PartitionReset& options, const CommandContext& context);
 ExitCode run(const PartitionList& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -23,6 +23,7 @@ WireResource wire_resource(const ConfigResource& r) {
   if (!r.topic.empty()) return {kTopicResource, r.topic, Target::any()};
   if (!r.group.empty()) return {kGroupResource, r.group, Target::any()};
   if (r.broker_default) return {kBrokerResource, "", Target::any()};
+  if (r.through_any_broker) return {kBrokerResource, std::to_string(r.broker), Target::any()};
   // Only the broker itself can answer with its static configuration.
   return {r.loggers ? kLoggerResource : kBrokerResource, std::to_string(r.broker), Target::broker(r.broker)};
 }

@@ -12,7 +12,8 @@ struct ConfigResource {
   int32_t broker = -1;
   bool broker_default = false;
   std::string group{};
-  bool loggers = false;  // with `broker`: its log levels
+  bool loggers = false;             // with `broker`: its log levels
+  bool through_any_broker = false;  // with `broker`: for a change that must also work while it is down
 };
 
 /// Keys with their new values; nullopt restores the default.

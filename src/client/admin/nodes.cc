@@ -1,5 +1,7 @@
 #include "client/admin/nodes.h"
 
+#include "client/admin/configs.h"
+#include "client/admin/log_dirs.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/remove_raft_voter.h"
 #include "wire/messages/unregister_broker.h"
@@ -40,6 +42,25 @@ Status unregister_broker(Session& session, int32_t broker, int64_t deadline_mono
   wire::UnregisterBrokerRequest request;
   request.broker_id = broker;
   return change_node(session, request, ErrorCode::broker_id_not_registered, deadline_mono_ms);
+}
+
+Status set_cordoned(Session& session, int32_t broker, bool cordoned, int64_t deadline_mono_ms) {
+  const ConfigChanges change{
+      {"cordoned.log.dirs", cordoned ? std::optional<std::string>("*") : std::nullopt}};
+  return with_retries(session, deadline_mono_ms, [&] {
+    return change_configs(session, {.broker = broker, .through_any_broker = true}, change);
+  });
+}
+
+// If a broker does not answer, the controller still rejects moves to it.
+Layout plannable_layout(Session& session, const ClusterState& state) {
+  Layout layout = state.layout();
+  for (auto& [id, broker] : layout.brokers) {
+    if (!broker.alive) continue;
+    const Result<LogDirs> directories = describe_log_dirs(session, id, PartitionsByTopic());
+    if (directories.ok() && !directories->empty() && directories->front().is_cordoned) broker.alive = false;
+  }
+  return layout;
 }
 
 }  // namespace millrace::client

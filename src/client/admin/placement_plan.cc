@@ -301,9 +301,11 @@ Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leav
     }
     if (!best) {
       const PlacedPartition& p = layout.partitions[i];
-      return Error(ErrorCode::invalid_replication_factor,
-                   fmt::format("{}-{} has {} replicas, but without broker {} only {} brokers are alive",
-                               p.topic, p.partition, p.replicas.size(), leaving, board.living().size()));
+      return Error(
+          ErrorCode::invalid_replication_factor,
+          fmt::format(
+              "{}-{} has {} replicas, but without broker {} only {} brokers are alive and not drained",
+              p.topic, p.partition, p.replicas.size(), leaving, board.living().size()));
     }
     const bool led = board.replicas(i).front() == leaving;
     board.replace(i, leaving, *best);

@@ -17,6 +17,9 @@ constexpr int64_t kLookEveryMs = 100;
 // Before that, the metadata may be outdated.
 constexpr int64_t kDisplacedMs = 5'000;
 
+// Longer than a restart of the leader's broker usually takes.
+constexpr int64_t kLeaderlessMs = 30'000;
+
 enum class Stage : uint8_t { pending, moving, done, failed };
 
 struct Item {
@@ -24,6 +27,7 @@ struct Item {
   TopicPartition partition;
   Stage stage = Stage::pending;
   int64_t astray_since_ms = -1;
+  int64_t leaderless_since_ms = -1;
   Error error{ErrorCode::none};
 };
 
@@ -64,6 +68,16 @@ Result<std::map<TopicPartition, Error>> alter(Session& session, const std::vecto
   return out;
 }
 
+/// Gives up waiting for a move that has no leader to copy from.
+void check_leader(Item& item, const PartitionInfo* partition, int64_t now_ms) {
+  if (partition == nullptr || partition->leader >= 0 || item.leaderless_since_ms < 0)
+    item.leaderless_since_ms = now_ms;
+  if (now_ms - item.leaderless_since_ms < kLeaderlessMs) return;
+  item.stage = Stage::failed;
+  item.error = Error(ErrorCode::leader_not_available,
+                     "the partition has no leader; the move continues when it has one");
+}
+
 /// Updates the stage of a move from the present state of the cluster.
 void look_at(Item& item, const ClusterState& state, int64_t now_ms) {
   if (item.stage == Stage::done || item.stage == Stage::failed) return;
@@ -76,7 +90,10 @@ void look_at(Item& item, const ClusterState& state, int64_t now_ms) {
   const auto move = state.moves.find(item.partition);
   if (move != state.moves.end()) {
     const bool ours = move->second.target() == item.move->to;
-    if (ours) item.stage = Stage::moving;
+    if (ours) {
+      item.stage = Stage::moving;
+      check_leader(item, topic->partition(item.partition.partition), now_ms);
+    }
     if (ours || item.stage == Stage::pending) {
       item.astray_since_ms = -1;
       return;
@@ -182,11 +199,10 @@ Result<std::vector<std::pair<TopicPartition, Error>>> cancel_moves(
 
 Result<std::vector<Election>> elect_leaders(Session& session,
                                             const std::optional<std::vector<TopicPartition>>& which,
-                                            bool unclean, int64_t deadline_mono_ms) {
-  constexpr int8_t kUnclean = 1;
+                                            wire::ElectionType type, int64_t deadline_mono_ms) {
   const auto ask = [&]() -> Result<std::vector<Election>> {
     wire::ElectLeadersRequest request;
-    request.election_type = unclean ? kUnclean : int8_t{0};
+    request.election_type = static_cast<int8_t>(type);
     request.topic_partitions.reset();
     if (which) {
       request.topic_partitions.emplace();

@@ -9,6 +9,7 @@
 
 #include "client/admin/cluster_state.h"
 #include "client/admin/placement_plan.h"
+#include "wire/election_type.h"
 
 namespace millrace::client {
 
@@ -46,6 +47,6 @@ struct Election {
 /// Elects leaders for `which` (nullopt: all partitions that need an election). Errors: as for carry_out().
 Result<std::vector<Election>> elect_leaders(Session& session,
                                             const std::optional<std::vector<TopicPartition>>& which,
-                                            bool unclean, int64_t deadline_mono_ms);
+                                            wire::ElectionType type, int64_t deadline_mono_ms);
 
 }  // namespace millrace::client

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "log/inspect/set_aside.h"
 #include "partition/local_replica.h"
 #include "partition/replication/log_truncation.h"
 #include "partition/write/append_gate.h"
@@ -54,6 +55,20 @@ void FollowerRole::follow(LeaderEpoch epoch, BrokerId leader) {
     local_.watches().rearm_fetcher();
   }
   local_.notify(std::move(notices));
+}
+
+bool FollowerRole::may_have_lost_records(LeaderEpoch unclean_epoch) const {
+  const std::lock_guard lock(local_.mutex());
+  const LeaderEpoch last = local_.local_log_locked().last_epoch;
+  const bool agrees_with_leader =
+      noted_in_sync() && unclean_epoch_.load(std::memory_order_relaxed) == unclean_epoch;
+  return !agrees_with_leader && last != kNoLeaderEpoch && last < unclean_epoch;
+}
+
+std::optional<replica::LocalLog> FollowerRole::local_log() const {
+  const std::lock_guard lock(local_.mutex());
+  if (log_.offline() || local_.stopped() == ErrorCode::kafka_storage_error) return std::nullopt;
+  return local_.local_log_locked();
 }
 
 void FollowerRole::set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag) {
@@ -186,6 +201,27 @@ std::optional<Offset> FollowerRole::take_moved_start() {
   return log_->log_start_offset();
 }
 
+// After a crash the high watermark is too low to show which records were committed. So everything is kept that
+// was written before an unclean election.
+Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) {
+  const Offset from = step.reset_to ? log.log_start_offset() : *step.truncate_to;
+  const Offset end = log.log_end_offset();
+  if (from >= end || step.reset_to >= end) return {};  // the leader's retention has passed this log
+  const bool before_unclean = log.epochs().epoch_of(from) < unclean_epoch_.load(std::memory_order_relaxed);
+  owes_set_aside_ = owes_set_aside_ || step.lost_committed || before_unclean;
+  if (!owes_set_aside_) return {};
+
+  const Result<std::string> copy = log::set_aside(*local_.env().disk, log, log_.path(), from);
+  if (copy.code() == ErrorCode::corrupt) log_.mark_damaged();  // then the whole log is renamed
+  TRY(copy);
+  owes_set_aside_ = false;
+  local_.env().trace.error(
+      "{}: offsets {} to {} are removed from this replica, although the leader may lack them; a copy is in "
+      "{}",
+      log_.name().text(), from.v, end.v - 1, *copy);
+  return {};
+}
+
 void FollowerRole::cut_log(Now now) {
   Notices notices;
   if (const std::optional<Offset> start = take_moved_start()) {
@@ -213,6 +249,7 @@ void FollowerRole::cut_log(Now now) {
   const auto work = [&](log::Log& l, Offset& cut_at) -> Status {
     before = l.log_end_offset();
     ended_in = l.epochs().latest_epoch();
+    TRY(set_aside_before(step, l));
     TRY(step.reset_to ? truncation.restart(l, *step.reset_to, now, cut_at)
                       : truncation.truncate(l, *step.truncate_to, now, cut_at));
     if (step.append) {

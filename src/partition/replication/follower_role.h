@@ -49,6 +49,14 @@ class FollowerRole {
   void note_in_sync(bool in_sync) { in_sync_.store(in_sync, std::memory_order_relaxed); }
   bool noted_in_sync() const { return in_sync_.load(std::memory_order_relaxed); }
 
+  /// Records meta::Partition::unclean_epoch. Call it before follow(). From any loop.
+  void note_unclean_epoch(LeaderEpoch epoch) { unclean_epoch_.store(epoch, std::memory_order_relaxed); }
+  LeaderEpoch unclean_epoch() const { return unclean_epoch_.load(std::memory_order_relaxed); }
+  /// Whether this replica may have committed records that the partition lost in `unclean_epoch`.
+  bool may_have_lost_records(LeaderEpoch unclean_epoch) const;
+  /// The offsets of the log; nullopt if it has failed.
+  std::optional<replica::LocalLog> local_log() const;
+
   /// Sets the fetcher of this partition. The fetcher is notified on its loop when there is a new durable end
   /// (end of the synced records) to report to the leader. A fetch in flight, perhaps by an earlier fetcher or
   /// to an earlier leader, is given up and sent again.
@@ -80,6 +88,7 @@ class FollowerRole {
     Bytes records;                       // for step.append
   };
   std::optional<Offset> take_moved_start();
+  Status set_aside_before(const replica::Step& step, log::Log& log);
   std::optional<replica::FetchPosition> with_recorded_start(
       std::optional<replica::FetchPosition> position) const;
   Result<log::AppendResult> append_followed(log::Log& log, ByteView records, Now now) const;
@@ -92,6 +101,8 @@ class FollowerRole {
   bool start_unrecorded_ =
       false;  // the log start offset has advanced only in memory; under the partition's lock
   std::atomic<bool> in_sync_ = false;
+  std::atomic<LeaderEpoch> unclean_epoch_ = kNoLeaderEpoch;
+  bool owes_set_aside_ = false;  // an attempt has failed; under LocalReplica::files_mutex()
 };
 
 }  // namespace millrace::partition

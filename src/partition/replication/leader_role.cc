@@ -15,6 +15,14 @@ Status LeaderRole::lead(const Leadership& leadership) {
   // With other replicas the log must stay open, because they fetch from it.
   if (leadership.replicas > 1) TRY(rest_.open(true));
   const auto refusal_locked = [&]() -> Status {
+    // New records would have a lower epoch than those before them, and the next recovery would remove them.
+    if (const LeaderEpoch last = local_.local_log_locked().last_epoch; last > leadership.epoch) {
+      return Error(
+          ErrorCode::unknown_leader_epoch,
+          fmt::format("the log has leader epoch {}, but the metadata only {}. If they were restored, see "
+                      "\"Restoring a backup\" in docs/operating/recovery.md",
+                      last.v, leadership.epoch.v));
+    }
     if (leadership.epoch >= local_.epoch_locked() && contains(leadership.isr, local_.env().self)) return {};
     return Error(
         ErrorCode::not_leader_or_follower,

@@ -186,6 +186,7 @@ def operate(cluster):
     assert json.loads(said)["partitions_moved"] > 0, f"partitions were moved: {said}"
     assert_becomes(lambda: load(cluster)[3], (0, 0), "nothing is there")
     assert json.loads(cluster.tool("cluster", "drain", "3", "--json")[1])["partitions_moved"] == 0, "again: nothing to do"
+    assert cluster.tool("cluster", "undrain", "3")[0] == OK
     assert cluster.tool("cluster", "rebalance")[0] == OK, "the load is spread again"
     assert eventually(lambda: is_even(cluster)), f"evenly: {load(cluster)}"
 
@@ -284,8 +285,9 @@ def by_chance(cluster, operations, seed):
             code, why = decommission(cluster, dice.choice(extra))
             good = code == OK
         elif what == "drain":
-            code, _, why = cluster.tool("cluster", "drain", str(dice.choice(list(cluster.nodes))), "--timeout", "60")
-            good = code == OK
+            drained = str(dice.choice(list(cluster.nodes)))
+            code, _, why = cluster.tool("cluster", "drain", drained, "--timeout", "60")
+            good = code == OK and cluster.tool("cluster", "undrain", drained)[0] == OK
         elif what == "rebalance":
             code, _, why = cluster.tool("cluster", "rebalance", "--timeout", "60")
             good = code == OK

@@ -171,6 +171,7 @@ TEST_CASE("leaders are elected from the ISR, then from those eligible, then as t
     REQUIRE(c.alter("t", 0, {1, 2}).outcome.ok());
     c.crash(2);
     c.crash(1);
+    (void)c.heartbeat(3);
     CHECK(c.partition("t").leader == BrokerId(3));
     CHECK(c.partition("t").leader_recovering);
   }
@@ -181,7 +182,6 @@ TEST_CASE("leaders are elected from the ISR, then from those eligible, then as t
     c.crash(1);
     (void)c.pass(0);
     REQUIRE(c.set_config({meta::ResourceType::topic, "t"}, "unclean.leader.election.enable", "true").ok());
-    c.live(299'000, {3});
     CHECK(c.partition("t").leader == kNoBroker);
     c.live(1000, {3});
     CHECK(c.partition("t").leader == BrokerId(3));

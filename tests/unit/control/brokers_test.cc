@@ -87,11 +87,10 @@ TEST_CASE("producer ids are given in blocks that never overlap") {
   const auto first = f.run(AllocateProducerIds{BrokerId(1), epoch});
   const auto second = f.run(AllocateProducerIds{BrokerId(2), f.image().broker(BrokerId(2))->epoch});
   REQUIRE(first.outcome.ok());
-  CHECK(first.first == ProducerId(0));
   CHECK(first.count == Controller::kProducerIdBlock);
-  CHECK(second.first == ProducerId(Controller::kProducerIdBlock));
+  CHECK(second.first == first.first + Controller::kProducerIdBlock);
   CHECK(f.run(AllocateProducerIds{BrokerId(1), epoch + 1}).outcome.error == ErrorCode::stale_broker_epoch);
   CHECK(f.run(AllocateProducerIds{BrokerId(9), epoch}).outcome.error == ErrorCode::broker_id_not_registered);
-  f.apply({meta::ProducerIdsRecord{BrokerId(1), epoch, ProducerId(INT64_MAX - 10)}});
+  f.apply({meta::ProducerIdsRecord{BrokerId(1), epoch, ProducerId((int64_t{1} << 53) - 10)}});
   CHECK(f.run(AllocateProducerIds{BrokerId(1), epoch}).outcome.error == ErrorCode::unknown_server_error);
 }

@@ -28,6 +28,14 @@ std::vector<BrokerRequest> every_request() {
   r.damaged = {{uuid_of(6), PartitionId(0)}, {uuid_of(6), PartitionId(9)}, {uuid_of(7), PartitionId(1)}};
   r.unsynced = {{uuid_of(8), PartitionId(2)}};
   r.min_insync_replicas = 2;
+  r.restored = true;
+  BrokerHeartbeat with_logs;
+  with_logs.logs = std::vector<LogReport>{{{uuid_of(2), PartitionId(3)},
+                                           LeaderEpoch(9),
+                                           LogReport::State::open,
+                                           LeaderEpoch(7),
+                                           Offset(1),
+                                           Offset(5)}};
   RegisterBroker bare;
   bare.id = BrokerId(0);
   return {r,
@@ -42,6 +50,7 @@ std::vector<BrokerRequest> every_request() {
           BrokerUnreachable{BrokerId(1), BrokerEpoch(2), BrokerId(3), BrokerEpoch(4)},
           AssignDirectories{BrokerId(1), BrokerEpoch(2), {{uuid_of(1), {{uuid_of(2), PartitionId(3)}}}}},
           AllocateProducerIds{BrokerId(1), BrokerEpoch(2)},
+          with_logs,
           AlterPartition{BrokerId(1),
                          BrokerEpoch(2),
                          {{uuid_of(9),

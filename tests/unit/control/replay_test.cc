@@ -23,7 +23,7 @@ TEST_CASE("the image is what the requests add up to, and reloading the log gives
     const auto below = [&random](size_t n) { return static_cast<size_t>(random() % n); };
     Fixture f(3);
     std::map<std::string, ModelTopic> model;
-    int64_t blocks = 0;
+    ProducerId unused{0};
     for (int step = 0; step < 120; ++step) {
       const std::string name = "topic-" + std::to_string(below(12));
       const bool exists = model.contains(name);
@@ -78,7 +78,8 @@ TEST_CASE("the image is what the requests add up to, and reloading the log gives
         default: {
           const BrokerId b(static_cast<int32_t>(1 + below(3)));
           const auto reply = f.run(AllocateProducerIds{b, f.image().broker(b)->epoch});
-          CHECK(reply.first == ProducerId(Controller::kProducerIdBlock * blocks++));
+          CHECK(reply.first >= unused);
+          unused = reply.first + reply.count;
         }
       }
       REQUIRE(f.image().topics().size() == model.size());

@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include "base/text.h"
+#include "client/admin/nodes.h"
 #include "client/admin/partition_health.h"
 #include "client/admin/reassignment.h"
 #include "client/admin/transactions.h"
@@ -125,13 +126,14 @@ Answer get_moves(const Call& call) {
 struct MovePlan {
   client::Layout layout;
   std::vector<client::PartitionMove> moves;
+  int32_t leaving = -1;  // the broker to drain
 };
 
 /// A drain of the body's `broker`, else a rebalance.
 Result<MovePlan> plan_moves(const Call& call) {
   TRY_ASSIGN(const int64_t leaving, call.number("broker", -1));
   TRY_ASSIGN(const client::ClusterState state, client::read_cluster(call.session()));
-  MovePlan plan{state.layout(), {}};
+  MovePlan plan{client::plannable_layout(call.session(), state), {}, static_cast<int32_t>(leaving)};
   if (leaving >= 0 && !state.brokers.contains(static_cast<int32_t>(leaving)))
     return Error(ErrorCode::not_found, fmt::format("There is no broker {}.", leaving));
   TRY_ASSIGN(plan.moves, leaving < 0 ? client::plan_rebalance(plan.layout)
@@ -158,9 +160,10 @@ Answer preview_moves(const Call& call) {
 }
 
 /// Returns the outcome as a sentence.
-Result<std::string> move_replicas(client::Session& session, const std::vector<client::PartitionMove>& moves,
-                                  ReplicaMoves& job) {
+Result<std::string> move_replicas(client::Session& session, const MovePlan& plan, ReplicaMoves& job) {
+  const std::vector<client::PartitionMove>& moves = plan.moves;
   const int64_t deadline_ms = session.mono_ms() + kMovesMsMax;
+  if (plan.leaving >= 0) TRY(client::set_cordoned(session, plan.leaving, true, deadline_ms));
   const auto progress = [&job](const std::string& line) {
     const std::lock_guard lock(job.mutex);
     if (!line.empty()) job.report = line;
@@ -170,8 +173,12 @@ Result<std::string> move_replicas(client::Session& session, const std::vector<cl
   if (!report.failed.empty())
     return fmt::format("{} of {} moves have failed: {}", report.failed.size(), moves.size(),
                        message_of(report.failed[0].second));
-  TRY(client::elect_leaders(session, std::nullopt, false, deadline_ms));
-  return fmt::format("{} of {} moves are done.", report.done, moves.size());
+  TRY(client::elect_leaders(session, std::nullopt, wire::ElectionType::preferred, deadline_ms));
+  std::string outcome = fmt::format("{} of {} moves are done.", report.done, moves.size());
+  if (plan.leaving >= 0)
+    outcome += fmt::format(" Broker {0} gets no new replicas until you run `millrace cluster undrain {0}`.",
+                           plan.leaving);
+  return outcome;
 }
 
 Answer start_moves(const Call& call) {
@@ -184,10 +191,10 @@ Answer start_moves(const Call& call) {
   const std::lock_guard lock(job.mutex);
   if (job.running) return bad_request("An earlier rebalance or drain is still running.");
   job.thread = call.console.root.environment().start_thread(
-      "console-moves", [&job, visitor = call.visitor, moves = std::move(plan.moves)] {
+      "console-moves", [&job, visitor = call.visitor, plan = std::move(plan)] {
         std::string outcome;
         const Status done = blocking::without_exceptions([&]() -> Status {
-          TRY_ASSIGN(outcome, move_replicas(visitor->session(), moves, job));
+          TRY_ASSIGN(outcome, move_replicas(visitor->session(), plan, job));
           return {};
         });
         const std::lock_guard ended(job.mutex);
