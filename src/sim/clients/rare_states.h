@@ -38,6 +38,9 @@ inline constexpr RareState kRareStates[] = {
     // mistakes of the operator
     {"empty-voter-needed", "the metadata quorum had a majority only with a voter whose disk was not mounted"},
     {"old-copy", "a node was started from an old copy of its disks"},
+    {"later-metadata-given-up", "a node had newer metadata than the one on which the quorum was recovered"},
+    {"records-set-aside", "a replica returned with committed records after an unclean election"},
+    {"partition-reset", "a partition was started empty after all its replicas were lost"},
     {"empty-among-clusters", "a node with empty disks got answers from two clusters"},
     // brokers and the controller
     {"fenced-for-silence", "the controller fenced a broker whose session timed out"},

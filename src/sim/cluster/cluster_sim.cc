@@ -23,6 +23,7 @@
 #include "sim/cluster/accidents.h"
 #include "sim/cluster/committed_ends.h"
 #include "sim/cluster/coordinated_clients.h"
+#include "sim/cluster/disasters.h"
 #include "sim/cluster/invariants.h"
 #include "sim/cluster/nemesis.h"
 #include "sim/cluster/node.h"
@@ -78,6 +79,7 @@ class ClusterRun {
     wrong_node_ = std::make_unique<WrongNode>(world_, nodes_, *nemesis_);
     accidents_ = std::make_unique<Accidents>(world_, nodes_, *nemesis_, options_.narrate && options_.verbose);
     if (found() && safety() && liveness() && final_reads()) compare_replicas();
+    if (final_ && !failed()) disaster();
     return outcome();
   }
 
@@ -597,6 +599,11 @@ class ClusterRun {
         }
       }
     }
+  }
+
+  void disaster() {
+    for (const auto& client : owned_) client->kill();
+    run_disaster(world_, nodes_, add_client<Drill>(false, nodes_), [this] { return health_problem(); });
   }
 
   ClusterSimOutcome outcome() {

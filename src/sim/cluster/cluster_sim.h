@@ -4,7 +4,7 @@
 // A run: the nodes form a quorum and the topics are created. Clients work while faults occur (safety). All
 // faults are repaired, and everything that waits must finish in bounded time (liveness). Then everything is
 // read once more, the replicas are compared, and the history is checked by the rules of check/rules.h. Some
-// invariants are checked all the time (invariants.h).
+// invariants are checked all the time (invariants.h). The run ends with one of disasters.h.
 #pragma once
 
 #include <cstdint>
