@@ -5,17 +5,15 @@ import json
 import pathlib
 import re
 import shutil
-import subprocess
 
 import pytest
 
 from lib import harness
-from lib.cluster_under_test import Cluster, Loopback, Node
-from lib.harness import BINARY, OWN_ENVIRONMENT, batch, eventually, free_ports
+from lib.cluster_under_test import Node
+from lib.harness import batch, eventually, free_ports
+from lib.recorded_clients import clock
+from lib.site import PATIENCE, Site, back_up, internal, offline, restore
 
-PATIENCE = 90  # seconds; several clusters share the machine
-REFUSED = 3
-SETTINGS = ["loops=1", "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300"]
 SECTIONS = {}
 
 
@@ -25,145 +23,6 @@ def section(heading):
         return function
 
     return register
-
-
-class Site(Cluster):
-    """A cluster, and the records that it has acknowledged."""
-
-    def __init__(self, folder, brokers=3):
-        super().__init__(folder, Loopback(), brokers, SETTINGS)
-        self.written, self.all = {}, list(self.nodes.values())
-
-    def extra(self, number, name, roles="broker,controller", settings=()):
-        """A further process, on its own ports and directory."""
-        node = Node(self, number, roles, settings)
-        node.directory, node.log_path = self.folder / f"{name}-data", self.folder / f"{name}.log"
-        self.all.append(node)
-        return node
-
-    def up(self, *nodes):
-        """Starts those that do not run, and waits until all of them serve."""
-        nodes = nodes or self.nodes.values()
-        for node in nodes:
-            if not node.runs:
-                node.spawn()
-        for node in nodes:
-            if not eventually(lambda: not node.runs or node.healthy(), PATIENCE, 0.1) or not node.runs:
-                raise RuntimeError(f"node {node.number} does not serve: {reason(node)}\n{node.log()[-1500:]}")
-
-    def down(self, *nodes):
-        for node in nodes or self.nodes.values():
-            if node.runs:
-                node.terminate(PATIENCE)
-
-    def serving(self):
-        return [n for n in self.nodes.values() if n.runs and "broker" in n.roles and n.healthy()]
-
-    def command(self, *arguments):
-        return [BINARY, *arguments, "-b", ",".join(n.address for n in self.serving())]
-
-    def voters_now(self):
-        """(leader, voters), as soon as a node says."""
-
-        def ask():
-            answers = [n.tries(n.quorum) for n in self.serving()]
-            return next(((a[1], sorted(a[2])) for a in answers if a and a[0] == 0), None)
-
-        return eventually(ask, PATIENCE, 0.1)
-
-    def roles(self):
-        """The leader of the metadata log, then the other nodes."""
-        leader = self.voters_now()[0]
-        return sorted(self.nodes.values(), key=lambda n: n.number != leader)
-
-    def at_leader(self, topic, action):
-        """Repeats `action(connection)` at the leader of partition 0 until it gives something."""
-
-        def attempt():
-            for asked in self.serving():
-                leader = self.nodes.get(asked.leaders(topic).get(0))
-                try:
-                    with leader.connect(10) as c:
-                        if result := action(c):
-                            return result
-                except (AttributeError, OSError, EOFError, RuntimeError):
-                    pass
-            return None
-
-        return eventually(attempt, PATIENCE, 0.1)
-
-    def write(self, topic="t", count=20, replicas=3):
-        if topic not in self.written:
-            if not eventually(
-                lambda: any(n.tries(lambda: n.create(topic, 1, replicas)) in (0, 36) for n in self.serving()), PATIENCE, 0.1
-            ):
-                raise RuntimeError(f"{topic} is not created")
-        known = self.written.setdefault(topic, [])
-        values = [f"{topic}-{len(known) + i}".encode() for i in range(count)]
-        if not self.at_leader(topic, lambda c: c.produce(topic, batch(values))[0] == 0):
-            raise RuntimeError(f"{topic} takes no records")
-        known += values
-
-    def has_all(self, when):
-        for topic, values in self.written.items():
-
-            def complete(c):
-                return set(values) <= {value for _, value in c.read_values(topic)}
-
-            assert self.at_leader(topic, complete), f"{when}, {topic} has its {len(values)} acknowledged records"
-
-    def in_sync(self, topic="t"):
-        def full():
-            views = [n.tries(lambda: n.metadata([topic])["topics"][topic][1]) for n in self.serving()]
-            return all(view and len(view[0][4]) == len(view[0][3]) for view in views)
-
-        return eventually(full, PATIENCE, 0.1)
-
-    def replace(self, node):
-        code, said, complaint = self.tool("cluster", "replace", str(node.number))
-        assert code == 0 and "new directory" in said, f"cluster replace {node.number}: {said + complaint}"
-
-    def survives_loss_of(self, node):
-        """The other two voters form a majority."""
-        self.in_sync()
-        node.kill()
-        self.write(f"without-{node.number}", replicas=2)
-        self.has_all(f"without node {node.number}")
-
-    def says(self, node, text):
-        assert eventually(lambda: text in reason(node), PATIENCE, 0.1), (
-            f"/health of node {node.number} says '{text}': {reason(node)}"
-        )
-
-    def refuses(self, node, text, code=REFUSED):
-        before = len(node.log())
-        node.spawn()
-        eventually(lambda: not node.runs or node.healthy(), PATIENCE, 0.1)
-        said = node.log()[before:]
-        assert node.process.poll() == code and text in said, (
-            f"node {node.number} refuses to start: '{text}': exit code {node.process.poll()}: {said[-600:]}"
-        )
-        node.kill()
-
-    def stop(self):
-        for node in self.all:
-            node.kill()
-
-
-def reason(node):
-    answer = node.tries(lambda: node.get("/health"))
-    return json.loads(answer[1]).get("reason", "") if answer else ""
-
-
-def internal(node):
-    return f"{node.host}:{node.internal}"
-
-
-def offline(*arguments):
-    done = subprocess.run(
-        [BINARY, *map(str, arguments)], env=OWN_ENVIRONMENT, capture_output=True, text=True, stdin=subprocess.DEVNULL
-    )
-    return done.returncode, done.stdout + done.stderr
 
 
 def files_of(*directories):
@@ -192,7 +51,8 @@ def generation_passed_on(site, node):
 
 @pytest.fixture
 def site(folder):
-    return Site(folder)
+    with Site(folder) as site:
+        yield site
 
 
 def test_every_procedure_of_the_page_is_run_here():
@@ -231,6 +91,7 @@ def test_not_mounted_with_a_record_of_the_directories(folder, nodes, disk):
 def test_not_mounted(site):
     site.up()
     site.write()
+    site.start_traffic()
     leader, empty, other = site.roles()
     site.down(empty)
     mount = put_aside(empty)
@@ -266,22 +127,26 @@ def test_not_mounted(site):
         eventually(lambda: c.fetch("single", 0, single)["records"], PATIENCE, 0.1)
         assert c.read_values("single", 0, single) == [(0, b"only here")], "the partition from below the mount point is back"
     site.survives_loss_of(other)
+    site.judge_traffic()
 
 
 @section("One voter lost its disk")
 def test_lost_disk(site):
     site.up()
     site.write()
+    site.start_traffic()
     site.nodes[2].lose_disk()
     site.up()
     site.replace(site.nodes[2])
     site.survives_loss_of(site.nodes[1])
+    site.judge_traffic()
 
 
 @section("The metadata log of one node is damaged")
 def test_damaged_metadata(site):
     site.up()
     site.write()
+    site.start_traffic()
     node = site.nodes[3]
     site.down(node)
     log = node.directory / "__cluster_metadata-0"
@@ -291,6 +156,7 @@ def test_damaged_metadata(site):
     site.up()
     site.replace(node)
     site.survives_loss_of(site.nodes[1])
+    site.judge_traffic()
 
 
 @section("Most voters lost their disks")
@@ -299,6 +165,7 @@ def test_lost_majority(site):
     broker = site.nodes[4] = site.extra(4, "broker", "broker")
     site.up(one, two, three)
     site.write()
+    site.start_traffic()
     with one.connect(PATIENCE) as c:
         c.create_topic("replicated", 1, 3, {"durability": "replicated"})
     site.write("replicated")
@@ -339,14 +206,116 @@ def test_lost_majority(site):
     site.write("on-all-four", replicas=4)
     assert site.in_sync("on-all-four"), "the broker that kept running takes part"
     site.survives_loss_of(one)
+    site.judge_traffic()
 
-    # Now node 1 is behind, and is the wrong choice.
-    site.down()
-    offline("disk", "recover-quorum", one.directory, "--yes")
-    site.up(one)
-    site.refuses(two, "to give up the later metadata")
-    (two.directory / "__cluster_metadata-0").rename(two.folder / "later")
-    site.up(two)
+
+def recover_on_newest(*nodes):
+    def position(node):
+        said = json.loads(offline("disk", "recover-quorum", node.directory, "--json")[1])
+        return said["term"], said["entry"]
+
+    chosen = max(nodes, key=position)
+    assert offline("disk", "recover-quorum", chosen.directory, "--yes")[0] == 0
+    return chosen
+
+
+@section("The quorum was recovered on the wrong node")
+def test_recovered_on_the_wrong_node(folder):
+    """The only controller is restored, and its brokers have newer metadata."""
+    with Site(folder, 1) as site:
+        controller, *brokers = site.separate_roles()
+        site.up()
+        site.start_traffic()
+        site.down(controller)
+        back_up(controller)
+        site.up()
+        site.write("late")
+        restore(controller)
+        (controller.directory / "generation").unlink(missing_ok=True)  # as if the copy were too young to be recognised by it
+        site.refuses(controller, "is an old copy")
+        assert offline("disk", "accept-backup", controller.directory, "--yes")[0] == 0
+        site.up(controller)
+        site.says(brokers[0], "To keep the later metadata")
+
+        site.down()
+        for name in "__cluster_metadata-0", "quorum-founding":
+            (controller.directory / name).rename(controller.folder / name)
+        chosen = recover_on_newest(*brokers)
+        controller.own = ["controller.quorum.voters=", f"controller.quorum.bootstrap.servers={internal(chosen)}"]
+        site.up()
+        site.replace(controller)
+        site.must("cluster", "remove-voter", chosen.number)
+        site.down(controller)
+        controller.own = []
+        site.up()
+        assert site.voters_now() == (1, [1])
+        site.has_all("with the brokers' metadata")
+        site.judge_traffic()
+
+
+@section("A partition has no leader")
+def test_unclean_election(folder):
+    with Site(folder, 1) as site:
+        _, emptied, behind, complete = site.separate_roles()
+        site.up()
+        site.write(count=1000)
+        site.must("partition", "reassign", "t:0=2,3,4")
+        site.start_traffic()
+        missed_since = clock()
+        site.down(behind)
+        site.write(count=1)
+        site.traffic.await_progress()
+        emptied.lose_disk()
+        complete.kill()
+        site.traffic.may_lose_since(missed_since)
+        site.up(emptied, behind)
+        assert eventually(lambda: behind.leaders("t") == {0: -1}, PATIENCE, 0.1)
+
+        said = site.must("partition", "elect", "--unclean", "t:0", "--yes")
+        assert eventually(lambda: behind.leaders("t") == {0: behind.number}), said
+        assert "from offset 1000 on are lost" in said and "broker 4 is down" in said
+        assert "traffic-0: Broker 3" in site.must("partition", "elect", "--unclean", "--all", "--dry-run")
+        assert behind.leaders("traffic") == {0: -1}, "a dry run elects nothing"
+        site.must("partition", "elect", "--unclean", "--all", "--yes")
+        lost = site.written["t"].pop()
+        site.up()
+        assert site.in_sync()
+        site.has_all("after the election")
+        (aside,) = complete.directory.glob("t-0.1000-1000.*.stray")
+        assert lost.decode() in offline("dump", aside, "--records")[1]
+        site.judge_traffic()
+
+
+@section("All replicas of a partition are lost")
+@pytest.mark.parametrize("broker_returns", [True, False])
+def test_lost_partition(site, broker_returns):
+    site.up()
+    site.start_traffic()
+    lost = site.nodes[4] = site.extra(4, "broker", "broker")
+    site.up()
+    assert lost.create("one", 2, 1) == 0
+    site.must("partition", "reassign", "one:0=1", "one:1=4")
+    site.write("one")
+    with lost.connect() as c:
+        assert eventually(lambda: c.produce("one", batch([b"lost"]), 1)[0] == 0, PATIENCE, 0.1)
+    lost.lose_disk()
+    if broker_returns:
+        site.up()
+    assert eventually(lambda: site.nodes[1].leaders("one")[1] == -1, PATIENCE, 0.1)
+    assert "millrace partition reset" in site.tool("partition", "elect", "--unclean", "one:1")[2]
+    assert "All its records are lost" in site.must("partition", "reset", "one:1")
+    assert site.nodes[1].leaders("one")[1] == -1, "without --yes nothing changes"
+    if not broker_returns:
+        assert "one-1 has no leader" in site.tool("cluster", "decommission", "4", "--timeout", "2")[2]
+
+    site.must("partition", "reset", "one", "--yes")
+    with eventually(lambda: site.nodes.get(site.nodes[1].leaders("one")[1]), PATIENCE).connect() as c:
+        assert eventually(lambda: c.produce("one", batch([b"new"]), 1)[0] == 0, PATIENCE, 0.1)
+        assert c.read_values("one", 0, 1) == [(0, b"new")]
+    if not broker_returns:
+        site.must("cluster", "decommission", 4)
+    site.has_all("after the reset of the other partition")
+    site.judge_traffic()
 
 
 def with_two_directories(node):
@@ -361,6 +330,7 @@ def test_reordered(site):
     site.up()
     site.write("t")
     site.write("u")  # in the second directories
+    site.start_traffic()
     site.down()
     before = files_of(*sum(directories.values(), ()))
     for node, (first, second) in directories.items():
@@ -378,6 +348,7 @@ def test_reordered(site):
         with_two_directories(node)
     site.up()
     site.has_all("with the old order")
+    site.judge_traffic()
 
 
 def test_a_directory_of_apache_kafka(site):
@@ -417,6 +388,8 @@ def test_lost_metadata(site):
     assert code == 0, f"disk adopt: {said}"
     site.up()
     site.has_all("in the new cluster")
+    site.start_traffic(replicas=1)
+    site.judge_traffic()
 
 
 @section("A node was started from an old copy")
@@ -426,6 +399,7 @@ def test_old_copy(site):
     node.own = [f"log.dirs={node.directory},{second}"]
     site.up()
     site.write()
+    site.start_traffic()
     eventually((second / "generation").exists, 25, 0.1)
     site.down(node)
     copies = {d: shutil.copytree(d, node.folder / f"copy-of-{d.name}") for d in (node.directory, second)}
@@ -445,46 +419,60 @@ def test_old_copy(site):
     node.own = [f"log.dirs={node.directory},{second}"]
     site.up()
     site.has_all("with the current directories")
+    site.judge_traffic()
 
 
 @section("Restoring a backup")
 def test_backup(site):
-    def take(node, name):
-        shutil.copytree(node.directory, node.folder / name)
-
-    def restore(node, name):
-        shutil.rmtree(node.directory)
-        shutil.copytree(node.folder / name, node.directory)
-
     one, two, three = site.nodes.values()
     site.up()
     site.write()
-    eventually((one.directory / "generation").exists, 25, 0.1)
-    site.down()
-    for node in one, two, three:
-        take(node, "backup")
+    site.start_traffic()
+    assert eventually((one.directory / "generation").exists, 25, 0.1)
+    site.down(one)
+    back_up(one)
     site.up()
     generation_passed_on(site, one)
-    site.down()
-    restore(one, "backup")
-    site.up(two, three)
-    site.refuses(one, "is an old copy")
-    site.down()
-    for node in one, two, three:
-        (node.directory / "generation").unlink(missing_ok=True)
+    site.write()
+    site.in_sync()
+
+    restore(one)
+    site.refuses(one, "millrace disk accept-backup")
+    before = files_of(one.directory)
+    code, said = offline("disk", "accept-backup", one.directory)
+    assert code == 0 and "what may be lost" in said and files_of(one.directory) == before, said
+    assert offline("disk", "accept-backup", one.directory, "--yes")[0] == 0
     site.up()
+    site.replace(one)
+    site.has_all("with one restored node")
+
+    # Snapshots of three ages. Node 1 is in sync according to its own, and lacks records that the others have.
+    for node in two, three:
+        site.write()
+        assert eventually(lambda: site.must("partition", "list", "--under-replicated", "--json").strip() == "[]", PATIENCE, 0.2)
+        newest_backup = clock()
+        node.kill()
+        back_up(node)
+        site.up()
+    site.traffic.await_progress()
+    site.down()
+    site.traffic.may_lose_since(newest_backup)
+    for node in one, two, three:
+        restore(node)
+        assert offline("disk", "accept-backup", node.directory, "--yes")[0] == 0
+    chosen = recover_on_newest(one, two, three)
+    site.up()
+    for node in {one, two, three} - {chosen}:
+        site.replace(node)
     site.has_all("with copies of different ages")
-    site.down()
-    for node in one, two, three:
-        restore(node, "backup")
-    site.up()
-    site.has_all("with the whole backup")
+    site.judge_traffic()
 
 
 @section("Two processes have the same node.id")
 def test_duplicate(site):
     site.up()
     site.write()
+    site.start_traffic()
     leader, voter, other = site.roles()
 
     def serves_clients():
@@ -511,12 +499,14 @@ def test_duplicate(site):
     assert eventually(serves_clients, PATIENCE, 0.2), "after a restart the voter gets its place back"
     twin.kill()
     site.survives_loss_of(other)
+    site.judge_traffic()
 
 
 @section("Addresses changed")
 def test_moved(site):
     site.up()
     site.write()
+    site.start_traffic()
     one, two, three = site.nodes.values()
     site.down(two, three)
     two.port, two.internal = free_ports(2)
@@ -533,12 +523,14 @@ def test_moved(site):
     site.settings.append(f"controller.quorum.bootstrap.servers={internal(three)}")
     site.up()
     site.has_all("with new addresses")
+    site.judge_traffic()
 
 
 @section("Another cluster answers")
 def test_foreign(site):
     site.up()
     site.write()
+    site.start_traffic()
     one, two, three = site.nodes.values()
     cluster_id = two.metadata()["cluster"]
     site.down(one)
@@ -557,6 +549,7 @@ def test_foreign(site):
     site.down(stranger)
     site.up()
     site.has_all("without the other cluster")
+    site.judge_traffic()
 
 
 @section("Everything was restarted")
@@ -574,6 +567,7 @@ def test_restarted(site):
     site.replace(two)
     site.replace(three)
     site.write()
+    site.start_traffic()
     # They are stored within half a second after the voters have changed. The file has its content twice.
     assert eventually(
         lambda: any(f.read_bytes().count(b"127.0.0.1") == 2 * 3 for f in two.directory.glob("quorum-addresses")), PATIENCE
@@ -583,9 +577,11 @@ def test_restarted(site):
     site.says(two, f"needs 2 of the 3 voters: node 1 does not answer at {internal(one)}; node 3 does not answer")
     site.up(two, three)  # without the node that their settings name
     site.up()
-    site.stop()
+    for node in one, two, three:
+        node.kill()
     site.up()
     site.has_all("grown from one node")
+    site.judge_traffic()
 
     site.written = {}
     for node in one, two, three:
@@ -626,4 +622,6 @@ def test_super_users(site):
     site.settings.append("super.users=User:ANONYMOUS")
     site.up()
     site.write()
+    site.start_traffic()
     site.has_all("with super.users")
+    site.judge_traffic()

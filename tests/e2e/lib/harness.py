@@ -501,8 +501,7 @@ class Connection:
             r.text()
             for _ in range(r.i32()):
                 r.i32()
-                out["error"], out["high"] = r.i16(), r.i64()
-                r.i64()
+                out["error"], out["high"], out["stable"] = r.i16(), r.i64(), r.i64()
                 out["start"] = r.i64() if version >= 5 else None
                 r.array(lambda: (r.i64(), r.i64()))
                 if version >= 11:

@@ -1,0 +1,241 @@
+"""Restores, recoveries and administrative commands at the wrong time, each of which once lost records or stopped the cluster.
+test_accidents.py runs the procedures of the manual."""
+
+import shutil
+import subprocess
+
+import pytest
+from confluent_kafka import KafkaException, Producer
+
+from lib.cluster_under_test import ADMIN
+from lib.harness import OWN_ENVIRONMENT, Reader, eventually, i32
+from lib.site import PATIENCE, Site, back_up, offline, restore
+from lib.traffic import read_committed
+
+pytestmark = pytest.mark.faults
+REMOVE_RAFT_VOTER, INVALID_REQUEST, UNFINISHED = 81, 42, 7
+
+
+def produce_idempotently(site, prefix):
+    """Each broker has its own block of producer ids, so each is asked for one."""
+    for node in site.serving():
+        values = [f"{prefix}-{node.number}-{i}".encode() for i in range(100)]
+        command = [node.binary, "produce", "t", "-b", node.address]
+        subprocess.run(command, input=b"\n".join(values), env=OWN_ENVIRONMENT, check=True, capture_output=True)
+        site.written["t"] += values
+
+
+def recover_with_old_metadata(site, stale, brokers):
+    """The other controllers lose their disks, and the brokers give up their newer metadata, one after the other."""
+    site.down()
+    for node in set(site.nodes.values()) - {stale, *brokers}:
+        node.lose_disk()
+    assert offline("disk", "recover-quorum", stale.directory, "--yes")[0] == 0
+    site.up(stale)
+    for node in brokers:
+        site.refuses(node, "to give up the later metadata")
+        (node.directory / "__cluster_metadata-0").rename(node.folder / "later")
+        site.up(node)
+
+
+def test_producer_ids_after_a_restore_by_file_copy(folder):
+    site = Site(folder, 1)
+    site.up()
+    site.write(replicas=1)
+    site.down()
+    back_up(site.nodes[1])
+    site.up()
+
+    def start_producers():
+        producers = [Producer({"bootstrap.servers": site.servers, "enable.idempotence": True, **ADMIN}) for _ in range(3)]
+        for producer in producers:
+            producer.produce("elsewhere", b"it has an id now")
+            assert producer.flush(PATIENCE) == 0
+        return producers
+
+    assert site.nodes[1].create("elsewhere", 1, 1) == 0
+    running = start_producers()
+    restore(site.nodes[1])
+    site.up()
+    site.nodes[1].create("elsewhere", 1, 1)
+    for number, producer in enumerate(running + start_producers()):
+        site.written["t"].append(b"producer %d" % number)
+        producer.produce("t", site.written["t"][-1])
+        assert producer.flush(PATIENCE) == 0
+    assert [value for _, value in read_committed(site, "t")] == site.written["t"]
+
+
+@pytest.mark.parametrize("missed", ["producer ids", "a smaller ISR", "leader epochs"])
+def test_recovery_with_old_metadata(folder, missed):
+    site = Site(folder)
+    stale, _, _, *brokers = site.separate_roles()
+    site.up()
+    site.write(count=100)
+    site.write("single", replicas=1)
+    site.down(stale)
+    if missed == "producer ids":
+        produce_idempotently(site, "before")
+    elif missed == "a smaller ISR":
+        site.down(brokers[0])
+    else:
+        for node in brokers * 3:
+            site.down(node)
+            site.up(node)
+        site.write("single")
+    site.write(count=900)
+    recover_with_old_metadata(site, stale, brokers)
+    assert site.in_sync()
+    produce_idempotently(site, "after")
+    site.write("single")
+    for node in brokers:
+        node.kill()
+    site.up(*brokers)
+    site.has_all("after the recovery and a crash")
+
+
+@pytest.mark.parametrize("target_is_known", [True, False])
+def test_a_move_that_the_recovered_metadata_lack_deletes_nothing(folder, target_is_known):
+    site = Site(folder)
+    stale, *controllers, source, target = site.separate_roles(2)
+    site.up(stale, *controllers, source)
+    site.write(replicas=1)
+    if target_is_known:
+        site.up()
+    site.down(stale)
+    site.up(target)
+    site.must("partition", "reassign", f"t:0={target.number}")
+    recover_with_old_metadata(site, stale, [source, target])
+    if target_is_known:
+        site.has_all("from the broker to which it was moved")
+    else:
+        (kept,) = target.directory.glob("t-0.*.stray")
+        assert "t-19" in offline("dump", kept, "--records")[1]
+
+
+def test_a_restored_controller_does_not_repeat_a_term(folder):
+    site = Site(folder, 1)
+    controller, *brokers = site.separate_roles()
+    site.up()
+    site.write()
+    site.down(controller)
+    back_up(controller)
+    site.up()
+    assert brokers[0].create("late", 1) == 0
+    site.write()
+    site.down()
+    restore(controller)
+    assert offline("disk", "accept-backup", controller.directory, "--yes")[0] == 0
+    recover_with_old_metadata(site, controller, brokers)
+    site.must("topic", "create", "x0")
+    assert eventually(lambda: all(set(node.metadata()["topics"]) == {"t", "x0"} for node in brokers), PATIENCE)
+    site.must("topic", "delete", "x0", "--yes")
+    site.has_all("with the restored controller")
+
+
+def test_a_lost_abort_marker_commits_nothing(folder):
+    site = Site(folder, 1)
+    _, *brokers = site.separate_roles()
+    site.up()
+    site.write(replicas=2, count=1)
+    site.must("partition", "reassign", "t:0=2,3")
+    producer = Producer({"bootstrap.servers": site.servers, "transactional.id": "x", **ADMIN})
+    producer.init_transactions(PATIENCE)
+    producer.begin_transaction()
+    producer.produce("t", b"aborted")
+    assert producer.flush(PATIENCE) == 0
+    site.down(brokers[1])
+    producer.abort_transaction(PATIENCE)
+    assert eventually(lambda: "CompleteAbort" in site.must("transaction", "list"), PATIENCE, 0.1)
+    site.down(brokers[0])
+    site.up(brokers[1])
+    site.must("partition", "elect", "--unclean", "t:0", "--yes")
+
+    def commits():
+        producer.begin_transaction()
+        try:
+            producer.produce("t", b"committed")
+            producer.commit_transaction(PATIENCE)
+            return True
+        except KafkaException:
+            producer.abort_transaction(PATIENCE)
+
+    assert commits() or commits()
+    assert eventually(lambda: len(read_committed(site, "t")) > 1, PATIENCE)
+    assert [value for _, value in read_committed(site, "t")] == [b"t-0", b"committed"]
+
+
+@pytest.mark.parametrize("loss", ["disk", "directory"])
+def test_a_single_node_resets_a_lost_partition(folder, loss):
+    site = Site(folder, 1)
+    node, second = site.nodes[1], folder / "second"
+    node.own = [f"log.dirs={node.directory},{second}"]
+    site.up()
+    site.write("t", replicas=1)
+    site.write("u", replicas=1)
+    site.down()
+    lost = next(second.glob("[tu]-0"))
+    shutil.rmtree(second if loss == "disk" else lost)
+    site.written[lost.name[0]] = []
+    site.up()
+    site.must("partition", "reset", "t", "u", "--yes")
+    site.write(lost.name[0])
+    node.kill()
+    site.up()
+    site.has_all("after the reset and a crash")
+
+
+@pytest.mark.parametrize("fault", ["killed", "paused", "empty disk"])
+def test_no_voter_is_removed_that_the_majority_needs(folder, fault):
+    site = Site(folder)
+    site.up()
+    site.write(replicas=1)
+    leader, needed, faulty = site.roles()
+    if fault == "empty disk":
+        faulty.lose_disk()
+        site.up()
+    else:
+        faulty.kill() if fault == "killed" else faulty.pause()
+    for node in needed, leader:  # as Kafka's tool asks: no cluster id, the voter, any directory
+        answer = Reader(leader.ask(REMOVE_RAFT_VOTER, 0, b"\0" + i32(node.number) + bytes(16) + b"\0"))
+        assert (answer.i32(), answer.i16()) == (0, INVALID_REQUEST)
+    if fault == "paused":
+        faulty.kill()
+    code, _, why = site.tool("cluster", "decommission", str(needed.number))
+    assert code != 0 and f"node {faulty.number} is down" in why, why
+    site.write("afterwards", replicas=1)
+    site.must("cluster", "remove-voter", faulty.number)
+
+
+def test_a_lower_replication_factor_waits_for_its_targets(folder):
+    site = Site(folder, 1)
+    _, first, target, _ = site.separate_roles()
+    site.up()
+    site.write(count=100)
+    target.kill()
+    site.write(count=900)
+    code, _, why = site.tool("partition", "reassign", "t:0=2,3", "--yes", "--timeout", "2")
+    assert code == UNFINISHED and "waits for broker 3" in why, why
+    first.lose_disk()
+    site.up()
+    site.must("partition", "reassign", "t:0=2,3", "--yes")
+    site.has_all("on two replicas")
+
+
+def test_a_drained_broker_gets_no_new_partitions(folder):
+    site = Site(folder)
+    site.up()
+    site.must("cluster", "drain", 3)
+    site.down(site.nodes[3])
+    site.up()
+    site.must("topic", "create", "t", "-p", 6, "-r", 2)
+    site.must("topic", "add-partitions", "t", "-p", 9)
+    site.must("cluster", "rebalance")
+
+    def used():
+        return {broker for _, replicas, _ in site.placed("t").values() for broker in replicas}
+
+    assert used() == {1, 2} and site.status()["drained_brokers"] == [3]
+    assert "cluster undrain 3" in site.tool("partition", "reassign", "t:0=1,3")[2]
+    site.must("cluster", "undrain", 3)
+    site.must("cluster", "rebalance")
+    assert eventually(lambda: used() == {1, 2, 3})
