@@ -204,10 +204,11 @@ std::optional<Offset> FollowerRole::take_moved_start() {
 // After a crash the high watermark is too low to show which records were committed. So everything is kept that
 // was written before an unclean election.
 Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) {
-  const Offset from = step.reset_to ? log.log_start_offset() : *step.truncate_to;
   const Offset end = log.log_end_offset();
-  if (from >= end || step.reset_to >= end) return {};  // the leader's retention has passed this log
-  const bool before_unclean = log.epochs().epoch_of(from) < unclean_epoch_.load(std::memory_order_relaxed);
+  const Offset from = step.reset_to ? log.log_start_offset() : step.truncate_to.value_or(end);
+  if (from >= end) return {};
+  if (step.reset_to >= end) return {};  // the leader's retention has passed this log
+  const bool before_unclean = log.epochs().epoch_of(end - 1) < unclean_epoch();
   owes_set_aside_ = owes_set_aside_ || step.lost_committed || before_unclean;
   if (!owes_set_aside_) return {};
 

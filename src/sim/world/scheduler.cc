@@ -25,7 +25,7 @@ Scheduler::EventId Scheduler::at(int64_t time_us, uint32_t kind, std::function<v
 void Scheduler::cancel(EventId event) {
   const auto it = times_.find(event);
   if (it == times_.end()) return;
-  queue_.erase({it->second, event});
+  const auto removed = queue_.extract({it->second, event});  // its destructor may schedule or cancel events
   times_.erase(it);
 }
 
@@ -92,9 +92,14 @@ void NodeLoop::schedule_tick() {
 io::TimerId NodeLoop::call_after(int64_t delay_ms, std::function<void()> f) {
   const int64_t wait_us = std::max<int64_t>(delay_ms, 0) * 1000;
   const int64_t due = scheduler_.now_us() + (clock_ == nullptr ? wait_us : clock_->real_us(wait_us));
-  return scheduler_.at(due, kTimerEvent, [this, life = std::weak_ptr<int>(life_), f = std::move(f)] {
-    if (!life.expired()) post(f);
+  const auto id = std::make_shared<io::TimerId>();
+  *id = scheduler_.at(due, kTimerEvent, [this, id, life = std::weak_ptr<int>(life_), f = std::move(f)] {
+    if (life.expired()) return;
+    timers_.erase(*id);
+    post(f);
   });
+  timers_.insert(*id);
+  return *id;
 }
 
 void NodeLoop::in_tick(const std::function<void()>& f) {
@@ -116,6 +121,8 @@ void NodeLoop::finish_tick() {
 
 void NodeLoop::kill() {
   ASSERT(!inside_);
+  // A request that a timer holds posts its answer when it is destroyed, which must not reach the next process.
+  while (!timers_.empty()) cancel(*timers_.begin());
   life_ = std::make_shared<int>(0);
   tick_scheduled_ = false;
   paused_ = false;

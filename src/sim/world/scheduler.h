@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <set>
 #include "base/bytes.h"
 #include "io/clock.h"
 #include "io/loop.h"
@@ -94,7 +95,10 @@ class NodeLoop final : public io::Loop {
       : scheduler_(scheduler), clock_(clock) {}
   void post(std::function<void()> f) override;
   io::TimerId call_after(int64_t delay_ms, std::function<void()> f) override;
-  void cancel(io::TimerId timer) override { scheduler_.cancel(timer); }
+  void cancel(io::TimerId timer) override {
+    timers_.erase(timer);
+    scheduler_.cancel(timer);
+  }
   bool is_here() const override { return inside_; }
   void at_end_of_tick(std::function<void()> f) override { at_end_.push_back(std::move(f)); }
 
@@ -117,6 +121,7 @@ class NodeLoop final : public io::Loop {
   Scheduler& scheduler_;
   const NodeClock* const clock_;
   std::shared_ptr<int> life_ = std::make_shared<int>(0);  // replaced by kill(): older events expire
+  std::set<io::TimerId> timers_;
   std::deque<std::function<void()>> posted_;
   std::vector<std::function<void()>> at_end_;
   bool tick_scheduled_ = false;
