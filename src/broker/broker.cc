@@ -349,6 +349,7 @@ void Broker::report_waiting(const std::string& reported, int64_t reported_ms) {
 
 void Broker::on_storage_failure(const std::string& path, const Error& error) {
   const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
+  if (state != nullptr && state->confine(path, error)) return;  // the next heartbeat reports the replica
   // From here on nothing in the directory is appended or acknowledged; the rest is cleanup.
   if (state == nullptr || !state->fail(error)) return;
   trace_.error("{} is offline: {}", state->path(), error.message);

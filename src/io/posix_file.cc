@@ -104,7 +104,10 @@ PosixFile::~PosixFile() {
 
 Error PosixFile::error_of(int number, const char* what) const {
   Error error = posix_error(number, what, path_);
-  if (is_medium_failure(number)) cache_->report(path_, error);
+  // A failed read has lost nothing but the bytes that it asked for.
+  const bool unreadable = std::string_view(what) == "read" && (number == EIO || number == EBADMSG);
+  if (is_medium_failure(number))
+    cache_->report(path_, unreadable ? Error(ErrorCode::corrupt, error.message) : error);
   return error;
 }
 

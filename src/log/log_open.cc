@@ -35,6 +35,7 @@ class LogOpener {
   Status check_ends();
   Status rewrite_unsynced();
   Status note_first_append();
+  Status restore_horizon();
   std::string path(std::string_view name) const { return io::join_path(files_.path(), name); }
   Status remove_leftover(const std::string& name);
   /// Invalid bytes below this offset are damage, never a torn tail.
@@ -54,6 +55,7 @@ class LogOpener {
   RecoveryStats& stats_;
   EpochRecovery epoch_recovery_{files_, segments_, epochs_, params_};
   std::vector<Offset> bases_;
+  CompactionHorizon horizon_;
   std::vector<size_t> scanned_;  // the segments that may have records past the recovery point
 };
 
@@ -95,7 +97,10 @@ Status LogOpener::run() {
   TRY(rewrite_unsynced());
   TRY(note_first_append());
   TRY(cut_txn_indexes());
-  TRY(producers_.txn_index_of(segments_.size() - 1));
+  TRY_ASSIGN(const TxnIndex* const aborted, producers_.txn_index_of(segments_.size() - 1));
+  // A damaged entry beyond the log end would hide the transactions that are aborted from now on.
+  if (!aborted->empty() && aborted->entries().back().last_offset >= segments_.log_end_offset())
+    TRY(segments_.active().truncate_txn_index(segments_.log_end_offset()));
   // The snapshot at the first segment can be trusted: it was on disk before the segments below were removed.
   const Offset trusted = std::max(sync_.recovery_point(), segments_.front().base_offset());
   TRY(producers_.rebuild(params_.clean_shutdown ? segments_.log_end_offset() : trusted, params_.now.mono_ms,
@@ -111,6 +116,18 @@ Status LogOpener::run() {
   if (!params_.clean_shutdown) TRY(producers_.sync_snapshots());
   stats_.segments = static_cast<uint32_t>(segments_.size());
   log_.compactor().set_cleaned_end(params_.cleaned_end);
+  return restore_horizon();
+}
+
+// If the log is clean beyond its horizon, Kafka or an earlier release has compacted it, or the file is lost.
+Status LogOpener::restore_horizon() {
+  const Offset cleaned_end = log_.compactor().cleaned_end();
+  if (cleaned_end > std::max(horizon_.compacted_end, segments_.log_start_offset())) {
+    horizon_ = CompactionHorizon::at(cleaned_end);
+    const Status written = write_horizon(files_.disk(), files_.path(), horizon_);
+    if (written.code() != ErrorCode::no_space) TRY(written);  // otherwise the next open repeats this
+  }
+  log_.compactor().set_horizon(horizon_);
   return {};
 }
 
@@ -179,6 +196,7 @@ Status LogOpener::clean_up_names() {
     const std::optional<FileName> name = parse_file_name(entry.name);
     if (!name) {
       if (const std::optional<LostRange> lost = parse_lost_name(entry.name)) log_.damage().note_lost(*lost);
+      if (const auto horizon = parse_horizon_name(entry.name)) horizon_ = horizon_.raised_to(*horizon);
       if (entry.name.ends_with(".tmp")) TRY(remove_leftover(entry.name));  // of an interrupted replace_file
       continue;
     }

@@ -2,12 +2,18 @@
 
 #include <algorithm>
 
+#include "io/disk.h"
+#include "log/segment/file_names.h"
+
 namespace millrace::partition {
 namespace {
 
 // A full directory accepts batches again when its free space exceeds the floor by a sixteenth of the floor,
 // at most by this.
 constexpr uint64_t kResumeMarginMax = uint64_t{64} << 20;
+
+// If more partitions than this are unreadable at the same time, the whole disk is failing.
+constexpr size_t kUnreadableMax = 8;
 
 uint64_t resume_above(uint64_t floor) {
   return floor + std::min(floor / 16, kResumeMarginMax);
@@ -26,6 +32,30 @@ bool DirectoryState::fail(const Error& why) {
 std::string DirectoryState::failure() const {
   const std::lock_guard lock(failure_mutex_);
   return failure_;
+}
+
+bool DirectoryState::confine(const std::string& file, const Error& why) {
+  const std::string directory = io::parent_path(file);
+  const std::string name = directory.substr(directory.rfind('/') + 1);
+  const std::optional<log::PartitionName> partition = log::parse_partition_directory(name);
+  if (why.code != ErrorCode::corrupt || directory != io::join_path(path_, name) || !partition ||
+      partition->topic == "__cluster_metadata")
+    return false;
+  const std::lock_guard lock(failure_mutex_);
+  if (unreadable_.size() >= kUnreadableMax && !unreadable_.contains(name)) return false;
+  unreadable_.insert(name);
+  note_damage();
+  return true;
+}
+
+bool DirectoryState::is_unreadable(const std::string& name) const {
+  const std::lock_guard lock(failure_mutex_);
+  return unreadable_.contains(name);
+}
+
+void DirectoryState::forget_unreadable(const std::string& name) {
+  const std::lock_guard lock(failure_mutex_);
+  unreadable_.erase(name);
 }
 
 bool DirectoryState::note_room(uint64_t free_bytes, uint64_t total_bytes, uint64_t floor_bytes) {

@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "base/result.h"
@@ -59,6 +60,15 @@ class DirectoryState {
   /// Whether damage was found since the start. If false, no partition needs to be checked for it.
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
 
+  /// Takes a report of io::FailureWatch, whose code is corrupt if only a read has failed.
+  /// Returns true if it costs only one replica: a file of a partition has an
+  /// unreadable sector, and few other partitions have one. Otherwise the caller must call fail().
+  bool confine(const std::string& file, const Error& why);
+  /// Whether confine() has accepted a file of the partition directory with this name.
+  bool is_unreadable(const std::string& name) const;
+  /// Call it when that partition directory is removed or created again.
+  void forget_unreadable(const std::string& name);
+
   uint64_t free_bytes() const { return free_bytes_.load(std::memory_order_relaxed); }
   uint64_t total_bytes() const { return total_bytes_.load(std::memory_order_relaxed); }
   uint64_t floor_bytes() const { return floor_bytes_.load(std::memory_order_relaxed); }
@@ -78,6 +88,7 @@ class DirectoryState {
   std::atomic<bool> damaged_ = false;
   mutable std::mutex failure_mutex_;
   std::string failure_;
+  std::set<std::string> unreadable_;  // guarded by failure_mutex_, too
 };
 
 }  // namespace millrace::partition

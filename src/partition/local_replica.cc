@@ -85,7 +85,7 @@ bool LocalReplica::in_doubt_locked(int64_t now_mono_ms) const {
 }
 
 LeaderEpoch LocalReplica::epoch_locked() const {
-  return leader_ ? leader_->epoch() : follower_ ? follower_->epoch() : kNoLeaderEpoch;
+  return leader_ ? leader_->epoch() : follower_ ? follower_->epoch() : damaged_in_;
 }
 
 Offsets LocalReplica::offsets_locked() const {
@@ -143,8 +143,10 @@ void LocalReplica::stop_locked(ErrorCode why, Notices& notices) {
 
 void LocalReplica::fail_locked(const Error& error, Notices& notices) {
   // Damaged records are no failure of the directory. One failure causes many errors: only the first is reported.
-  if (error.code == ErrorCode::corrupt) {
+  // If a write to an unreadable log has failed, the disk has reported that itself.
+  if (error.code == ErrorCode::corrupt || log_.unreadable()) {
     log_.mark_damaged();
+    damaged_in_ = epoch_locked();
   } else if (!failure_told_) {
     notices.storage_failure = error;
   }
@@ -213,6 +215,10 @@ replica::LocalLog LocalReplica::local_log_locked() const {
       log_.config()->fsync ? std::min(log_.durable_end(), local.ends.log_end) : local.ends.log_end;
   if (local.log_start < local.ends.log_end)
     local.last_epoch = log_ ? log_->epochs().epoch_of(local.ends.log_end - 1) : log_.outline().last_epoch;
+  if (log_) {
+    local.horizon = log_->compactor().horizon();
+    local.blank = log_->size_bytes() == 0 && !log_->producers().in_transaction_below(local.ends.log_end);
+  }
   return local;
 }
 

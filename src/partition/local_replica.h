@@ -83,7 +83,8 @@ class LocalReplica {
   ErrorCode serving_locked(EpochCheck check) const;
   /// Whether another broker may have replaced this one as leader; see Partition::in_doubt().
   bool in_doubt_locked(int64_t now_mono_ms) const;
-  /// The leader epoch in which this broker leads or follows; kNoLeaderEpoch without a role.
+  /// The leader epoch in which this broker leads or follows; kNoLeaderEpoch without a role. A replica that
+  /// damage has stopped keeps its last epoch, because the controller needs it to have the replica rebuilt.
   LeaderEpoch epoch_locked() const;
   Offsets offsets_locked() const;
   replica::LocalLog local_log_locked() const;
@@ -129,6 +130,7 @@ class LocalReplica {
   uint64_t leadership_id_ = 1;
   size_t replicas_ = 1;
   ErrorCode stopped_ = ErrorCode::not_leader_or_follower;
+  LeaderEpoch damaged_in_ = kNoLeaderEpoch;  // the epoch in which damage ended the role
   bool failure_told_ = false;
   ProduceWaits waits_;
   FetchWatches watches_;

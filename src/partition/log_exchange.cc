@@ -27,6 +27,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   params.log_start_exact = true;
   params.topic_id = log_.topic_id();
   const std::string copied_to = copy.files().path();
+  Offset compacted_end;
 
   const std::lock_guard files(local_.files_mutex());
   {
@@ -43,12 +44,16 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     params.log_start_offset = log_->log_start_offset();
     params.recovery_point = params.durable_end = log_->log_end_offset();
     params.cleaned_end = log_->compactor().cleaned_end();
+    compacted_end = log_->compactor().horizon().compacted_end;
     params.written_wall_ms = log_->retention().last_written_ms();
   }
   std::unique_ptr<log::Log> other;
   Status done = [&]() -> Status {
     TRY(log_.leave_tail_buffer());
     TRY(copy.close(true));
+    // Like a follower's copy (replica/follower.cc), this one gets a horizon that covers all compacted records.
+    if (compacted_end > Offset(0))
+      TRY(log::write_horizon(*local_.env().disk, copied_to, log::CompactionHorizon::at(compacted_end)));
     // The next start reads the log's start and end from the files of the data directory that holds the log.
     if (to.recorder && params.log_start_offset > Offset(0))
       TRY(to.recorder->advance_start(log_.commit_key(), params.log_start_offset));
@@ -81,6 +86,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     if (!exchanged) (void)local_.env().disk->rename(params.directory, copied_to);
     return std::move(done).error();
   }
+  if (from.state) from.state->forget_unreadable(name);
   if (from.shared_sync) (void)from.shared_sync->leave(name, {});  // its records belong to removed files
   if (from.recorder) {
     from.recorder->forget(log_.commit_key());

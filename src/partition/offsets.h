@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/ids.h"
+#include "log/compaction/compaction_horizon.h"
 
 namespace millrace::partition {
 
@@ -18,6 +19,9 @@ struct Offsets {
   /// False until the high watermark has reached the start of the current leader epoch: before that, records
   /// committed by earlier leaders may lie above it. ListOffsets(latest) then answers OFFSET_NOT_AVAILABLE.
   bool end_known = true;
+  /// Set only by reads with Isolation::replica; see replica::FetchAnswer.
+  log::CompactionHorizon horizon{};
+  uint64_t removals = 0;
 };
 
 /// The current leader epoch given in a Fetch, ListOffsets or OffsetForLeaderEpoch request; -1: not checked.

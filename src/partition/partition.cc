@@ -293,6 +293,7 @@ Status Partition::remove(const std::string& tombstone_directory) {
     if (log_) log = log_.take_out();  // for good: it is not put back
     on_disk = log_.outline().on_disk();
   }
+  if (log_.home().state) log_.home().state->forget_unreadable(log_.directory_name());
   // Done after mark_removed(): a sync that ended before may have recorded the partition again.
   if (log_.home().recorder) log_.home().recorder->forget(log_.commit_key());
   if (log_.is_journaled())

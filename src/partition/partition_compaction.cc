@@ -44,6 +44,7 @@ Result<std::unique_ptr<log::Compaction>> PartitionCompaction::begin(const log::C
     if (!log_) return Error(ErrorCode::cancelled, log_.name().text() + ": was closed");
     log_.take_over(*copy);
     TRY(log_->compactor().add_producers(plan));
+    plan.removable_end = removable_end_locked();
   }
   return std::make_unique<log::Compaction>(*local_.env().disk, std::move(plan), limits);
 }
@@ -90,10 +91,38 @@ Result<log::Compaction::State> PartitionCompaction::compact_step(log::Compaction
     compacting_ = true;
   }
   TRY_ASSIGN(const log::Compaction::State state, run.step(bytes));
+  if (state == log::Compaction::State::done) {
+    // Also if nothing was removed: a cleaned end beyond the horizon looks like the work of an earlier release.
+    const std::lock_guard files(local_.files_mutex());
+    TRY(raise_horizon(run, {.compacted_end = run.cleaned_end()}));
+  }
   if (state != log::Compaction::State::group_ready) return state;
   TRY(swap_in(run, now));
   run.group_swapped();
   return log::Compaction::State::working;
+}
+
+Offset PartitionCompaction::removable_end_locked() const {
+  if (!local_.leader()) return Offset(INT64_MAX);
+  return local_.leader()->removable_end(log_->compactor().horizon().removed_end);
+}
+
+Status PartitionCompaction::raise_horizon(const log::Compaction& run, const log::CompactionHorizon& to) {
+  log::CompactionHorizon raised;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_->closed() || log_->segment_list().generation() != run.plan().generation)
+      return Error(ErrorCode::cancelled, log_.name().text() + ": was closed or truncated");
+    if (to.removed_end > removable_end_locked())
+      return Error(ErrorCode::cancelled, log_.name().text() + ": a follower has begun to copy it");
+    raised = log_->compactor().horizon().raised_to(to);
+    if (raised == log_->compactor().horizon()) return {};
+  }
+  TRY(log_.usable());
+  TRY(log::write_horizon(*local_.env().disk, log_.path(), raised));
+  const std::lock_guard lock(local_.mutex());
+  log_->compactor().set_horizon(raised);
+  return {};
 }
 
 // While files are exchanged, the data directory's journal takes no records of this partition: after a crash
@@ -116,6 +145,7 @@ Status PartitionCompaction::exchange_files(const log::Compaction& run, Now now, 
       TRY(log_.home().shared_sync->leave(log_.directory_name(), {}));
     }
     TRY(log_.leave_tail_buffer());
+    TRY(raise_horizon(run, run.ready().horizon));
     const std::lock_guard lock(local_.mutex());
     if (!log_) return closed;
     TRY(log_->compactor().begin_swap(run.ready()));
@@ -128,6 +158,7 @@ Status PartitionCompaction::exchange_files(const log::Compaction& run, Now now, 
   const std::lock_guard files(local_.files_mutex());
   const std::lock_guard lock(local_.mutex());
   if (!log_) return closed;
+  log_.note_compacted(run.ready());
   return log_->compactor().finish_swap(run.ready(), synced, now);
 }
 

@@ -36,6 +36,9 @@ class PartitionCompaction {
 
  private:
   Result<log::Compaction::State> compact_step(log::Compaction& run, uint64_t bytes, Now now);
+  Offset removable_end_locked() const;
+  /// The caller holds LocalReplica::files_mutex().
+  Status raise_horizon(const log::Compaction& run, const log::CompactionHorizon& to);
   Status swap_in(const log::Compaction& run, Now now);
   Status exchange_files(const log::Compaction& run, Now now, Notices& notices);
 

@@ -20,6 +20,7 @@ PartitionLog::PartitionLog(PartitionName name, Uuid topic_id, LogHome home,
       changed_(log_ != nullptr) {
   ASSERT(config_ != nullptr);
   move_home(std::move(home));
+  aborts_.reset(end());
   if (log_) set_write_options();
 }
 
@@ -65,6 +66,7 @@ void PartitionLog::set_opened(std::unique_ptr<log::Log> log) {
   set_write_options();
   forget_verified();
   used_ = true;
+  aborts_.reset(end());
 }
 
 std::unique_ptr<log::Log> PartitionLog::take_out(bool to_rest) {
@@ -92,11 +94,18 @@ void PartitionLog::set_closed(const log::RestingLog& rest) {
 
 void PartitionLog::note_cut(Offset end) {
   verified_.truncate(end);
+  aborts_.reset(std::min(aborts_.indexed_from(), end));
   ++cuts_;
+}
+
+void PartitionLog::note_compacted(const log::CleanedGroup& group) {
+  if (group.horizon.removed_end > Offset(0)) ++cuts_;
+  aborts_.reset(std::max(aborts_.indexed_from(), group.next_offset));
 }
 
 void PartitionLog::exchange(std::unique_ptr<log::Log>& other, const LogHome& to) {
   std::swap(log_, other);
+  aborts_.reset(end());
   move_home(to);
   set_write_options();
 }

@@ -30,6 +30,7 @@
 #include "log/log.h"
 #include "partition/log_home.h"
 #include "partition/partition_config.h"
+#include "partition/verified_aborts.h"
 #include "partition/verified_ranges.h"
 
 namespace millrace::partition {
@@ -63,7 +64,11 @@ class PartitionLog {
   Status leave_tail_buffer() const;
   bool at_rest() const { return resting_.load(std::memory_order_acquire); }
   /// Whether any read has found damage in the log.
-  bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
+  bool damaged() const { return damaged_.load(std::memory_order_relaxed) || unreadable(); }
+  /// Whether one of its files has an unreadable sector.
+  bool unreadable() const {
+    return home().state && home().state->damaged() && home().state->is_unreadable(directory_name());
+  }
   void mark_damaged();
 
   // --- the log ---
@@ -89,8 +94,11 @@ class PartitionLog {
   void put_back(std::unique_ptr<log::Log> log);
   /// Reports that the log that was taken out is now closed and at rest.
   void set_closed(const log::RestingLog& rest);
-  /// Reports that the records from `end` on were removed. cuts() counts these calls.
+  /// Reports that the records from `end` on were removed.
   void note_cut(Offset end);
+  /// Reports that a compacted segment replaces its sources.
+  void note_compacted(const log::CleanedGroup& group);
+  /// Counts the changes that invalidate a copy in progress: truncations, and removals of tombstones or markers.
   uint64_t cuts() const { return cuts_; }
   /// Swaps the open log with `other`, which is in the data directory `to`.
   void exchange(std::unique_ptr<log::Log>& other, const LogHome& to);
@@ -103,6 +111,8 @@ class PartitionLog {
   /// True after the partition was deleted. The log's paths may then belong to a new partition of the same
   /// name.
   bool removed() const { return removed_; }
+
+  VerifiedAborts& aborts() { return aborts_; }
 
   // --- the page cache ---
   VerifiedRanges& verified() { return verified_; }
@@ -135,6 +145,7 @@ class PartitionLog {
   std::unique_ptr<log::Log> log_;          // null while at rest (resting_) or taken out
   std::unique_ptr<log::RestingLog> rest_;  // the outline, while log_ is null
   VerifiedRanges verified_;
+  VerifiedAborts aborts_;
   uint64_t cuts_ = 0;
   std::atomic<bool> resting_;
   std::atomic<bool> damaged_ = false;

@@ -48,6 +48,34 @@ Status PartitionScrub::rebuild_indexes_of(Offset base) {
   return {};
 }
 
+Status PartitionScrub::rebuild_txn_indexes(Offset first, Offset last) {
+  std::unique_ptr<log::Log> copy;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_->closed()) return {};
+    copy = log_->copy();
+  }
+  log::SegmentList& read = copy->segment_list();
+  for (size_t i = read.index_of(first); i <= read.index_of(last); ++i) {
+    const Result<log::TxnIndex*> rebuilt = copy->producer_history().rebuild_txn_index(i);
+    const std::lock_guard files(local_.files_mutex());  // the segment stays in the log
+    std::unique_lock lock(local_.mutex());
+    log_.forget_verified();
+    TRY(rebuilt);
+    TRY(log_.usable());
+    if (!log_ || log_->version() != copy->version()) return {};
+    log::SegmentList& segments = log_->segment_list();
+    log::Segment& segment = segments[segments.index_of(read[i].base_offset())];
+    if (segment.file() != read[i].file() || segment.empty()) continue;
+    const log::TxnIndex index = segment.correct_txn_index(**rebuilt, log_.aborts().indexed_from());
+    lock.unlock();
+    TRY(local_.env().disk->replace_file(read[i].path_of(log::FileKind::txn_index), index.encode()));
+    lock.lock();
+    segment.txn_file_replaced(index.size());
+  }
+  return {};
+}
+
 size_t PartitionScrub::damaged_ranges() const {
   const std::lock_guard lock(local_.mutex());
   return log_ ? log_->damage().damaged_ranges() : 0;

@@ -25,6 +25,9 @@ class PartitionScrub {
   bool note_damage(log::DamagedRange range, const std::shared_ptr<const io::File>& file);
   /// Writes new index files for the segment that begins at `base`. Blocks. Errors: those of its files.
   Status rebuild_indexes_of(Offset base);
+  /// Rebuilds the transaction indexes of the segments with the offsets `first` to `last`, and replaces their
+  /// files. Blocks. Errors: corrupt (a segment), no_space, io_error.
+  Status rebuild_txn_indexes(Offset first, Offset last);
   /// The number of known damaged ranges; 0 while the log is not open.
   size_t damaged_ranges() const;
 

@@ -7,6 +7,7 @@
 
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
+#include "partition/partition_scrub.h"
 #include "record/batch_iterator.h"
 
 namespace millrace::partition {
@@ -64,6 +65,10 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
     return at_rest;
   }
   log_.mark_used();
+  if (isolation == Isolation::replica) {
+    offsets.horizon = log_->compactor().horizon().limited_to(offsets.log_end);
+    offsets.removals = log_.cuts();
+  }
   Result<log::ReadResult> read = read_for(isolation, *log_, from, bytes_max, bound, at_least_one, mode);
   if (!read.ok() && read.code() == ErrorCode::corrupt) return damaged_locked(read.error().message);
   return read;
@@ -71,6 +76,56 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
 
 bool VerifiedReads::may_send_locked(const log::ReadResult& read) {
   return log_.verified().check_cached(*log_, read) && log_.verified().covers(read);
+}
+
+// After a repair by hand, only the index knows the markers that were in the lost bytes.
+bool VerifiedReads::trusts_txn_index_locked(Offset from) const {
+  return from >= log_.aborts().indexed_from() ||
+         std::ranges::any_of(log_->damage().lost(), [&](const log::LostRange& r) { return r.to > from; });
+}
+
+bool VerifiedReads::knows_aborted_locked(const log::ReadResult& read) const {
+  return trusts_txn_index_locked(read.base_offset)
+             ? log_->reader().knows_aborted_transactions(read.base_offset, read.next_offset)
+             : log_.aborts().covers(read.base_offset, read.next_offset);
+}
+
+Result<std::vector<log::AbortedTxn>> VerifiedReads::aborted_locked(const log::ReadResult& read) {
+  if (trusts_txn_index_locked(read.base_offset))
+    return log_->reader().aborted_transactions(read.base_offset, read.next_offset);
+  return log_.aborts().between(read.base_offset, read.next_offset);
+}
+
+// `scan` has the batches of a fetch, which were read from `copy` when PartitionLog::cuts() was `cuts`. Returns
+// their aborted transactions. If the indexes list others, they are rebuilt.
+Result<std::vector<log::AbortedTxn>> VerifiedReads::finish_scan(log::TxnScan& scan, log::Log& copy,
+                                                                uint64_t cuts) {
+  const Offset end = scan.end();
+  const Status read = scan.read_to_markers(copy);
+  const bool reads_more =
+      scan.end() > end || !read.ok() ||
+      (scan.has_markers() && !copy.reader().knows_aborted_transactions(scan.begin(), scan.decided_end()));
+  std::optional<Offset> wrong;
+  if (read.ok() && scan.has_markers()) {
+    const auto listed = copy.reader().aborted_transactions(scan.begin(), scan.decided_end());
+    if (listed.ok()) wrong = scan.contradiction(*listed);
+  }
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_->version() != copy.version()) return ErrorCode::not_leader_or_follower;
+    if (reads_more) log_.take_over(copy);
+    if (!read.ok()) return damaged_locked(read.error().message);
+    if (log_.cuts() == cuts) log_.aborts().add(scan);
+  }
+  if (wrong) {
+    const Status rebuilt = PartitionScrub(local_, log_, rest_)
+                               .rebuild_txn_indexes(scan.begin(), std::max(*wrong, scan.end() - 1));
+    local_.env().trace.warn("{}: the transaction index is wrong about offset {}; {}", log_.name().text(),
+                            wrong->v, rebuilt.ok() ? "it was rebuilt" : rebuilt.error().message);
+  }
+  std::vector<log::AbortedTxn> aborted = scan.aborted();
+  std::erase_if(aborted, [&](const log::AbortedTxn& txn) { return txn.first_offset >= end; });
+  return aborted;
 }
 
 // Each damaged place is logged once; the partition continues to serve its healthy records.
@@ -92,8 +147,8 @@ Result<Fetched> VerifiedReads::fetch(Offset from, size_t bytes_max, bool at_leas
   Fetched out;
   out.offsets = offsets;
   if (read.would_block) log_.forget_verified();
-  const bool lacks_aborted = isolation == Isolation::read_committed && !read.empty() &&
-                             !log_->reader().knows_aborted_transactions(read.base_offset, read.next_offset);
+  const bool lacks_aborted =
+      isolation == Isolation::read_committed && !read.empty() && !knows_aborted_locked(read);
   out.cold = read.would_block || lacks_aborted || (!read.empty() && !may_send_locked(read));
   if (out.cold && log_ && !lacks_aborted) log_->writer().note_cold_read();
   if (out.cold) return out;
@@ -105,7 +160,7 @@ Result<Fetched> VerifiedReads::fetch(Offset from, size_t bytes_max, bool at_leas
   out.more = read.empty() ? !at_least_one && from < visible : read.next_offset < visible;
   out.closed_segment = out.more && !read.empty() && read.base_offset < log_->active_segment().base_offset;
   if (isolation == Isolation::read_committed && !read.empty()) {
-    TRY_ASSIGN(out.aborted, log_->reader().aborted_transactions(read.base_offset, read.next_offset));
+    TRY_ASSIGN(out.aborted, aborted_locked(read));
   }
   for (io::FileRegion& r : read.regions)
     out.regions.push_back(std::make_shared<const io::FileRegion>(std::move(r)));
@@ -121,6 +176,8 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
   std::unique_ptr<log::Log> copy;  // if index data was not in the page cache
   log::Log::Version version;
   Offset bound;
+  uint64_t cuts = 0;
+  bool scans = false;  // the aborted transactions have to be found in the batches
   {
     const std::lock_guard lock(local_.mutex());
     TRY_ASSIGN(read, read_locked(from, bytes_max, at_least_one, isolation, check, log::ReadMode::cached_only,
@@ -133,28 +190,33 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
     } else if (!read.empty()) {
       (void)log_.verified().check_cached(*log_, read);  // it is read in either case
     }
-    if (read.would_block ||
-        (committed && !read.empty() &&
-         !log_->reader().knows_aborted_transactions(read.base_offset, read.next_offset))) {
+    if (read.would_block || (committed && !read.empty() && !knows_aborted_locked(read))) {
       copy = log_->copy();
+      cuts = log_.cuts();
+      scans = committed && !trusts_txn_index_locked(from);
       bound = visible_end(isolation, offsets);
     } else if (committed && !read.empty()) {
-      TRY_ASSIGN(aborted, log_->reader().aborted_transactions(read.base_offset, read.next_offset));
+      TRY_ASSIGN(aborted, aborted_locked(read));
     }
   }
-  if (copy) {
+  if (copy && (read.would_block || !scans)) {
     Status found = [&]() -> Status {
       TRY_ASSIGN(read,
                  read_for(isolation, *copy, from, bytes_max, bound, at_least_one, log::ReadMode::may_block));
-      if (!committed || read.empty()) return {};
+      if (!committed || read.empty() || scans) return {};
       TRY_ASSIGN(aborted, copy->reader().aborted_transactions(read.base_offset, read.next_offset));
       return {};
     }();
     const std::lock_guard lock(local_.mutex());
     if (!log_ || log_->version() != version) return ErrorCode::not_leader_or_follower;
     log_.take_over(*copy);
-    if (found.code() == ErrorCode::corrupt) return damaged_locked(found.error().message);
+    if (found.code() == ErrorCode::corrupt || (!found.ok() && log_.unreadable()))
+      return damaged_locked(found.error().message);
     TRY(found);
+    if (scans && !read.empty() && log_.cuts() == cuts && knows_aborted_locked(read)) {
+      TRY_ASSIGN(aborted, aborted_locked(read));
+      scans = false;
+    }
   }
   Fetched out;
   out.offsets = offsets;
@@ -163,6 +225,7 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
       read.regions, [](const io::FileRegion& r) { return log::is_buffered(*r.file, r.position, r.length); });
   Result<Bytes> bytes = log::read_bytes(read);
   const io::FileRegion& region = read.regions.front();
+  log::TxnScan scan(read.base_offset);
   size_t healthy = 0;
   std::string damage;
   Offset expected = read.base_offset;
@@ -188,6 +251,7 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
                          : std::nullopt;
         healthy = batches.position();
         expected = (*next)->next_offset();
+        if (scans) scan.add(**next);
       }
     }
     if (damage.empty() && batches.torn_bytes() != 0) damage = "batch is not whole";
@@ -205,6 +269,9 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
                                          std::to_string(region.position + healthy));
       if (healthy == 0) return error;
     }
+  }
+  if (scans) {
+    TRY_ASSIGN(aborted, finish_scan(scan, *copy, cuts));
   }
   out.aborted = std::move(aborted);
   out.verified = std::move(*bytes);

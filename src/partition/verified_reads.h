@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "log/log.h"
+#include "log/producers/txn_scan.h"
 #include "partition/offsets.h"
 
 namespace millrace::partition {
@@ -50,6 +51,10 @@ class VerifiedReads {
   Result<log::ReadResult> read_locked(Offset from, size_t bytes_max, bool at_least_one, Isolation isolation,
                                       EpochCheck check, log::ReadMode mode, Offsets& offsets);
   bool may_send_locked(const log::ReadResult& read);
+  bool trusts_txn_index_locked(Offset from) const;
+  bool knows_aborted_locked(const log::ReadResult& read) const;
+  Result<std::vector<log::AbortedTxn>> aborted_locked(const log::ReadResult& read);
+  Result<std::vector<log::AbortedTxn>> finish_scan(log::TxnScan& scan, log::Log& copy, uint64_t cuts);
   Error damaged_locked(const std::string& what);
 
   LocalReplica& local_;

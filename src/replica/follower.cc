@@ -15,6 +15,7 @@ bool Follower::on_leader(LeaderEpoch epoch, BrokerId leader, Now now) {
   if (epoch < epoch_ || (epoch == epoch_ && leader == leader_)) return false;
   epoch_ = epoch;
   leader_ = leader;
+  removals_.reset();
   leader_high_watermark_ = Offset(0);
   fetching_ = false;
   told_durable_end_ = kNoOffset;
@@ -38,7 +39,7 @@ std::optional<FetchPosition> Follower::next_fetch(Now now) {
   fetching_ = true;
   told_durable_end_ = local_.ends.durable_end;
   asked_offset_ = local_.ends.log_end;
-  return FetchPosition{++fetches_,        epoch_,          local_.ends.log_end, local_.ends.durable_end,
+  return FetchPosition{++fetches_,        epoch_,          local_.ends.log_end, reported_durable_end(),
                        local_.last_epoch, local_.log_start};
 }
 
@@ -49,7 +50,7 @@ int64_t Follower::next_deadline_mono_ms() const {
 std::optional<FetchPosition> Follower::tell_durable_end() {
   if (!durable_end_untold()) return std::nullopt;
   told_durable_end_ = local_.ends.durable_end;
-  return FetchPosition{fetches_,          epoch_,          asked_offset_, local_.ends.durable_end,
+  return FetchPosition{fetches_,          epoch_,          asked_offset_, reported_durable_end(),
                        local_.last_epoch, local_.log_start};
 }
 
@@ -64,7 +65,7 @@ void Follower::on_failed_step(Now now) {
   (void)back_off({}, ErrorCode::none, now);
 }
 
-Step Follower::on_answer(const FetchAnswer& answer, const log::EpochCache& epochs, Now now) {
+Step Follower::on_answer(const FetchAnswer& answer, const log::EpochCache& epochs, Now now, bool in_sync) {
   if (!fetching_ || answer.leader_epoch != epoch_ || answer.number != fetches_) return {};
   fetching_ = false;
   // The log has changed since the fetch was sent (by a late or incomplete step).
@@ -72,7 +73,35 @@ Step Follower::on_answer(const FetchAnswer& answer, const log::EpochCache& epoch
   if (answer.error == ErrorCode::offset_out_of_range) return on_out_of_range(answer, now);
   if (answer.error != ErrorCode::none) return back_off({}, answer.error, now);
   if (answer.diverging) return on_diverging(answer, epochs, now);
-  return on_records(answer, now);
+  if (must_rebuild(answer)) return rebuild(answer, in_sync, now);
+  if (!answer.records) return on_records(answer, now);
+  removals_ = answer.removals;
+  if (answer.horizon.compacted_end <= std::max(local_.ends.log_end, local_.horizon.removed_end))
+    return on_records(answer, now);
+  // The horizon must be on disk before the compacted records, which are then fetched again. It covers all of
+  // them: they do not show where leader epochs began, so as a leader this replica could miss a divergence there.
+  Step step;
+  step.horizon = local_.horizon.raised_to(log::CompactionHorizon::at(answer.horizon.compacted_end));
+  return step;
+}
+
+bool Follower::must_rebuild(const FetchAnswer& answer) const {
+  if (incomplete() && !removals_) return true;
+  if (!answer.records || local_.blank || removals_ == answer.removals) return false;
+  return local_.ends.log_end < answer.horizon.removed_end;
+}
+
+Step Follower::rebuild(const FetchAnswer& answer, bool in_sync, Now now) {
+  // Only committed records are compacted, so this replica can be in the ISR only after a loss. The leader will
+  // remove it for its lag; until then it could be elected.
+  if (in_sync && !local_.blank) return back_off({}, ErrorCode::replica_not_available, now);
+  if (answer.log_start < Offset(0)) return back_off({}, ErrorCode::corrupt_message, now);
+  Step step;
+  step.reset_to = answer.log_start;
+  step.horizon.emplace();
+  high_watermark_ = std::min(high_watermark_, answer.log_start);
+  removals_.reset();
+  return step;
 }
 
 Step Follower::on_diverging(const FetchAnswer& answer, const log::EpochCache& epochs, Now now) {
@@ -99,6 +128,7 @@ Step Follower::on_diverging(const FetchAnswer& answer, const log::EpochCache& ep
     step.truncate_to = target;
   }
   high_watermark_ = std::min(high_watermark_, target);
+  removals_.reset();
   backoff_ms_ = 0;
   fetch_at_ms_ = now.mono_ms;
   return step;

@@ -6,6 +6,13 @@
 // -320), never to the high watermark. One answer may not be enough: after several missed epochs each round
 // goes back one more epoch (KAFKA-7164), and the leader checks the epoch of the last record again in every
 // fetch.
+//
+// Equal epochs do not prove that two compacted logs give the same values. The log is emptied and rebuilt
+//   - if it ends below a tombstone or marker that the leader has removed, or
+//   - if it ends below its own CompactionHorizon::compacted_end, because another leader may never send the
+//     records that replace the missing ones.
+// A copy that began empty passes through both states. It continues as long as the leader epoch is the same and
+// the leader removes nothing more (Leader::removable_end).
 #pragma once
 
 #include <cstdint>
@@ -14,6 +21,7 @@
 #include "base/error.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "log/compaction/compaction_horizon.h"
 #include "log/epoch_cache.h"
 #include "replica/leader.h"
 
@@ -24,6 +32,8 @@ struct LocalLog {
   Ends ends;
   Offset log_start{0};
   LeaderEpoch last_epoch = kNoLeaderEpoch;  // of the last record; none: the log is empty
+  log::CompactionHorizon horizon{};
+  bool blank = false;  // it has no batch and no open transaction, not even below the log start
 };
 
 struct FetchPosition {
@@ -41,6 +51,7 @@ struct FetchedRange {
   Offset next_offset{0};
   LeaderEpoch first_epoch;  // partition leader epochs of the first and the last batch
   LeaderEpoch last_epoch;
+  Offset last_gap_end{0};  // all offsets from here on have a record; 0: all since `base_offset` have one
 };
 
 struct FetchAnswer {
@@ -52,6 +63,10 @@ struct FetchAnswer {
   std::optional<FetchedRange> records;
   Offset high_watermark{0};
   Offset log_start = kNoOffset;  // none: not in the answer
+  /// The state of the leader's log when the records were read. `removals` changes whenever the leader removes
+  /// tombstones or markers; it can be compared only within a leader epoch.
+  log::CompactionHorizon horizon{};
+  uint64_t removals = 0;
 };
 
 /// The work that an answer requires, in this order. Call on_local() afterwards.
@@ -62,6 +77,8 @@ struct Step {
   /// start, the recovery point and the durable end (the end of the synced records). Otherwise, after a crash
   /// in between, the recorded offsets would claim records that the log no longer has.
   std::optional<Offset> reset_to;
+  /// Store this as the horizon of the log. Together with reset_to it means that the log is rebuilt.
+  std::optional<log::CompactionHorizon> horizon;
   /// Append the answer's records, after reset_to if that is set.
   bool append = false;
   /// Call LogRetention::advance_log_start.
@@ -96,8 +113,8 @@ class Follower {
   /// The time for the next call of next_fetch(); kNoDeadline if there is no leader or a fetch is in flight.
   int64_t next_deadline_mono_ms() const;
   /// Processes the answer or the error of the fetch that next_fetch() returned. Late and repeated answers are
-  /// ignored.
-  Step on_answer(const FetchAnswer& answer, const log::EpochCache& epochs, Now now);
+  /// ignored. `in_sync`: the metadata list this replica in the ISR, so a rebuild has to wait.
+  Step on_answer(const FetchAnswer& answer, const log::EpochCache& epochs, Now now, bool in_sync = false);
   /// Gives up the fetch in flight: next_fetch() returns the position again.
   void give_up_fetch() { fetching_ = false; }
   /// Call it if the Step from on_answer() failed with a disk error. The fetch is repeated after a back-off.
@@ -121,6 +138,11 @@ class Follower {
   Step on_diverging(const FetchAnswer& answer, const log::EpochCache& epochs, Now now);
   Step on_out_of_range(const FetchAnswer& answer, Now now);
   Step on_records(const FetchAnswer& answer, Now now);
+  bool incomplete() const { return local_.ends.log_end < local_.horizon.compacted_end; }
+  /// An incomplete log reports nothing as durable, which keeps it out of the ISR.
+  Offset reported_durable_end() const { return incomplete() ? Offset(0) : local_.ends.durable_end; }
+  bool must_rebuild(const FetchAnswer& answer) const;
+  Step rebuild(const FetchAnswer& answer, bool in_sync, Now now);
   void learn(const FetchAnswer& answer, Step& step, Offset end);
 
   LocalLog local_;
@@ -129,6 +151,7 @@ class Follower {
   FollowerSettings settings_;
   LeaderEpoch epoch_ = kNoLeaderEpoch;
   BrokerId leader_ = kNoBroker;
+  std::optional<uint64_t> removals_;  // in the last accepted answer with records of this leader epoch
   bool fetching_ = false;
   uint64_t fetches_ = 0;  // FetchPosition::number of the last fetch
   Offset asked_offset_ = kNoOffset;

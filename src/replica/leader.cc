@@ -268,6 +268,14 @@ Offset Leader::log_start_of_isr(Offset local) const {
   return local;
 }
 
+Offset Leader::removable_end(Offset removed_end) const {
+  Offset end(INT64_MAX);
+  for (const auto& [id, f] : followers_) {
+    if (f.ends && may_join(f)) end = std::min(end, f.ends->log_end);
+  }
+  return end < removed_end ? Offset(0) : end;
+}
+
 std::vector<BrokerId> Leader::known_replicas() const {
   std::vector<BrokerId> all;
   for (const auto& [id, f] : followers_) all.push_back(id);

@@ -162,6 +162,10 @@ class Leader {
   /// their fetches in this leader epoch. Returns 0 until all these followers have fetched. Also returns 0
   /// while the ISR is below min.insync.replicas, because a replica outside the ISR could then become leader.
   Offset log_start_of_isr(Offset local) const;
+  /// Compaction may remove tombstones and markers below this offset without forcing a running follower to
+  /// rebuild its log. It is 0 while one of them copies the records below `removed_end`, where some are already
+  /// removed. Followers whose broker is fenced hold nothing back.
+  Offset removable_end(Offset removed_end) const;
   /// The other replicas: assigned, or in the ISR.
   std::vector<BrokerId> known_replicas() const;
   bool proposal_pending() const { return pending_.has_value(); }

@@ -25,7 +25,8 @@ void update_due(const FetchState& fetch, const FetchEntry& e) {
 void remember(const FetchState& fetch, const FetchEntry& e) {
   const auto kept = fetch.session->partitions.find(e.key);
   if (kept == fetch.session->partitions.end()) return;  // forgotten meanwhile
-  kept->second.had_error = e.error != ErrorCode::none;
+  // After its truncation a follower needs an answer even without records: it may have to rebuild its log.
+  kept->second.had_error = e.error != ErrorCode::none || (e.diverging && fetch.replica >= 0);
   if (e.known_offsets) {
     kept->second.high_watermark = e.offsets.high_watermark.v;
     kept->second.log_start = e.offsets.log_start.v;
@@ -48,6 +49,11 @@ void fill_in_offsets(const FetchState& fetch, const FetchEntry& e, FetchReply::P
       a.producer_id = txn.producer_id.v;
       a.first_offset = txn.first_offset.v;
     }
+  }
+  if (fetch.replica >= 0 && e.offsets.horizon.compacted_end > Offset(0)) {
+    p.compacted_end = e.offsets.horizon.compacted_end.v;
+    p.removed_end = e.offsets.horizon.removed_end.v;
+    p.removals = static_cast<int64_t>(e.offsets.removals);
   }
   if (e.diverging) {
     p.diverging_epoch.epoch = e.diverging->epoch.v;

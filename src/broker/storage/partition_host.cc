@@ -14,7 +14,7 @@ Status begin_role(partition::Partition& partition, const PartitionSpec& spec) {
   // open() logs why it fails. A damaged partition must not count as a serving replica: other brokers may have
   // its data.
   const Status opened = partition.open(true);
-  if (partition.damaged()) return Error(ErrorCode::corrupt, opened.error().message);
+  if (!opened.ok() && partition.damaged()) return Error(ErrorCode::corrupt, opened.error().message);
   partition.follow(spec.leadership.epoch, kNoBroker);
   return {};
 }
@@ -219,6 +219,10 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
       return Error(ErrorCode::io_error, plan.path + ": its directory has just failed");
     return begun;
   };
+  const std::string name = plan.spec.name.text();
+  if (plan.create) {
+    for (const auto& state : directories_.states()) state->forget_unreadable(name);
+  }
   if (plan.rest) {
     if (plan.spec.leads && plan.rest->last_epoch > plan.spec.leadership.epoch)
       return ahead(plan.rest->last_epoch);
@@ -241,8 +245,11 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   params.create = plan.create;
   params.topic_id = plan.spec.topic_id;
   log::RecoveryStats stats;
-  TRY_ASSIGN(std::unique_ptr<log::Log> log,
-             log::Log::open(disk_, std::move(params), trace_.named("log"), &stats));
+  Result<std::unique_ptr<log::Log>> opened =
+      log::Log::open(disk_, std::move(params), trace_.named("log"), &stats);
+  if (opened.code() == ErrorCode::io_error && home.state->is_unreadable(name))
+    return Error(ErrorCode::corrupt, opened.error().message);
+  TRY_ASSIGN(std::unique_ptr<log::Log> log, std::move(opened));
   if (plan.spec.leads && log->epochs().latest_epoch() > plan.spec.leadership.epoch)
     return ahead(log->epochs().latest_epoch());
   if (stats.segments_scanned > 0) {

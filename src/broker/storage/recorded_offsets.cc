@@ -236,7 +236,11 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
   }
   if (const auto known = directories_.recorder(plan.directory)->known(commit_key)) {
     plan.durable_end = known->durable_end;
-    if (known->recovery_cap) plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
+    if (known->recovery_cap) {
+      plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
+      plan.cleaned_end =
+          std::min(plan.cleaned_end, *known->recovery_cap);  // later records were fetched again
+    }
     if (known->log_start) {
       plan.log_start = is_ahead(c, key, spec.topic_id, known) ? std::max(plan.log_start, *known->log_start)
                                                               : *known->log_start;

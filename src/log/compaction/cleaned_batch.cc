@@ -104,11 +104,12 @@ Result<CleanedBatch> clean_batch(const CleaningRules& rules, const record::Batch
                                  record::Codecs& codecs) {
   CleanedBatch out;
   const auto count = static_cast<uint32_t>(batch.record_count());
-  const bool past_horizon = batch.has_delete_horizon() && batch.base_timestamp() <= rules.now_wall_ms;
+  const bool past_horizon = batch.has_delete_horizon() && batch.base_timestamp() <= rules.now_wall_ms &&
+                            batch.next_offset() <= rules.removable_end;
   const int64_t new_horizon = saturating_add(rules.now_wall_ms, rules.delete_retention_ms);
   const auto without_records = [&] {
     out.records_dropped = count;
-    if (!is_last_of_producer(rules, batch)) {
+    if (batch.is_control() || !is_last_of_producer(rules, batch)) {
       out.fate = BatchFate::drop;
     } else if (count == 0) {
       out.fate = BatchFate::keep;
@@ -120,7 +121,8 @@ Result<CleanedBatch> clean_batch(const CleaningRules& rules, const record::Batch
   };
   if (count == 0) return without_records();
   if (batch.is_control()) {
-    if (needless && past_horizon) return without_records();
+    out.expired = needless && past_horizon && !is_last_of_producer(rules, batch);
+    if (out.expired) return without_records();
     out.records_kept = count;
     if (!needless || batch.has_delete_horizon()) return out;
   } else if (needless) {
@@ -140,7 +142,10 @@ Result<CleanedBatch> clean_batch(const CleaningRules& rules, const record::Batch
       if (offset < batch.base_offset() || offset > batch.last_offset()) {
         return Error(ErrorCode::corrupt, "a record's offset lies outside its batch");
       }
-      if (!stays(rules, record, offset, past_horizon)) continue;
+      if (!stays(rules, record, offset, past_horizon)) {
+        out.expired = out.expired || (past_horizon && stays(rules, record, offset, false));
+        continue;
+      }
       ++out.records_kept;
       tombstone_kept = tombstone_kept || (!record.value && offset < rules.map_end);
     }

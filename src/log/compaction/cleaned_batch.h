@@ -6,7 +6,8 @@
 //                         compaction that found it as the last record of its key (attribute bit 6 is set,
 //                         and the base timestamp is the horizon)
 //   aborted data          is dropped at once
-//   a marker stays        while data of its transaction is in the log, and after that until its own horizon
+//   a marker stays        while data of its transaction is in the log, and after that until its own horizon;
+//                         the last one of a producer stays whole, because some clients cannot read an empty one
 //   an empty batch stays  if it carries the last sequence of a producer
 //
 // Records that stay keep their offsets. Their batch keeps base offset, last offset, leader epoch, producer
@@ -67,7 +68,8 @@ struct CleaningRules {
   int64_t now_wall_ms = 0;
   int64_t delete_retention_ms = 0;
   const OffsetMap* map = nullptr;
-  Offset map_end{0};  // the map covers all offsets below it
+  Offset map_end{0};                // the map covers all offsets below it
+  Offset removable_end{INT64_MAX};  // tombstones and markers of batches that end beyond it stay
   const std::unordered_map<ProducerId, LastOfProducer>* producers = nullptr;
 };
 
@@ -82,6 +84,7 @@ struct CleanedBatch {
   Bytes rebuilt;
   uint32_t records_kept = 0;
   uint32_t records_dropped = 0;
+  bool expired = false;  // a tombstone or marker is dropped after its delete horizon
 };
 
 /// Applies the rules to one verified batch. `needless` is the result of PassingTransactions::needless().

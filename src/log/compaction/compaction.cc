@@ -208,6 +208,7 @@ Status Compaction::end_transaction() {
   if (!marker) return {};  // not a transaction marker
   const std::optional<CompletedTxn> txn =
       fates_->apply_marker(header, !marker->commit, marker->coordinator_epoch, 0);
+  if (txn) decided_end_ = header.next_offset();
   if (txn && txn->aborted) {
     aborted_.push_back({.producer_id = txn->producer_id,
                         .first_offset = txn->first_offset,
@@ -223,6 +224,7 @@ Status Compaction::end_transaction() {
 // Selects the next sources that together fit into one segment.
 void Compaction::begin_group() {
   group_first_ = group_end_;
+  removed_end_ = Offset(0);
   const std::vector<CompactionPlan::Source>& sources = plan_.sources;
   if (group_first_ == sources.size() || sources[group_first_].base_offset >= map_end_) {
     phase_ = Phase::done;
@@ -279,6 +281,7 @@ Status Compaction::clean_one(const record::BatchView& batch, bool& differs) {
                             .delete_retention_ms = plan_.config.delete_retention_ms,
                             .map = &map_,
                             .map_end = map_end_,
+                            .removable_end = plan_.removable_end,
                             .producers = &plan_.producers};
   const Result<bool> needless = transactions_.needless(batch);
   if (!needless) return located(needless.error());
@@ -296,6 +299,7 @@ Status Compaction::clean_one(const record::BatchView& batch, bool& differs) {
     return {};
   }
   stats_.records_dropped += cleaned.records_dropped;
+  if (cleaned.expired) removed_end_ = batch.next_offset();
   if (cleaned.fate == BatchFate::drop) {
     ++stats_.batches_dropped;
     return {};
@@ -333,7 +337,8 @@ Status Compaction::finish_group() {
             .next_offset = end,
             .size_bytes = output_->size_bytes(),
             .sources = {},
-            .generation = plan_.generation};
+            .generation = plan_.generation,
+            .horizon = {std::max({end, map_end_, decided_end_}), removed_end_}};
   for (size_t i = group_first_; i < group_end_; ++i) ready_.sources.push_back(plan_.sources[i].file);
   phase_ = Phase::swapping;
   return {};

@@ -33,6 +33,7 @@
 #include "io/disk.h"
 #include "log/compaction/cleaned_batch.h"
 #include "log/compaction/cleaned_segment.h"
+#include "log/compaction/compaction_horizon.h"
 #include "log/compaction/offset_map.h"
 #include "log/log_config.h"
 #include "log/producers/producer_state.h"
@@ -56,8 +57,9 @@ struct CompactionPlan {
   uint64_t generation = 0;  // the log's truncation count; the run ends if it changes
   Offset first_dirty{0};
   Offset log_start{0};
-  std::vector<Source> sources;  // from the first segment on, ascending, contiguous
-  std::vector<Source> later;    // the remaining segments; transactions of the sources may end there
+  Offset removable_end{INT64_MAX};  // a follower still needs the tombstones and markers from here on
+  std::vector<Source> sources;      // from the first segment on, ascending, contiguous
+  std::vector<Source> later;        // the remaining segments; transactions of the sources may end there
   std::unordered_map<ProducerId, LastOfProducer> producers;
   std::vector<Offset> snapshots;  // offsets of the log's producer snapshots, ascending
 
@@ -90,6 +92,7 @@ struct CleanedGroup {
   uint64_t size_bytes = 0;
   std::vector<std::shared_ptr<io::File>> sources;  // the files that were read, ascending
   uint64_t generation = 0;
+  CompactionHorizon horizon{};  // of this group alone; it must be on disk before the swap
 };
 
 class Compaction {
@@ -156,6 +159,7 @@ class Compaction {
   Bytes scratch_;
   Phase phase_ = Phase::mapping;
   Offset map_end_{0};
+  Offset decided_end_{0};               // after the last marker that ends a transaction of the sources
   std::optional<ProducerState> fates_;  // set when the dirty part contains a transaction
   std::vector<AbortedTxn> aborted_;
   PassingTransactions transactions_;
@@ -172,6 +176,7 @@ class Compaction {
   bool looking_ = false;  // dry run, so that a segment in which nothing changes is not rewritten
   PassingTransactions transactions_before_;
   BatchHeader last_batch_{};
+  Offset removed_end_{0};  // after the last batch that has lost an expired tombstone or marker
   std::unique_ptr<CleanedSegment> output_;
   bool write_failed_ = false;
   CleanedGroup ready_;

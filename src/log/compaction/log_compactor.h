@@ -49,6 +49,10 @@ class LogCompactor {
   void set_cleaned_end(Offset end);
   /// Call it after a truncation. Lowers cleaned_end() to the base of the active segment.
   void truncated();
+  /// Also covers what other replicas removed before this log copied from them. A truncation does not lower it.
+  const CompactionHorizon& horizon() const { return horizon_; }
+  /// Call it after write_horizon().
+  void set_horizon(const CompactionHorizon& horizon) { horizon_ = horizon; }
 
   /// Rolls the active segment if it is older than max.compaction.lag.ms. Errors: those of Log::roll().
   Status roll_overdue(Now now);
@@ -87,6 +91,7 @@ class LogCompactor {
   const LogSync& sync_;
   LogAppender& appender_;
   Offset cleaned_end_{0};
+  CompactionHorizon horizon_;
   Offset swap_base_ = kNoOffset;  // base offset of the .swap file of a swap in progress
 };
 

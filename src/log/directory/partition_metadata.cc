@@ -55,10 +55,15 @@ bool is_flipped(const Uuid& read, const Uuid& topic_id) {
 Result<std::optional<PartitionMetadata>> read_partition_metadata(io::Disk& disk,
                                                                  const std::string& directory) {
   const std::string path = io::join_path(directory, kPartitionMetadataName);
-  Result<Bytes> content = disk.read_file(path, kPartitionMetadataBytesMax);
-  if (!content && content.code() == ErrorCode::not_found) return std::optional<PartitionMetadata>();
-  if (!content) return std::move(content).error();
-  TRY_ASSIGN(const PartitionMetadata metadata, parse_partition_metadata(as_text(*content)));
+  const Result<std::shared_ptr<io::File>> file = disk.open(path, io::OpenMode::read);
+  if (file.code() == ErrorCode::not_found) return std::optional<PartitionMetadata>();
+  if (!file) return file.error();
+  Bytes content(kPartitionMetadataBytesMax);
+  const Result<size_t> size = (*file)->read_at(0, content);
+  // An unreadable sector is handled like any other damage to this file.
+  if (!size) return Error(ErrorCode::parse_error, size.error().message);
+  content.resize(*size);
+  TRY_ASSIGN(const PartitionMetadata metadata, parse_partition_metadata(as_text(content)));
   return std::optional<PartitionMetadata>(metadata);
 }
 

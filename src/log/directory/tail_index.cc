@@ -74,7 +74,7 @@ Result<uint64_t> continue_segment(const io::File& buffer, std::span<const TailEn
     TRY_ASSIGN(const uint64_t size, segment.size());
     if (e.position > size) break;
     Bytes present(static_cast<size_t>(std::min<uint64_t>(piece.size(), size - e.position)));
-    TRY(segment.read_at(e.position, present));
+    if (!segment.read_at(e.position, present)) present.clear();  // the piece replaces an unreadable sector
     const auto differs = std::mismatch(present.begin(), present.end(), piece.begin()).first;
     const auto same = static_cast<size_t>(differs - present.begin());
     if (!is_all_zeros(ByteView(present).subspan(same))) break;

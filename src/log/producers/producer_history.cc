@@ -226,12 +226,16 @@ Result<ProducerState> ProducerHistory::producers_at(Offset at, int64_t mono_ms) 
   return state;
 }
 
-// Rebuilds a damaged transaction index from the batches since the last snapshot before the segment.
 Result<TxnIndex*> ProducerHistory::txn_index_of(size_t segment) {
-  Segment& s = segments_[segment];
-  Result<TxnIndex*> index = s.txn_index();
+  Result<TxnIndex*> index = segments_[segment].txn_index();
   if (index || index.code() != ErrorCode::corrupt) return index;
   files_.trace().warn("{}, made anew", index.error().message);
+  return rebuild_txn_index(segment);
+}
+
+// Replays the batches since the last snapshot before the segment.
+Result<TxnIndex*> ProducerHistory::rebuild_txn_index(size_t segment) {
+  Segment& s = segments_[segment];
   s.forget_txn_index();
   ProducerState state(config_.producer_ids_max);
   Offset from = segments_.front().base_offset();

@@ -61,6 +61,8 @@ class ProducerHistory {
   Result<ProducerState> producers_at(Offset at, int64_t mono_ms);
   /// The transaction index of the segment with this number; rebuilt if it is damaged.
   Result<TxnIndex*> txn_index_of(size_t segment);
+  /// Rebuilds that index from the batches, in memory.
+  Result<TxnIndex*> rebuild_txn_index(size_t segment);
 
  private:
   std::string snapshot_path(Offset at) const;

@@ -501,6 +501,21 @@ void Segment::forget_txn_index() {
   txn_file_ = FileState::unknown;
 }
 
+const TxnIndex& Segment::correct_txn_index(TxnIndex rebuilt, Offset end) {
+  rebuilt.truncate_to_offset(end);
+  for (const AbortedTxn& txn : txn_index_.entries()) {
+    if (txn.last_offset >= end && txn.last_offset < next_offset_) rebuilt.append(txn);
+  }
+  forget_txn_index();
+  txn_index_ = std::move(rebuilt);
+  return txn_index_;
+}
+
+void Segment::txn_file_replaced(size_t entries) {
+  txn_entries_written_ = entries;
+  txn_file_ = FileState::prefix;
+}
+
 // A lookup by time needs this of every segment of a log. It takes a few small reads, where the whole index
 // files may have megabytes.
 void Segment::find_max_timestamp(Bytes& scratch) {

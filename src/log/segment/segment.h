@@ -124,6 +124,11 @@ class Segment {
   Status truncate_txn_index(Offset offset);
   /// Empties a damaged transaction index. The next write replaces its file.
   void forget_txn_index();
+  /// Replaces the entries whose marker is below `end` by those of `rebuilt`, and returns the result. Nothing is
+  /// appended to the file until txn_file_replaced() or replace_index_files() is called.
+  const TxnIndex& correct_txn_index(TxnIndex rebuilt, Offset end);
+  /// Reports that the file now has exactly the first `entries`.
+  void txn_file_replaced(size_t entries);
 
   /// Greatest timestamp of the segment; -1 if no batch has one. For a closed segment this may read the time
   /// index. Errors: as load_indexes().

@@ -29,15 +29,24 @@ Result<std::optional<replica::FetchedRange>> judge_records(ByteView& records) {
     if (!range) {
       range = replica::FetchedRange{batch->base_offset(), batch->next_offset(), batch->leader_epoch(),
                                     batch->leader_epoch()};
-      continue;
-    }
-    if (batch->base_offset() < range->next_offset || batch->leader_epoch() < range->last_epoch)
+    } else if (batch->base_offset() < range->next_offset || batch->leader_epoch() < range->last_epoch) {
       return Error(ErrorCode::corrupt_message, "offsets or epochs out of order");
+    }
+    if (batch->base_offset() > range->next_offset) range->last_gap_end = batch->base_offset();
+    if (batch->record_count() <= batch->last_offset_delta()) range->last_gap_end = batch->next_offset();
     range->next_offset = batch->next_offset();
     range->last_epoch = batch->leader_epoch();
   }
   records = records.first(batches.position());
   return range;
+}
+
+// A leader of an earlier release reports no horizon, and neither does one whose log such a release had copied.
+// Then only the gaps in the records that follow `log_end` show that something was removed.
+void raise_horizon_to_gaps(replica::FetchAnswer& answer, Offset log_end) {
+  const Offset gap_end = std::max(answer.records->base_offset, answer.records->last_gap_end);
+  if (gap_end > std::max(log_end, answer.horizon.compacted_end))
+    answer.horizon = log::CompactionHorizon::at(gap_end);
 }
 
 }  // namespace
@@ -110,8 +119,9 @@ std::optional<replica::FetchPosition> FollowerRole::owed_durable_end(const DataW
 Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& loop, Now now,
                                          ErrorCode& problem) {
   problem = ErrorCode::none;
-  replica::FetchAnswer told{answer.number, answer.leader_epoch,   answer.error,    answer.diverging,
-                            std::nullopt,  answer.high_watermark, answer.log_start};
+  replica::FetchAnswer told{answer.number,    answer.leader_epoch, answer.error,
+                            answer.diverging, std::nullopt,        answer.high_watermark,
+                            answer.log_start, answer.horizon,      answer.removals};
   ByteView records = answer.records;
   if (told.error == ErrorCode::none && !told.diverging) {
     const auto judged = judge_records(records);
@@ -127,14 +137,21 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
     const std::lock_guard lock(local_.mutex());
     if (!local_.follower() || !log_ || log_->failed() || log_->closed()) return Followed::done;
     log_.mark_changed();
-    const replica::Step step = local_.follower()->on_answer(told, log_->epochs(), now);
+    if (told.records && log_.config()->log.compact_policy) raise_horizon_to_gaps(told, log_.end());
+    const replica::Step step = local_.follower()->on_answer(told, log_->epochs(), now, noted_in_sync());
+    if (step.reset_to && step.horizon) {
+      local_.env().trace.warn(
+          "{}: compaction has removed records that this replica needs to continue at offset {}; "
+          "it is rebuilt from the leader",
+          log_.name().text(), log_.end().v);
+    }
     problem = step.problem;
     if (step.lost_committed) {
       local_.env().trace.error(
           "{}: the leader of epoch {} has lost committed records; they are cut here, too", log_.name().text(),
           local_.follower()->epoch().v);
     }
-    if (step.truncate_to || step.reset_to) {
+    if (step.truncate_to || step.reset_to || step.horizon) {
       cut_ = std::make_unique<Cut>();
       cut_->step = step;
       cut_->epoch = local_.follower()->epoch();
@@ -196,7 +213,8 @@ Result<log::AppendResult> FollowerRole::append_followed(log::Log& log, ByteView 
 // The new log start offset, if recording it is the only pending work.
 std::optional<Offset> FollowerRole::take_moved_start() {
   const std::lock_guard lock(local_.mutex());
-  if (!cut_ || cut_->step.truncate_to || cut_->step.reset_to || !log_) return std::nullopt;
+  if (!cut_ || cut_->step.truncate_to || cut_->step.reset_to || cut_->step.horizon || !log_)
+    return std::nullopt;
   cut_.reset();
   return log_->log_start_offset();
 }
@@ -251,8 +269,15 @@ void FollowerRole::cut_log(Now now) {
     before = l.log_end_offset();
     ended_in = l.epochs().latest_epoch();
     TRY(set_aside_before(step, l));
-    TRY(step.reset_to ? truncation.restart(l, *step.reset_to, now, cut_at)
-                      : truncation.truncate(l, *step.truncate_to, now, cut_at));
+    if (step.reset_to) TRY(truncation.restart(l, *step.reset_to, now, cut_at));
+    if (step.truncate_to) TRY(truncation.truncate(l, *step.truncate_to, now, cut_at));
+    if (step.horizon) {
+      // This replica's own compaction may have raised the horizon since the answer arrived.
+      const log::CompactionHorizon horizon =
+          step.reset_to ? *step.horizon : step.horizon->raised_to(l.compactor().horizon());
+      TRY(log::write_horizon(*local_.env().disk, log_.path(), horizon));
+      l.compactor().set_horizon(horizon);
+    }
     if (step.append) {
       TRY(append_followed(l, told->records, now));
       TRY(truncation.flush(l));
@@ -269,8 +294,9 @@ void FollowerRole::cut_log(Now now) {
   {
     const std::lock_guard lock(local_.mutex());
     if (done.ok()) {
-      local_.env().trace.info("{}: cut from {}, in epoch {}, to {}, as the leader of epoch {} has it",
-                              log_.name().text(), before.v, ended_in.v, after.v, told->epoch.v);
+      if (step.truncate_to || step.reset_to)
+        local_.env().trace.info("{}: cut from {}, in epoch {}, to {}, as the leader of epoch {} has it",
+                                log_.name().text(), before.v, ended_in.v, after.v, told->epoch.v);
     } else {
       local_.env().trace.error("{}: could not be cut: {}", log_.name().text(), done.error().message);
       if (log_ && log_->failed()) {

@@ -27,13 +27,15 @@ struct ReplicaAnswer {
   ByteView records;
   Offset high_watermark{0};
   Offset log_start = kNoOffset;
+  log::CompactionHorizon horizon{};  // see replica::FetchAnswer
+  uint64_t removals = 0;
 };
 
 /// What FollowerRole::on_replica_answer() has done.
 enum class Followed : uint8_t {
   done,  // appended, or nothing to append
   // Call cut_log() where blocking is allowed before the next fetch:
-  cut,         // the log must be truncated
+  cut,         // the log must be truncated, or its compaction horizon stored
   start_moved  // appended, and the new log start offset must be recorded
 };
 
@@ -81,7 +83,7 @@ class FollowerRole {
   void cancel_cut_locked() { cut_.reset(); }
 
  private:
-  // The work for cut_log(). Without truncate_to and reset_to, only the new log start offset is recorded.
+  // The work for cut_log(). Without truncate_to, reset_to and horizon, only the new log start offset is recorded.
   struct Cut {
     replica::Step step;
     LeaderEpoch epoch = kNoLeaderEpoch;  // valid only while following in this epoch

@@ -44,6 +44,7 @@ Status LeaderRole::lead(const Leadership& leadership) {
   outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
   // With a full disk the partition can still serve: the small files are written at the next checkpoint.
   if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
+  if (outcome.ok()) outcome = settle_incomplete_log(leadership, notices);
   {
     const std::lock_guard lock(local_.mutex());
     if (outcome.ok()) outcome = log_.usable();
@@ -63,6 +64,33 @@ Status LeaderRole::lead(const Leadership& leadership) {
   outcome = commit_.sync_held(log::SyncScope::everything, later);
   local_.notify(std::move(later));
   return outcome.code() == ErrorCode::no_space ? Status() : outcome;
+}
+
+// An unclean election can choose a log that ends below its compaction horizon. It lacks values that other
+// replicas have at the same offsets, so all of them must be rebuilt from it. An empty batch below the new
+// horizon has that effect, because no other replica has the batch.
+Status LeaderRole::settle_incomplete_log(const Leadership& leadership, Notices& notices) {
+  const Now now = local_.env().clock->now();
+  Offset end;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_.end() >= log_->compactor().horizon().compacted_end) return {};
+    if (local_.follower())
+      (void)local_.follower()->on_leader(leadership.epoch, kNoBroker, now);  // no more appends
+    end = log_.end();
+  }
+  const bool alone = leadership.replicas < 2;
+  const auto horizon = log::CompactionHorizon::at(alone ? end : end + 1);
+  // On a full disk the higher horizon stays in the file, and the next start repeats this.
+  const Status written = log::write_horizon(*local_.env().disk, log_.path(), horizon);
+  if (written.code() != ErrorCode::no_space) TRY(written);
+  {
+    const std::lock_guard lock(local_.mutex());
+    log_->compactor().set_horizon(horizon);
+    if (alone) return {};
+    TRY(log_->append_as_follower(log::filler_batch(end, end + 1, leadership.epoch, now.wall_ms), now));
+  }
+  return commit_.sync_held(log::SyncScope::records, notices);
 }
 
 bool LeaderRole::on_assignment(const Leadership& leadership) {

@@ -19,6 +19,7 @@ class LocalReplica;
 class LogRest;
 class PartitionLog;
 struct Leadership;
+struct Notices;
 
 /// The leader's view of one replica, for metrics and for choosing the replica that a consumer reads from.
 struct ReplicaState {
@@ -61,6 +62,7 @@ class LeaderRole {
   Result<Offset> log_start_of_isr() const;
 
  private:
+  Status settle_incomplete_log(const Leadership& leadership, Notices& notices);
   void note_isr_locked();
 
   LocalReplica& local_;

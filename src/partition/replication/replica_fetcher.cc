@@ -346,6 +346,8 @@ void ReplicaFetcher::on_partition(uint64_t tag, const wire::FetchResponse::Parti
   if (e.throttled) env_.throttle->take(answer.records.size(), env_.clock->now().mono_ms);
   answer.high_watermark = Offset(std::max<int64_t>(p.high_watermark, 0));
   answer.log_start = Offset(p.log_start_offset);
+  answer.horizon = {Offset(p.compacted_end), Offset(p.removed_end)};
+  answer.removals = static_cast<uint64_t>(p.removals);
   answered(tag, answer);
 }
 

@@ -48,10 +48,6 @@ struct CompactedTopics {
   };
   /// For compacted partitions: the last acknowledged record of each key.
   std::map<std::pair<std::string, int32_t>, std::map<int32_t, LastRecord>> last_records;
-  /// Compacted partitions with a replica that was behind for longer than half of delete.retention.ms. A
-  /// tombstone may have been removed before that replica fetched it: then the replica keeps the deleted
-  /// value.
-  std::set<std::pair<std::string, int32_t>> stale;
 };
 
 struct World {

@@ -32,11 +32,8 @@ void SimCommitter::act() {
   const uint64_t chosen = world_.producing ? dice_.below(20) : 19;
   if (chosen < 7) return commit(group, false);
   if (chosen < 9 && world_.knobs.clocks_agree()) return commit(expiring, true);
-  // When a clock jumps past delete.retention.ms, compaction removes tombstones that a lagging replica has not
-  // fetched yet. The deleted offset is back when that replica leads.
-  const bool deletes = !world_.knobs.faults.clock;
-  if (chosen < 10 && deletes) return delete_offsets(group);
-  if (chosen < 11 && deletes) return delete_group(group);
+  if (chosen < 10) return delete_offsets(group);
+  if (chosen < 11) return delete_group(group);
   read(dice_.percent(30) ? expiring : group);
 }
 

@@ -109,6 +109,17 @@ void draw_wrong_node(uint64_t seed, Knobs& k) {
   f.other_defaults = dice.percent(30) && k.nodes > k.first_broker && !f.accidents;
 }
 
+// Tombstones and markers, also those of the internal topics, are removed while one node is down.
+void draw_absence(uint64_t seed, Knobs& k) {
+  Dice dice(seed, "absence knobs");
+  k.faults.absence = dice.percent(30) && k.voters > 2;
+  if (!k.faults.absence) return;
+  k.workload.compacted = k.topics > 1;
+  k.log.delete_retention_ms = dice.between(1'000, 4'000);
+  k.log.cleaner_backoff_ms = dice.between(300, 1'500);
+  k.log.segment_bytes = 4'096;
+}
+
 void draw_operator(uint64_t seed, Knobs& k) {
   Dice dice(seed, "operator knobs");
   k.faults.accidents = dice.percent(40);
@@ -136,10 +147,6 @@ void draw_coordinated(uint64_t seed, uint64_t chosen, Knobs& k) {
   c.share_delivery_limit = dice.percent(20) ? int16_t{3} : int16_t{25};
   if (c.transactions && k.workload.producers > 2) --k.workload.producers;
   if (c.consumer_group || c.share_group) k.workload.group_members /= 2;
-  // A replica that is behind for longer than delete.retention.ms may miss a transaction marker or a tombstone of
-  // a coordinator. That is a known limit, and a jump of a clock has the same effect.
-  if (c.transactions) k.log.delete_retention_ms = LogKnobs().delete_retention_ms;
-  if (c.any() && k.faults.clock) k.log.cleaner = false;
 }
 
 }  // namespace
@@ -201,6 +208,7 @@ Knobs draw_knobs(uint64_t full_seed) {
   k.log.write_path = draw_write_path(seed, 2'048, 65'536);
   draw_upkeep(seed, k);
   draw_guests(seed, k);
+  draw_absence(seed, k);
   draw_coordinated(seed, full_seed / kRandomSeeds, k);
   draw_operator(seed, k);
   draw_wrong_node(seed, k);
@@ -237,6 +245,7 @@ std::string describe(const Knobs& k) {
   add(f.dead_disk, "dead-disk");
   add(f.empty_disk, "empty-disk");
   add(f.rot, "rot");
+  add(f.absence, "absence");
   add(f.client_pause, "client-pause");
   add(f.outage, "outage");
   add(f.accidents, "accidents");
@@ -313,7 +322,7 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   // Offsets of the members' group do not expire: that group is never without members for a minute.
   set("offsets.retention.minutes", k.offsets_retention_minutes());
   if (k.workload.committers) set("offsets.retention.check.interval.ms", 1'000);
-  if (!k.log.cleaner) set("log.cleaner.enable", false);
+  if (k.faults.absence) set("log.cleaner.delete.retention.ms", k.log.delete_retention_ms);
   set("log.cleaner.backoff.ms", k.log.cleaner_backoff_ms);
   if (k.racks) set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
   set("max.incremental.fetch.session.cache.slots", k.fetch_session_slots);

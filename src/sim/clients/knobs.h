@@ -14,6 +14,7 @@ namespace millrace::sim {
 
 /// Kinds of faults; a run has some of them.
 struct FaultKinds {
+  bool absence = false;  // a node is down for longer than every retention
   bool kill = false, power = false, pause = false, partition = false, one_way = false, isolate = false,
        clog = false, cut = false, disk_error = false, disk_full = false, clock = false, drift = false,
        stop = false, slow_disk = false, client_kill = false, dead_disk = false, empty_disk = false,
@@ -38,7 +39,6 @@ struct LogKnobs {
   int64_t retention_check_ms = 300'000;
   int64_t free_bytes_min = 0;  // with less free space, writes of clients are refused
   int64_t delete_retention_ms = 86'400'000;
-  bool cleaner = true;
   int64_t cleaner_backoff_ms = 15'000;
 };
 

@@ -116,6 +116,7 @@ inline constexpr RareState kRareStates[] = {
     // retention and compaction
     {"deleted-by-age", "retention.ms took acknowledged records"},
     {"deleted-by-size", "retention.bytes took acknowledged records"},
+    {"replica-rebuilt", "a replica was rebuilt because compaction had removed records that it needed"},
     {"read-past-compacted", "a reader passed offsets whose records compaction had removed"},
     {"tombstone-removed",
      "a reader passed the offset of a tombstone that was gone, the last record of its key"},

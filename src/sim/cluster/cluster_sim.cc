@@ -28,6 +28,7 @@
 #include "sim/cluster/nemesis.h"
 #include "sim/cluster/node.h"
 #include "sim/cluster/node_lines.h"
+#include "sim/cluster/replica_values.h"
 #include "sim/cluster/state_watch.h"
 #include "sim/cluster/wrong_node.h"
 #include "sim/world/log_files.h"
@@ -567,6 +568,10 @@ class ClusterRun {
     final_ = true;
     if (const std::string lost = admin_->lost_setting(*newest_image(nodes_)); !lost.empty())
       return world_.fail("metadata: " + lost);
+    ReplicaComparison values;
+    const auto unsettled = [&] { return (values = compare_replica_values(nodes_)).unsettled; };
+    if (!await(unsettled)) return;
+    if (!values.difference.empty()) return world_.fail("values: " + values.difference);
     for (const auto& [place, end] : ends_) {
       if (world_.compacted.names.contains(place.first)) continue;  // each replica is compacted separately
       std::string first_holder;
@@ -603,7 +608,11 @@ class ClusterRun {
 
   void disaster() {
     for (const auto& client : owned_) client->kill();
-    run_disaster(world_, nodes_, add_client<Drill>(false, nodes_), [this] { return health_problem(); });
+    Drill& drill = add_client<Drill>(false, nodes_);
+    run_disaster(world_, nodes_, drill, [this] { return health_problem(); });
+    ReplicaComparison values;
+    drill.await([&] { return (values = compare_replica_values(nodes_)).unsettled; });
+    if (!values.difference.empty()) world_.fail("values: after a disaster: " + values.difference);
   }
 
   ClusterSimOutcome outcome() {
@@ -638,7 +647,7 @@ class ClusterRun {
     const Knobs& k = world_.knobs;
     for (const std::string& topic : world_.compacted.names) {
       for (int32_t i = 0; i < world_.topics[topic]; ++i) {
-        const bool judged = k.clocks_agree() && !world_.compacted.stale.contains({topic, i});
+        const bool judged = k.clocks_agree();
         world_.count(judged ? "compacted partitions"
                             : "compacted partitions whose tombstones are not judged");
         // Brokers count in whole milliseconds.

@@ -24,6 +24,7 @@ constexpr int64_t kYearMs = 365 * 24 * kHourMs;
 
 void Nemesis::begin() {
   hunting_ = true;
+  if (world_.knobs.faults.absence) plan_absence();
   arm();
   if (world_.knobs.faults.rot) arm_rot();
 }
@@ -150,7 +151,7 @@ void Nemesis::act() {
 // --- processes and machines ---
 
 void Nemesis::bring_up(SimNode& node) {
-  if (world_.kept_down.contains(node.id().v)) return;
+  if (world_.kept_down.contains(node.id().v) || (&node == absent_ && !over_)) return;
   if (node.state() == SimNode::State::off) node.power_on();
   if (node.state() != SimNode::State::dead) return;
   world_.say(fmt::format("node {} starts", node.id().v));
@@ -241,6 +242,17 @@ void Nemesis::stop(SimNode& node) {
   if (node.state() != SimNode::State::serving) return;
   note("stop", fmt::format("node {}", node.id().v));
   node.stop();
+}
+
+// The node usually returns before the faults end, so that they also hit the rebuilding of its replicas.
+void Nemesis::plan_absence() {
+  after(dice_.between(3'000, 12'000), [this] {
+    absent_ = world_.losses.in_accident ? nullptr : pick_running(true);
+    if (absent_ == nullptr) return plan_absence();
+    note("absence", fmt::format("node {}", absent_->id().v));
+    absent_->kill();
+    after(dice_.between(21'000, 35'000), [this] { bring_up(*std::exchange(absent_, nullptr)); });
+  });
 }
 
 // All nodes fail at once, as when a whole rack loses power; each starts again after its own delay.
@@ -588,7 +600,7 @@ void Nemesis::rot(SimNode& node) {
     from = batch->position + 16;
     size = batch->size - 16;
   } else {
-    const char* const kinds[] = {"index", "timeindex", "snapshot"};
+    const char* const kinds[] = {"index", "timeindex", "txnindex", "snapshot"};
     path.replace(path.size() - 3, 3, kinds[rot_dice_.index(std::size(kinds))]);
     const Bytes* content = disk.content(path);
     if (content == nullptr || content->empty()) return;

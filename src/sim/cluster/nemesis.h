@@ -55,6 +55,7 @@ class Nemesis {
   void cut_power(SimNode& node);
   void pause(SimNode& node);
   void stop(SimNode& node);
+  void plan_absence();
   void outage();
   void partition();
   void one_way();
@@ -89,6 +90,7 @@ class Nemesis {
   const std::vector<ClientProcess*> clients_;
   Dice dice_;
   Dice rot_dice_;
+  SimNode* absent_ = nullptr;  // it is not started before its long absence is over
   bool hunting_ = false;
   std::map<uint64_t, std::vector<HostPair>> hunted_;  // leaders that are isolated, the oldest first
   uint64_t last_prey_ = 0;

@@ -20,6 +20,7 @@ constexpr Mark kMarks[] = {
     {"leaving the cluster without the controller's word", rare("left-unheard")},
     {"bytes of an unfinished entry cut", rare("quorum-torn-entry")},
     {", as the leader of epoch ", rare("follower-cut")},
+    {"; it is rebuilt from the leader", rare("replica-rebuilt")},
     {": FENCED_LEADER_EPOCH", rare("fetch-fenced-epoch")},
     {": UNKNOWN_LEADER_EPOCH", rare("fetch-unknown-epoch")},
     {": NOT_LEADER_OR_FOLLOWER", rare("fetch-other-leader")},

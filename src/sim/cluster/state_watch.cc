@@ -237,7 +237,6 @@ void StateWatch::look_at_partitions(SimNode& node) {
         int64_t& start = world_.offsets.starts[{partition->name().topic, static_cast<int32_t>(i)}];
         start = std::max(start, usage.offsets.log_start.v);
       }
-      if (world_.compacted.names.contains(partition->name().topic)) note_stale(place, usage.offsets);
       if (usage.role == partition::Partition::Role::follower) following_.insert(place);
       if (usage.role != partition::Partition::Role::leader) continue;
       if (usage.under_min_isr && usage.offsets.high_watermark < usage.offsets.log_end) held.insert(place);
@@ -260,18 +259,6 @@ void StateWatch::look_at_partitions(SimNode& node) {
   mine(zombies_);
   held_.merge(held);
   zombies_.merge(zombies);
-}
-
-void StateWatch::note_stale(const Place& place, const partition::Offsets& offsets) {
-  const std::pair<std::string, int32_t> partition{std::get<1>(place), std::get<2>(place)};
-  auto& committed = committed_[partition];
-  const int64_t now_us = world_.scheduler.now_us();
-  const int64_t since_us = now_us - world_.knobs.log.delete_retention_ms * 1'000 / 2;
-  while (committed.size() > 1 && committed[1].first <= since_us) committed.pop_front();
-  const int64_t mark = offsets.high_watermark.v;
-  if (committed.empty() || mark > committed.back().second) committed.emplace_back(now_us, mark);
-  if (committed.front().first <= since_us && offsets.log_end.v < committed.front().second)
-    world_.compacted.stale.insert(partition);
 }
 
 }  // namespace millrace::sim

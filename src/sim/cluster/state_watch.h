@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <set>
@@ -49,9 +48,6 @@ class StateWatch {
   void look_at_image();
   void look_at_quorum(SimNode& node);
   void look_at_partitions(SimNode& node);
-  /// Adds a compacted partition to World::stale if this replica lags by at least half of delete.retention.ms.
-  /// Such a replica may miss a tombstone.
-  void note_stale(const Place& place, const partition::Offsets& offsets);
   void note_membership(const raft::VoterSet& now, int64_t index);
   void note_drain(const meta::Image& image);
   void note_coordinator(const meta::Image& was, const meta::Image& is);
@@ -68,9 +64,6 @@ class StateWatch {
   int64_t controller_term_ = 0;
   std::set<Place> following_;  // replicas that were followers at the last look()
   std::set<Place> held_, zombies_;
-  /// The recent (time, high watermark) samples of each compacted partition. They cover a period of half of
-  /// delete.retention.ms.
-  std::map<std::pair<std::string, int32_t>, std::deque<std::pair<int64_t, int64_t>>> committed_;
   std::set<std::string> offline_;  // data directories that have failed
 };
 

@@ -75,10 +75,6 @@ Slot* StorageFaults::slot_of(const std::string& file) const {
 void StorageFaults::begin_start() {
   failing_ = {std::exchange(failing_at_start_, {})};
   sync_errors_at_start_ = disk_.counters.sync_errors;
-  // A power cut may have given a compacted segment its earlier name, which the start changes again.
-  std::erase_if(unreadable_, [this](const std::string& file) {
-    return !disk_.exists(file) && !disk_.exists(file + std::string(log::kSwapSuffix));
-  });
   starting_ = true;
 }
 
@@ -94,9 +90,7 @@ bool StorageFaults::faulty(const Slot& slot) const {
 }
 
 bool StorageFaults::may_fail(const std::string& path) const {
-  const std::string& root = device_of(path).root;
-  return failing_.contains(root) ||
-         std::ranges::any_of(unreadable_, [&](const auto& file) { return device_of(file).root == root; });
+  return failing_.contains(device_of(path).root);
 }
 
 // Whether a call may have failed with this code.
@@ -159,8 +153,8 @@ bool StorageFaults::may_damage(const std::string& file) const {
   return slot != nullptr && recorded_end(*slot, device_of(slot->path).root) > 0;
 }
 
-// Checkpoints, manifest, clean-shutdown marker, partition.metadata, offset indexes and producer snapshots cost
-// nothing.
+// Checkpoints, manifest, clean-shutdown marker, partition.metadata, offset and transaction indexes and producer
+// snapshots cost nothing.
 void StorageFaults::charge(const std::string& file, ByteView after) {
   damaged_files_[file] = to_bytes(after);
   const std::string name = file.substr(file.rfind('/') + 1);
@@ -169,7 +163,6 @@ void StorageFaults::charge(const std::string& file, ByteView after) {
       slot->model.damaged = true;
       slot->allowed.unrecorded_end |= starting_;
     }
-    slot->allowed.aborted |= name.ends_with(log::kTxnIndexSuffix);
     // An entry of a time index is compared with its batch when it is used, but missing entries are not noticed.
     slot->allowed.times |= name.ends_with(log::kTimeIndexSuffix);
     // Compaction may have removed the batches that show where an epoch begins.
@@ -358,7 +351,6 @@ void StorageFaults::damage(Slot& slot) {
     report_.say("{}: a bit flips in {} at {}", slot.name(), victim->path, at);
     report_.saw("bit flipped");
   } else if (roll < 8) {
-    unreadable_.insert(victim->path);
     disk_.lose_sector(victim->path, victim->position);
     report_.say("{}: a sector of {} at {} is unreadable", slot.name(), victim->path, victim->position);
     report_.saw("sector lost");
@@ -378,13 +370,6 @@ void StorageFaults::damage(Slot& slot) {
   if (active && !disk_.exists(victim->path)) slot.nameless_from = slot.model.end();
 }
 
-void StorageFaults::mend_sectors() {
-  for (const std::string& file : std::exchange(unreadable_, {})) {
-    disk_.mend_sectors(file);
-    disk_.mend_sectors(file + std::string(log::kSwapSuffix));
-  }
-}
-
 // The durable end in the commit file of a data directory; 0: none.
 int64_t StorageFaults::recorded_end(const Slot& slot, const std::string& root) const {
   return recorded_entry(disk_, slot, root, &log::CommitFile::Replayed::ends).value_or(0);
@@ -402,12 +387,21 @@ void StorageFaults::damage_small_file() {
       if (named && may_damage(f) && !disk_.content(f)->empty()) files.push_back(f);
     }
   }
+  // Few segments have a transaction index, so it would seldom be chosen.
+  const auto is_other = [](const std::string& f) { return !f.ends_with(log::kTxnIndexSuffix); };
+  if (!std::ranges::all_of(files, is_other) && dice_.percent(40)) std::erase_if(files, is_other);
   if (files.empty()) return;
   const std::string file = files[dice_.index(files.size())];
   Bytes after = *disk_.content(file);
-  const size_t at = dice_.index(after.size());
+  size_t at = dice_.index(after.size());
   const uint64_t roll = dice_.below(10);
-  if (roll < 5) {
+  if (Slot* slot = slot_of(file); slot != nullptr && dice_.percent(10)) {
+    charge(file, after);
+    slot->allowed.refusal = true;
+    disk_.lose_sector(file, at);
+    disk_.evict(file);
+    report_.say("a sector of {} at {} is unreadable", file, at);
+  } else if (roll < 5) {
     const auto bit = static_cast<uint32_t>(dice_.below(8));
     after[at] ^= static_cast<uint8_t>(1u << bit);
     charge(file, after);
@@ -415,6 +409,7 @@ void StorageFaults::damage_small_file() {
     disk_.evict(file);
     report_.say("a bit flips in {} at {}", file, at);
   } else if (roll < 7) {
+    if (!is_other(file) && roll == 5) at -= at % log::TxnIndex::kEntrySize;  // the rest looks valid
     charge(file, ByteView(after).first(at));
     disk_.cut_file(file, at);
     report_.say("{} is cut short at {}", file, at);

@@ -1,7 +1,7 @@
 // Injects disk faults and damage into the storage simulation, and decides beforehand what each may cost:
 //
 //   a failing or full device    errors of the partitions in that data directory, until the next start
-//   an unreadable sector        that data directory may go offline
+//   an unreadable sector        errors of that partition
 //   damaged records             errors of that partition (PartitionModel::damaged)
 //   another damaged file        what charge() grants, to the partitions that the file describes (Allowance)
 //
@@ -38,8 +38,6 @@ class StorageFaults {
   void begin_start();
   /// Returns whether faults were active during the start.
   bool end_start();
-  /// Makes the unreadable sectors readable, as an operator does who restores a disk.
-  void mend_sectors();
 
   // --- judging ---
   bool judge_error(const Slot& slot, const Error& error, std::string_view what);
@@ -71,7 +69,6 @@ class StorageFaults {
   const std::vector<std::string>& roots_;
   const std::vector<std::unique_ptr<Slot>>& slots_;
   std::set<std::string> failing_;  // devices that have refused calls or were full since the process started
-  std::set<std::string> unreadable_;            // segments with a lost sector
   std::map<std::string, Bytes> damaged_files_;  // with what the last damage left of each
   uint64_t sync_errors_at_start_ = 0;
   bool read_flips_ = false;

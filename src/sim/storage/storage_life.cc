@@ -19,7 +19,7 @@ constexpr int kStartsMax = 12;  // in a row that may be disturbed by faults
 void StorageSim::on_storage_failure(const std::string& path, const Error& why) {
   if (disk_.power_is_out() || !host_) return;
   const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
-  if (!state || !state->fail(why)) return;
+  if (!state || state->confine(path, why) || !state->fail(why)) return;
   report_.saw("directory fenced");
   if (!faults_.may_fail(path))
     report_.fail("{} went offline without a fault: {}", state->path(), why.message);
@@ -315,7 +315,6 @@ bool StorageSim::start_once(Stop after) {
     // Only the directory of the metadata log can stop a start.
     if (!faults_.may_fail(roots_.front()))
       report_.fail("the directories do not open: {}", status.error().message);
-    faults_.mend_sectors();
     return false;
   }
   for (const auto& state : host_->data_directories().states()) {

@@ -115,7 +115,7 @@ void StorageSim::fetch(Slot& slot) {
       return;
     }
   }
-  if (committed && !slot.model.damaged && !slot.allowed.aborted) {
+  if (committed && !slot.model.damaged) {
     if (const std::string wrong = slot.model.judge_committed(views, fetched->aborted); !wrong.empty()) {
       report_.fail("{}: fetch: {}", slot.name(), wrong);
       return;

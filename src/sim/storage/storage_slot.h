@@ -42,7 +42,6 @@ struct Allowance {
   bool other_start = false;     // a start may find another log start
   bool forgotten_end = false;   // damaged records may be taken for a torn tail
   bool unrecorded_end = false;  // the next start may lose records above the recorded durable end
-  bool aborted = false;         // the list of aborted transactions may be wrong
   bool times = false;           // lookups by time may miss records
   bool epochs = false;          // leader epochs may begin at other offsets
 };

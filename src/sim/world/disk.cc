@@ -396,7 +396,9 @@ Result<size_t> SimDisk::read(Inode& inode, const std::string& path, uint64_t pos
     }
     if (inode.content().has_lost_sector(position, count)) {
       ++counters.read_errors;
-      return refused(path, "unreadable sector");
+      const std::string what = path + ": unreadable sector";
+      if (watch_) watch_(path, Error(ErrorCode::corrupt, what));
+      return Error(ErrorCode::io_error, what);
     }
     const uint64_t ahead = position + count + kReadAhead;
     inode.content().cache(position, ahead);
@@ -511,10 +513,6 @@ void SimDisk::lose_sector(const std::string& path, uint64_t position) {
   if (!inode) return;
   ++counters.sectors_lost;
   inode->content().lose_sector(position);
-}
-
-void SimDisk::mend_sectors(const std::string& path) {
-  if (const std::shared_ptr<Inode> inode = find(path)) inode->content().mend_sectors();
 }
 
 std::vector<std::string> SimDisk::files_under(const std::string& directory) const {

@@ -131,8 +131,6 @@ class SimDisk final : public io::Disk {
   void lose_file(const std::string& path);
   /// Reads of this sector fail until it is written.
   void lose_sector(const std::string& path, uint64_t position);
-  /// Makes the lost sectors of the file readable again.
-  void mend_sectors(const std::string& path);
   /// Truncates the file to `size`.
   void cut_file(const std::string& path, uint64_t size);
   void fill_with(const std::string& path, uint8_t byte);

@@ -56,7 +56,6 @@ class FileContent {
   bool is_rotten() const;
   /// Makes the sector at `position` unreadable until it is written again.
   void lose_sector(uint64_t position) { lost_sectors_.insert(position / kSector); }
-  void mend_sectors() { lost_sectors_.clear(); }
   bool has_lost_sector(uint64_t position, size_t length) const;
   void cut(uint64_t size);
   void fill_with(uint8_t byte);

@@ -20,6 +20,21 @@ struct DirectoryRig : Rig {
   }
 };
 
+TEST_CASE("unreadable sectors are confined to a few partitions") {
+  DirectoryState state("/data");
+  const Error unreadable(ErrorCode::corrupt, "read");
+  CHECK_FALSE(state.confine("/data/t-0/0.log", Error(ErrorCode::io_error, "write")));
+  CHECK_FALSE(state.confine("/data/commit-file", unreadable));
+  CHECK_FALSE(state.confine("/data/__cluster_metadata-0/0.log", unreadable));
+  for (int i = 0; i < 8; ++i) CHECK(state.confine("/data/t-" + std::to_string(i) + "/0.log", unreadable));
+  CHECK(state.is_unreadable("t-7"));
+  CHECK(state.confine("/data/t-7/0.index", unreadable));
+  CHECK_FALSE(state.confine("/data/t-8/0.log", unreadable));
+  state.forget_unreadable("t-7");
+  CHECK_FALSE(state.is_unreadable("t-7"));
+  CHECK(state.confine("/data/t-8/0.log", unreadable));
+}
+
 TEST_CASE("a directory below its floor refuses clients with the figures, and nobody else", "[partition]") {
   DirectoryState state("/data");
   CHECK_FALSE(state.note_room(1000, 10'000, 500));

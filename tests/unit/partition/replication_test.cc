@@ -1,6 +1,7 @@
 // Doors of several brokers joined by a network of plain calls: what acks=all waits for, how logs are cut, who
 // may be believed.
 
+#include "record/opened_batch.h"
 #include "support/partition_rig.h"
 
 namespace millrace::partition {
@@ -87,15 +88,9 @@ struct Cluster {
     if (heard.accepted()) {
       const EpochCheck check{position->leader_epoch};
       Result<Fetched> got =
-          l.partition->fetch(position->fetch_offset, 1 << 20, true, Isolation::replica, check, at);
+          l.partition->fetch_cold(position->fetch_offset, 1 << 20, true, Isolation::replica, check, at);
       answer.error = got.code();
-      if (got.ok()) {
-        for (const auto& region : got->regions) {
-          Bytes piece(region->length);
-          REQUIRE(region->file->read_at(region->position, piece).ok());
-          bytes.insert(bytes.end(), piece.begin(), piece.end());
-        }
-      }
+      if (got.ok()) bytes = std::move(got->verified);
     } else if (const auto offsets = l.partition->offsets(); offsets.ok()) {
       at = *offsets;
     }
@@ -106,6 +101,8 @@ struct Cluster {
     answer.records = bytes;
     answer.high_watermark = at.high_watermark;
     answer.log_start = at.log_start;
+    answer.horizon = at.horizon;
+    answer.removals = at.removals;
     Followed followed{};
     f.loop.in_tick([&] {
       followed = f.partition->as_follower().on_replica_answer(answer, f.loop, f.clock.now(), problem);
@@ -784,6 +781,159 @@ TEST_CASE("an empty follower takes the batch in whose midst the leader's log beg
   CHECK(c.three.end() == Offset(5));
   CHECK(c.three.durable() == Offset(5));
   CHECK(c.three.partition->usage().offsets.log_start == Offset(3));
+}
+
+// Each record has its own segment. Broker 1 leads alone, and broker 3 has stopped after the first two records.
+struct CompactedCluster : Cluster {
+  using Values = std::map<std::string, std::string>;
+
+  CompactedCluster() {
+    for (ReplicaNode* n : {&one, &two, &three}) {
+      n->config.min_insync_replicas = 1;
+      n->config.log.segment_bytes = 100;
+      n->config.log.compact_policy = true;
+      n->config.log.delete_retention_ms = 0;
+      n->configure();
+    }
+    elect(1);
+    write("a", "old");
+    write("b", "old");
+    copy(3);
+    elect(1);
+  }
+  void elect(int id) {
+    leader = id;
+    REQUIRE(lead(id, ++last_epoch, {id}).ok());
+    for (int other = 1; other <= 3; ++other) {
+      if (other != id) follow(other, last_epoch, id);
+    }
+  }
+  /// A null `value` is a tombstone.
+  void write(const char* key, const char* value) {
+    ReplicaNode& n = node(leader);
+    record::BatchBuilder builder;
+    builder.append(1'700'000'000'000, as_bytes(key),
+                   value ? record::OptionalBytes(as_bytes(value)) : std::nullopt);
+    Bytes bytes = builder.build();
+    n.loop.in_tick([&] { REQUIRE(n.partition->append(bytes, true, n.loop, n.clock.now()).ok()); });
+    n.run_all();
+  }
+  /// Two runs on the leader: the first gives tombstones their delete horizon.
+  void compact() {
+    ReplicaNode& n = node(leader);
+    for (int pass = 0; pass < 2; ++pass) {
+      write("z", "z");
+      n.loop.in_tick([&] { n.partition->group_commit().checkpoint(n.loop); });
+      n.run_all();
+      const auto run = n.partition->compaction().begin({}, n.clock.now()).value();
+      REQUIRE(run != nullptr);
+      while (n.partition->compaction().compact(*run, 1 << 20, n.clock.now()).value()) continue;
+    }
+  }
+  void copy(int id) {
+    for (int i = 0; i < 4; ++i) catch_up(id, leader);
+    REQUIRE(node(id).end() == node(leader).end());
+  }
+  void copy_up_to(int id, int64_t end) {
+    for (int i = 0; i < 8 && node(id).end().v < end; ++i) REQUIRE(round(id, leader));
+    node(id).run_all();
+    REQUIRE(node(id).end().v == end);
+  }
+  Values values(int id) {
+    Values out;
+    record::Codecs codecs;
+    for (const auto& [offset, unused] : node(id).batches()) {
+      Offsets at;
+      const Bytes bytes =
+          node(id)
+              .partition->fetch_cold(Offset(offset), 1, true, Isolation::replica, {kNoLeaderEpoch, true}, at)
+              ->verified;
+      const auto opened = record::OpenedBatch::open(record::BatchView::parse(bytes).value(), codecs, 1000);
+      record::Record r;
+      if (!opened->reader().next(r).value()) continue;
+      out.erase(std::string(as_text(*r.key)));
+      if (r.value) out.emplace(as_text(*r.key), as_text(*r.value));
+    }
+    return out;
+  }
+
+  int leader = 1;
+  int last_epoch = 0;
+};
+
+TEST_CASE("a replica that has missed a removed tombstone is rebuilt", "[replication]") {
+  CompactedCluster c;
+  c.write("a", nullptr);
+  c.compact();
+  SECTION("from the leader that removed it") {}
+  SECTION("from a leader that never had it, after a restart and without compaction") {
+    c.copy(2);
+    for (ReplicaNode* n : {&c.two, &c.three}) {
+      n->config.log.compact_policy = false;
+      n->open();
+    }
+    c.elect(2);
+  }
+  SECTION("only after it has left the ISR") {
+    c.three.partition->as_follower().note_in_sync(true);
+    c.catch_up(3, 1);
+    CHECK(c.values(3) == CompactedCluster::Values{{"a", "old"}, {"b", "old"}});
+    c.three.partition->as_follower().note_in_sync(false);
+  }
+  c.copy(3);
+  CHECK(c.values(3) == CompactedCluster::Values{{"b", "old"}, {"z", "z"}});
+}
+
+TEST_CASE("a replica that has missed only replaced values keeps its log", "[replication]") {
+  CompactedCluster c;
+  c.write("a", "newer");
+  c.write("a", "newest");
+  c.compact();
+  while (c.three.end() < c.one.end()) {
+    REQUIRE(c.round(3, 1));
+    REQUIRE(c.three.end() >= Offset(2));
+  }
+  CHECK(c.values(3) == c.values(1));
+}
+
+TEST_CASE("a copy in progress misses no tombstone", "[replication]") {
+  CompactedCluster c;
+  c.write("a", nullptr);
+  c.compact();
+  c.copy_up_to(2, 2);
+  REQUIRE(c.values(2).contains("b"));
+  c.write("b", nullptr);
+  bool continues = false;
+  SECTION("the leader keeps them while the follower runs") {
+    continues = true;
+  }
+  SECTION("it begins again if the follower was fenced") {
+    Partition::Leadership fenced = c.leadership(c.last_epoch, {1}, 0);
+    fenced.brokers[1].may_join = false;
+    REQUIRE(c.one.partition->as_leader().on_assignment(fenced));
+  }
+  SECTION("it begins again in a new leader epoch") {
+    c.elect(1);
+  }
+  c.compact();
+  c.cuts = 0;
+  c.copy(2);
+  CHECK((c.cuts == 1) == continues);  // one for the higher horizon, and one more for a rebuild
+  CHECK(c.values(2) == CompactedCluster::Values{{"z", "z"}});
+}
+
+TEST_CASE("compacted replicas agree after an unclean election", "[replication]") {
+  CompactedCluster c;
+  c.write("a", "new");
+  c.compact();
+  c.copy_up_to(2, 2);  // it has neither value of "a"
+  const int elected = GENERATE(2, 3);
+  c.elect(elected);
+  CHECK(c.values(elected).contains("a") == (elected == 3));
+  for (const int follower : {1, 5 - elected}) {
+    c.copy(follower);
+    CHECK(c.values(follower) == c.values(elected));
+  }
 }
 
 }  // namespace
