@@ -62,6 +62,8 @@ struct ImageApplier::Change {
   std::vector<std::pair<PartitionRef, meta::Partition>> to_wake;  // at rest, and has other replicas now
   std::map<Uuid, std::vector<PartitionRef>> topics;               // new contents
   std::vector<Uuid> gone;
+  /// The replicas that were moved away come from a backup, and their new brokers may be restored next.
+  bool keeps_moved = false;
   std::atomic<size_t> next_job{0};
   size_t workers = 0;
 };
@@ -132,6 +134,7 @@ void ImageApplier::next_change() {
   if (const meta::Broker* self = change->image->broker(config_.node_id)) {
     if (!membership_.is_registered(*change->image)) host_.missing().expect(self->log_dirs);
     if (membership_.is_registered(*change->image)) {
+      change->keeps_moved = !strays_reported_ && membership_.started_from_backup();
       for (const Uuid& id : std::exchange(withheld_, {})) change->delta.topics.insert(id);
     }
     for (const Uuid& id : change->delta.topics) plan_topic(*change, id);
@@ -182,7 +185,8 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
         continue;
       }
       change.to_remove.push_back(row[i]);
-      const bool keep = row[i]->as_follower().may_have_lost_records(state.unclean_epoch);
+      const bool keep =
+          change.keeps_moved || row[i]->as_follower().may_have_lost_records(state.unclean_epoch);
       change.tombstones.push_back(keep ? keep_moved(io::join_path(row[i]->directory(), row[i]->name().text()))
                                        : host_.tombstone(*row[i]));
       host_.forget(*row[i]);
@@ -226,6 +230,7 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     spec.expendable = !withheld && is_expendable(state);
     const log::CommitKey key{id, PartitionId(static_cast<int32_t>(i))};
     spec.awaits_comparison = state.awaits_comparison();
+    spec.was_reset = state.reset_epoch != kNoLeaderEpoch;
     if (leads && state.reset_epoch == state.leader_epoch && !spec.existing) {
       spec.expendable = true;
       host_.found_damaged(key);  // whatever is left of the log is renamed
@@ -270,8 +275,7 @@ std::string ImageApplier::keep_moved(const std::string& path) const {
   std::string kept = path + "." + env_.random->uuid().to_string() + kPutAside;
   trace_.warn(
       "{} is no longer assigned to this broker, but may have records that were lost in an unclean election "
-      "or a "
-      "recovery: it is kept as {}",
+      "or a recovery: it is kept as {}",
       path, kept);
   return kept;
 }
@@ -357,7 +361,8 @@ void ImageApplier::run_change(std::shared_ptr<Change> change) {
           return;
         }
         FoundPartitions::Stray& stray = change->strays[i - change->to_remove.size()];
-        if (may_end_before(*env_.disk, stray.path, stray.unclean_epoch))
+        if ((stray.moved && change->keeps_moved) ||
+            may_end_before(*env_.disk, stray.path, stray.unclean_epoch))
           stray.tombstone = keep_moved(stray.path);
         Status renamed = env_.disk->rename(stray.path, stray.tombstone);
         if (renamed.ok()) renamed = env_.disk->sync_directory(io::parent_path(stray.path));

@@ -37,10 +37,11 @@ bool is_last_copy(const meta::Partition& p, BrokerId broker) {
 // The broker's log takes part in the comparison, as that of a replica which is being moved away.
 void add_candidate(Draft& draft, const PartitionKey& key, BrokerId broker) {
   const meta::Partition* before = draft.image().partition(key.topic, key.partition);
-  if (before == nullptr || !before->awaits_comparison() || contains(before->replicas, broker)) return;
+  if (before == nullptr || before->leader != kNoBroker || contains(before->replicas, broker)) return;
   meta::Partition p = *before;
-  for (std::vector<BrokerId>* list : {&p.replicas, &p.removing_replicas, &p.last_known_elr})
-    list->push_back(broker);
+  p.replicas.push_back(broker);
+  p.removing_replicas.push_back(broker);
+  if (p.awaits_comparison()) p.last_known_elr.push_back(broker);
   if (!p.directories.empty()) p.directories.emplace_back();
   ++p.partition_epoch;
   draft.add(meta::PartitionRecord{key.topic, key.partition, std::move(p)});

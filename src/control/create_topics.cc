@@ -115,7 +115,13 @@ Result<Places> automatic_places(const meta::Image& image, const meta::ConfigView
   int64_t factor = topic.replication_factor == -1 ? broker_number(view, "default.replication.factor")
                                                   : topic.replication_factor;
   if (topic.fit_single_broker && image.brokers().size() == 1) factor = 1;
-  return place(image, static_cast<size_t>(partitions), static_cast<int16_t>(factor), image.partition_count());
+  const auto choose = [&](bool with_cordoned) {
+    return place(image, static_cast<size_t>(partitions), static_cast<int16_t>(factor),
+                 image.partition_count(), with_cordoned);
+  };
+  Result<Places> places = choose(false);
+  // No group or transaction would work if the topic of their coordinators had to wait for a drained broker.
+  return places.ok() || !topic.fit_single_broker ? places : choose(true);
 }
 
 std::vector<DescribedConfig> describe(const meta::ConfigView& view, std::string_view topic) {

@@ -20,11 +20,11 @@ struct Candidate {
 
 // Orders the brokers so that neighbours are in different racks as far as possible: the first of each rack,
 // the second of each, ...
-std::vector<Candidate> interleaved(const meta::Image& image, bool usable) {
+std::vector<Candidate> interleaved(const meta::Image& image, bool usable, bool with_cordoned = false) {
   std::map<std::string, std::vector<BrokerId>> racks;
   size_t count = 0;
   image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
-    if (is_usable(image, id) != usable || is_cordoned(image, id)) return;
+    if (is_usable(image, id) != usable || (is_cordoned(image, id) && !with_cordoned)) return;
     racks[b->rack.value_or("")].push_back(id);
     ++count;
   });
@@ -113,11 +113,12 @@ meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> re
 }
 
 Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_t partitions,
-                                                 int16_t replication_factor, size_t start) {
+                                                 int16_t replication_factor, size_t start,
+                                                 bool with_cordoned) {
   ASSERT(replication_factor > 0);
   const auto wanted = static_cast<size_t>(replication_factor);
-  const std::vector<Candidate> usable = interleaved(image, true);
-  const std::vector<Candidate> resting = interleaved(image, false);
+  const std::vector<Candidate> usable = interleaved(image, true, with_cordoned);
+  const std::vector<Candidate> resting = interleaved(image, false, with_cordoned);
   const size_t available = usable.size() + resting.size();
   if (wanted > available) {
     const bool drained = available < image.brokers().size();

@@ -34,7 +34,8 @@ meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> re
 /// after every rack with a usable broker has one. `start` rotates the order of the brokers. Error:
 /// invalid_replication_factor.
 Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_t partitions,
-                                                 int16_t replication_factor, size_t start);
+                                                 int16_t replication_factor, size_t start,
+                                                 bool with_cordoned = false);
 
 /// A usable broker that takes new replicas and is not among `replicas`; kNoBroker if there is none. `start`
 /// rotates the order of the brokers.

@@ -42,12 +42,20 @@ bool UncleanRecovery::is_automatic() const {
            !contains(state_.last_known_elr, r.broker);
   };
   if (!state_.awaits_comparison()) return rules_.unclean;
-  // If all logs are empty, the partition may have been moved to a broker that has not registered yet.
-  bool may_be_elsewhere = false;
-  if (std::ranges::none_of(replicas_, &Replica::has_records))
-    draft_.image().brokers().for_each(
-        [&](BrokerId, const meta::BrokerRef& b) { may_be_elsewhere |= b->fenced; });
-  return !may_be_elsewhere && std::ranges::all_of(replicas_, is_known);
+  return possible_holders().empty() && std::ranges::all_of(replicas_, is_known);
+}
+
+// Recovered metadata may lack a move to any broker. And if the replicas were restored from before a move, the backups
+// of other brokers have the records.
+std::vector<BrokerId> UncleanRecovery::possible_holders() const {
+  std::vector<BrokerId> absent;
+  const bool recovered = state_.unclean_epoch == state_.leader_epoch;
+  if (!state_.awaits_comparison() || (!recovered && std::ranges::any_of(replicas_, &Replica::has_records)))
+    return absent;
+  draft_.image().brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
+    if (broker->fenced && !contains(state_.replicas, id)) absent.push_back(id);
+  });
+  return absent;
 }
 
 // A broker that is the whole cluster stays the leader even of a partition whose log it has lost.
@@ -100,8 +108,9 @@ Outcome UncleanRecovery::elect() {
   const std::string lost = chosen->log == nullptr
                                ? "Any records that it lacks"
                                : fmt::format("Any records from offset {} on", chosen->log->log_end.v);
-  return {ErrorCode::none,
-          fmt::format("Broker {} becomes the leader. {} are lost: {}.", chosen->broker.v, lost, text())};
+  return {ErrorCode::none, fmt::format("Broker {} becomes the leader. {} are lost: {}. Transactions whose "
+                                       "commit marker is lost are aborted in this partition.",
+                                       chosen->broker.v, lost, text())};
 }
 
 Outcome UncleanRecovery::reset() {
@@ -170,6 +179,8 @@ std::string UncleanRecovery::text() const {
     parts.push_back(fmt::format("broker {} {}{}", r.broker.v, r.text(),
                                 complete ? " and had all committed records" : ""));
   }
+  for (const BrokerId broker : possible_holders())
+    parts.push_back(fmt::format("broker {} is down and may have the log from a move", broker.v));
   return fmt::format("{}", fmt::join(parts, "; "));
 }
 

@@ -56,6 +56,8 @@ class UncleanRecovery {
   };
 
   Outcome check_needed() const;
+  /// The brokers that are down and have no replica, but may still have a better log.
+  std::vector<BrokerId> possible_holders() const;
   const Replica* best() const;
   std::string text() const;
   void make_leader(BrokerId broker);

@@ -7,6 +7,7 @@
 //   on_event(const Event&, Now, Output&)                          for each event type, if there are any
 //   apply(key, value, Now)                                        the only change of replicated state
 //   tick(Now, Output&), next_deadline_mono_ms(), on_loaded(Now)   tick() handles expired deadlines
+//   distrust(key)   optional. The record that was just loaded is older than an unclean election, so later ones may be lost.
 //
 // Output has `replies` {token, response}, `records` {key, optional value} and the flag `only_records`, which
 // says that the call changed nothing except through its records. It may also have:
@@ -197,6 +198,9 @@ class MachineRunner final : public RunnerBase {
   void apply_marker([[maybe_unused]] ProducerId producer, [[maybe_unused]] bool committed) override {
     stored_.apply_marker(producer, committed);
     if constexpr (kTransactional) machine_->apply_marker(producer, committed);
+  }
+  void distrust([[maybe_unused]] ByteView key) override {
+    if constexpr (requires { machine_->distrust(key); }) machine_->distrust(key);
   }
   void on_loaded() override { machine_->on_loaded(env_.clock->now()); }
   int64_t next_deadline_mono_ms() const override { return machine_->next_deadline_mono_ms(); }

@@ -18,6 +18,7 @@ constexpr size_t kInflatedMax = 64 << 20;  // of one batch; the coordinators' ba
 struct PartitionReader::Step {
   struct Batch {
     Offset base;
+    LeaderEpoch leader_epoch;
     int64_t base_timestamp = 0;
     int32_t count = 0;
     Bytes records;
@@ -44,7 +45,7 @@ Status PartitionReader::Step::read(partition::Partition& partition, Offset from)
     next = batch->next_offset();
     if (batch->record_count() == 0) continue;  // emptied by compaction
     if (batch->is_control() && !batch->is_transactional()) continue;
-    Batch b{batch->base_offset(), batch->base_timestamp(), batch->record_count(), {}};
+    Batch b{batch->base_offset(), batch->leader_epoch(), batch->base_timestamp(), batch->record_count(), {}};
     if (batch->is_transactional()) b.producer = batch->producer_id();
     if (batch->is_control()) {
       TRY_ASSIGN(const record::EndTransactionMarker marker, record::read_marker(*batch));
@@ -110,6 +111,7 @@ void PartitionReader::deliver(Step& step) {
       const Offset offset = b.base + r.offset_delta;
       if (offset < at_ || !r.key) continue;
       StoredRecord stored{offset, b.base_timestamp + r.timestamp_delta, *r.key, r.value, b.producer};
+      stored.leader_epoch = b.leader_epoch;
       for (const record::Header& header : r.headers) {
         if (header.value && as_text(header.key) == kUserHeader) stored.user = as_text(*header.value);
       }

@@ -23,6 +23,7 @@ struct StoredRecord {
   std::optional<ByteView> value;        // nullopt: tombstone
   ProducerId producer = kNoProducerId;  // set if the record is part of a transaction
   std::string_view user{};              // from kUserHeader
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
 };
 
 class PartitionReader final : public std::enable_shared_from_this<PartitionReader> {

@@ -50,9 +50,10 @@ void RunnerBase::load() {
   const auto reader = std::make_shared<PartitionReader>(*env_.disk, *env_.loop, partition_);
   const int64_t begun_ns = env_.clock->mono_ns();
   reader->run(
-      [this, life = life_](const StoredRecord& r) {
-        if (life == life_)
-          apply(r.key, r.value, Now{env_.clock->now().mono_ms, r.timestamp_ms}, r.producer, r.user);
+      [this, life = life_, unclean_epoch = partition_->as_follower().unclean_epoch()](const StoredRecord& r) {
+        if (life != life_) return;
+        apply(r.key, r.value, Now{env_.clock->now().mono_ms, r.timestamp_ms}, r.producer, r.user);
+        if (r.leader_epoch < unclean_epoch) distrust(r.key);
       },
       [self = shared_from_this(), life = life_, begun_ns](const Status& status, uint64_t records) {
         if (life == self->life_) self->on_load_end(status, records, begun_ns);
@@ -194,7 +195,8 @@ Result<partition::Appended> RunnerBase::append_marker(const log::TxnMarker& mark
 bool RunnerBase::was_refused(ErrorCode code) {
   return code == ErrorCode::not_enough_replicas || code == ErrorCode::no_space ||
          code == ErrorCode::record_list_too_large || code == ErrorCode::invalid_producer_epoch ||
-         code == ErrorCode::concurrent_transactions || code == ErrorCode::policy_violation;
+         code == ErrorCode::concurrent_transactions || code == ErrorCode::policy_violation ||
+         code == ErrorCode::invalid_txn_state;
 }
 
 // The mapping is Kafka's. Errors that Kafka does not have become retriable ones, because another coordinator,
@@ -211,6 +213,7 @@ ErrorCode RunnerBase::coordinator_code(ErrorCode code) {
     case ErrorCode::record_list_too_large:
       return ErrorCode::invalid_commit_offset_size;
     case ErrorCode::invalid_producer_epoch:
+    case ErrorCode::invalid_txn_state:
     case ErrorCode::policy_violation:
       return code;
     default:

@@ -67,6 +67,7 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   virtual void apply(ByteView key, std::optional<ByteView> value, Now now, ProducerId producer,
                      std::string_view user) = 0;
   virtual void apply_marker(ProducerId producer, bool committed) = 0;
+  virtual void distrust(ByteView key) = 0;
   virtual void on_loaded() = 0;
   virtual int64_t next_deadline_mono_ms() const = 0;
   virtual void run_tick() = 0;

@@ -161,7 +161,7 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
       const log::ProducerEntry* known = log_->producers().find(marker->content.producer_id);
       TRY(log_->txn_guard().check_marker(*marker, local_.leader()->epoch(), known));
     }
-    if (origin == Origin::client && following_.unclean_epoch() != kNoLeaderEpoch)
+    if (marker == nullptr && following_.unclean_epoch() != kNoLeaderEpoch)
       TRY(check_open_transactions(*log_, batches, following_.unclean_epoch()));
     Result<log::AppendResult> appended = log_->append_as_leader(batches, local_.leader()->epoch(), now);
     if (appended.ok()) {

@@ -154,6 +154,16 @@ void Coordinator::apply(ByteView key, std::optional<ByteView> value, Now now) {
   schedule(*it);
 }
 
+void Coordinator::distrust(ByteView key) {
+  const Result<std::string> id = decode_key(key);
+  const auto it = id.ok() ? entries_.find(*id) : entries_.end();
+  if (it == entries_.end()) return;
+  Transaction& t = it->second.transaction;
+  t.distrusted = true;
+  // The markers of a decided transaction keep their epoch, so that they do not end a later one.
+  if (!t.prepared()) t.producer.epoch = t.state == State::ongoing ? kLastEpoch : kLastEpoch + 1;
+}
+
 void Coordinator::on_loaded(Now now) {
   // With the earliest wall time, no stored time is in the past, so every timeout begins again.
   if (settings_.clock_trusted && !settings_.clock_trusted(now)) now.wall_ms = 0;
@@ -161,7 +171,8 @@ void Coordinator::on_loaded(Now now) {
     Entry& entry = slot.second;
     const Transaction& t = entry.transaction;
     entry.due_ms = now.mono_ms;
-    if (t.state == State::ongoing) entry.due_ms += remaining_ms(t.timeout_ms, t.started_wall_ms, now);
+    if (t.state == State::ongoing && !t.distrusted)
+      entry.due_ms += remaining_ms(t.timeout_ms, t.started_wall_ms, now);
     if (!t.unfinished()) entry.due_ms += remaining_ms(settings_.id_expiration_ms, t.updated_wall_ms, now);
     schedule(slot);
   }
@@ -187,7 +198,11 @@ void Coordinator::on_due(Slot& slot, Now now, Output& out) {
   auto& [id, entry] = slot;
   const Transaction& t = entry.transaction;
   if (t.state == State::ongoing) {
-    trace_.info("the transaction of {} is aborted after its timeout of {} ms", id, t.timeout_ms);
+    if (t.distrusted) {
+      trace_.info("the transaction of {} is aborted after an unclean election or a recovery", id);
+    } else {
+      trace_.info("the transaction of {} is aborted after its timeout of {} ms", id, t.timeout_ms);
+    }
     Draft(id, t, entry.last_init, now, out).fence();
   } else if (!t.prepared()) {
     if (entry.held.empty()) out.records.push_back({encode_key(id), std::nullopt});

@@ -50,6 +50,8 @@ class Coordinator {
   static Bytes barrier_key() { return encode_key(""); }
 
   void apply(ByteView key, std::optional<ByteView> value, Now now);
+  /// Later records of this key may have been lost; see Transaction::distrusted.
+  void distrust(ByteView key);
   /// Call it after the last apply() of a load. The markers of prepared transactions are sent again.
   void on_loaded(Now now);
 

@@ -6,6 +6,8 @@
 namespace millrace::txn {
 
 std::optional<Response> Draft::answer(const Request& request) {
+  // This might be the commit of a later transaction, and must not be taken for a retry.
+  if (t_.distrusted && std::holds_alternative<End>(request.what)) return Response{ErrorCode::producer_fenced};
   return std::visit([&](const auto& what) { return answer(what, request.fresh_id); }, request.what);
 }
 
@@ -130,6 +132,7 @@ void Draft::complete() {
   ASSERT(t_.prepared());
   t_.partitions.clear();
   if (t_.next_id != kNoProducerId) replace_id(std::exchange(t_.next_id, kNoProducerId));
+  if (std::exchange(t_.distrusted, false)) t_.producer.epoch = kLastEpoch + 1;
   write(t_.commits() ? State::complete_commit : State::complete_abort);
 }
 

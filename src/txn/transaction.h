@@ -56,6 +56,9 @@ struct Transaction {
   int64_t started_wall_ms = -1;
   int64_t updated_wall_ms = -1;
   Partitions partitions;
+  /// Not stored. Later epochs of this producer id may have been handed out and forgotten, so all of them count as
+  /// used once this transaction is finished. That fences its producers, and the next one gets a new id.
+  bool distrusted = false;
 
   bool prepared() const { return state == State::prepare_commit || state == State::prepare_abort; }
   bool commits() const { return state == State::prepare_commit || state == State::complete_commit; }

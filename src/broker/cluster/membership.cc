@@ -45,7 +45,9 @@ void report_unassigned(const View& view, const PartitionHost& host, control::Reg
   }
   for (const log::CommitKey& key : logs) {
     const meta::Partition* p = view.image->partition(key.topic_id, key.partition);
-    if (p != nullptr && p->awaits_comparison() && !contains(p->replicas, request.id))
+    if (p == nullptr || contains(p->replicas, request.id)) continue;
+    // The brokers to which the partition was moved may turn out to be restored, too.
+    if (p->awaits_comparison() || (request.restored && p->leader == kNoBroker))
       request.unassigned.push_back({key.topic_id, key.partition});
   }
 }
@@ -99,6 +101,10 @@ bool BrokerRegistration::is_registered(const meta::Image& image) const {
   return self != nullptr && self->incarnation == incarnation_ && !incarnation_.is_zero();
 }
 
+bool BrokerRegistration::started_from_backup() const {
+  return identity_.started_from_backup();
+}
+
 bool BrokerRegistration::serves() const {
   if (!lifecycle_ || !lifecycle_->waiting_for().empty()) return false;
   const meta::Broker* self = views_.image().broker(config_.node_id);
@@ -126,9 +132,9 @@ control::RegisterBroker BrokerRegistration::registration() const {
   for (const log::CommitKey& k : host_.damaged()) request.damaged.push_back({k.topic_id, k.partition});
   for (const log::CommitKey& k : host_.unsynced()) request.unsynced.push_back({k.topic_id, k.partition});
   report_replicas_not_found(views_.newest(), request);
-  report_unassigned(views_.newest(), host_, request);
   request.clean_epoch = host_.data_directories().clean_epoch();
   request.restored = identity_.restored();
+  report_unassigned(views_.newest(), host_, request);
   // From the properties file, or the default: values that the cluster sets are the same on every broker.
   const meta::Image no_settings;
   request.min_insync_replicas =

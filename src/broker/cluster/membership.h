@@ -58,6 +58,7 @@ class BrokerRegistration {
   bool is_registered(const meta::Image& image) const;
   /// Whether the newest view shows this broker as registered and not fenced.
   bool serves() const;
+  bool started_from_backup() const;
   /// What the registration is waiting for, as text for the operator; empty if nothing.
   std::string waiting_for() const;
   /// The lease: the time until which the controller counts this broker as alive. Partitions and handlers may

@@ -194,6 +194,14 @@ void Discovery::clear_if_possible() {
   }
   const auto pending = [](const auto& entry) { return entry.second.ended_ms == INT64_MIN; };
   if (twin() != nullptr || (answered_.empty() && std::ranges::any_of(probes_, pending))) return;
+  if (const Probe* other = rival()) {
+    return events_.on_refused(
+        Error(ErrorCode::inconsistent_cluster_id,
+              fmt::format("this node was made the only voter by a recovery or a restore, but node {} at {} "
+                          "runs another metadata quorum of the same cluster. See \"The cluster has two "
+                          "quorums\" in docs/operating/recovery.md",
+                          other->reply->node.v, to_string(other->at))));
+  }
   cleared_ = true;
   events_.on_cleared();
 }
@@ -263,6 +271,21 @@ const Discovery::Probe* Discovery::twin() const {
   return nullptr;
 }
 
+const Discovery::Probe* Discovery::rival() const {
+  const ledger::Founding& own = identity_.founding();
+  if (!own.recovery || !own.names(config_.node_id, identity_.directory()) || !answered_.empty() ||
+      successor() != nullptr)
+    return nullptr;
+  for (const auto& [address, p] : probes_) {
+    if (!p.reply || !p.reply->founding || is_member(*p.reply)) continue;
+    const ledger::Founding& other = *p.reply->founding;
+    const bool recovered_too =
+        other.replaces(own.recovery->replaced_quorum) && other.names(p.reply->node, p.reply->directory);
+    if (other.cluster_id == own.cluster_id && (p.reply->leader == p.reply->node || recovered_too)) return &p;
+  }
+  return nullptr;
+}
+
 const ledger::HelloReply* Discovery::committed_beyond(LogIndex index) const {
   for (const auto& [address, p] : probes_) {
     if (p.reply && is_member(*p.reply) && p.reply->node != config_.node_id && p.reply->committed > index)
@@ -292,6 +315,12 @@ std::string Discovery::fault_of(BrokerId voter, const raft::VoterSet& members) c
   if (p == nullptr || !p->reply) return "does not answer at " + to_string(*at);
   const ledger::HelloReply& r = *p->reply;
   if (!r.founding) return fmt::format("at {} is starting, or has an empty directory", to_string(*at));
+  if (!is_member(r) && r.founding->recovery && r.founding->cluster_id == identity_.founding().cluster_id) {
+    return fmt::format(
+        "at {} follows a recovery that this node does not know (see \"The cluster has two quorums\" in "
+        "docs/operating/recovery.md)",
+        to_string(*at));
+  }
   if (!is_member(r) || r.node != voter) {
     return fmt::format("is not at {}: there is node {} of {} {}", to_string(*at), r.node.v,
                        is_member(r) ? "this cluster," : "another cluster,",

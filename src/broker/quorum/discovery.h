@@ -36,7 +36,7 @@ class Discovery {
     /// Called once, when this process may take part: no other one has its node id, and another node has
     /// answered or none does. A node that knows no other is cleared within start().
     std::function<void()> on_cleared;
-    /// Called with the error of Generations::learn().
+    /// Called with the error of Generations::learn(), or if this node would split its cluster.
     std::function<void(const Error&)> on_refused;
   };
 
@@ -103,6 +103,8 @@ class Discovery {
                                      int64_t age_ms_max = INT64_MAX) const;
   /// Another process with this node's id; null if none answers.
   const Probe* twin() const;
+  /// If this node would lead a recovered quorum that nobody follows yet: a node that leads the same cluster. Else null.
+  const Probe* rival() const;
   raft::VoterSet membership() const;
   /// Why the voter does not count towards a majority; empty if it does.
   std::string fault_of(BrokerId voter, const raft::VoterSet& members) const;

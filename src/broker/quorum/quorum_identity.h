@@ -78,7 +78,12 @@ class QuorumIdentity {
   /// See ledger::StoredIdentity::restored. Requires known().
   bool restored() const { return identity_->restored && !registered_; }
   /// Call it when the broker has registered.
-  void note_registered() { registered_ = true; }
+  void note_registered() {
+    registered_as_restored_ = registered_as_restored_ || restored();
+    registered_ = true;
+  }
+  /// Whether this process was the first to start from a restored backup.
+  bool started_from_backup() const { return registered_as_restored_ || restored(); }
   /// Updates the file if this node became, or ceased to be, the only voter, or if restored() has changed. Call it
   /// regularly.
   void update_file();
@@ -109,6 +114,7 @@ class QuorumIdentity {
   std::unique_ptr<QuorumFounding> finding_;
   bool rewriting_ = false;
   bool registered_ = false;
+  bool registered_as_restored_ = false;
   TraceLimit not_noted_;
 };
 

@@ -36,6 +36,7 @@ class FoundPartitions {
     std::string path;
     std::string tombstone;                       // `path` is renamed to it, then removed
     LeaderEpoch unclean_epoch = kNoLeaderEpoch;  // of the partition, if it still exists
+    bool moved = false;                          // to other brokers; otherwise its topic was deleted
   };
 
   FoundPartitions(io::Disk& disk, DataDirectories& directories, RecordedOffsets& recorded,

@@ -52,7 +52,8 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
   // A directory that was moved by hand has no durable end in its new place. This one was served here, before the
   // replica was copied anew to the directory that is missing now.
   if (plan.durable_end > Offset(0)) {
-    if (!spec.has_peers || spec.leadership.replicas == 1) return {};  // nothing to copy from
+    // Without another replica to copy from, only a reset makes a second log.
+    if ((!spec.has_peers || spec.leadership.replicas == 1) && !spec.was_reset) return {};
     if (spec.existing)
       return Error(ErrorCode::unknown_topic_id, "these metadata name another directory, but may be old");
     return Error(

@@ -31,6 +31,7 @@ struct PartitionSpec {
   /// The broker has peers. If `directory` is not zero, this replica can then be in sync only while that is online.
   bool has_peers = false;
   bool awaits_comparison = false;  // see meta::Partition
+  bool was_reset = false;          // at any time, by `millrace partition reset`
 };
 
 /// Everything that PartitionHost::open() needs, so that many partitions can be opened at the same time.

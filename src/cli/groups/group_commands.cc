@@ -68,6 +68,12 @@ ExitCode run(const GroupDescribe& options, const CommandContext& context) {
         const int64_t behind = described->lag(where, std::get<int64_t>(end));
         lag = behind;
         total_lag += behind;
+        if (c->second.offset > e->second.offset) {
+          complain(
+              fmt::format("{}: the committed offset of {} is beyond the end of the log, so the group may "
+                          "skip new records; see \"millrace group reset-offsets\"",
+                          printable(name), client::to_string(where)));
+        }
       } else {
         whole = false;
       }

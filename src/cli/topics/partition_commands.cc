@@ -104,7 +104,7 @@ ExitCode preview(Session& session, ChosenPartitions& which, wire::ElectionType t
     which->push_back(e.partition);
     const bool possible = e.error == ErrorCode::none;
     const std::string line = fmt::format("{}: {}", client::to_string(e.partition), printable(e.message));
-    if (!is_result && possible) complain(line);
+    if (!is_result && (possible || e.error == ErrorCode::election_not_needed)) complain(line);
     text += line + "\n";
     rows.push_back({{"topic", e.partition.topic},
                     {"partition", e.partition.partition},
@@ -248,6 +248,7 @@ ExitCode run(const PartitionElect& options, const CommandContext& context) {
 
   const ExitCode shown =
       preview(**session, which, wire::ElectionType::unclean_preview, options.dry_run, context);
+  if (shown == ExitCode::ok && options.dry_run) complain("this was a dry run; nothing was changed");
   if (shown != ExitCode::ok || options.dry_run) return shown;
   if (const Status sure = confirm(options.yes, "an unclean election"); !sure.ok()) return fail(sure.error());
   return elect(**session, which, wire::ElectionType::unclean, context);

@@ -5,12 +5,12 @@ import shutil
 import subprocess
 
 import pytest
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from lib.cluster_under_test import ADMIN
 from lib.harness import OWN_ENVIRONMENT, Reader, eventually, i32
-from lib.site import PATIENCE, Site, back_up, offline, restore
-from lib.traffic import read_committed
+from lib.site import PATIENCE, Site, back_up, internal, offline, restore
+from lib.traffic import abort_hanging_transactions, read_committed
 
 pytestmark = pytest.mark.faults
 REMOVE_RAFT_VOTER, INVALID_REQUEST, UNFINISHED = 81, 42, 7
@@ -23,6 +23,29 @@ def produce_idempotently(site, prefix):
         command = [node.binary, "produce", "t", "-b", node.address]
         subprocess.run(command, input=b"\n".join(values), env=OWN_ENVIRONMENT, check=True, capture_output=True)
         site.written["t"] += values
+
+
+def transactional(site):
+    producer = Producer({"bootstrap.servers": site.servers, "transactional.id": "x", **ADMIN})
+    producer.init_transactions(PATIENCE)
+    return producer
+
+
+def move(site, *moves):
+    site.must("partition", "reassign", *moves, "--yes")
+
+
+def back_up_stopped(site, *nodes):
+    site.down(*nodes)
+    for node in nodes:
+        back_up(node)
+    site.up(*nodes)
+
+
+def restore_and_accept(*nodes):
+    for node in nodes:
+        restore(node)
+        assert offline("disk", "accept-backup", node.directory, "--yes")[0] == 0
 
 
 def recover_with_old_metadata(site, stale, brokers):
@@ -117,14 +140,11 @@ def test_a_restored_controller_does_not_repeat_a_term(folder):
     controller, *brokers = site.separate_roles()
     site.up()
     site.write()
-    site.down(controller)
-    back_up(controller)
-    site.up()
+    back_up_stopped(site, controller)
     assert brokers[0].create("late", 1) == 0
     site.write()
     site.down()
-    restore(controller)
-    assert offline("disk", "accept-backup", controller.directory, "--yes")[0] == 0
+    restore_and_accept(controller)
     recover_with_old_metadata(site, controller, brokers)
     site.must("topic", "create", "x0")
     assert eventually(lambda: all(set(node.metadata()["topics"]) == {"t", "x0"} for node in brokers), PATIENCE)
@@ -138,8 +158,7 @@ def test_a_lost_abort_marker_commits_nothing(folder):
     site.up()
     site.write(replicas=2, count=1)
     site.must("partition", "reassign", "t:0=2,3")
-    producer = Producer({"bootstrap.servers": site.servers, "transactional.id": "x", **ADMIN})
-    producer.init_transactions(PATIENCE)
+    producer = transactional(site)
     producer.begin_transaction()
     producer.produce("t", b"aborted")
     assert producer.flush(PATIENCE) == 0
@@ -162,6 +181,160 @@ def test_a_lost_abort_marker_commits_nothing(folder):
     assert commits() or commits()
     assert eventually(lambda: len(read_committed(site, "t")) > 1, PATIENCE)
     assert [value for _, value in read_committed(site, "t")] == [b"t-0", b"committed"]
+
+
+def test_a_lost_abort_marker_commits_no_offsets(folder):
+    site = Site(folder, 1)
+    _, first, second, _ = site.separate_roles()
+    site.up()
+    site.write("t")
+    site.write("u")
+    consumer = Consumer({"bootstrap.servers": site.servers, "group.id": "g", **ADMIN})
+    consumer.commit(offsets=[TopicPartition("t", 0, 5)], asynchronous=False)
+    producer = transactional(site)
+    move(site, "__consumer_offsets:0-3=2,3", "__transaction_state:0=4")
+
+    def send_offset(topic):
+        producer.begin_transaction()
+        producer.send_offsets_to_transaction([TopicPartition(topic, 0, 15)], consumer.consumer_group_metadata(), PATIENCE)
+
+    send_offset("t")
+    site.down(second)
+    producer.abort_transaction(PATIENCE)
+    assert eventually(lambda: "CompleteAbort" in site.must("transaction", "list"), PATIENCE, 0.1)
+    site.down(first)
+    site.up(second)
+    site.must("partition", "elect", "--unclean", "__consumer_offsets", "--yes")
+    site.up()
+    with pytest.raises(KafkaException, match="INVALID_TXN_STATE"):
+        send_offset("u")
+    producer = transactional(site)
+    send_offset("u")
+    producer.commit_transaction(PATIENCE)
+    assert [p.offset for p in consumer.committed([TopicPartition(topic, 0) for topic in "tu"], PATIENCE)] == [5, 15]
+    consumer.close()
+
+
+def test_a_coordinator_that_has_lost_records_repeats_no_epoch(folder):
+    site = Site(folder, 1)
+    _, first, second, _ = site.separate_roles()
+    site.up()
+    site.write(count=1)
+    transactional(site)
+    move(site, "t:0=4", "__transaction_state:0=2,3")
+    site.must("config", "set", "topic", "__transaction_state", "min.insync.replicas=1")
+    site.down(second)
+
+    def send(value):
+        producer = transactional(site)
+        producer.begin_transaction()
+        producer.produce("t", value)
+        assert producer.flush(PATIENCE) == 0
+        return producer
+
+    send(b"never committed")
+    first.lose_disk()
+    site.up()
+    site.must("partition", "elect", "--unclean", "__transaction_state", "--yes")
+    send(b"committed").commit_transaction(PATIENCE)
+    abort_hanging_transactions(site)
+    assert eventually(lambda: len(read_committed(site, "t")) > 1, PATIENCE)
+    assert [value for _, value in read_committed(site, "t")] == [b"t-0", b"committed"]
+
+
+@pytest.mark.parametrize("order", ["source first", "target first", "source only"])
+def test_backups_from_before_a_move(folder, order):
+    site = Site(folder, 1)
+    _, *brokers = site.separate_roles(4)
+    site.up()
+    site.write()
+    move(site, "t:0=2,3")
+    back_up_stopped(site, *brokers)
+    move(site, "t:0=4,5")
+    restored = {"source first": brokers, "target first": brokers[::-1], "source only": brokers[:1]}[order]
+    site.down(*restored)
+    restore_and_accept(*restored)
+    for node in restored:
+        site.up(node)
+    site.has_all("from the backups")
+    if order == "source only":
+        assert list(brokers[0].directory.glob("t-0.*.stray"))
+
+
+def test_a_restored_source_does_not_lead_before_the_target_is_back(folder):
+    site = Site(folder, 1)
+    controller, source, target = site.separate_roles(2)
+    site.up()
+    site.write(replicas=1)
+    move(site, "t:0=2")
+    back_up_stopped(site, source, controller)
+    move(site, "t:0=3")
+    site.write()
+    site.down(target, source, controller)
+    restore_and_accept(controller, source)
+    site.up(controller, source)
+    assert "broker 3 is down" in site.must("partition", "elect", "--unclean", "--dry-run", "t")
+    (target.directory / "__cluster_metadata-0").rename(target.folder / "later")
+    site.up()
+    site.has_all("from the target of the move")
+
+
+@pytest.mark.parametrize("cause", ["two recoveries", "an early backup"])
+def test_no_second_quorum_starts(folder, cause):
+    site = Site(folder, 3 if cause == "two recoveries" else 1)
+    rival = site.nodes[1]
+    site.up()
+    if cause == "two recoveries":
+        site.write()
+        site.down(rival, site.nodes[3])
+        site.nodes[2].kill()
+        for node in rival, site.nodes[2]:
+            assert offline("disk", "recover-quorum", node.directory, "--yes")[0] == 0
+        site.nodes[3].lose_disk()
+        site.up(site.nodes[2])
+    else:
+        back_up_stopped(site, rival)
+        for number in 2, 3:
+            joins = ["controller.quorum.voters=", f"controller.quorum.bootstrap.servers={internal(rival)}"]
+            site.nodes[number] = site.extra(number, f"n{number}", settings=joins)
+            site.up()
+            site.must("cluster", "replace", number)
+        site.voters = ",".join(f"{number}@{internal(node)}" for number, node in site.nodes.items())
+        site.write()
+        site.down(rival)
+        site.write("later", replicas=2)
+        restore_and_accept(rival)
+    site.refuses(rival, "The cluster has two quorums")
+    for name in "__cluster_metadata-0", "quorum-founding":
+        (rival.directory / name).rename(rival.folder / name)
+    site.up()
+    site.must("cluster", "replace", 1)
+    site.has_all("in one quorum")
+
+
+def test_the_old_disk_does_not_undo_a_reset(folder):
+    site = Site(folder, 1)
+    node, second = site.nodes[1], folder / "second"
+    node.own = [f"log.dirs={node.directory},{second}"]
+    site.up()
+    site.write("t", replicas=1)
+    site.write("u", replicas=1)
+    site.down()
+    topic = next(second.glob("[tu]-0")).name[0]
+    second.rename(folder / "old")
+    site.up()
+    site.must("partition", "reset", topic, "--yes")
+    site.written[topic] = []
+    site.write(topic, count=7)
+    site.down()
+    second.rename(folder / "new")
+    (folder / "old").rename(second)
+    site.up()
+    assert "is an older copy" in node.log()
+    site.down()
+    node.own = [f"log.dirs={node.directory},{second},{folder / 'new'}"]
+    site.up()
+    site.has_all("with both disks")
 
 
 @pytest.mark.parametrize("loss", ["disk", "directory"])
@@ -235,6 +408,7 @@ def test_a_drained_broker_gets_no_new_partitions(folder):
         return {broker for _, replicas, _ in site.placed("t").values() for broker in replicas}
 
     assert used() == {1, 2} and site.status()["drained_brokers"] == [3]
+    transactional(site)  # its internal topic needs all three brokers
     assert "cluster undrain 3" in site.tool("partition", "reassign", "t:0=1,3")[2]
     site.must("cluster", "undrain", 3)
     site.must("cluster", "rebalance")

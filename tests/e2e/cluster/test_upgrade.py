@@ -11,7 +11,7 @@ import pytest
 
 from lib import users
 from lib.cluster_under_test import Cluster, Loopback
-from lib.earlier_releases import LAST_OF_LEVEL_0, earlier_release
+from lib.earlier_releases import LAST_OF_LEVEL_0, LAST_WITHOUT_CLOCK_CHECK, earlier_release
 from lib.harness import BINARY, eventually
 from lib.messages import found
 from lib.recorded_clients import Scene
@@ -115,7 +115,12 @@ class Upgrade:
 @pytest.mark.upgrade
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize(
-    "revision", [pytest.param(LAST_OF_LEVEL_0, id="previous_level"), pytest.param("63baa2c", id="same_level")]
+    "revision",
+    [
+        pytest.param(LAST_OF_LEVEL_0, id="previous_level"),
+        pytest.param(LAST_WITHOUT_CLOCK_CHECK, id="last"),
+        pytest.param("63baa2c", id="same_level"),
+    ],
 )
 def test_rolling_upgrade(folder, monkeypatch, revision):
     previous = earlier_release(revision)

@@ -87,6 +87,8 @@ class Traffic:
             self.await_progress()
         finally:
             self.stop()
+        if self.losses:
+            abort_hanging_transactions(self.cluster)
         assert eventually(self.is_stable, 90, 0.1), "no transaction stays open"
         for operation in self.operations:
             lost = any(since <= operation.get("to", 0) and operation["from"] <= until for since, until in self.losses)
@@ -101,6 +103,13 @@ class Traffic:
         )
         self.history.add(op="poll", result="ok", client="reader", committed=True, items=items, **{"from": began, "to": clock()})
         self.history.judge("the traffic", complete=True)
+
+
+def abort_hanging_transactions(cluster):
+    """The step of "After records were lost" in docs/operating/recovery.md."""
+    for row in cluster.asked("transaction", "find-hanging"):
+        where = ["--topic", row["topic"], "--partition", row["partition"], "--start-offset", row["start_offset"]]
+        cluster.must("transaction", "abort", *where, "--yes")
 
 
 def read_committed(cluster, topic):
