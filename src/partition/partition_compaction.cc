@@ -140,6 +140,12 @@ Status PartitionCompaction::exchange_files(const log::Compaction& run, Now now, 
   const Error closed(ErrorCode::cancelled, log_.name().text() + ": was closed");
   {
     const std::lock_guard files(local_.files_mutex());
+    // The markers that decided about these records may lie in later segments, and a crash must not lose them.
+    const bool unsynced = [&] {
+      const std::lock_guard lock(local_.mutex());
+      return log_.durable_end() < run.ready().horizon.compacted_end;
+    }();
+    if (unsynced) TRY(commit_.sync_held(log::SyncScope::records, notices));
     if (log_.is_journaled()) {
       TRY(commit_.sync_held(log::SyncScope::records, notices));
       TRY(log_.home().shared_sync->leave(log_.directory_name(), {}));

@@ -267,7 +267,7 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
     if (!damage.empty()) {
       const Error error = damaged_locked(region.file->path() + ": " + damage + " at position " +
                                          std::to_string(region.position + healthy));
-      if (healthy == 0) return error;
+      if (healthy == 0 || (scans && scan.end() != expected)) return error;
     }
   }
   if (scans) {

@@ -190,8 +190,11 @@ Status PartitionVerifier::load_epochs() {
   const std::string path = path_of(kEpochCheckpointName);
   const Result<Bytes> content = disk_.read_file(path, kVerifyFileBytesMax);
   if (!content) {
-    if (content.code() != ErrorCode::not_found) return content.error();
-    if (!bases_.empty()) note(path, "is absent; made anew at the next start");
+    if (content.code() != ErrorCode::not_found) {
+      damage(path, content.error().message);
+    } else if (!bases_.empty()) {
+      note(path, "is absent; made anew at the next start");
+    }
     return {};
   }
   Result<EpochCache> parsed = EpochCache::parse(as_text(*content));

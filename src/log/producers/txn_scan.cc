@@ -43,9 +43,10 @@ Status TxnScan::read_to_markers(Log& log) {
     TRY_ASSIGN(const Bytes bytes, read_bytes(read));
     for (record::BatchIterator batches(bytes); batches.position() < bytes.size();) {
       const auto batch = batches.next();
-      if (!batch || !*batch || !(*batch)->crc_matches() || (*batch)->next_offset() <= end_ ||
-          (*batch)->next_offset() > read.next_offset) {
-        if (decided_end() >= wanted) return {};
+      const bool sound = batch && *batch && (*batch)->crc_matches();
+      if (!sound && decided_end() >= wanted) return {};
+      // The checksum does not cover the offset, and the wrong one may be that of the batch before.
+      if (!sound || (*batch)->base_offset() < end_ || (*batch)->next_offset() > read.next_offset) {
         return Error(ErrorCode::corrupt, fmt::format("{}: the batch at offset {} is damaged",
                                                      read.regions.front().file->path(), end_.v));
       }

@@ -150,6 +150,7 @@ def test_moves_on_one_broker(folder):
             move(broker, other, "compacted")
             assert lies_in(broker, other, "compacted") is True, "it can still be moved"
             assert c.list_offset("compacted", -2)[2] == 0, "and keeps its log start"
+            assert list(other.glob("compacted-0/compacted-*")), "and its compaction horizon"
 
         assert broker.stop() == 0, "SIGTERM ends it"
 

@@ -41,7 +41,6 @@ struct ColdRig : Rig {
 
 TEST_CASE("a replica gets the batches that compaction has emptied, a consumer does not") {
   Rig r;
-  r.config.log.compact_policy = true;
   r.open();
   record::BatchOptions options;
   options.leader_epoch = LeaderEpoch(1);
@@ -50,6 +49,8 @@ TEST_CASE("a replica gets the batches that compaction has emptied, a consumer do
   ReplicaAnswer answer;
   answer.records = emptied;
   r.follow_with(answer);
+  r.config.log.compact_policy = true;  // only now, or the batch would have to be fetched twice
+  r.configure();
   r.run_all();
   REQUIRE(r.partition->lead({LeaderEpoch(7), {BrokerId(1)}, 1}).ok());
   REQUIRE(r.append().base_offset == Offset(1));
