@@ -250,7 +250,9 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (opened.code() == ErrorCode::io_error && home.state->is_unreadable(name))
     return Error(ErrorCode::corrupt, opened.error().message);
   TRY_ASSIGN(std::unique_ptr<log::Log> log, std::move(opened));
-  if (plan.spec.leads && log->epochs().latest_epoch() > plan.spec.leadership.epoch)
+  // Without records the epoch file cannot be checked against batches, and the new epoch replaces its content.
+  const bool has_records = log->log_start_offset() < log->log_end_offset();
+  if (plan.spec.leads && has_records && log->epochs().latest_epoch() > plan.spec.leadership.epoch)
     return ahead(log->epochs().latest_epoch());
   if (stats.segments_scanned > 0) {
     trace_.info("{}: recovered, {} bytes scanned, {} cut{}{}", plan.spec.name.text(), stats.bytes_scanned,
