@@ -12,7 +12,7 @@ from lib import harness
 from lib.cluster_under_test import Node
 from lib.harness import batch, eventually, free_ports
 from lib.recorded_clients import clock
-from lib.site import PATIENCE, Site, back_up, internal, offline, restore
+from lib.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, restore, restore_and_accept
 
 SECTIONS = {}
 
@@ -250,6 +250,44 @@ def test_recovered_on_the_wrong_node(folder):
         site.up()
         assert site.voters_now() == (1, [1])
         site.has_all("with the brokers' metadata")
+        site.judge_traffic()
+
+
+@pytest.mark.faults
+@section("The cluster has two quorums")
+@pytest.mark.parametrize("cause", ["two recoveries", "an early backup"])
+def test_no_second_quorum_starts(folder, cause):
+    with Site(folder, 3 if cause == "two recoveries" else 1) as site:
+        rival = site.nodes[1]
+        site.up()
+        if cause == "two recoveries":
+            site.write()
+            site.start_traffic()
+            site.down(rival, site.nodes[3])
+            site.nodes[2].kill()
+            for node in rival, site.nodes[2]:
+                assert offline("disk", "recover-quorum", node.directory, "--yes")[0] == 0
+            site.nodes[3].lose_disk()
+            site.up(site.nodes[2])
+        else:
+            back_up_stopped(site, rival)
+            for number in 2, 3:
+                joins = ["controller.quorum.voters=", f"controller.quorum.bootstrap.servers={internal(rival)}"]
+                site.nodes[number] = site.extra(number, f"n{number}", settings=joins)
+                site.up()
+                site.must("cluster", "replace", number)
+            site.voters = ",".join(f"{number}@{internal(node)}" for number, node in site.nodes.items())
+            site.write()
+            site.start_traffic()
+            site.down(rival)
+            site.write("later", replicas=2)
+            restore_and_accept(rival)
+        site.refuses(rival, "The cluster has two quorums")
+        for name in "__cluster_metadata-0", "quorum-founding":
+            (rival.directory / name).rename(rival.folder / name)
+        site.up()
+        site.must("cluster", "replace", 1)
+        site.has_all("in one quorum")
         site.judge_traffic()
 
 

@@ -9,7 +9,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from lib.cluster_under_test import ADMIN
 from lib.harness import OWN_ENVIRONMENT, Reader, eventually, i32
-from lib.site import PATIENCE, Site, back_up, internal, offline, restore
+from lib.site import PATIENCE, Site, back_up, back_up_stopped, offline, restore, restore_and_accept
 from lib.traffic import abort_hanging_transactions, read_committed
 
 pytestmark = pytest.mark.faults
@@ -33,19 +33,6 @@ def transactional(site):
 
 def move(site, *moves):
     site.must("partition", "reassign", *moves, "--yes")
-
-
-def back_up_stopped(site, *nodes):
-    site.down(*nodes)
-    for node in nodes:
-        back_up(node)
-    site.up(*nodes)
-
-
-def restore_and_accept(*nodes):
-    for node in nodes:
-        restore(node)
-        assert offline("disk", "accept-backup", node.directory, "--yes")[0] == 0
 
 
 def recover_with_old_metadata(site, stale, brokers):
@@ -178,7 +165,8 @@ def test_a_lost_abort_marker_commits_nothing(folder):
         except KafkaException:
             producer.abort_transaction(PATIENCE)
 
-    assert commits() or commits()
+    # librdkafka keeps its epoch after the first error, and so its second attempt has a gap in the sequence numbers.
+    assert any(commits() for _ in range(3))
     assert eventually(lambda: len(read_committed(site, "t")) > 1, PATIENCE)
     assert [value for _, value in read_committed(site, "t")] == [b"t-0", b"committed"]
 
@@ -211,6 +199,8 @@ def test_a_lost_abort_marker_commits_no_offsets(folder):
     producer = transactional(site)
     send_offset("u")
     producer.commit_transaction(PATIENCE)
+    consumer.close()
+    consumer = Consumer({"bootstrap.servers": site.servers, "group.id": "g", **ADMIN})
     assert [p.offset for p in consumer.committed([TopicPartition(topic, 0) for topic in "tu"], PATIENCE)] == [5, 15]
     consumer.close()
 
@@ -222,7 +212,7 @@ def test_a_coordinator_that_has_lost_records_repeats_no_epoch(folder):
     site.write(count=1)
     transactional(site)
     move(site, "t:0=4", "__transaction_state:0=2,3")
-    site.must("config", "set", "topic", "__transaction_state", "min.insync.replicas=1")
+    site.must("config", "set", "--topic", "__transaction_state", "min.insync.replicas=1")
     site.down(second)
 
     def send(value):
@@ -277,39 +267,6 @@ def test_a_restored_source_does_not_lead_before_the_target_is_back(folder):
     (target.directory / "__cluster_metadata-0").rename(target.folder / "later")
     site.up()
     site.has_all("from the target of the move")
-
-
-@pytest.mark.parametrize("cause", ["two recoveries", "an early backup"])
-def test_no_second_quorum_starts(folder, cause):
-    site = Site(folder, 3 if cause == "two recoveries" else 1)
-    rival = site.nodes[1]
-    site.up()
-    if cause == "two recoveries":
-        site.write()
-        site.down(rival, site.nodes[3])
-        site.nodes[2].kill()
-        for node in rival, site.nodes[2]:
-            assert offline("disk", "recover-quorum", node.directory, "--yes")[0] == 0
-        site.nodes[3].lose_disk()
-        site.up(site.nodes[2])
-    else:
-        back_up_stopped(site, rival)
-        for number in 2, 3:
-            joins = ["controller.quorum.voters=", f"controller.quorum.bootstrap.servers={internal(rival)}"]
-            site.nodes[number] = site.extra(number, f"n{number}", settings=joins)
-            site.up()
-            site.must("cluster", "replace", number)
-        site.voters = ",".join(f"{number}@{internal(node)}" for number, node in site.nodes.items())
-        site.write()
-        site.down(rival)
-        site.write("later", replicas=2)
-        restore_and_accept(rival)
-    site.refuses(rival, "The cluster has two quorums")
-    for name in "__cluster_metadata-0", "quorum-founding":
-        (rival.directory / name).rename(rival.folder / name)
-    site.up()
-    site.must("cluster", "replace", 1)
-    site.has_all("in one quorum")
 
 
 def test_the_old_disk_does_not_undo_a_reset(folder):

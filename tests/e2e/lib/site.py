@@ -197,3 +197,16 @@ def back_up(node, name="backup"):
 def restore(node, name="backup"):
     node.lose_disk()
     shutil.copytree(node.folder / name, node.directory)
+
+
+def back_up_stopped(site, *nodes):
+    site.down(*nodes)
+    for node in nodes:
+        back_up(node)
+    site.up(*nodes)
+
+
+def restore_and_accept(*nodes):
+    for node in nodes:
+        restore(node)
+        assert offline("disk", "accept-backup", node.directory, "--yes")[0] == 0
