@@ -42,11 +42,7 @@ ProducerVerdict ProducerState::judge(const BatchHeader& batch, const ProducerEnt
   if (known->epoch == epoch && batch.base_sequence >= 0) {
     for (size_t i = 0; i < known->batch_count; ++i) {
       const ProducerBatch& b = known->batches[i];
-      // No producer waits for a batch whose transaction has ended. The same numbers then come from a new producer,
-      // whose epoch was given out twice because the coordinator's log has lost its end.
-      const bool ended =
-          batch.is_transactional() && (!known->in_transaction() || b.last_offset < known->txn_first_offset);
-      if (!ended && b.last_sequence == last_sequence && b.first_sequence() == batch.base_sequence) {
+      if (b.last_sequence == last_sequence && b.first_sequence() == batch.base_sequence) {
         verdict.duplicate_of = b;
         return verdict;
       }
