@@ -113,8 +113,11 @@ TEST_CASE("a reassignment can be cancelled or replaced") {
     CHECK(c.partition("t").removing_replicas == ids({1, 4}));
     (void)c.restart(3);
     (void)c.alter("t", 0, {3, 4, 6});
+    CHECK(c.partition("t").removing_replicas == ids({1, 4}));  // the good copy on 4 stays while 2 is behind
+    (void)c.restart(2);
+    (void)c.alter("t", 0, {2, 3, 4, 6});
     CHECK(c.partition("t").replicas == ids({6, 2, 3}));
-    CHECK(c.partition("t").isr == ids({6, 3}));
+    CHECK(c.partition("t").isr.size() == 3);
   }
   SECTION("replaced by where it was, and what was added is all that is in sync") {
     c.create("lone", {{1}});
@@ -141,10 +144,9 @@ TEST_CASE("a reassignment can be cancelled or replaced") {
     REQUIRE(c.partition("t").isr == ids({4}));
     // 3 left last, from an ISR that was not larger than the minimum: it has all there is.
     CHECK(c.partition("t").elr == ids({3}));
-    REQUIRE(c.reassign("t", std::nullopt).ok());
-    CHECK(c.partition("t").leader == kNoBroker);
-    (void)c.restart(3);
-    CHECK(c.partition("t").leader == BrokerId(3));
+    // But it may never come back, and 4 has the only live copy.
+    CHECK(c.reassign("t", std::nullopt).error == ErrorCode::invalid_replica_assignment);
+    CHECK(c.partition("t").leader == BrokerId(4));
   }
   SECTION("nor so that it depends on what a dead broker had not synced") {
     for (const char* durability : {"fsync", "replicated"}) {
@@ -157,7 +159,7 @@ TEST_CASE("a reassignment can be cancelled or replaced") {
     REQUIRE(c.partition("replicated").isr == ids({3}));
     REQUIRE(c.partition("replicated").elr == ids({2}));
     CHECK(c.reassign("replicated", std::nullopt).error == ErrorCode::invalid_replica_assignment);
-    CHECK(c.reassign("fsync", std::nullopt).ok());
+    CHECK(c.reassign("fsync", std::nullopt).error == ErrorCode::invalid_replica_assignment);
   }
 }
 

@@ -130,7 +130,8 @@ TEST_CASE("failures of the medium are told with their path, and what passes is n
   PosixDisk disk(small(4));
   std::vector<std::string> told;
   disk.watch_failures([&](const std::string& path, const Error& error) {
-    CHECK(error.code == ErrorCode::io_error);
+    // The first failure is that of a read, which damages one file and not the directory.
+    CHECK(error.code == (told.empty() ? ErrorCode::corrupt : ErrorCode::io_error));
     told.push_back(path);
   });
   CHECK(disk.open(d.at("absent"), OpenMode::read).code() == ErrorCode::not_found);
