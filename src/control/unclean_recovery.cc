@@ -144,7 +144,8 @@ Outcome UncleanRecovery::reset() {
   make_leader(leader);
   const Offset start = chosen != nullptr ? chosen->log->log_end : Offset(0);
   return {ErrorCode::none,
-          fmt::format("Broker {} starts the partition empty, at offset {}. All its records are lost: {}.",
+          fmt::format("Broker {} starts the partition empty, at offset {}. All its records are lost: {}. The "
+                      "offsets that consumer groups have committed for it become invalid.",
                       leader.v, start.v, text())};
 }
 

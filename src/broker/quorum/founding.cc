@@ -193,6 +193,13 @@ std::string QuorumFounding::follow(const std::vector<const Answer*>& members) {
   ledger::Founding f = *members.front()->reply.founding;
   for (const Answer* other : members) {
     if (other->reply.founding->quorum_id() == f.quorum_id()) continue;
+    if (other->reply.founding->cluster_id == f.cluster_id &&
+        (f.recovery || other->reply.founding->recovery)) {
+      return fmt::format(
+          "nodes {} and {} follow different quorums of the same cluster; see \"The cluster has two quorums\" "
+          "in docs/operating/recovery.md",
+          members.front()->reply.node.v, other->reply.node.v);
+    }
     return fmt::format("the answers name different clusters: {}, and {}; correct {}, or set cluster.id",
                        described(*members.front()), described(*other), quorum_key(config_));
   }

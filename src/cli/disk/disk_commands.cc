@@ -507,7 +507,7 @@ Result<StoredMetadata> read_metadata(io::Disk& disk, const std::string& director
 constexpr const char* kLostMetadata =
     "  - changes of the metadata after that entry: topics, partitions, moves, settings, ACLs and users\n";
 constexpr const char* kAfterNewQuorum =
-    "Start it, and then the other nodes. Each partition gets a leader when the brokers of all its replicas\n"
+    "Start it, and then the other nodes. The partitions get their leaders when all brokers\n"
     "are back; `millrace partition elect --unclean --all --dry-run` shows which are missing.\n";
 
 Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options, Output output,
@@ -549,9 +549,11 @@ Result<ExitCode> accept_backup(io::Disk& disk, const DiskAcceptBackup& options, 
     }
     TRY(print(stored.text() + "what may be lost:\n" + losses));
   }
-  if (options.yes)
+  if (options.yes) {
     TRY(ledger::accept_backup(disk, io::PosixClock(), stored.directory, stored.node,
                               io::PosixRandom().uuid()));
+    TRY(log::mark_new_directory(disk, stored.directory));  // the disk may have been replaced since the backup
+  }
 
   if (output == Output::json) {
     out = render_json(stored.json(options.yes));
@@ -591,6 +593,9 @@ ExitCode run(const VerifyDisk& options, const CommandContext& context) {
 ExitCode run(const DiskAcceptNew& options, const CommandContext& context) {
   return on_this_disk(context, [&](io::Disk& disk, Output output, std::string& out) -> Result<ExitCode> {
     for (const std::string& path : options.paths) {
+      if (!disk.exists(path))
+        out += fmt::format(
+            "{} did not exist, and was created. Check the path, and that its disk is mounted.\n", path);
       TRY(log::mark_new_directory(disk, path));
       out += fmt::format("The next start accepts {} in place of the data directory that was there.\n", path);
     }

@@ -250,6 +250,9 @@ ExitCode run(const PartitionElect& options, const CommandContext& context) {
       preview(**session, which, wire::ElectionType::unclean_preview, options.dry_run, context);
   if (shown == ExitCode::ok && options.dry_run) complain("this was a dry run; nothing was changed");
   if (shown != ExitCode::ok || options.dry_run) return shown;
+  if (options.partitions.empty() && !options.yes && !which->empty())
+    return fail(
+        Error(ErrorCode::invalid_argument, "nothing was changed: --all needs --yes, even in a script"));
   if (const Status sure = confirm(options.yes, "an unclean election"); !sure.ok()) return fail(sure.error());
   return elect(**session, which, wire::ElectionType::unclean, context);
 }
@@ -263,11 +266,9 @@ ExitCode run(const PartitionReset& options, const CommandContext& context) {
 
   const ExitCode shown = preview(**session, which, wire::ElectionType::reset_preview, !options.yes, context);
   if (shown != ExitCode::ok) return shown;
-  complain(
-      "offsets that consumer groups have committed for a reset partition become invalid: see \"millrace "
-      "group reset-offsets\"");
+
   if (options.yes) return elect(**session, which, wire::ElectionType::reset, context);
-  complain("nothing was changed; repeat the command with --yes to do it");
+  complain("nothing was changed; with --yes the command resets those partitions that are lost");
   return ExitCode::ok;
 }
 

@@ -341,6 +341,7 @@ def test_lost_partition(site, broker_returns):
         site.up()
     assert eventually(lambda: site.nodes[1].leaders("one")[1] == -1, PATIENCE, 0.1)
     assert "millrace partition reset" in site.tool("partition", "elect", "--unclean", "one:1")[2]
+    assert "--all needs --yes" in site.tool("partition", "elect", "--unclean", "--all")[2]
     assert "All its records are lost" in site.must("partition", "reset", "one:1")
     assert site.nodes[1].leaders("one")[1] == -1, "without --yes nothing changes"
     if not broker_returns:
