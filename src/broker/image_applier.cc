@@ -312,8 +312,8 @@ partition::Partition::Leadership ImageApplier::leadership_of(const meta::Image& 
 
 // A follower begins here; leading may block and is begun in open_and_lead().
 void ImageApplier::settle_role(const PartitionRef& partition, const meta::Partition& state) {
-  partition->as_follower().note_in_sync(contains(state.isr, config_.node_id));
   partition->as_follower().note_unclean_epoch(state.unclean_epoch);
+  partition->as_follower().note_in_sync(contains(state.isr, config_.node_id));
   if (state.leader == config_.node_id) {
     if (state.replicas.size() > 1) {
       replication_.lead(partition);

@@ -314,6 +314,7 @@ void Partition::keep_house(Now now, bool urgent, log::RetentionScope scope) {
     if (!log_ && !retention().due_locked(now)) return;
   }
   if (!open().ok()) return;  // open() has logged the reason
+  following_.drop_outdated_copy();
   const Status retained = retention().retain(now, scope, notices);
   std::vector<std::string> removals;
   bool idle = false;

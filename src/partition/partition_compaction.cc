@@ -116,6 +116,9 @@ Status PartitionCompaction::raise_horizon(const log::Compaction& run, const log:
     if (to.removed_end > removable_end_locked())
       return Error(ErrorCode::cancelled, log_.name().text() + ": a follower has begun to copy it");
     raised = log_->compactor().horizon().raised_to(to);
+    // An earlier release has copied this log from a compacted one, so it is unknown what the gaps held.
+    if (run.last_gap_end() > log_->compactor().horizon().compacted_end)
+      raised.removed_end = raised.compacted_end;
     if (raised == log_->compactor().horizon()) return {};
   }
   TRY(log_.usable());

@@ -75,6 +75,7 @@ Step Follower::on_answer(const FetchAnswer& answer, const log::EpochCache& epoch
   if (answer.diverging) return on_diverging(answer, epochs, now);
   if (must_rebuild(answer)) return rebuild(answer, in_sync, now);
   if (!answer.records) return on_records(answer, now);
+  began_blank_ = local_.blank || (began_blank_ && removals_);
   removals_ = answer.removals;
   if (answer.horizon.compacted_end <= std::max(local_.ends.log_end, local_.horizon.removed_end))
     return on_records(answer, now);
@@ -87,7 +88,7 @@ Step Follower::on_answer(const FetchAnswer& answer, const log::EpochCache& epoch
 
 bool Follower::must_rebuild(const FetchAnswer& answer) const {
   if (incomplete() && !removals_) return true;
-  if (!answer.records || local_.blank || removals_ == answer.removals) return false;
+  if (!answer.records || local_.blank || (began_blank_ && removals_ == answer.removals)) return false;
   return local_.ends.log_end < answer.horizon.removed_end;
 }
 

@@ -152,6 +152,7 @@ class Follower {
   LeaderEpoch epoch_ = kNoLeaderEpoch;
   BrokerId leader_ = kNoBroker;
   std::optional<uint64_t> removals_;  // in the last accepted answer with records of this leader epoch
+  bool began_blank_ = false;          // when `removals_` got its first value, or since
   bool fetching_ = false;
   uint64_t fetches_ = 0;  // FetchPosition::number of the last fetch
   Offset asked_offset_ = kNoOffset;

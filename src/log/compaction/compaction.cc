@@ -87,7 +87,10 @@ Result<std::optional<record::BatchView>> Compaction::next_batch(uint64_t& budget
   using Next = std::optional<record::BatchView>;
   const CompactionPlan::Source& source = plan_.sources[source_];
   TRY_ASSIGN(const bool more, scanner_->next());
-  if (!more) return Next();
+  if (!more) {
+    if (next_offset_ < source.next_offset) last_gap_end_ = std::max(last_gap_end_, source.next_offset);
+    return Next();
+  }
   TRY_ASSIGN(const ByteView bytes, scanner_->bytes());
   const Result<record::BatchView> parsed = record::BatchView::parse(bytes);
   if (!parsed) return located(parsed.error());
@@ -96,6 +99,9 @@ Result<std::optional<record::BatchView>> Compaction::next_batch(uint64_t& budget
   if (batch.base_offset() < next_offset_ || batch.next_offset() > source.next_offset) {
     return damage("a batch that does not belong here");
   }
+  if (batch.base_offset() > next_offset_) last_gap_end_ = std::max(last_gap_end_, batch.base_offset());
+  if (batch.record_count() <= batch.last_offset_delta())
+    last_gap_end_ = std::max(last_gap_end_, batch.next_offset());
   next_offset_ = batch.next_offset();
   stats_.bytes_read += batch.size();
   budget -= std::min<uint64_t>(budget, batch.size());

@@ -120,6 +120,8 @@ class Compaction {
 
   /// Where the next run begins.
   Offset cleaned_end() const { return map_end_; }
+  /// The end of the last offsets that already had no record when this run read them.
+  Offset last_gap_end() const { return last_gap_end_; }
   const CompactionStats& stats() const { return stats_; }
 
  private:
@@ -176,6 +178,7 @@ class Compaction {
   bool looking_ = false;  // dry run, so that a segment in which nothing changes is not rewritten
   PassingTransactions transactions_before_;
   BatchHeader last_batch_{};
+  Offset last_gap_end_{0};
   Offset removed_end_{0};  // after the last batch that has lost an expired tombstone or marker
   std::unique_ptr<CleanedSegment> output_;
   bool write_failed_ = false;

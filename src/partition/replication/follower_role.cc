@@ -228,7 +228,10 @@ Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) 
   if (step.reset_to >= end) return {};  // the leader's retention has passed this log
   const bool before_unclean = log.epochs().epoch_of(end - 1) < unclean_epoch();
   owes_set_aside_ = owes_set_aside_ || step.lost_committed || before_unclean;
-  if (!owes_set_aside_) return {};
+  if (!owes_set_aside_) {
+    if (step.reset_to && step.horizon) keep_outdated_copy(log);
+    return {};
+  }
 
   const Result<std::string> copy = log::set_aside(*local_.env().disk, log, log_.path(), from);
   if (copy.code() == ErrorCode::corrupt) log_.mark_damaged();  // then the whole log is renamed
@@ -239,6 +242,40 @@ Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) 
       "{}",
       log_.name().text(), from.v, end.v - 1, *copy);
   return {};
+}
+
+// An unclean election changes the name, so a copy from before it is never deleted.
+std::string FollowerRole::outdated_copy_path() const {
+  return fmt::format("{}.outdated{}.stray", log_.path(), unclean_epoch().v + 1);
+}
+
+// If the other replicas are lost during a rebuild, the outdated records are the best that is left. But the rebuild
+// is what restores the redundancy, so the copy must not take its space or stop it.
+void FollowerRole::keep_outdated_copy(log::Log& log) {
+  constexpr uint64_t kFreeSpaceFactor = 4;
+  io::Disk& disk = *local_.env().disk;
+  const std::string path = outdated_copy_path();
+  if (disk.exists(path)) return;  // the rebuild begins again
+  const Status kept = [&]() -> Status {
+    TRY_ASSIGN(const uint64_t free, disk.free_bytes(io::parent_path(path)));
+    if (free / kFreeSpaceFactor < log.size_bytes()) return Error(ErrorCode::no_space, "the disk is too full");
+    TRY_ASSIGN(const std::string copy, log::set_aside(disk, log, log_.path(), log.log_start_offset()));
+    return disk.rename(copy, path);
+  }();
+  if (!kept.ok())
+    local_.env().trace.warn("{}: no copy of the outdated records is kept during the rebuild: {}",
+                            log_.name().text(), kept.error().message);
+}
+
+void FollowerRole::drop_outdated_copy() {
+  if (!noted_in_sync()) return;
+  std::string path;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_->compactor().horizon().compacted_end == Offset(0)) return;
+    path = outdated_copy_path();
+  }
+  if (local_.env().disk->exists(path)) (void)local_.env().disk->remove_tree(path);  // or at the next call
 }
 
 void FollowerRole::cut_log(Now now) {

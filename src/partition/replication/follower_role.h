@@ -48,10 +48,10 @@ class FollowerRole {
   void follow(LeaderEpoch epoch, BrokerId leader);
   /// Records whether the metadata lists this broker's replica in the ISR. A replica in the ISR is not
   /// throttled. From any loop.
-  void note_in_sync(bool in_sync) { in_sync_.store(in_sync, std::memory_order_relaxed); }
-  bool noted_in_sync() const { return in_sync_.load(std::memory_order_relaxed); }
+  void note_in_sync(bool in_sync) { in_sync_.store(in_sync, std::memory_order_release); }
+  bool noted_in_sync() const { return in_sync_.load(std::memory_order_acquire); }
 
-  /// Records meta::Partition::unclean_epoch. Call it before follow(). From any loop.
+  /// Records meta::Partition::unclean_epoch. Call it before follow() and note_in_sync(). From any loop.
   void note_unclean_epoch(LeaderEpoch epoch) { unclean_epoch_.store(epoch, std::memory_order_relaxed); }
   LeaderEpoch unclean_epoch() const { return unclean_epoch_.load(std::memory_order_relaxed); }
   /// Whether this replica may have committed records that the partition lost in `unclean_epoch`.
@@ -78,6 +78,8 @@ class FollowerRole {
   /// Truncates the log or records its new start, as the last answer requires. Does nothing if the role has
   /// changed meanwhile.
   void cut_log(Now now);
+  /// Deletes the copy that was made before a rebuild, if the replica is in sync again. Blocks.
+  void drop_outdated_copy();
   /// Cancels the truncation or log start change that waits for cut_log(). Called when this broker begins to
   /// lead.
   void cancel_cut_locked() { cut_.reset(); }
@@ -91,6 +93,8 @@ class FollowerRole {
   };
   std::optional<Offset> take_moved_start();
   Status set_aside_before(const replica::Step& step, log::Log& log);
+  void keep_outdated_copy(log::Log& log);
+  std::string outdated_copy_path() const;
   std::optional<replica::FetchPosition> with_recorded_start(
       std::optional<replica::FetchPosition> position) const;
   Result<log::AppendResult> append_followed(log::Log& log, ByteView records, Now now) const;

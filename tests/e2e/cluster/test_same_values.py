@@ -7,6 +7,7 @@ import time
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
+from lib.earlier_releases import LAST_WITHOUT_CLOCK_CHECK, earlier_release
 from lib.harness import assert_becomes, batch, batches_of, eventually
 from lib.shimmed import EIO
 
@@ -19,6 +20,7 @@ pytestmark = pytest.mark.settings(
     "log.cleaner.delete.retention.ms=300",
     "log.cleaner.min.cleanable.ratio=0.01",
     "log.roll.ms=200",
+    "log.retention.check.interval.ms=500",
     "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1",
 )
@@ -125,6 +127,68 @@ def test_a_returning_replica_serves_no_deleted_or_aborted_value(cluster, meanwhi
     lead(cluster, 3)
     assert dict(committed_records(cluster.servers)) == {b"kept": b"good", b"next": b"committed", b"other": b"x"}
     assert REBUILT in absent.log() and not any(REBUILT in node.log() for node in others)
+
+
+def miss_a_tombstone(cluster, before_it=lambda producer: None):
+    """Broker 3 is stopped with the keys `deleted` and `kept`. Returns the producer."""
+    assert cluster.create("t", 1, config=COMPACTED | {"min.cleanable.dirty.ratio": "0"}) is None
+    producer = Producer({"bootstrap.servers": cluster.servers})
+    send(producer, b"deleted", b"old")
+    send(producer, b"kept", b"good")
+    assert cluster.nodes[3].terminate() == 0
+    before_it(producer)
+    send(producer, b"deleted", None)
+    write_until_removed(
+        lambda: send(producer, b"other", b"x"), [cluster.nodes[1], cluster.nodes[2]], lambda b: b"deleted" in b["records"]
+    )
+    return producer
+
+
+def returns_without_the_deleted_key(cluster):
+    cluster.nodes[3].spawn()
+    assert cluster.ready(60)
+    lead(cluster, 3)
+    assert {b"deleted", b"kept"} & set(dict(committed_records(cluster.servers))) == {b"kept"}
+
+
+@pytest.mark.faults
+def test_a_rebuild_keeps_the_old_records_until_it_is_done(cluster):
+    miss_a_tombstone(cluster)
+    node = cluster.nodes[3]
+    node.own = ["log.retention.check.interval.ms=3600000"]  # the copy is deleted with the next check
+    returns_without_the_deleted_key(cluster)
+    assert len(stored(node, "t-0.outdated0.stray")) == 2
+    node.kill()
+    node.own = []
+    node.spawn()
+    assert_becomes(lambda: list(node.directory.glob("t-0.*.stray")), [], "the copy is deleted")
+
+
+@pytest.mark.faults
+def test_gaps_of_unknown_origin_count_as_removed_tombstones(cluster):
+    producer = miss_a_tombstone(cluster)
+    others = [cluster.nodes[1], cluster.nodes[2]]
+    for node in others:
+        node.kill()
+    for node in others:  # as if an earlier release had just copied the log
+        for file in [*node.directory.glob("t-0/compacted-*"), *node.directory.glob("cleaner-offset-checkpoint*")]:
+            file.unlink()
+        node.spawn()
+    send(producer, b"other", b"replaced")
+    write_until_removed(lambda: send(producer, b"other", b"x"), others, lambda b: b"replaced" in b["records"])
+    returns_without_the_deleted_key(cluster)
+
+
+@pytest.mark.upgrade
+@pytest.mark.timeout(7200)
+def test_a_late_gap_in_the_log_of_an_earlier_release(cluster):
+    for node in cluster.nodes[1], cluster.nodes[2]:
+        node.terminate()
+        node.binary = earlier_release(LAST_WITHOUT_CLOCK_CHECK)
+        node.spawn()
+        assert cluster.ready(60)
+    miss_a_tombstone(cluster, lambda producer: [send(producer, b"%d" % key, bytes(900_000)) for key in range(14)])
+    returns_without_the_deleted_key(cluster)
 
 
 def test_a_deleted_group_does_not_return_with_a_replica(cluster):
