@@ -283,7 +283,7 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   const auto set = [&v](const char* key, auto value) { v[key] = fmt::format("{}", value); };
   set("log.index.interval.bytes", k.log.index_interval);
   set("log.durability", k.fsync ? "fsync" : "replicated");
-  set("log.retention.ms", -1);
+  set("log.retention.ms", k.faults.one_clock ? 86'400'000 : -1);  // only the wrong clock gets that far
   set("log.retention.bytes", -1);
   set("log.flush.offset.checkpoint.interval.ms", k.log.checkpoint_ms);
   set("log.dirs.free.bytes.min", k.log.free_bytes_min);

@@ -274,7 +274,8 @@ def test_an_unreadable_sector_costs_only_its_replica(cluster, shim, when, file):
             assert c.produce("t", batch([b"%d" % i]))[0] == 0
             time.sleep(0.3)  # each record gets its own segment
     node.kill() if when == "after a kill" else node.terminate()
-    rules, rule = node.folder / "rules", f"read {node.directory}/t-0/{file} 1 1000000 error {EIO}\n"
+    # The rules are renamed with the damaged directory, because the files of the new copy have other sectors.
+    rules, rule = node.directory / "t-0/rules", f"read {node.directory}/t-0/{file} 1 1000000 error {EIO}\n"
     rules.write_text("" if when == "while serving" else rule)
     node.spawn(environment={"LD_PRELOAD": str(shim), "DISK_SHIM": str(rules)})
     if when == "while serving":
@@ -284,7 +285,6 @@ def test_an_unreadable_sector_costs_only_its_replica(cluster, shim, when, file):
         with node.connect() as c:
             assert c.fetch("t", 0)["error"] != 0
     assert eventually(lambda: list(node.directory.glob("t-0.*.stray")) or not node.runs, 30) and node.runs
-    rules.write_text("")  # the new files have other sectors
     assert cluster.ready(60) and cluster.wait_full("neighbour")
     lead(cluster, 3)
     assert [value for _, value in committed_records(cluster.servers)] == [b"0", b"1", b"2"]
