@@ -115,6 +115,9 @@ Status PartitionCompaction::raise_horizon(const log::Compaction& run, const log:
       return Error(ErrorCode::cancelled, log_.name().text() + ": was closed or truncated");
     if (to.removed_end > removable_end_locked())
       return Error(ErrorCode::cancelled, log_.name().text() + ": a follower has begun to copy it");
+    // After a restart the last stable offset can be beyond a transaction whose marker may still be truncated.
+    if (to.compacted_end > local_.offsets_locked().high_watermark)
+      return Error(ErrorCode::cancelled, log_.name().text() + ": a transaction marker is not committed yet");
     raised = log_->compactor().horizon().raised_to(to);
     // An earlier release has copied this log from a compacted one, so it is unknown what the gaps held.
     if (run.last_gap_end() > log_->compactor().horizon().compacted_end)
