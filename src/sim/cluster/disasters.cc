@@ -62,6 +62,7 @@ class Disaster {
   void lose_quorum() {
     note("lost quorum");
     let_replicas_differ();
+    used_epoch_ = state().leader_epoch;
     const size_t lost =
         std::min(voters_.size() / 2 + 1 + dice_.index(2), std::min(voters_.size(), all_.size() - 1));
     for (SimNode* node : all_) node->kill();
@@ -344,6 +345,8 @@ class Disaster {
   // The topics of the earlier phases were complete on all their replicas, so one remaining disk is enough.
   void judge() {
     for (SimNode* node : replicas_) drill_.check_records(*node);
+    if (used_epoch_ && state().unclean_epoch <= *used_epoch_)
+      world_.fail(fmt::format("epoch: the recovery has used leader epoch {} again", state().unclean_epoch.v));
     for_each_earlier_replica([this](const std::string& replica, Offset end) {
       if (end < ends_[replica])
         world_.fail(fmt::format("lost-write: {} ended at {} before a disaster, and at {} after it", replica,
@@ -361,6 +364,7 @@ class Disaster {
   Nodes voters_;
   Nodes replicas_;  // of Drill::kTopic
   Nodes emptied_;
+  std::optional<LeaderEpoch> used_epoch_;  // of Drill::kTopic, before the quorum was lost
   std::map<std::string, Offset> ends_;
 };
 

@@ -313,7 +313,8 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
     if (slot.config->fsync) model.promise(0);
     return;
   }
-  if (faults_.faulty(slot) && end == before) {
+  // Committed records that cannot be read cannot be set aside, so they stay until the damaged log is renamed.
+  if ((faults_.faulty(slot) || slot.ref->damaged()) && end == before) {
     if (!slot.failed) slot.cutting_to = INT64_MAX;
     return;
   }
