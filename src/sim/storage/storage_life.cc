@@ -396,8 +396,9 @@ void StorageSim::open_slot(Slot& slot) {
       opened = host_->open(*plan);
     }
     if (!opened.ok()) {
-      if (!slot.moved_from.is_zero() && earlier_path != plan->path &&
-          host_->data_directories().state_of(earlier_path)->failed()) {
+      // The old directory may have had no room to record the move at an earlier start.
+      const bool moved = !slot.moved_from.is_zero() || (plan->create && slot.model.promised > 0);
+      if (moved && earlier_path != plan->path && host_->data_directories().state_of(earlier_path)->failed()) {
         slot.path = earlier_path;  // it was moved to a directory that is offline now
         return;
       }
