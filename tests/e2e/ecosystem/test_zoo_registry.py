@@ -47,9 +47,11 @@ def exchange(node, clients, writers, topic, form, cells):
             if writer != "python-header" or reader not in PREFIX_ONLY:
                 assert found == payments[writer], f"{FORMATS[form]}: {writer} to {reader}"
                 cells[writer][reader].append(FORMATS[form][0])
-    assert node.registry.get(f"/subjects/{topic}-value/versions") == (200, [1]), (
-        f"{FORMATS[form]}: all have registered one version"
-    )
+    versions = f"/subjects/{topic}-value/versions"
+    first, *later = (node.registry.get(f"{versions}/{number}")[1]["schema"] for number in node.registry.get(versions)[1])
+    # Some clients send a Protobuf descriptor that spells out each json_name. Confluent's text keeps them, so it is another version.
+    spelled_out = re.sub(r"(\w+) = (\d+);", r'\1 = \2 [json_name = "\1"];', first)
+    assert later == ([spelled_out] if topic == "proto" else []), f"{FORMATS[form]}: all have registered the same schema"
 
 
 def test_messages_with_imports(node):
