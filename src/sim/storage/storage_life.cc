@@ -397,7 +397,9 @@ void StorageSim::open_slot(Slot& slot) {
     }
     if (!opened.ok()) {
       // The old directory may have had no room to record the move at an earlier start.
-      const bool moved = !slot.moved_from.is_zero() || (plan->create && slot.model.promised > 0);
+      const bool stale_record = plan->create && slot.model.promised > 0 && plan->durable_end > Offset(0) &&
+                                opened.code() == ErrorCode::corrupt;
+      const bool moved = !slot.moved_from.is_zero() || stale_record;
       if (moved && earlier_path != plan->path && host_->data_directories().state_of(earlier_path)->failed()) {
         slot.path = earlier_path;  // it was moved to a directory that is offline now
         return;

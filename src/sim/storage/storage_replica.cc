@@ -314,7 +314,9 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
     return;
   }
   // Committed records that cannot be read cannot be set aside, so they stay until the damaged log is renamed.
-  if ((faults_.faulty(slot) || slot.ref->damaged()) && end == before) {
+  const bool unreadable =
+      slot.allowed.refusal && host_->data_directories().state_of(slot.path)->is_unreadable(slot.name());
+  if ((faults_.faulty(slot) || unreadable) && end == before) {
     if (!slot.failed) slot.cutting_to = INT64_MAX;
     return;
   }
