@@ -62,6 +62,9 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
     trace_.warn("{}", cleaned.error().message);
   }
   TRY_ASSIGN(std::optional<log::Manifest> manifest, directory.read_manifest());
+  // The first directory takes part in every run. Another one may have missed runs since its manifest was written,
+  // and a partition of the same name may have been moved into it.
+  if (manifest && directories_.files(0)->last_broker_epoch() != manifest->broker_epoch) manifest.reset();
   TRY_ASSIGN(log::DirectoryListing listing, directory.list(manifest ? &*manifest : nullptr));
   if (!checkpoints.topic_ids) {
     // There is no topic id checkpoint yet: one is written for the partitions that are there.
@@ -238,8 +241,8 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
     plan.durable_end = known->durable_end;
     if (known->recovery_cap) {
       plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
-      plan.cleaned_end =
-          std::min(plan.cleaned_end, *known->recovery_cap);  // later records were fetched again
+      // The records above the cap were fetched again, so they are not compacted yet.
+      plan.cleaned_end = std::min(plan.cleaned_end, *known->recovery_cap);
     }
     if (known->log_start) {
       plan.log_start = is_ahead(c, key, spec.topic_id, known) ? std::max(plan.log_start, *known->log_start)

@@ -97,7 +97,7 @@ void StorageSim::clean_stop() {
         loop_,
         [this, all, closed] {
           Status written = host_->recorded().write_checkpoints(*all, host_->recorded().checkpoints());
-          if (written.ok() && closed->ok()) written = host_->write_clean_markers(*all, BrokerEpoch(1));
+          if (written.ok() && closed->ok()) written = host_->write_clean_markers(*all, ++broker_epoch_);
           if (written.ok()) return;
           *closed = written;
           if (!disk_.power_is_out() &&

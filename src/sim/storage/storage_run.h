@@ -147,6 +147,7 @@ class StorageSim {
   uint64_t last_value_ = 0;
   int64_t last_producer_ = 0;
   uint64_t last_incarnation_ = 0;
+  BrokerEpoch broker_epoch_{0};  // of the last clean stop
   bool may_damage_ = false;
   broker::WritePathOptions write_path_;
   bool may_fault_ = false;
