@@ -204,6 +204,8 @@ Status JournalFile::add(std::string_view partition, const Uuid& topic_id, const 
   const Result<size_t> got = records.file->read_at(records.from, next_.view().subspan(place + kPlace));
   if (!got.ok() || *got != length) {
     next_.resize(at);
+    // The journal is intact. If the whole device has failed, the disk has reported that.
+    if (got.code() == ErrorCode::io_error) return Error(ErrorCode::corrupt, got.error().message);
     return got.ok() ? Error(ErrorCode::corrupt, records.file->path() + ": shorter than what was written")
                     : got.error();
   }
