@@ -26,9 +26,8 @@ Outcome DefaultsCheck::admit(const meta::Image& image, const RegisterBroker& req
       if (waits != waiting_.end() && value_on(id, waits->second) == wanted) return;
       why = fmt::format(
           "{0} is {1} on broker {2} and {3} on broker {4}, so one of them would delete what the other keeps. "
-          "Correct "
-          "the properties file of broker {4}, or choose the value for all brokers with `millrace config set "
-          "--broker-default {0}=VALUE`",
+          "Correct the properties file of broker {4}, or choose the value for all brokers with "
+          "`millrace config set --broker-default {0}=VALUE`",
           key.name, theirs, id.v, *wanted, request.id.v);
     });
     if (why.empty()) continue;

@@ -39,10 +39,15 @@ Outcome Controller::elect(Draft& draft, TopicRules& rules, const PartitionKey& k
 
 // The unclean elections that need no operator. If a report is missing, a later heartbeat brings it.
 void Controller::elect_by_logs(Draft& draft, TopicRules& rules) const {
+  const auto is_starting = [&](BrokerId id) {
+    const meta::Broker* broker = draft.image().broker(id);
+    return broker != nullptr && broker->fenced && !broker->in_controlled_shutdown && sessions_.contains(id);
+  };
   size_t elections = 0;
   index_.leaderless().scan([&](const PartitionKey& key) {
     const PartitionRules& rule = rules.of(*image_.topic(key.topic));
-    if (!rule.unclean && !image_.partition(key.topic, key.partition)->awaits_comparison()) return true;
+    const meta::Partition& p = *image_.partition(key.topic, key.partition);
+    if ((!rule.unclean && !p.elr.empty()) || std::ranges::any_of(p.replicas, is_starting)) return true;
     UncleanRecovery recovery(draft, key, rule, reported_logs_);
     if (recovery.is_automatic() && recovery.elect().ok()) ++elections;
     return elections < limits_.partitions_per_request;

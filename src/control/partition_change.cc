@@ -247,8 +247,8 @@ void PartitionChange::elect() {
     return;
   }
 
-  // Only a broker that is the whole cluster, which asks for a new epoch, has no other log to be compared with.
-  if (before_.awaits_comparison() && !anew_) return;
+  // Other logs are compared first (UncleanRecovery). A broker that is the whole cluster asks for a new epoch instead.
+  if ((next_.replicas.size() > 1 || before_.awaits_comparison()) && !anew_) return;
   Brokers last = next_.last_known_elr;
   if (was != kNoBroker) last = {was};
   if (next_.isr.empty() && candidates.empty() && last.size() == 1 && !contains(distrusted_, last.front()) &&

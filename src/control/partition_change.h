@@ -5,7 +5,7 @@
 // Rules: a broker that cannot serve is not in the ISR. A broker that leaves the ISR stays eligible (ELR) if
 // the ISR is or becomes smaller than the effective min.insync.replicas: the high watermark then stops, so the
 // broker still has all committed records. Elections choose, in this order: a member of the ISR, in the order
-// of replicas; a member of the ELR; the last known leader, if no other replica is known to have more records.
+// of replicas; a member of the ELR; the last known leader, if it has the only replica.
 // The last case sets `leader_recovering`, as does an unclean election (control/unclean_recovery.h).
 #pragma once
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <tuple>
 
 #include "base/contains.h"
 #include "control/draft.h"
@@ -41,7 +40,7 @@ bool UncleanRecovery::is_automatic() const {
     return r.is(LogReport::State::open) || r.is(LogReport::State::lost) ||
            !contains(state_.last_known_elr, r.broker);
   };
-  if (!state_.awaits_comparison()) return rules_.unclean;
+  if (!state_.awaits_comparison()) return rules_.unclean || last_leader() != nullptr;
   return possible_holders().empty() && std::ranges::all_of(replicas_, is_known);
 }
 
@@ -72,14 +71,36 @@ Outcome UncleanRecovery::check_needed() const {
   return {};
 }
 
+const UncleanRecovery::Replica* UncleanRecovery::last_leader() const {
+  if (!state_.isr.empty() || !state_.elr.empty() || state_.awaits_comparison()) return nullptr;
+  for (const Replica& r : replicas_) {
+    const bool readable = r.is(LogReport::State::open) || (r.live && !r.reports);
+    if (readable && contains(state_.last_known_elr, r.broker) &&
+        directory_is_online(state_, *draft_.image().broker(r.broker)))
+      return &r;
+  }
+  return nullptr;
+}
+
+// A leader syncs its log when its epoch begins, so a crash costs it only records of that epoch. A log that ends in
+// another epoch than that one or the leader's last record may have diverged, however high the epoch is.
+const UncleanRecovery::Replica* UncleanRecovery::longest_continuation(const Replica& leader) const {
+  const Replica* best = &leader;
+  for (const Replica& r : replicas_) {
+    if (leader.log == nullptr || !r.has_records() || r.log->log_end <= leader.log->log_end) continue;
+    const bool continues =
+        r.log->last_epoch == leader.log->last_epoch || r.log->last_epoch == state_.leader_epoch - 1;
+    if (continues && r.rank() > best->rank()) best = &r;
+  }
+  return best;
+}
+
 const UncleanRecovery::Replica* UncleanRecovery::best() const {
-  // Of two logs with the same end, the one that has carried out more deletions is the more recent one.
-  const auto rank = [](const Replica& r) {
-    return std::tuple(r.log->last_epoch, r.log->log_end, r.log->log_start);
-  };
+  if (const Replica* leader = last_leader()) return longest_continuation(*leader);
+
   const Replica* best = nullptr;
   for (const Replica& r : replicas_) {
-    if (r.is(LogReport::State::open) && (best == nullptr || rank(r) > rank(*best))) best = &r;
+    if (r.is(LogReport::State::open) && (best == nullptr || r.rank() > best->rank())) best = &r;
   }
   // A log that retention has emptied shows no epoch, but its end proves that all earlier records were deleted.
   for (const Replica& r : replicas_) {

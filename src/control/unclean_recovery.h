@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "control/broker_requests.h"
@@ -31,7 +32,8 @@ class UncleanRecovery {
                   const std::map<BrokerId, ReportedLogs>& reported);
 
   /// Whether the controller elects without an operator. A partition that awaits a comparison needs every log that
-  /// may still exist, because its brokers start in any order. Any other needs unclean.leader.election.enable.
+  /// may still exist, because its brokers start in any order. Any other needs its last known leader, or
+  /// unclean.leader.election.enable.
   bool is_automatic() const;
 
   // On success the outcome's message describes the choice and the loss. Errors of both: election_not_needed,
@@ -52,12 +54,17 @@ class UncleanRecovery {
 
     bool is(LogReport::State state) const { return log != nullptr && log->state == state; }
     bool has_records() const { return is(LogReport::State::open) && log->log_start < log->log_end; }
+    /// Of two logs with the same end, the one that has carried out more deletions is the more recent one.
+    auto rank() const { return std::tuple(log->last_epoch, log->log_end, log->log_start); }
     std::string text() const;
   };
 
   Outcome check_needed() const;
   /// The brokers that are down and have no replica, but may still have a better log.
   std::vector<BrokerId> possible_holders() const;
+  /// The last known leader, if it is back from a crash and no replica is eligible any more; otherwise null.
+  const Replica* last_leader() const;
+  const Replica* longest_continuation(const Replica& leader) const;
   const Replica* best() const;
   std::string text() const;
   void make_leader(BrokerId broker);

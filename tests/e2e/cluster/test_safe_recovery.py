@@ -1,6 +1,7 @@
 """Restores, recoveries and administrative commands at the wrong time, each of which once lost records or stopped the cluster.
 test_accidents.py runs the procedures of the manual."""
 
+import os
 import shutil
 import subprocess
 
@@ -137,6 +138,25 @@ def test_a_restored_controller_does_not_repeat_a_term(folder):
     assert eventually(lambda: all(set(node.metadata()["topics"]) == {"t", "x0"} for node in brokers), PATIENCE)
     site.must("topic", "delete", "x0", "--yes")
     site.has_all("with the restored controller")
+
+
+def test_after_a_power_failure_without_fsync_the_longest_log_leads(folder):
+    site = Site(folder, 1)
+    _, *brokers = site.separate_roles()
+    site.up()
+    site.must("topic", "create", "t", "--replication-factor", 3, "--config", "durability=replicated")
+    site.write()
+    leader = site.nodes[brokers[0].leaders("t")[0]]
+    (segment,) = leader.directory.glob("t-0/*.log")
+    written_back = segment.stat().st_size
+    site.write()
+    for node in sorted(brokers, key=lambda node: node is leader):
+        node.kill()
+        assert node is leader or eventually(lambda: node.number not in leader.metadata(["t"])["topics"]["t"][1][0][4], PATIENCE)
+    os.truncate(segment, written_back)
+    site.up(leader)
+    site.up()
+    site.has_all("although the last leader has lost its page cache")
 
 
 def test_a_lost_abort_marker_commits_nothing(folder):

@@ -82,6 +82,37 @@ TEST_CASE("a partition is reset only if no live replica has records") {
   CHECK(c.elect(ElectionType::reset) == ErrorCode::election_not_needed);
 }
 
+TEST_CASE("a last leader that has crashed without fsync yields to a log that continues its own") {
+  Recovering c;
+  // Broker 1 leads in two more epochs.
+  for (int i = 0; i < 2; ++i) {
+    (void)c.restart(1);
+    c.crash(1);
+  }
+  const int32_t led_in = c.partition("t").leader_epoch.v - 1;
+  c.crash(2);
+  REQUIRE(c.run(c.registration(2)).outcome.ok());
+  RegisterBroker crashed = c.registration(1);
+  crashed.unsynced = {c.key("t")};
+  REQUIRE(c.run(crashed).outcome.ok());
+  c.report(3, 0, 0, 5);
+  c.report(1, 0, 0, 10);
+  CHECK(c.leader() == -1);  // broker 2 is starting
+
+  int32_t expected = 2;
+  SECTION("with more records of the same epoch") {
+    c.report(2, 0, 0, 11);
+  }
+  SECTION("with records of the last leader's epoch") {
+    c.report(2, led_in, 0, 11);
+  }
+  SECTION("but not to one that ends in an epoch between these") {
+    c.report(2, led_in - 1, 0, 11);
+    expected = 1;
+  }
+  CHECK(c.leader() == expected);
+}
+
 TEST_CASE("a restored last leader is compared with all other replicas") {
   Recovering c;
   RegisterBroker restored = c.registration(1);
