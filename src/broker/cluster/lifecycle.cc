@@ -124,7 +124,7 @@ void Lifecycle::enroll() {
         if (!r.ok()) return again_in(kRetryMs);
         if (!r->outcome.ok()) {
           const Error why(r->outcome.error, r->outcome.message);
-          // These two errors pass: the session of a dead predecessor ends within seconds,
+          // These errors pass: the session of a dead predecessor ends within seconds,
           // a cluster is founded soon, and the operator can make differing defaults equal.
           if (why.code != ErrorCode::duplicate_broker_registration &&
               why.code != ErrorCode::invalid_request) {

@@ -90,8 +90,8 @@ Status check_remaining_voters(const client::QuorumState& quorum, int32_t node) {
   if (2 * silent.size() < quorum.voters.size() - 1) return {};
   return Error(ErrorCode::invalid_request,
                fmt::format("this would stop the cluster: without node {} the voters have no majority, "
-                           "because node {} is down or "
-                           "has lost its directory. Start, replace or remove that node first",
+                           "because node {} is down or has lost its directory. "
+                           "Start, replace or remove that node first",
                            node, fmt::join(silent, " and node ")));
 }
 
@@ -100,10 +100,21 @@ struct Drained {
   size_t moved = 0;
 };
 
-/// Cordons `node`, unless it cannot be drained, and moves replicas until it has none.
+/// Changes nothing if the other brokers cannot take the node's replicas.
+ExitCode cordon(Work& work, int32_t node) {
+  const auto state = work.state();
+  if (!state.ok()) return stopped_by(state.error());
+  const auto plan = plan_drain(plannable_layout(work.session, *state), node);
+  if (!plan.ok()) return fail(plan.error());
+  const Status done = client::set_cordoned(work.session, node, true, work.deadline_ms);
+  return done.ok() ? ExitCode::ok : stopped_by(done.error());
+}
+
+/// Cordons `node`, and moves replicas until it has none.
 Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
+  if (const ExitCode cordoned = cordon(work, node); cordoned != ExitCode::ok) return {cordoned};
   Drained out;
-  for (bool cordoned = false;; cordoned = true) {
+  while (true) {
     const auto state = work.state();
     if (!state.ok()) {
       out.code = stopped_by(state.error());
@@ -112,12 +123,6 @@ Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
     auto plan = plan_drain(plannable_layout(work.session, *state), node);
     if (!plan.ok()) {
       out.code = fail(plan.error());
-      return out;
-    }
-    if (!cordoned) {
-      const Status done = client::set_cordoned(work.session, node, true, work.deadline_ms);
-      if (done.ok()) continue;  // it may have got a replica since the plan
-      out.code = stopped_by(done.error());
       return out;
     }
     if (plan->empty()) {

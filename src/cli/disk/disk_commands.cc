@@ -526,9 +526,9 @@ Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options
         stored.node.v, kAfterNewQuorum);
   } else {
     out =
-        "nothing was changed. Run this on every node that still has its disk, the brokers included. Then "
-        "repeat it\n"
-        "with --yes on ONE of them: the one with the highest term, and in that term the highest entry\n";
+        "nothing was changed. Run this on every node that still has its disk, the brokers included.\n"
+        "Then repeat it with --yes on ONE of them: the one with the highest term,\n"
+        "and in that term the highest entry\n";
   }
   if (output == Output::json) out = render_json(stored.json(options.yes));
   return ExitCode::ok;
@@ -566,9 +566,8 @@ Result<ExitCode> accept_backup(io::Disk& disk, const DiskAcceptBackup& options, 
     out = fmt::format(
         "the backup is accepted. If node {0} was a voter, it has no vote until you run `millrace cluster "
         "replace {0}`.\n"
-        "If half of the voters or more were restored, first run `millrace disk recover-quorum DIR --yes` on "
-        "ONE\n"
-        "node: the one with the highest term, and in that term the highest entry.\n",
+        "If half of the voters or more were restored, first run `millrace disk recover-quorum DIR --yes`\n"
+        "on ONE node: the one with the highest term, and in that term the highest entry.\n",
         stored.node.v);
   }
   return ExitCode::ok;

@@ -193,7 +193,7 @@ Status PartitionVerifier::load_epochs() {
     if (content.code() != ErrorCode::not_found) {
       damage(path, content.error().message);
     } else if (!bases_.empty()) {
-      note(path, "is absent; made anew at the next start");
+      note(path, "is missing; the next start rebuilds it");
     }
     return {};
   }
@@ -272,7 +272,7 @@ void PartitionVerifier::see_epoch(const WalkedBatch& batch) {
   add(behind ? Severity::note : Severity::damage, path_of(kEpochCheckpointName),
       fmt::format("says epoch {}, the batch at position {} of {} has {}{}", claimed.v, batch.position,
                   walking_.substr(walking_.rfind('/') + 1), h.leader_epoch.v,
-                  behind ? "; beyond the recovery point it is made anew at the next start" : ""),
+                  behind ? "; beyond the recovery point the next start rebuilds it" : ""),
       {}, h.base_offset);
 }
 
