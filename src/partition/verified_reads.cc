@@ -78,10 +78,8 @@ bool VerifiedReads::may_send_locked(const log::ReadResult& read) {
   return log_.verified().check_cached(*log_, read) && log_.verified().covers(read);
 }
 
-// After a repair by hand, only the index knows the markers that were in the lost bytes.
 bool VerifiedReads::trusts_txn_index_locked(Offset from) const {
-  return from >= log_.aborts().indexed_from() ||
-         std::ranges::any_of(log_->damage().lost(), [&](const log::LostRange& r) { return r.to > from; });
+  return from >= log_.aborts().indexed_from();
 }
 
 bool VerifiedReads::knows_aborted_locked(const log::ReadResult& read) const {

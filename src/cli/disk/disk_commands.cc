@@ -370,6 +370,22 @@ Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, b
   return place;
 }
 
+std::vector<std::string> notes_on_transactions(const log::RepairPlan& plan) {
+  std::vector<std::string> notes;
+  for (const log::RestoredMarker& marker : plan.markers) {
+    notes.push_back(fmt::format("a lost {} marker of producer {} is restored at offset {}",
+                                marker.content.commit ? "commit" : "abort", marker.content.producer_id.v,
+                                marker.offset.v));
+  }
+  for (const auto& [producer, offset] : plan.undecided) {
+    notes.push_back(
+        fmt::format("check the transaction of producer {} at offset {}: if its marker is lost, "
+                    "it gets the outcome of that producer's next transaction",
+                    producer.v, offset.v));
+  }
+  return notes;
+}
+
 std::string text_of_loss(const log::Loss& loss) {
   const std::string offsets = loss.from < loss.to
                                   ? fmt::format("offsets {} to {} ({})", loss.from.v, loss.to.v - 1,
@@ -412,7 +428,8 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
                         {"why", loss.why}});
     }
     j["losses"] = std::move(losses);
-    j["log_end_offset"] = plan.end.v;
+    j["transactions"] = notes_on_transactions(plan);
+    j["log_end_offset"] = plan.log_end().v;
     j["done"] = !options.dry_run && !plan.losses.empty();
     out = render_json(j);
   } else if (plan.losses.empty()) {
@@ -421,14 +438,15 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
     out = fmt::format("{}: {}\n", place.path,
                       options.dry_run ? "would be removed from the log" : "removed from the log");
     for (const log::Loss& loss : plan.losses) out += "  " + text_of_loss(loss);
+    for (const std::string& note : notes_on_transactions(plan)) out += note + "\n";
     out += fmt::format("the log {} at offset {}; the bytes {} in {}/*.lost\n",
-                       options.dry_run ? "would end" : "ends", plan.end.v,
+                       options.dry_run ? "would end" : "ends", plan.log_end().v,
                        options.dry_run ? "would be kept" : "are kept", place.path);
   }
   if (options.dry_run || plan.losses.empty()) return ExitCode::ok;
   TRY(confirm(options.yes, "removing records from " + place.path));
   TRY(log::carry_out(disk, plan));
-  TRY(log::record_end(disk, place.data_directory, place.key, plan.end));
+  TRY(log::record_end(disk, place.data_directory, place.key, plan.log_end()));
   return ExitCode::ok;
 }
 

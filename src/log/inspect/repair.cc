@@ -10,7 +10,9 @@
 #include "log/directory/manifest.h"
 #include "log/directory/partition_metadata.h"
 #include "log/epoch_cache.h"
+#include "log/inspect/lost_markers.h"
 #include "log/inspect/lost_ranges.h"
+#include "log/producers/producer_history.h"
 #include "log/segment/file_names.h"
 
 namespace millrace::log {
@@ -24,6 +26,7 @@ constexpr size_t kEpochPosition = 12;  // of the leader epoch in a batch
 struct Names {
   std::vector<Offset> segments;
   std::vector<Offset> snapshots;
+  std::vector<Offset> txn_indexes;
 };
 
 Result<Names> names_in(io::Disk& disk, const std::string& directory) {
@@ -34,6 +37,7 @@ Result<Names> names_in(io::Disk& disk, const std::string& directory) {
     if (!name || name->stage != FileStage::live) continue;
     if (name->kind == FileKind::log) out.segments.push_back(name->offset);
     if (name->kind == FileKind::snapshot) out.snapshots.push_back(name->offset);
+    if (name->kind == FileKind::txn_index) out.txn_indexes.push_back(name->offset);
   }
   std::sort(out.segments.begin(), out.segments.end());
   std::sort(out.snapshots.begin(), out.snapshots.end());
@@ -54,10 +58,10 @@ Status copy_bytes(const io::File& source, uint64_t from, uint64_t to, io::File& 
   return {};
 }
 
-Status remove_indexes(io::Disk& disk, const std::string& directory, Offset base, bool txns) {
+Status remove_indexes(io::Disk& disk, const std::string& directory, Offset base) {
   TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::offset_index))));
   TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::time_index))));
-  if (txns) TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::txn_index))));
+
   return {};
 }
 
@@ -71,8 +75,47 @@ Status keep_aside(io::Disk& disk, const std::string& directory, const Loss& loss
   return target->sync();
 }
 
+/// Writes the restored markers with offsets in [from, to) at `position`. Returns the position after them.
+Result<uint64_t> write_markers(const RepairPlan& plan, Offset from, Offset to, io::File& segment,
+                               uint64_t position) {
+  for (const RestoredMarker& marker : plan.markers) {
+    if (marker.offset < from || marker.offset >= to) continue;
+    Bytes batch = record::build_marker(marker.content, marker.timestamp_ms);
+    store_be(batch.data(), marker.offset.v);
+    store_be(batch.data() + kEpochPosition, marker.leader_epoch.v);
+    TRY(segment.write_at(position, batch));
+    position += batch.size();
+  }
+  return position;
+}
+
+// The old indexes are needed until the markers are on disk, because an interrupted repair is planned again.
+Status rebuild_txn_indexes(io::Disk& disk, const RepairPlan& plan, const Names& names) {
+  const auto path_of = [&](Offset base, FileKind kind) {
+    return io::join_path(plan.directory, file_name(base, kind));
+  };
+  ProducerState producers;
+  for (const Offset base : names.txn_indexes) {
+    if (!std::ranges::binary_search(names.segments, base))
+      TRY(disk.remove(path_of(base, FileKind::txn_index)));
+  }
+  for (const Offset base : names.segments) {
+    TxnIndex index;
+    TRY(walk_segment(disk, path_of(base, FileKind::log), base, Offset(INT64_MAX),
+                     [&](const WalkedBatch& batch) {
+                       if (const auto aborted = apply_batch(producers, batch.header, batch.bytes, 0))
+                         index.append(*aborted);
+                       producers.on_high_watermark(batch.header.next_offset());
+                     }));
+    const std::string path = path_of(base, FileKind::txn_index);
+    TRY(index.empty() ? disk.remove_if_exists(path) : disk.replace_file(path, index.encode()));
+  }
+  return {};
+}
+
 /// Replaces the segment by one without the bytes of `losses`, in one atomic step.
-Status rewrite_without(io::Disk& disk, const std::string& path, const std::vector<Loss>& losses) {
+Status rewrite_without(io::Disk& disk, const RepairPlan& plan, const std::string& path,
+                       const std::vector<Loss>& losses) {
   const std::string fresh = path + ".tmp";
   TRY_ASSIGN(const std::shared_ptr<io::File> source, disk.open(path, io::OpenMode::read));
   TRY_ASSIGN(const uint64_t size, source->size());
@@ -82,7 +125,8 @@ Status rewrite_without(io::Disk& disk, const std::string& path, const std::vecto
   uint64_t at = 0;
   for (const Loss& loss : losses) {
     TRY(copy_bytes(*source, from, loss.position, *target, at));
-    at += loss.position - from;
+    TRY_ASSIGN(
+        at, write_markers(plan, loss.from, std::min(loss.to, plan.end), *target, at + loss.position - from));
     from = loss.position + loss.bytes;
   }
   TRY(copy_bytes(*source, from, size, *target, at));
@@ -165,6 +209,7 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
     plan.losses.push_back({"", 0, 0, end, reached, "was durable and is not there"});
   }
   plan.end = end;
+  if (!plan.losses.empty()) TRY(find_lost_markers(disk, check.recovery_point, plan));
   return plan;
 }
 
@@ -184,26 +229,30 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     }
     if (here.empty()) continue;
     const bool drop = plan.mode == RepairMode::drop_from_damage;
-    TRY(remove_indexes(disk, plan.directory, *base, true));
+    TRY(remove_indexes(disk, plan.directory, *base));
     if (drop && here.front().position == 0 && *base != plan.segments.front()) {
       TRY(disk.remove(path));
     } else if (drop) {
       TRY(cut_file(disk, path, here.front().position));
     } else {
-      TRY(rewrite_without(disk, path, here));
+      TRY(rewrite_without(disk, plan, path, here));
     }
     TRY(disk.sync_directory(plan.directory));
   }
   TRY_ASSIGN(const Names names, names_in(disk, plan.directory));
+
+  for (const Offset base : names.segments) {
+    const std::string path = io::join_path(plan.directory, file_name(base, FileKind::log));
+    TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
+    TRY_ASSIGN(const uint64_t size, file->size());
+    if (base == names.segments.back()) TRY(write_markers(plan, plan.end, plan.log_end(), *file, size));
+    TRY(file->sync());  // the end is about to be recorded as durable
+  }
   for (const Offset snapshot : names.snapshots) {
     if (snapshot > plan.end)
       TRY(disk.remove(io::join_path(plan.directory, file_name(snapshot, FileKind::snapshot))));
   }
-  for (const Offset base : names.segments) {
-    const std::string path = io::join_path(plan.directory, file_name(base, FileKind::log));
-    TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
-    TRY(file->sync());  // the end is about to be recorded as durable
-  }
+  if (!names.txn_indexes.empty()) TRY(rebuild_txn_indexes(disk, plan, names));
   TRY(cut_epochs(disk, plan.directory, plan.end));
   return disk.sync_directory(plan.directory);
 }

@@ -14,6 +14,7 @@
 #include "io/disk.h"
 #include "log/directory/commit_file.h"
 #include "log/inspect/verify.h"
+#include "record/control_batch.h"
 
 namespace millrace::log {
 
@@ -31,23 +32,37 @@ struct Loss {
   std::string why;
 };
 
+/// Takes the place of a lost transaction marker, in a gap or after the last batch (lost_markers.h).
+struct RestoredMarker {
+  Offset offset;
+  LeaderEpoch leader_epoch;
+  int64_t timestamp_ms = 0;
+  record::EndTransactionMarker content;
+};
+
 struct RepairPlan {
   std::string directory;
   RepairMode mode = RepairMode::drop_from_damage;
   std::vector<Loss> losses;  // ascending; empty: nothing is damaged
   Offset start;
-  Offset end;                                           // of the log after the repair
+  Offset end;                                           // of the batches that stay
   std::vector<Offset> segments;                         // base offsets before the repair
   std::vector<std::pair<std::string, uint64_t>> zeros;  // written ahead: path of the segment, and position
+  std::vector<RestoredMarker> markers;                  // ascending
+  /// Transactions that may have lost a marker of unknown outcome: the producer, and an offset of its records.
+  std::vector<std::pair<ProducerId, Offset>> undecided;
+
+  /// After the repair.
+  Offset log_end() const { return markers.empty() ? end : std::max(end, markers.back().offset + 1); }
 };
 
 /// Reads the whole partition and lists the ranges that a repair would remove. `check` has the log start,
 /// recovery point and durable end (the end of the synced records) from the files of the data directory.
-/// Errors: not_found, io_error.
+/// Errors: not_found, io_error, those of find_lost_markers().
 Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, RepairMode mode,
                                const PartitionCheck& check);
 /// Carries out the plan: saves the removed bytes in .lost files beside the segments, cuts the segments, and
-/// removes files that were derived from these bytes (indexes, later snapshots, leader epochs). Errors:
+/// removes or rebuilds files that were derived from these bytes (indexes, later snapshots, leader epochs). Errors:
 /// io_error, no_space.
 Status carry_out(io::Disk& disk, const RepairPlan& plan);
 
