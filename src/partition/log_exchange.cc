@@ -28,6 +28,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   params.topic_id = log_.topic_id();
   const std::string copied_to = copy.files().path();
   Offset compacted_end;
+  std::optional<log::ProducerState> producers;
 
   const std::lock_guard files(local_.files_mutex());
   {
@@ -45,11 +46,14 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     params.recovery_point = params.durable_end = log_->log_end_offset();
     params.cleaned_end = log_->compactor().cleaned_end();
     compacted_end = log_->compactor().horizon().compacted_end;
+    // The copy does not know the producers whose batches lie below the log start.
+    if (params.log_start_offset > Offset(0)) producers = log_->producers();
     params.written_wall_ms = log_->retention().last_written_ms();
   }
   std::unique_ptr<log::Log> other;
   Status done = [&]() -> Status {
     TRY(log_.leave_tail_buffer());
+    if (producers) TRY(copy.producer_history().write_snapshot_of(*producers, copy.log_end_offset()));
     TRY(copy.close(true));
     // Like a follower's copy (replica/follower.cc), this one gets a horizon that covers all compacted records.
     if (compacted_end > Offset(0))
