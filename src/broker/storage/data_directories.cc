@@ -41,8 +41,9 @@ Status DataDirectories::open(const Params& params) {
   for (const std::string& path : params.log_dirs)
     states_.push_back(std::make_shared<partition::DirectoryState>(path));
   for (size_t i = 0; i < count; ++i) {
-    auto inspected = log::DataDirectory::inspect(
-        disk_, {params.log_dirs[i], cluster_id_, node_id_, random_.uuid()}, trace_);
+    log::DataDirectory::Params directory{params.log_dirs[i], cluster_id_, node_id_, random_.uuid()};
+    directory.renew_if_emptied = true;
+    auto inspected = log::DataDirectory::inspect(disk_, directory, trace_);
     if (inspected.ok()) {
       directories_[i] = std::move(*inspected);
     } else {

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "log/directory/checked_file.h"
+#include "log/directory/commit_file.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"
 #include "log/directory/text_lines.h"
@@ -72,6 +73,17 @@ Result<MetaProperties> parse_meta_properties(std::string_view text) {
   return meta;
 }
 
+bool has_only_meta_properties(io::Disk& disk, const std::string& path) {
+  if (disk.exists(io::join_path(path, kCommitFileName)) ||
+      disk.exists(io::join_path(path, kTopicIdCheckpoint)))
+    return false;
+  const Result<std::vector<io::DirectoryEntry>> entries = disk.list(path);
+  return entries.ok() && std::ranges::none_of(*entries, [](const io::DirectoryEntry& entry) {
+           return entry.name == kCommitFileName ||
+                  (entry.is_directory && parse_partition_directory(entry.name));
+         });
+}
+
 DataDirectory::DataDirectory(io::Disk& disk, Params params, Trace trace)
     : disk_(disk), trace_(std::move(trace)), params_(std::move(params)), path_(params_.path) {}
 
@@ -81,6 +93,7 @@ Result<std::unique_ptr<DataDirectory>> DataDirectory::inspect(io::Disk& disk, co
   // Locking creates a file, so a directory that is not a data directory yet is locked later.
   if (disk.exists(io::join_path(params.path, kMetaPropertiesName))) TRY(out->lock());
   TRY(out->load());
+  if (out->is_new_) out->lock_.reset();
   return out;
 }
 
@@ -154,6 +167,12 @@ Status DataDirectory::load() {
     return Error(ErrorCode::invalid_config,
                  fmt::format("data directory {} belongs to node {}, this is node {}", path_, meta_.node_id.v,
                              params_.node_id.v));
+  }
+  // With its old id, its replicas would count as complete although they are gone.
+  if (params_.renew_if_emptied && !meta_.cluster_id.empty() && has_only_meta_properties(disk_, path_)) {
+    is_new_ = true;
+    meta_.directory_id = params_.new_directory_id;
+    return {};
   }
   Result<Bytes> marker = disk_.read_file(io::join_path(path_, kCleanMarkerName), kSmallFileBytesMax);
   if (marker) {

@@ -53,21 +53,33 @@ Status check_recorded_directories(io::Disk& disk, const std::string& record,
                                   const std::vector<std::string>& log_dirs) {
   if (record.empty()) return {};
   TRY_ASSIGN(const RecordedDirectories known, read_directory_record(disk, record));
+  const auto is_empty = [&](const std::string& path) {
+    return read_directory_id(disk, path).code() == ErrorCode::not_found ||
+           has_only_meta_properties(disk, path);
+  };
   for (const std::string& path : log_dirs) {
-    const auto expected = known.find(recorded_path(path));
-    if (expected == known.end() || disk.exists(io::join_path(path, kNewDirectoryMark))) continue;
+    if (disk.exists(io::join_path(path, kNewDirectoryMark))) continue;
+    const bool empty = is_empty(path);
+    auto expected = known.find(recorded_path(path));
+    // The path may be another spelling of a recorded one, or a symbolic link to it.
+    if (expected == known.end() && empty) {
+      expected = std::ranges::find_if(known, [&](const auto& entry) {
+        return std::ranges::count(log_dirs, entry.first, recorded_path) == 0 && is_empty(entry.first);
+      });
+    }
+    if (expected == known.end()) continue;
     const Result<Uuid> id = read_directory_id(disk, path);
-    if (!id.ok() && id.code() != ErrorCode::not_found) continue;
     // Two disks of the node may have changed places.
-    if (id.ok() && std::ranges::any_of(known, [&](const auto& entry) { return entry.second == *id; }))
+    if (!empty &&
+        (!id.ok() || std::ranges::any_of(known, [&](const auto& entry) { return entry.second == *id; })))
       continue;
     return Error(
         ErrorCode::inconsistent_cluster_id,
-        fmt::format("{0} {1}, but {2} says that it held data directory {3}. Its disk is probably not "
+        fmt::format("{0} {1}, but {2} says that {3} held data directory {4}. Its disk is probably not "
                     "mounted: mount it and start the node again. If the disk was replaced or emptied on "
                     "purpose, run `millrace disk accept-new {0}` first",
-                    path, id.ok() ? "holds data directory " + id->to_string() : "has no meta.properties",
-                    record, expected->second.to_string()));
+                    path, empty ? "has no data" : "holds data directory " + id->to_string(), record,
+                    expected->first, expected->second.to_string()));
   }
   return {};
 }
