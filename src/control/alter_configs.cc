@@ -2,9 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 
+#include "base/text.h"
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/group_configs.h"
@@ -85,11 +87,12 @@ bool only_files_name(const meta::OptionDef& option) {
 Outcome check_unknown_broker_key(const std::string& key) {
   const meta::OptionDef* meant = meta::find_topic_option(key);
   if (meant == nullptr) meant = meta::find_group_option(key);
-  constexpr std::string_view kOwnPrefixes[] = {"log.retention", "log.clean", "log.flush", "offsets.",
-                                               "min.in"};
-  if (meant == nullptr &&
-      std::ranges::none_of(kOwnPrefixes, [&](auto prefix) { return key.starts_with(prefix); }))
-    return {};
+  constexpr std::string_view kOwnPrefixes[] = {"log.",      "min.in",      "offsets.",
+                                               "retention", "transaction", "unclean."};
+  const std::string plain = lower_case(trim(key));
+  const bool looks_own =
+      std::ranges::any_of(kOwnPrefixes, [&](auto prefix) { return plain.starts_with(prefix); });
+  if (meant == nullptr && (!looks_own || meta::is_kafka_known_key(key))) return {};
   std::string why = fmt::format("{} is not a broker key and would have no effect", key);
   if (meant != nullptr && !meant->synonyms.empty())
     why += fmt::format("; the broker's default for it is {}", meant->synonyms.front().name);
@@ -136,9 +139,11 @@ std::string base_value(const meta::ConfigView& view, const meta::ConfigValues* o
     if (at != overrides->end()) return at->second;
   }
   if (resource.type == ResourceType::client_metrics) return std::string(*option.default_value);
-  const meta::EffectiveConfig e = resource.type == ResourceType::topic   ? view.topic(resource.name, option)
-                                  : resource.type == ResourceType::group ? view.group(resource.name, option)
-                                                                         : view.broker(option);
+  // The file of a node that is only a controller usually lacks the brokers' cleanup policy.
+  const meta::ConfigView node = option.name.ends_with("cleanup.policy") ? view.of_brokers().front() : view;
+  const meta::EffectiveConfig e = resource.type == ResourceType::topic   ? node.topic(resource.name, option)
+                                  : resource.type == ResourceType::group ? node.group(resource.name, option)
+                                                                         : node.broker(option);
   return e.value.value_or("");
 }
 
@@ -169,6 +174,26 @@ bool too_many(const meta::ConfigValues* now, const Changes& changes, size_t most
     grows = true;
   }
   return grows && count > most;
+}
+
+// The older AlterConfigs removes every key that the request does not repeat, so this happens by accident.
+Outcome check_keeps_coordinator_state(const ConfigResource& resource, const Changes& changes) {
+  constexpr std::array<std::string_view, 3> kRequired[] = {
+      {"__consumer_offsets", "cleanup.policy", "compact"},
+      {"__transaction_state", "cleanup.policy", "compact"},
+      {"__share_group_state", "cleanup.policy", "delete"},
+      {"__share_group_state", "retention.ms", "-1"},
+      {"__share_group_state", "retention.bytes", "-1"}};
+  for (const auto& [topic, key, value] : kRequired) {
+    const auto change = changes.find(std::string(key));
+    if (resource.type != ResourceType::topic || resource.name != topic || change == changes.end() ||
+        change->second == value)
+      continue;
+    return refuse_config(
+        ErrorCode::invalid_config,
+        fmt::format("{} must keep {}={}, or state that is in use would be deleted", topic, key, value));
+  }
+  return {};
 }
 
 void record_changes(Draft& draft, const ConfigResource& resource, const Changes& changes) {
@@ -277,6 +302,7 @@ Decision<AlterConfigsReply> Controller::alter_each(const Request& request, const
       if (Outcome fine = check_resource(draft.image(), r.resource, limits_); !fine.ok()) return fine;
       Changes changes;
       if (Outcome fine = collect(r, draft.image(), changes); !fine.ok()) return fine;
+      if (Outcome fine = check_keeps_coordinator_state(r.resource, changes); !fine.ok()) return fine;
       if (too_many(draft.image().config(r.resource), changes, limits_.configs_per_resource)) {
         return refuse_config(
             ErrorCode::policy_violation,

@@ -29,6 +29,14 @@ int64_t broker_number(const meta::ConfigView& view, std::string_view key) {
   return meta::parse_config_int(fine ? std::string_view(*value) : *option.default_value).value();
 }
 
+int64_t default_replication_factor(const meta::ConfigView& own) {
+  constexpr std::string_view kKey = "default.replication.factor";
+  int64_t factor = broker_number(own, kKey);
+  for (const meta::ConfigView& broker : own.of_brokers())
+    factor = std::max(factor, broker_number(broker, kKey));
+  return factor;
+}
+
 Status check_name(const meta::Image& image, const std::string& name) {
   if (std::string fault = topic_name_fault(name); !fault.empty()) {
     return cannot_create(ErrorCode::invalid_topic_exception, std::move(fault));
@@ -112,8 +120,8 @@ Result<Places> automatic_places(const meta::Image& image, const meta::ConfigView
                          fmt::format("{} partitions are more than the {} that may be created here",
                                      partitions, partitions_max));
   }
-  int64_t factor = topic.replication_factor == -1 ? broker_number(view, "default.replication.factor")
-                                                  : topic.replication_factor;
+  int64_t factor =
+      topic.replication_factor == -1 ? default_replication_factor(view) : topic.replication_factor;
   if (topic.fit_single_broker && image.brokers().size() == 1) factor = 1;
   const auto choose = [&](bool with_cordoned) {
     return place(image, static_cast<size_t>(partitions), static_cast<int16_t>(factor),

@@ -40,8 +40,9 @@ const PartitionRules& TopicRules::of(const meta::Topic& topic) {
   PartitionRules r;
   r.min_insync = static_cast<size_t>(
       meta::parse_config_int(rule_value(view_, topic.name, meta::kMinInsyncReplicas)).value());
-  r.unclean =
-      meta::parse_config_bool(rule_value(view_, topic.name, "unclean.leader.election.enable")).value();
+  r.unclean = std::ranges::all_of(view_.of_brokers(), [&](const meta::ConfigView& broker) {
+    return meta::parse_config_bool(rule_value(broker, topic.name, "unclean.leader.election.enable")).value();
+  });
   r.fsync = rule_value(view_, topic.name, "durability") == "fsync";
   return known_.emplace(topic.id, r).first->second;
 }

@@ -104,6 +104,15 @@ EffectiveConfig ConfigView::broker(const OptionDef& option) const {
   return out;
 }
 
+std::vector<ConfigView> ConfigView::of_brokers() const {
+  std::vector<ConfigView> views;
+  image_.brokers().for_each([&](BrokerId id, const BrokerRef& broker) {
+    if (!broker->retention_defaults.empty()) views.emplace_back(image_, id, broker->retention_defaults);
+  });
+  if (views.empty()) views.push_back(*this);
+  return views;
+}
+
 // If a topic's partitions have different numbers of replicas, the first partition is shown.
 EffectiveConfig ConfigView::shown(const OptionDef& option, EffectiveConfig config, const Topic* topic) const {
   if (option.name != kMinInsyncReplicas) return config;

@@ -69,6 +69,10 @@ class ConfigView {
   std::optional<std::string> topic_value(std::string_view topic, std::string_view key) const;
   std::optional<std::string> broker_value(std::string_view key) const;
 
+  /// The views of the registered brokers, which know only the keys of retention_defaults_of(). If no broker has
+  /// registered these keys, the result is this view.
+  std::vector<ConfigView> of_brokers() const;
+
  private:
   void add_broker_values(std::string_view key, int64_t scale, EffectiveConfig& out) const;
   void add_default(const OptionDef& option, EffectiveConfig& out) const;

@@ -21,10 +21,12 @@ ConfigValues retention_defaults_of(const ConfigValues& settings) {
   const Image nothing_dynamic;
   const ConfigView view(nothing_dynamic, kNoBroker, settings);
   ConfigValues values;
-  for (const RetentionKey& key : kRetentionKeys) {
-    const OptionDef& option = *find_broker_option(key.name);
-    values.emplace(key.name, one_spelling(option, view.broker(option)));
-  }
+  const auto add = [&](std::string_view key) {
+    const OptionDef& option = *find_broker_option(key);
+    values.emplace(key, one_spelling(option, view.broker(option)));
+  };
+  std::ranges::for_each(kRetentionKeys, add, &RetentionKey::name);
+  std::ranges::for_each(kSafeguardKeys, add);
   return values;
 }
 

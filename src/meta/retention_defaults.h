@@ -33,7 +33,11 @@ inline constexpr RetentionKey kRetentionKeys[] = {
     {"transactional.id.expiration.ms", Deletion::expiry},
 };
 
-/// The value of each of kRetentionKeys by this properties file, in one spelling.
+/// The controller applies these keys, but users set them on brokers. They may differ: the safest value counts.
+inline constexpr std::string_view kSafeguardKeys[] = {"default.replication.factor", "delete.topic.enable",
+                                                      "unclean.leader.election.enable"};
+
+/// The value of each of kRetentionKeys and kSafeguardKeys by this properties file, in one spelling.
 ConfigValues retention_defaults_of(const ConfigValues& settings);
 
 /// The value of `key` that applies on `broker` if it has these `defaults`, in one spelling. nullopt if it is not

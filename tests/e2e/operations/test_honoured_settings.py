@@ -18,6 +18,10 @@ def test_unsupported_values_are_rejected_at_run_time(broker):
         assert c.alter_config("t", {"remote.storage.enable": " TRUE"}) == INVALID_CONFIG
         for key in "cordoned.log.dirs", "principal.builder.class", "retention.ms", "log.retention.days", "share.isolation.level":
             assert c.alter_config("", {key: "1"}, kind=BROKER) == INVALID_CONFIG, key
+        for key in "log.min.insync.replicas", "log.durabilty", "retention.hours", " LOG.RETENTION.MS":
+            assert c.alter_config("", {key: "1"}, kind=BROKER) == INVALID_CONFIG, key
+        assert eventually(lambda: c.find_coordinator("g") and c.alter_config("__consumer_offsets", {"segment.ms": "60000"}) == 0)
+        assert c.alter_config("__consumer_offsets", {"cleanup.policy": "delete"}) == INVALID_CONFIG
         assert c.alter_config("", {"cordoned.log.dirs": "", "acme.plugin": "1"}, kind=BROKER) == 0
 
 

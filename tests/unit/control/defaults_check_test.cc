@@ -70,3 +70,29 @@ TEST_CASE("brokers that differed before an upgrade stay, and their topics are di
   CHECK(sets_retention(c, "", "5"));
   CHECK_FALSE(meta::DisputedTopics(c.image(), meta::Deletion::retention).contains("t"));
 }
+
+TEST_CASE("the controller's own file does not override the safeguards of the brokers") {
+  Cluster c(0, {{"unclean.leader.election.enable", "true"}});
+  for (const int32_t id : {1, 2}) {
+    REQUIRE(registers_with(c, id,
+                           {{"log.cleanup.policy", "compact"},
+                            {"delete.topic.enable", "false"},
+                            {"default.replication.factor", "2"}}));
+    (void)c.heartbeat(id);
+  }
+  CreateTopics create;
+  create.topics.emplace_back().name = "t";
+  REQUIRE(c.run(create).topics.at(0).outcome.ok());
+  CHECK(c.partition("t").replicas.size() == 2);
+  CHECK(c.run(DeleteTopics{{{"t", {}}}}).topics.at(0).outcome.error == ErrorCode::topic_deletion_disabled);
+
+  const Alteration append{"cleanup.policy", AlterOp::append, "compact"};
+  (void)c.run(IncrementalAlterConfigs{{{{meta::ResourceType::topic, "t"}, {append}}}, false});
+  CHECK(c.image().topic_config("t")->at("cleanup.policy") == "compact");
+
+  const int32_t leader = c.partition("t").leader.v;
+  REQUIRE(c.alter("t", 0, {leader}).outcome.ok());
+  c.crash(leader);
+  (void)c.heartbeat(3 - leader);
+  CHECK(c.partition("t").leader == kNoBroker);
+}
