@@ -236,7 +236,7 @@ class Disaster {
     drill_.await([this] { return not_serving(all_); });
     drill_.await([this] {
       restore_a_vote();
-      reset_lost_partitions();
+      give_up_lost_disks();
       return health_problem_();
     });
     for (size_t i = 0; i < all_.size(); ++i) write();
@@ -257,14 +257,20 @@ class Disaster {
   }
 
   // Every other partition has to get its leader without the operator.
-  void reset_lost_partitions() {
+  void give_up_lost_disks() {
     const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
     image->topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
       for (size_t i = 0; i < topic->partitions.size(); ++i) {
         const meta::Partition& p = topic->partitions[i];
-        if (p.leader != kNoBroker || !is_lost(p)) continue;
-        if (drill_.elect(name, static_cast<int32_t>(i), wire::ElectionType::reset) == ErrorCode::none)
-          world_.meet(rare("partition-reset"));
+        const auto elect = [&](wire::ElectionType type) {
+          return drill_.elect(name, static_cast<int32_t>(i), type);
+        };
+        if (p.leader != kNoBroker) continue;
+        if (is_lost(p)) {
+          if (elect(wire::ElectionType::reset) == ErrorCode::none) world_.meet(rare("partition-reset"));
+        } else if (!p.elr.empty() && were_emptied(p.elr)) {
+          (void)elect(wire::ElectionType::unclean);  // the controller would wait for the lost disk
+        }
       }
     });
   }
@@ -275,8 +281,9 @@ class Disaster {
   SimNode& node_of(BrokerId id) const { return *nodes_[static_cast<size_t>(id.v) - 1]; }
   meta::Partition state() const { return newest_image(nodes_)->topic(Drill::kTopic)->partitions[0]; }
 
-  bool is_lost(const meta::Partition& p) const {
-    return std::ranges::all_of(p.replicas, [this](BrokerId id) { return contains(emptied_, &node_of(id)); });
+  bool is_lost(const meta::Partition& p) const { return were_emptied(p.replicas); }
+  bool were_emptied(const std::vector<BrokerId>& brokers) const {
+    return std::ranges::all_of(brokers, [this](BrokerId id) { return contains(emptied_, &node_of(id)); });
   }
 
   /// Whether the quorum keeps its majority without the node.
