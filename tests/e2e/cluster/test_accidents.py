@@ -71,6 +71,8 @@ def test_not_mounted_with_a_record_of_the_directories(folder, nodes, disk):
     unmounted = disks[disk].rename(node.folder / "unmounted")
     disks[disk].mkdir()
     site.refuses(node, f"millrace disk accept-new {disks[disk]}")
+    node.own[0] = node.own[0].replace("/node1/", "/./node1/")
+    site.refuses(node, "probably not mounted")
     disks[disk].rmdir()  # fails if the node wrote below the mount point
     unmounted.rename(disks[disk])
     site.up()
@@ -408,26 +410,31 @@ def test_lost_metadata(site):
     site.up()
     site.write("t", replicas=1)
     site.write("u", replicas=1)
+    site.start_traffic(replicas=1)
     site.down()
-    kept = next(second.glob("[tu]-0"))
-    topic = kept.name[0]
+    for partition in first.glob("traffic-0"):
+        partition.rename(second / partition.name)
     shutil.rmtree(first)
     site.refuses(node, f"{second} holds partitions")
     assert not first.exists(), "the refused start created nothing"
-    kept = kept.rename(node.folder / kept.name)
+    partitions = [*second.glob("[tu]-0"), second / "traffic-0"]
+    kept = {path.name.removesuffix("-0"): path.rename(node.folder / path.name) for path in partitions}
     shutil.rmtree(second)
-    site.written = {topic: site.written[topic]}
+    site.written = {topic: values for topic, values in site.written.items() if topic in kept}
+    port, node.port = node.port, free_ports(1)[0]
     site.up()
-    node.create(topic, 1, 1)
-    topic_id = re.search(r"[\w-]{22}", site.tool("topic", "describe", topic)[1]).group()
+    ids = {}
+    for topic in kept:
+        assert node.create(topic, 1, 1) == 0
+        ids[topic] = re.search(r"[\w-]{22}", site.must("topic", "describe", topic)).group()
     site.down()
-    for directory in first, second:
-        shutil.rmtree(directory / kept.name, ignore_errors=True)
-    code, said = offline("disk", "adopt", kept.rename(first / kept.name), f"--topic-id={topic_id}", "--yes")
-    assert code == 0, f"disk adopt: {said}"
+    node.port = port
+    for topic, path in kept.items():
+        code, said = offline("disk", "adopt", path.rename(first / path.name), f"--topic-id={ids[topic]}", "--yes")
+        assert code == 0, f"disk adopt: {said}"
     site.up()
     site.has_all("in the new cluster")
-    site.start_traffic(replicas=1)
+    site.traffic.may_lose_since(clock())  # nothing, but a transaction may be left hanging
     site.judge_traffic()
 
 

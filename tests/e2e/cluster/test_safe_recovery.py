@@ -7,14 +7,15 @@ import subprocess
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
 
 from lib.cluster_under_test import ADMIN
-from lib.harness import OWN_ENVIRONMENT, Reader, eventually, i32
+from lib.harness import OWN_ENVIRONMENT, Reader, array, batch, eventually, i32, text
 from lib.site import PATIENCE, Site, back_up, back_up_stopped, offline, restore, restore_and_accept
 from lib.traffic import abort_hanging_transactions, read_committed
 
 pytestmark = pytest.mark.faults
-REMOVE_RAFT_VOTER, INVALID_REQUEST, UNFINISHED = 81, 42, 7
+ALTER_REPLICA_LOG_DIRS, REMOVE_RAFT_VOTER, INVALID_REQUEST, UNFINISHED = 34, 81, 42, 7
 
 
 def produce_idempotently(site, prefix):
@@ -34,6 +35,12 @@ def transactional(site):
 
 def move(site, *moves):
     site.must("partition", "reassign", *moves, "--yes")
+
+
+def move_to_directory(node, directory):
+    with node.connect() as c:
+        c.request(ALTER_REPLICA_LOG_DIRS, 1, array([text(str(directory)) + array([text("t") + array([i32(0)])])]))
+    assert eventually(lambda: list(node.folder.parent.glob(f"*{node.number}*/**/t-0*")) == [directory / "t-0"], PATIENCE)
 
 
 def recover_with_old_metadata(site, stale, brokers):
@@ -157,6 +164,84 @@ def test_after_a_power_failure_without_fsync_the_longest_log_leads(folder):
     site.up(leader)
     site.up()
     site.has_all("although the last leader has lost its page cache")
+
+
+@pytest.mark.parametrize("disk", ["first", "second"])
+def test_a_directory_that_was_emptied_except_for_meta_properties_does_not_lead(folder, disk):
+    site = Site(folder, 1)
+    _, node, *others = site.separate_roles()
+    directory = node.directory if disk == "first" else node.folder / "second"
+    node.own = [f"log.dirs={','.join(map(str, dict.fromkeys([node.directory, directory])))}"]
+    site.up()
+    site.write()
+    move_to_directory(node, directory)
+    site.down(*others, node)
+    properties = (directory / "meta.properties").read_text()
+    shutil.rmtree(directory)
+    directory.mkdir()
+    (directory / "meta.properties").write_text(properties)
+    site.up(node)
+    site.up()
+    assert site.in_sync()
+    site.has_all("from the other replicas")
+
+
+def test_a_move_to_another_directory_keeps_the_producers_of_deleted_records(folder):
+    site = Site(folder, 1)
+    node = site.nodes[1]
+    node.own = [f"log.dirs={node.directory},{node.folder / 'second'}"]
+    site.up()
+    site.write(replicas=1, count=1)
+    move_to_directory(node, node.directory)
+    with node.connect() as c:
+        once = batch([b"once"], producer=(7, 0, 0))
+        answer = c.produce("t", once)
+        admin = AdminClient({"bootstrap.servers": site.servers, **ADMIN})
+        for deleted in admin.delete_records([TopicPartition("t", 0, 2)]).values():
+            deleted.result()
+        move_to_directory(node, node.folder / "second")
+        assert c.produce("t", once)[:2] == answer[:2]
+
+
+@pytest.mark.parametrize("mode", ["--skip-damaged", "--drop-from-damage"])
+def test_a_repair_keeps_the_outcome_of_every_transaction(folder, mode):
+    """Each topic has the same eight batches, a record and a marker for each transaction, and loses another one of them."""
+    site = Site(folder, 1)
+    node, topics = site.nodes[1], [f"t{damaged}" for damaged in range(8)]
+    site.up()
+    site.must("topic", "create", *topics, "--replication-factor", 1)
+    producer = transactional(site)
+
+    def transact(value):
+        producer.begin_transaction()
+        for topic in topics:
+            producer.produce(topic, value)
+        assert producer.flush(PATIENCE) == 0
+        (producer.abort_transaction if value == b"aborted" else producer.commit_transaction)(PATIENCE)
+        for topic in topics:
+            assert site.at_leader(topic, lambda c: (f := c.fetch(topic, 0))["error"] == 0 and f["stable"] == f["high"])
+
+    values = [b"first", b"aborted", b"second", b"aborted"]
+    for value in values:
+        transact(value)
+    site.down()
+    for damaged, topic in enumerate(topics):
+        (segment,) = node.directory.glob(f"{topic}-0/*.log")
+        content, end = bytearray(segment.read_bytes()), 0
+        for _ in range(damaged + 1):
+            end += 12 + int.from_bytes(content[end + 8 : end + 12], "big")
+        content[end - 2] ^= 1
+        segment.write_bytes(content)
+        code, said = offline("disk", "repair", segment.parent, mode, "--yes")
+        assert code == 0 and "check the transaction" not in said, said
+    code, said = offline("verify", "disk", node.directory)
+    assert code == 0, said
+    site.up()
+    producer = transactional(site)
+    transact(b"later")
+    for damaged, topic in enumerate(topics):
+        left = [v for i, v in enumerate(values) if 2 * i < damaged or (2 * i > damaged and mode == "--skip-damaged")]
+        assert [v for _, v in read_committed(site, topic)] == [v for v in left if v != b"aborted"] + [b"later"], topic
 
 
 def test_a_lost_abort_marker_commits_nothing(folder):
