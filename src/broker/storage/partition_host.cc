@@ -53,9 +53,11 @@ Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& parti
   std::vector<log::Manifest> manifests(directories_.size());
   std::vector<std::unordered_map<Uuid, size_t>> rows(directories_.size());  // topic -> index in the manifest
   std::set<log::TopicPartition> vouched;
+  std::set<std::string> with_failed_log;  // damage can stop one log although its data directory works
   for (const PartitionRef& p : partitions) {
     vouched.insert({p->name().topic, p->name().partition});
     const std::optional<log::RestingLog> rest = p->resting();
+    if (!rest) with_failed_log.insert(p->directory());
     if (!rest || !rest->on_disk()) continue;
     const size_t i = directories_.index_of(p->directory());
     ASSERT(i < manifests.size());
@@ -73,6 +75,7 @@ Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& parti
       trace_.error("{}; no clean-shutdown marker", closed.error().message);
       continue;
     }
+    if (with_failed_log.contains(home.path)) continue;
     if (const std::string* other = found_.other_than(vouched, i)) {
       // The recovery points of the other partitions are their log ends, so the scan at the next start is
       // short.

@@ -143,7 +143,12 @@ void StorageSim::clean_stop() {
   std::vector<bool> was_open;
   for (const auto& slot : slots_) {
     was_open.push_back(slot->ref != nullptr);
-    fenced = fenced || slot->failed;
+    // A log that damage has stopped in the middle of a change needs a recovery, as one in a failed directory does.
+    const bool unclosed =
+        was_clean && slot->ref && slot->ref->damaged() && !slot->ref->offline() && !slot->ref->resting();
+    if (unclosed && disk_.exists(io::join_path(slot->ref->directory(), log::kCleanMarkerName)))
+      report_.fail("{} was not closed, but its directory has a clean-shutdown marker", slot->name());
+    fenced = fenced || slot->failed || unclosed;
     slot->ref = nullptr;
   }
   // A directory that is offline was not closed: its manifest is that of an earlier stop.
