@@ -72,6 +72,7 @@ struct LogReport {
   LeaderEpoch last_epoch = kNoLeaderEpoch;  // of the last record; none: the log is empty
   Offset log_start{0};
   Offset log_end{0};
+  Offset last_epoch_start{0};  // the first record of `last_epoch`
   bool operator==(const LogReport&) const = default;
 };
 

@@ -199,6 +199,7 @@ void put_logs(const std::vector<LogReport>& logs, pb::LogReports& out) {
     to.set_last_epoch(r.last_epoch.v);
     to.set_log_start(r.log_start.v);
     to.set_log_end(r.log_end.v);
+    to.set_last_epoch_start(r.last_epoch_start.v);
   }
 }
 
@@ -215,6 +216,7 @@ Status take_logs(const pb::LogReports& in, std::vector<LogReport>& logs) {
     to.last_epoch = LeaderEpoch(r.last_epoch());
     to.log_start = Offset(r.log_start());
     to.log_end = Offset(r.log_end());
+    to.last_epoch_start = Offset(r.last_epoch_start());
   }
   return {};
 }

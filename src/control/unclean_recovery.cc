@@ -82,14 +82,14 @@ const UncleanRecovery::Replica* UncleanRecovery::last_leader() const {
   return nullptr;
 }
 
-// A leader syncs its log when its epoch begins, so a crash costs it only records of that epoch. A log that ends in
-// another epoch than that one or the leader's last record may have diverged, however high the epoch is.
+// The leader's log had all committed records, and may have lost its end. A higher epoch that begins within that log
+// is one that was never committed (as in figure 3.7 of the Raft thesis).
 const UncleanRecovery::Replica* UncleanRecovery::longest_continuation(const Replica& leader) const {
   const Replica* best = &leader;
   for (const Replica& r : replicas_) {
     if (leader.log == nullptr || !r.has_records() || r.log->log_end <= leader.log->log_end) continue;
     const bool continues =
-        r.log->last_epoch == leader.log->last_epoch || r.log->last_epoch == state_.leader_epoch - 1;
+        r.log->last_epoch == leader.log->last_epoch || r.log->last_epoch_start >= leader.log->log_end;
     if (continues && r.rank() > best->rank()) best = &r;
   }
   return best;

@@ -52,7 +52,8 @@ control::LogReport LogReports::report(const View& view, const control::Partition
             control::LogReport::State::open,
             log->last_epoch,
             log->log_start,
-            log->ends.log_end};
+            log->ends.log_end,
+            (*partition)->as_follower().start_of(log->last_epoch)};
   }
   const bool all_readable =
       std::ranges::none_of(host_.data_directories().states(), [](const auto& s) { return s->failed(); });

@@ -80,6 +80,15 @@ std::optional<replica::LocalLog> FollowerRole::local_log() const {
   return local_.local_log_locked();
 }
 
+Offset FollowerRole::start_of(LeaderEpoch epoch) const {
+  const std::lock_guard lock(local_.mutex());
+  if (!log_) return log_.end();
+  for (const auto& [known, start] : log_->epochs().entries()) {
+    if (known == epoch) return start;
+  }
+  return log_.end();
+}
+
 void FollowerRole::set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag) {
   const std::lock_guard lock(local_.mutex());
   local_.watches().set_fetcher(std::move(fetcher), tag);

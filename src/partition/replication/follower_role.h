@@ -58,6 +58,8 @@ class FollowerRole {
   bool may_have_lost_records(LeaderEpoch unclean_epoch) const;
   /// The offsets of the log; nullopt if it has failed.
   std::optional<replica::LocalLog> local_log() const;
+  /// The offset at which a leader epoch begins in the log; the log end if that is not known.
+  Offset start_of(LeaderEpoch epoch) const;
 
   /// Sets the fetcher of this partition. The fetcher is notified on its loop when there is a new durable end
   /// (end of the synced records) to report to the leader. A fetch in flight, perhaps by an earlier fetcher or

@@ -14,10 +14,10 @@ struct Recovering : Cluster {
   }
 
   void report(int32_t id, int32_t last_epoch, int64_t start, int64_t end,
-              LogReport::State state = LogReport::State::open) {
+              LogReport::State state = LogReport::State::open, int64_t epoch_start = 0) {
     BrokerHeartbeat h = beat(id);
-    h.logs.emplace().push_back(
-        {key("t"), partition("t").leader_epoch, state, LeaderEpoch(last_epoch), Offset(start), Offset(end)});
+    h.logs.emplace().push_back({key("t"), partition("t").leader_epoch, state, LeaderEpoch(last_epoch),
+                                Offset(start), Offset(end), Offset(epoch_start)});
     REQUIRE(run(h).outcome.ok());
   }
   void report_lost(int32_t id) { report(id, -1, 0, 0, LogReport::State::lost); }
@@ -84,12 +84,7 @@ TEST_CASE("a partition is reset only if no live replica has records") {
 
 TEST_CASE("a last leader that has crashed without fsync yields to a log that continues its own") {
   Recovering c;
-  // Broker 1 leads in two more epochs.
-  for (int i = 0; i < 2; ++i) {
-    (void)c.restart(1);
-    c.crash(1);
-  }
-  const int32_t led_in = c.partition("t").leader_epoch.v - 1;
+
   c.crash(2);
   REQUIRE(c.run(c.registration(2)).outcome.ok());
   RegisterBroker crashed = c.registration(1);
@@ -103,11 +98,11 @@ TEST_CASE("a last leader that has crashed without fsync yields to a log that con
   SECTION("with more records of the same epoch") {
     c.report(2, 0, 0, 11);
   }
-  SECTION("with records of the last leader's epoch") {
-    c.report(2, led_in, 0, 11);
+  SECTION("with a later epoch") {
+    c.report(2, 1, 0, 11, LogReport::State::open, 10);
   }
-  SECTION("but not to one that ends in an epoch between these") {
-    c.report(2, led_in - 1, 0, 11);
+  SECTION("but not to one that has diverged") {
+    c.report(2, 1, 0, 11, LogReport::State::open, 9);
     expected = 1;
   }
   CHECK(c.leader() == expected);
