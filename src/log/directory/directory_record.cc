@@ -53,6 +53,12 @@ Status check_recorded_directories(io::Disk& disk, const std::string& record,
                                   const std::vector<std::string>& log_dirs) {
   if (record.empty()) return {};
   TRY_ASSIGN(const RecordedDirectories known, read_directory_record(disk, record));
+  const auto is_present = [&](const Uuid& id) {
+    return std::ranges::any_of(log_dirs, [&](const std::string& path) {
+      const Result<Uuid> found = read_directory_id(disk, path);
+      return found.ok() && *found == id;
+    });
+  };
   const auto is_empty = [&](const std::string& path) {
     return read_directory_id(disk, path).code() == ErrorCode::not_found ||
            has_only_meta_properties(disk, path);
@@ -64,7 +70,8 @@ Status check_recorded_directories(io::Disk& disk, const std::string& record,
     // The path may be another spelling of a recorded one, or a symbolic link to it.
     if (expected == known.end() && empty) {
       expected = std::ranges::find_if(known, [&](const auto& entry) {
-        return std::ranges::count(log_dirs, entry.first, recorded_path) == 0 && is_empty(entry.first);
+        return std::ranges::count(log_dirs, entry.first, recorded_path) == 0 && !is_present(entry.second) &&
+               is_empty(entry.first);
       });
     }
     if (expected == known.end()) continue;

@@ -124,12 +124,23 @@ class MarkerSearch {
     }
   }
 
+  // Offsets that no damaged bytes account for may have been in a segment that is gone together with its index.
+  bool may_lack_segment(Offset after, Offset before) const {
+    Offset damaged_end = kNoOffset;
+    for (const Loss& loss : plan_.losses) {
+      if (loss.bytes == 0 && loss.from != damaged_end && loss.from > after && loss.from < before) return true;
+      damaged_end = loss.to;
+    }
+    return false;
+  }
+
   std::optional<Outcome> outcome_of(const Run& run, Outcome next, Offset gaps_end) {
     const std::map<Offset, Offset>& aborts = aborted_[run.producer_id];
     const auto abort = aborts.lower_bound(run.base_offset);
     if (abort != aborts.end() && abort->second <= run.base_offset) return Outcome::aborted;
     const bool index_lost = abort == aborts.end() && next == Outcome::aborted;
-    if (index_lost || snapshot_at_ <= run.base_offset) return std::nullopt;
+    if (index_lost || may_lack_segment(run.base_offset, gaps_end) || snapshot_at_ <= run.base_offset)
+      return std::nullopt;
     const ProducerEntry* producer = snapshot_.find(run.producer_id);
     if (producer == nullptr || !producer->in_transaction() || producer->txn_first_offset > run.base_offset)
       return Outcome::committed;

@@ -27,12 +27,14 @@ struct Names {
   std::vector<Offset> segments;
   std::vector<Offset> snapshots;
   std::vector<Offset> txn_indexes;
+  std::vector<LostRange> lost;
 };
 
 Result<Names> names_in(io::Disk& disk, const std::string& directory) {
   TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk.list(directory));
   Names out;
   for (const io::DirectoryEntry& entry : entries) {
+    if (const std::optional<LostRange> lost = parse_lost_name(entry.name)) out.lost.push_back(*lost);
     const std::optional<FileName> name = parse_file_name(entry.name);
     if (!name || name->stage != FileStage::live) continue;
     if (name->kind == FileKind::log) out.segments.push_back(name->offset);
@@ -163,6 +165,7 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
                         names.segments.empty() ? Offset(0) : names.segments.front());
   Offset end = names.segments.empty() ? plan.start : names.segments.front();
   bool dropping = false;
+  std::vector<Loss> missing;  // between two segments
   for (size_t i = 0; i < names.segments.size(); ++i) {
     const std::string path = io::join_path(directory, file_name(names.segments[i], FileKind::log));
     const bool last = i + 1 == names.segments.size();
@@ -177,6 +180,10 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
     const bool zeros = !walk.damaged.empty() && is_written_ahead(walk.damaged.front(), check,
                                                                  last ? std::nullopt : std::optional(limit));
     if (zeros) plan.zeros.emplace_back(path, walk.damaged.front().position);
+    const bool ends_intact = walk.damaged.empty() || walk.damaged.back().next != kNoOffset;
+    if (!last && ends_intact && std::max(walk.end, plan.start) < limit &&
+        !given_up(names.lost, walk.end, limit))
+      missing.push_back({path, walk.file_bytes, 0, walk.end, limit, "is in no segment"});
     if (walk.damaged.empty() || zeros) {
       end = walk.end;
       continue;
@@ -208,6 +215,16 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
   } else if (reached > end) {
     plan.losses.push_back({"", 0, 0, end, reached, "was durable and is not there"});
   }
+  // Kafka's compaction leaves such gaps, too, so they are no reason to drop the records after them.
+  if (mode == RepairMode::skip_damaged) {
+    plan.losses.insert(plan.losses.end(), missing.begin(), missing.end());
+    std::ranges::stable_sort(plan.losses, {}, &Loss::from);
+  } else if (plan.losses.empty() && !missing.empty()) {
+    return Error(
+        ErrorCode::invalid_argument,
+        fmt::format("offsets {} to {} are in no segment, but no batch is damaged: use --skip-damaged",
+                    missing.front().from.v, missing.front().to.v - 1));
+  }
   plan.end = end;
   if (!plan.losses.empty()) TRY(find_lost_markers(disk, check.recovery_point, plan));
   return plan;
@@ -215,7 +232,8 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
 
 Status carry_out(io::Disk& disk, const RepairPlan& plan) {
   for (const Loss& loss : plan.losses) {
-    if (!loss.path.empty() && loss.bytes > 0) TRY(keep_aside(disk, plan.directory, loss));
+    if (!loss.path.empty() && (loss.bytes > 0 || loss.from < loss.to))
+      TRY(keep_aside(disk, plan.directory, loss));
   }
   TRY(disk.sync_directory(plan.directory));
   // The next start would not cut them, because the recovery point will be above them.
@@ -248,8 +266,10 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     if (base == names.segments.back()) TRY(write_markers(plan, plan.end, plan.log_end(), *file, size));
     TRY(file->sync());  // the end is about to be recorded as durable
   }
+  // Later snapshots describe batches and markers that the log no longer has in these places.
+  const Offset unchanged_end = plan.losses.empty() ? plan.end : std::min(plan.end, plan.losses.front().from);
   for (const Offset snapshot : names.snapshots) {
-    if (snapshot > plan.end)
+    if (snapshot > unchanged_end)
       TRY(disk.remove(io::join_path(plan.directory, file_name(snapshot, FileKind::snapshot))));
   }
   if (!names.txn_indexes.empty()) TRY(rebuild_txn_indexes(disk, plan, names));

@@ -58,7 +58,7 @@ struct RepairPlan {
 
 /// Reads the whole partition and lists the ranges that a repair would remove. `check` has the log start,
 /// recovery point and durable end (the end of the synced records) from the files of the data directory.
-/// Errors: not_found, io_error, those of find_lost_markers().
+/// Errors: not_found, io_error, invalid_argument (the other mode is needed), those of find_lost_markers().
 Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, RepairMode mode,
                                const PartitionCheck& check);
 /// Carries out the plan: saves the removed bytes in .lost files beside the segments, cuts the segments, and

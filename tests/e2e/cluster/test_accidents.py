@@ -74,7 +74,9 @@ def test_not_mounted_with_a_record_of_the_directories(folder, nodes, disk):
     node.own[0] = node.own[0].replace("/node1/", "/./node1/")
     site.refuses(node, "probably not mounted")
     disks[disk].rmdir()  # fails if the node wrote below the mount point
-    unmounted.rename(disks[disk])
+    # The disk is mounted in another place, and a new one is added.
+    disks[disk] = unmounted
+    node.own[0] = f"log.dirs={','.join(map(str, disks))},{node.folder / 'added'}"
     site.up()
     site.has_all("with the disk mounted")
 

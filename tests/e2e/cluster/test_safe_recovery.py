@@ -4,6 +4,7 @@ test_accidents.py runs the procedures of the manual."""
 import os
 import shutil
 import subprocess
+import time
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
@@ -205,9 +206,9 @@ def test_a_move_to_another_directory_keeps_the_producers_of_deleted_records(fold
 
 @pytest.mark.parametrize("mode", ["--skip-damaged", "--drop-from-damage"])
 def test_a_repair_keeps_the_outcome_of_every_transaction(folder, mode):
-    """Each topic has the same eight batches, a record and a marker for each transaction, and loses another one of them."""
+    """Each topic has the same ten batches, a record and a marker for each transaction, and loses another one of them."""
     site = Site(folder, 1)
-    node, topics = site.nodes[1], [f"t{damaged}" for damaged in range(8)]
+    node, topics = site.nodes[1], [f"t{damaged}" for damaged in range(10)]
     site.up()
     site.must("topic", "create", *topics, "--replication-factor", 1)
     producer = transactional(site)
@@ -221,7 +222,7 @@ def test_a_repair_keeps_the_outcome_of_every_transaction(folder, mode):
         for topic in topics:
             assert site.at_leader(topic, lambda c: (f := c.fetch(topic, 0))["error"] == 0 and f["stable"] == f["high"])
 
-    values = [b"first", b"aborted", b"second", b"aborted"]
+    values = [b"first", b"aborted", b"second", b"aborted", b"last"]
     for value in values:
         transact(value)
     site.down()
@@ -242,6 +243,30 @@ def test_a_repair_keeps_the_outcome_of_every_transaction(folder, mode):
     for damaged, topic in enumerate(topics):
         left = [v for i, v in enumerate(values) if 2 * i < damaged or (2 * i > damaged and mode == "--skip-damaged")]
         assert [v for _, v in read_committed(site, topic)] == [v for v in left if v != b"aborted"] + [b"later"], topic
+
+
+def test_a_repair_of_missing_segments_guesses_no_commit(folder):
+    site = Site(folder, 1)
+    site.up()
+    site.must("topic", "create", "t", "--replication-factor", 1, "--config", "segment.ms=1")
+    producer = transactional(site)
+    for _ in range(2):
+        producer.begin_transaction()
+        producer.produce("t", b"aborted")
+        assert producer.flush(PATIENCE) == 0
+        time.sleep(0.05)  # each batch gets a segment
+        producer.abort_transaction(PATIENCE)
+        time.sleep(0.05)
+    site.write(count=1)
+    site.down()
+    partition = site.nodes[1].directory / "t-0"
+    for file in partition.glob(f"{1:020}.*"):
+        file.unlink()
+    assert "use --skip-damaged" in offline("disk", "repair", partition, "--drop-from-damage", "--yes")[1]
+    assert "check the transaction" in offline("disk", "repair", partition, "--skip-damaged", "--yes")[1]
+    assert offline("verify", "disk", partition.parent)[0] == 0
+    site.up()
+    assert [value for _, value in read_committed(site, "t")] == site.written["t"]
 
 
 def test_a_lost_abort_marker_commits_nothing(folder):
