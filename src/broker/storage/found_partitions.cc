@@ -8,15 +8,29 @@
 #include "broker/storage/partition_placement.h"
 #include "broker/storage/recorded_offsets.h"
 #include "log/directory/partition_metadata.h"
+#include "log/segment/file_names.h"
 #include "partition/log_copy.h"
 
 namespace millrace::broker {
+
+namespace {
+
+// False if partition.metadata is valid, or cannot be read.
+bool has_invalid_metadata(io::Disk& disk, const std::string& directory) {
+  constexpr size_t kBytesMax = 64 * 1024;
+  const Result<Bytes> content =
+      disk.read_file(io::join_path(directory, log::kPartitionMetadataName), kBytesMax);
+  return content.ok() && !log::parse_partition_metadata(as_text(*content)).ok();
+}
+
+}  // namespace
 
 void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
   for (const log::PartitionDirectory& d : listing.partitions) {
     if (d.topic == kMetadataTopic) continue;
     const log::TopicPartition key{d.topic, d.partition};
     Found found{index, d.path, d.topic_id, false, d.metadata_torn, false};
+    found.metadata_unreadable = d.metadata_torn && !has_invalid_metadata(disk_, d.path);
     const auto [it, added] = found_.emplace(key, found);
     if (added) continue;
     trace_.warn("{} and {} hold a partition of one name", it->second.path, d.path);
@@ -128,6 +142,15 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   sort(first->second);
   const auto [rival, end] = rivals_.equal_range(key);
   std::for_each(rival, end, [&](const auto& r) { sort(r.second); });
+  if (Found& f = first->second; mine.empty() && f.metadata_unreadable && !spec.expendable) {
+    if (spec.existing) f.presumed_topic = topic_id;
+    if (f.presumed_topic == topic_id) {
+      TRY(directories_.state(f.directory).usable());
+      return Error(ErrorCode::corrupt, f.path +
+                                           ": partition.metadata cannot be read; if the directory belongs to "
+                                           "this topic, run `millrace disk adopt`");
+    }
+  }
   if (mine.size() > 1) {
     // A directory without a topic id, of which nothing is known, yields to one that names this topic. Among
     // those, an empty one yields: the partition was started there, the directory failed, and it was started

@@ -102,6 +102,8 @@ class FoundPartitions {
     bool metadata_torn = false;
     // All segments are empty. Only determined if another directory has a partition of the same name.
     bool empty = false;
+    bool metadata_unreadable = false;  // so it may be intact, and the records may have been acknowledged
+    Uuid presumed_topic{};  // with `metadata_unreadable`: the topic that had this name at the start
   };
   bool has_no_record(const std::string& path) const;
 
