@@ -92,7 +92,10 @@ def read_all(servers, group, topic=TOPIC, partitions=PARTITIONS):
             label, number, _ = m.value().split(b":")
             found[m.partition()].append((m.offset(), label.decode(), int(number)))
             at[m.partition()] = m.offset() + 1
-    consumer.close()
+    # librdkafka has once waited for ever for its own threads here, where the timeout of the test cannot interrupt it.
+    closing = threading.Thread(target=consumer.close, daemon=True)
+    closing.start()
+    closing.join(30)
     return found, ends, at
 
 
