@@ -105,7 +105,8 @@ Status SharedSync::write(Round& round) {
   {
     // Before the write, because even a failed write may leave records on the disk.
     const std::lock_guard lock(mutex_);
-    for (const Request& r : round.requests) file.partitions.try_emplace(r.partition, r.settle);
+    // An entry of this name may belong to a deleted partition that found no room to leave().
+    for (Request& r : round.requests) file.partitions[r.partition] = std::move(r.settle);
   }
   for (Request& r : round.requests) {
     const Status added = file.journal->add(r.partition, r.topic_id, r.records);
