@@ -151,6 +151,14 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
                                            "this topic, run `millrace disk adopt`");
     }
   }
+  // A power failure can also take the whole file. Several such directories cannot be told apart.
+  const auto never_synced = [&](const Found& f) {
+    return !f.topic_id && !has_records(f) && !directories_.files(f.directory)->was_clean() &&
+           !recorded_.checkpoints()[f.directory].reached_disk(key, topic_id);
+  };
+  if (mine.size() > 1 && std::ranges::all_of(mine, never_synced)) {
+    for (const Found& f : std::exchange(mine, {})) stale.push_back(f.path);
+  }
   if (mine.size() > 1) {
     // A directory without a topic id, of which nothing is known, yields to one that names this topic. Among
     // those, an empty one yields: the partition was started there, the directory failed, and it was started
