@@ -52,7 +52,7 @@ class MarkerSearch {
   // first of these batches stands for the whole run.
   using Run = BatchHeader;
 
-  // A file that cannot be used is skipped. Without an index nothing is known to be committed.
+  // A file that cannot be used is skipped. If an index is damaged, nothing is known to be committed.
   Status read_evidence(Offset recovery_point) {
     TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk_.list(plan_.directory));
     bool indexes_intact = true;

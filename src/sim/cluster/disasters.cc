@@ -268,8 +268,9 @@ class Disaster {
         if (p.leader != kNoBroker) continue;
         if (is_lost(p)) {
           if (elect(wire::ElectionType::reset) == ErrorCode::none) world_.meet(rare("partition-reset"));
-        } else if (!p.elr.empty() && were_emptied(p.elr)) {
-          (void)elect(wire::ElectionType::unclean);  // the controller would wait for the lost disk
+        } else if (!p.elr.empty() && were_emptied(p.elr) && !were_emptied(p.last_known_elr)) {
+          // The last leader has its disk, but is not eligible after its crash. The controller waits for the lost disk.
+          (void)elect(wire::ElectionType::unclean);
         }
       }
     });

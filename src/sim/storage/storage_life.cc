@@ -142,13 +142,13 @@ void StorageSim::clean_stop() {
   bool fenced = false;
   std::vector<bool> was_open;
   for (const auto& slot : slots_) {
-    was_open.push_back(slot->ref != nullptr);
-    // A log that damage has stopped in the middle of a change needs a recovery, as one in a failed directory does.
-    const bool unclosed =
-        was_clean && slot->ref && slot->ref->damaged() && !slot->ref->offline() && !slot->ref->resting();
+    // A log that an unreadable sector has stopped in the middle of a change is not closed. All others must be.
+    const bool unclosed = was_clean && slot->ref && !slot->ref->offline() && !slot->ref->resting() &&
+                          host_->data_directories().state_of(slot->path)->is_unreadable(slot->name());
+    was_open.push_back(slot->ref != nullptr && !unclosed);
     if (unclosed && disk_.exists(io::join_path(slot->ref->directory(), log::kCleanMarkerName)))
       report_.fail("{} was not closed, but its directory has a clean-shutdown marker", slot->name());
-    fenced = fenced || slot->failed || unclosed;
+    fenced = fenced || slot->failed;
     slot->ref = nullptr;
   }
   // A directory that is offline was not closed: its manifest is that of an earlier stop.

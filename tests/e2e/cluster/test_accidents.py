@@ -13,6 +13,7 @@ from lib.cluster_under_test import Node
 from lib.harness import batch, eventually, free_ports
 from lib.recorded_clients import clock
 from lib.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, restore, restore_and_accept
+from lib.traffic import abort_hanging_transactions
 
 SECTIONS = {}
 
@@ -74,11 +75,16 @@ def test_not_mounted_with_a_record_of_the_directories(folder, nodes, disk):
     node.own[0] = node.own[0].replace("/node1/", "/./node1/")
     site.refuses(node, "probably not mounted")
     disks[disk].rmdir()  # fails if the node wrote below the mount point
-    # The disk is mounted in another place, and a new one is added.
-    disks[disk] = unmounted
-    node.own[0] = f"log.dirs={','.join(map(str, disks))},{node.folder / 'added'}"
+    node.own[0] = node.own[0].replace("/./", "/")
+    unmounted.rename(disks[disk])
     site.up()
     site.has_all("with the disk mounted")
+
+    site.down(node)
+    disks[disk] = disks[disk].rename(node.folder / "elsewhere")
+    node.own[0] = f"log.dirs={','.join(map(str, disks))},{node.folder / 'added'}"
+    site.up()
+    site.has_all("with the disk mounted in another place, and a new one added")
 
     site.down(node)
     shutil.rmtree(disks[disk])
@@ -419,7 +425,7 @@ def test_lost_metadata(site):
     shutil.rmtree(first)
     site.refuses(node, f"{second} holds partitions")
     assert not first.exists(), "the refused start created nothing"
-    partitions = [*second.glob("[tu]-0"), second / "traffic-0"]
+    partitions = [next(second.glob("[tu]-0")), second / "traffic-0"]
     kept = {path.name.removesuffix("-0"): path.rename(node.folder / path.name) for path in partitions}
     shutil.rmtree(second)
     site.written = {topic: values for topic, values in site.written.items() if topic in kept}
@@ -436,7 +442,8 @@ def test_lost_metadata(site):
         assert code == 0, f"disk adopt: {said}"
     site.up()
     site.has_all("in the new cluster")
-    site.traffic.may_lose_since(clock())  # nothing, but a transaction may be left hanging
+    site.traffic.await_progress()
+    abort_hanging_transactions(site)
     site.judge_traffic()
 
 

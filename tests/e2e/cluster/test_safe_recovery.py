@@ -196,12 +196,12 @@ def test_a_move_to_another_directory_keeps_the_producers_of_deleted_records(fold
     move_to_directory(node, node.directory)
     with node.connect() as c:
         once = batch([b"once"], producer=(7, 0, 0))
-        answer = c.produce("t", once)
+        assert c.produce("t", once)[:2] == (0, 1)
         admin = AdminClient({"bootstrap.servers": site.servers, **ADMIN})
         for deleted in admin.delete_records([TopicPartition("t", 0, 2)]).values():
             deleted.result()
         move_to_directory(node, node.folder / "second")
-        assert c.produce("t", once)[:2] == answer[:2]
+        assert c.produce("t", once)[:2] == (0, 1)
 
 
 @pytest.mark.parametrize("mode", ["--skip-damaged", "--drop-from-damage"])
