@@ -204,6 +204,11 @@ class Disaster {
     world_.say(fmt::format("drill: node {} loses its disks", node.id().v));
     node.disk().replace_all();
     emptied_.push_back(&node);
+    // It has forgotten the addresses of the voters, and its only bootstrap server may be down.
+    if (node.plan().bootstrap.size() != 1) return;
+    node.plan().bootstrap.clear();
+    for (SimNode* voter : voters_)
+      node.plan().bootstrap.push_back({voter->plan().host, SimNode::kInternalPort});
   }
 
   static void back_up(SimNode& node, Backups& backups) {
