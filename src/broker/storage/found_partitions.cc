@@ -59,6 +59,16 @@ bool FoundPartitions::has_no_record(const std::string& path) const {
          });
 }
 
+bool FoundPartitions::has_unplaced_records(size_t directory, PartitionId partition) const {
+  return std::ranges::any_of(directories_.recorder(directory)->synced(), [&](const log::CommitKey& synced) {
+    const auto names_it = [&](const auto& entry) {
+      return entry.first.partition == partition && entry.second.topic_id == synced.topic_id;
+    };
+    return synced.partition == partition && !was_being_deleted(synced) &&
+           std::ranges::none_of(found_, names_it) && std::ranges::none_of(rivals_, names_it);
+  });
+}
+
 // The broker ended while a copy took the place of a partition's log: both directories have the same records.
 void FoundPartitions::drop_unconfirmed_copies() {
   const auto unconfirmed = [this](const Found& f) {
@@ -127,8 +137,10 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
     // True for the directory of an older topic of that name. A directory without a topic id counts as that of
     // the topic that was served there last, or of an unknown one if that record is damaged.
     const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
-    const bool served_another =
-        recorded.topic_ids && recorded.topic_ids->contains(key) && !recorded.is_of(key, topic_id);
+    // Until the first checkpoint, only the commit file shows that a topic was served.
+    const bool listed = recorded.topic_ids && recorded.topic_ids->contains(key);
+    const bool served_another = !f.topic_id && (listed ? !recorded.is_of(key, topic_id)
+                                                       : has_unplaced_records(f.directory, key.partition));
     const bool other = f.topic_id ? *f.topic_id != topic_id : served_another || recorded.topic_ids_damaged;
     // The first sync writes partition.metadata. If that file is torn, no record was acknowledged as synced,
     // and the topic is unknown. If records of this topic were synced here all the same, the partition is

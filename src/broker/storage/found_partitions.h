@@ -106,6 +106,8 @@ class FoundPartitions {
     Uuid presumed_topic{};  // with `metadata_unreadable`: the topic that had this name at the start
   };
   bool has_no_record(const std::string& path) const;
+  /// Whether a partition with this number has synced records in the data directory, but no directory names its topic.
+  bool has_unplaced_records(size_t directory, PartitionId partition) const;
 
   io::Disk& disk_;
   DataDirectories& directories_;

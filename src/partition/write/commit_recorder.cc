@@ -231,6 +231,15 @@ void CommitRecorder::forget(const log::CommitKey& key) {
   forgotten_.push_back(key);
 }
 
+std::vector<log::CommitKey> CommitRecorder::synced() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<log::CommitKey> keys;
+  for (const auto& [key, end] : known_ends_) {
+    if (end > Offset(0)) keys.push_back(key);
+  }
+  return keys;
+}
+
 void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>& wanted) {
   const std::lock_guard lock(mutex_);
   for (const log::DurableEnds* ends : {&known_ends_, &known_caps_, &known_starts_}) {

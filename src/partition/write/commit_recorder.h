@@ -53,6 +53,8 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
     std::optional<Offset> log_start;     // recorded before records below it were removed
   };
   std::optional<Known> known(const log::CommitKey& key) const;
+  /// The partitions that have synced records in this data directory.
+  std::vector<log::CommitKey> synced() const;
 
   /// Records the offsets of a partition that was moved here while the broker was down; known() then returns
   /// them. Blocks. Errors: no_space, io_error.
