@@ -702,6 +702,8 @@ void Nemesis::heal() {
     node->clock().set_drift(0);
     if (node->is_paused()) node->resume();
     if (damaged && node->state() != SimNode::State::off) reboot(*node);
+    // Only a start finds such damage, and the one that was planned for it may not have come yet.
+    if (node->runs() && has_rotten_metadata(*node)) node->kill();
     bring_up(*node);
   }
 }
