@@ -11,6 +11,7 @@
 #include "control/draft.h"
 #include "control/group_configs.h"
 #include "control/placement.h"
+#include "meta/coordinator_topics.h"
 #include "meta/min_insync.h"
 #include "meta/options.h"
 #include "meta/unsupported_settings.h"
@@ -178,13 +179,7 @@ bool too_many(const meta::ConfigValues* now, const Changes& changes, size_t most
 
 // The older AlterConfigs removes every key that the request does not repeat, so this happens by accident.
 Outcome check_keeps_coordinator_state(const ConfigResource& resource, const Changes& changes) {
-  constexpr std::array<std::string_view, 3> kRequired[] = {
-      {"__consumer_offsets", "cleanup.policy", "compact"},
-      {"__transaction_state", "cleanup.policy", "compact"},
-      {"__share_group_state", "cleanup.policy", "delete"},
-      {"__share_group_state", "retention.ms", "-1"},
-      {"__share_group_state", "retention.bytes", "-1"}};
-  for (const auto& [topic, key, value] : kRequired) {
+  for (const auto& [topic, key, value] : meta::kRequiredSettings) {
     const auto change = changes.find(std::string(key));
     if (resource.type != ResourceType::topic || resource.name != topic || change == changes.end() ||
         change->second == value)

@@ -4,15 +4,16 @@
 #include <array>
 #include <cstdint>
 #include <string_view>
+#include "meta/coordinator_topics.h"
 
 namespace millrace::broker {
 
 /// The values are the key types of FindCoordinator.
 enum class CoordinatorType : uint8_t { group = 0, transaction = 1, share = 2 };
 
-inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
-inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
-inline constexpr std::string_view kShareStateTopic = "__share_group_state";
+using meta::kOffsetsTopic;
+using meta::kShareStateTopic;
+using meta::kTransactionsTopic;
 
 struct InternalTopic {
   std::string_view name;

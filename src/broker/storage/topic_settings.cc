@@ -110,11 +110,8 @@ control::NewTopic automatic_topic(const BrokerConfig& broker, const meta::Image&
     if (!broker.setting(image, factor_key)) factor_key = "offsets.topic.replication.factor";
     t.replication_factor = static_cast<int16_t>(broker.setting_int(image, factor_key));
     t.fit_single_broker = true;
-    const bool pruned = name == kShareStateTopic;  // by its coordinators: see share/coordinator.h
-    t.configs.push_back({"cleanup.policy", pruned ? "delete" : "compact"});
-    if (pruned) {
-      t.configs.push_back({"retention.ms", "-1"});
-      t.configs.push_back({"retention.bytes", "-1"});
+    for (const auto& [topic, key, value] : meta::kRequiredSettings) {
+      if (topic == name) t.configs.push_back({std::string(key), std::string(value)});
     }
     t.configs.push_back({"compression.type", std::string(internal.compression)});
     t.configs.push_back({"segment.bytes", broker.setting(image, prefix + "segment.bytes")});
