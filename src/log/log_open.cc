@@ -170,7 +170,7 @@ Status LogOpener::name_the_topic() {
                                (*known)->topic_id.to_string(), params_.topic_id.to_string()));
     }
   }
-  if (!known && known.code() != ErrorCode::parse_error) return known.error();
+  if (!known && !is_metadata_damage(known.code())) return known.error();
   TRY_ASSIGN(const std::shared_ptr<io::File> file,
              files_.disk().open(path(kPartitionMetadataName), io::OpenMode::create));
   Status written = named ? Status() : file->truncate(0);

@@ -13,24 +13,12 @@
 
 namespace millrace::broker {
 
-namespace {
-
-// False if partition.metadata is valid, or cannot be read.
-bool has_invalid_metadata(io::Disk& disk, const std::string& directory) {
-  constexpr size_t kBytesMax = 64 * 1024;
-  const Result<Bytes> content =
-      disk.read_file(io::join_path(directory, log::kPartitionMetadataName), kBytesMax);
-  return content.ok() && !log::parse_partition_metadata(as_text(*content)).ok();
-}
-
-}  // namespace
-
 void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
   for (const log::PartitionDirectory& d : listing.partitions) {
     if (d.topic == kMetadataTopic) continue;
     const log::TopicPartition key{d.topic, d.partition};
-    Found found{index, d.path, d.topic_id, false, d.metadata_torn, false};
-    found.metadata_unreadable = d.metadata_torn && !has_invalid_metadata(disk_, d.path);
+    Found found{
+        .directory = index, .path = d.path, .topic_id = d.topic_id, .metadata_error = d.metadata_error};
     const auto [it, added] = found_.emplace(key, found);
     if (added) continue;
     trace_.warn("{} and {} hold a partition of one name", it->second.path, d.path);
@@ -120,6 +108,36 @@ bool FoundPartitions::holds_another(const log::TopicPartition& key, const Uuid& 
   return (found != found_.end() && of_another(*found)) || std::any_of(rival, end, of_another);
 }
 
+bool FoundPartitions::has_synced_records(const Found& f, const log::TopicPartition& key,
+                                         const Uuid& topic_id) const {
+  const auto known = directories_.recorder(f.directory)->known({topic_id, key.partition});
+  if (known && known->durable_end != Offset(0)) return true;
+  return f.metadata_error != ErrorCode::none &&
+         recorded_.checkpoints()[f.directory].reached_disk(key, topic_id);
+}
+
+// The evidence is weighed from the strongest to the weakest.
+FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::TopicPartition& key,
+                                                 const Uuid& topic_id) const {
+  // If partition.metadata disagrees, the partition is damaged. Opening it reports that, and nothing is moved away.
+  if (has_synced_records(f, key, topic_id)) return Owner::this_topic;
+  if (f.topic_id) return *f.topic_id == topic_id ? Owner::this_topic : Owner::other;
+  // A file that cannot be read may be intact, and the records may have been acknowledged.
+  if (f.metadata_error == ErrorCode::corrupt && f.topic_at_start == topic_id) return Owner::unknown;
+  // The first sync writes partition.metadata, so no record was acknowledged as synced if that file is torn.
+  if (f.metadata_error != ErrorCode::none) return Owner::other;
+
+  // Without the file, the directory belongs to the topic that was served there last. Until the first checkpoint, only
+  // the commit file shows that a topic was served.
+  const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
+  const bool listed = recorded.topic_ids && recorded.topic_ids->contains(key);
+  const bool served_another =
+      listed ? !recorded.is_of(key, topic_id) : has_unplaced_records(f.directory, key.partition);
+  if (served_another || recorded.topic_ids_damaged) return Owner::other;
+  const bool synced = directories_.files(f.directory)->was_clean() || recorded.reached_disk(key, topic_id);
+  return synced ? Owner::this_topic : Owner::none;
+}
+
 Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, OpenPlan& plan) {
   const PartitionSpec& spec = plan.spec;
   const Uuid& topic_id = spec.topic_id;
@@ -128,50 +146,33 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   bool damaged = false;
   std::vector<Found> mine;
   std::vector<std::string> stale;
-  const auto has_records = [&](const Found& f) {
-    const auto known = directories_.recorder(f.directory)->known({topic_id, key.partition});
-    if (known && known->durable_end != Offset(0)) return true;
-    return f.metadata_torn && recorded_.checkpoints()[f.directory].reached_disk(key, topic_id);
-  };
-  const auto sort = [&](const Found& f) {
-    // True for the directory of an older topic of that name. A directory without a topic id counts as that of
-    // the topic that was served there last, or of an unknown one if that record is damaged.
-    const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
-    // Until the first checkpoint, only the commit file shows that a topic was served.
-    const bool listed = recorded.topic_ids && recorded.topic_ids->contains(key);
-    const bool served_another = !f.topic_id && (listed ? !recorded.is_of(key, topic_id)
-                                                       : has_unplaced_records(f.directory, key.partition));
-    const bool other = f.topic_id ? *f.topic_id != topic_id : served_another || recorded.topic_ids_damaged;
-    // The first sync writes partition.metadata. If that file is torn, no record was acknowledged as synced,
-    // and the topic is unknown. If records of this topic were synced here all the same, the partition is
-    // damaged: opening it reports that, and nothing is moved away.
-    if ((other || f.metadata_torn) && !has_records(f)) {
-      stale.push_back(f.path);
-    } else {
+  const Found* unknown = nullptr;
+  size_t unowned = 0;
+  const auto sort = [&](Found& f) {
+    if (spec.existing && !spec.expendable) f.topic_at_start = topic_id;
+    const Owner owner = owner_of(f, key, topic_id);
+    if (owner == Owner::unknown) unknown = &f;
+    if (owner == Owner::none) ++unowned;
+    if (owner == Owner::this_topic || owner == Owner::none) {
       mine.push_back(f);
+    } else {
+      stale.push_back(f.path);
     }
   };
   sort(first->second);
   const auto [rival, end] = rivals_.equal_range(key);
-  std::for_each(rival, end, [&](const auto& r) { sort(r.second); });
-  if (Found& f = first->second; mine.empty() && f.metadata_unreadable && !spec.expendable) {
-    if (spec.existing) f.presumed_topic = topic_id;
-    if (f.presumed_topic == topic_id) {
-      TRY(directories_.state(f.directory).usable());
-      return Error(ErrorCode::corrupt, f.path +
-                                           ": partition.metadata cannot be read; if the directory belongs to "
-                                           "this topic, run `millrace disk adopt`");
-    }
+  std::for_each(rival, end, [&](auto& r) { sort(r.second); });
+  if (unknown != nullptr && mine.size() == unowned && !spec.expendable) {
+    TRY(directories_.state(unknown->directory).usable());
+    return Error(ErrorCode::corrupt, unknown->path +
+                                         ": partition.metadata cannot be read; if the directory belongs to "
+                                         "this topic, run `millrace disk adopt`");
   }
-  // A power failure can also take the whole file. Several such directories cannot be told apart.
-  const auto never_synced = [&](const Found& f) {
-    return !f.topic_id && !has_records(f) && !directories_.files(f.directory)->was_clean() &&
-           !recorded_.checkpoints()[f.directory].reached_disk(key, topic_id);
-  };
-  if (mine.size() > 1 && std::ranges::all_of(mine, never_synced)) {
+  if (unowned > 1 && unowned == mine.size()) {  // they cannot be told apart
     for (const Found& f : std::exchange(mine, {})) stale.push_back(f.path);
   }
   if (mine.size() > 1) {
+    const auto has_records = [&](const Found& f) { return has_synced_records(f, key, topic_id); };
     // A directory without a topic id, of which nothing is known, yields to one that names this topic. Among
     // those, an empty one yields: the partition was started there, the directory failed, and it was started
     // again in another one.

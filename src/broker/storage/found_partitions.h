@@ -99,12 +99,20 @@ class FoundPartitions {
     std::string path;
     std::optional<Uuid> topic_id;
     bool claimed = false;
-    bool metadata_torn = false;
+    ErrorCode metadata_error = ErrorCode::none;  // see log::PartitionDirectory
     // All segments are empty. Only determined if another directory has a partition of the same name.
     bool empty = false;
-    bool metadata_unreadable = false;  // so it may be intact, and the records may have been acknowledged
-    Uuid presumed_topic{};  // with `metadata_unreadable`: the topic that had this name at the start
+    Uuid topic_at_start{};  // the topic that had this name when the broker started
   };
+  enum class Owner : uint8_t {
+    this_topic,
+    other,    // an older topic of this name, or one that cannot be identified and has no synced record
+    none,     // a power failure took partition.metadata before the first sync
+    unknown,  // only an operator can tell
+  };
+
+  Owner owner_of(const Found& f, const log::TopicPartition& key, const Uuid& topic_id) const;
+  bool has_synced_records(const Found& f, const log::TopicPartition& key, const Uuid& topic_id) const;
   bool has_no_record(const std::string& path) const;
   /// Whether a partition with this number has synced records in the data directory, but no directory names its topic.
   bool has_unplaced_records(size_t directory, PartitionId partition) const;

@@ -188,8 +188,8 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.anew));
   if (plan.create && left_behind_.load(std::memory_order_relaxed)) {
     const auto there = log::read_partition_metadata(disk_, plan.path);
-    const bool torn = there.code() == ErrorCode::parse_error;
-    if (torn || (there.ok() && *there && (*there)->topic_id != plan.spec.topic_id))
+    if (log::is_metadata_damage(there.code()) ||
+        (there.ok() && *there && (*there)->topic_id != plan.spec.topic_id))
       TRY(put_aside(plan.path, plan.anew));
   }
   if (plan.create && plan.log_start > Offset(0)) {

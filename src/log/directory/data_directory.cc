@@ -268,7 +268,7 @@ Result<DirectoryListing> DataDirectory::list(const Manifest* known) {
       return metadata.error();  // without its topic id, the partition could be taken for a deleted one
     } else if (!metadata) {
       trace_.warn("{}: {}", path, metadata.error().message);
-      partition.metadata_torn = metadata.code() == ErrorCode::parse_error;
+      if (is_metadata_damage(metadata.code())) partition.metadata_error = metadata.code();
     }
     out.partitions.push_back(std::move(partition));
   }

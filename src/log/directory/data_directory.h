@@ -45,7 +45,8 @@ struct PartitionDirectory {
   std::string topic;
   PartitionId partition;
   std::optional<Uuid> topic_id;  // from partition.metadata; nullopt: none or unreadable
-  bool metadata_torn = false;    // the file exists, but its content is damaged
+  /// Set if that file exists, but is damaged: the error of read_partition_metadata().
+  ErrorCode metadata_error = ErrorCode::none;
 };
 
 struct DirectoryListing {

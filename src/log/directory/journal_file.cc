@@ -127,7 +127,7 @@ Result<Journal> load(io::Disk& disk, const std::string& data_directory) {
 Status name_topic(io::Disk& disk, const std::string& directory, const Uuid& topic_id) {
   const auto metadata = read_partition_metadata(disk, directory);
   if (metadata.ok() && *metadata && (*metadata)->topic_id == topic_id) return {};
-  if (!metadata.ok() && metadata.code() != ErrorCode::parse_error) return metadata.error();
+  if (!metadata.ok() && !is_metadata_damage(metadata.code())) return metadata.error();
   return write_partition_metadata(disk, directory, topic_id);
 }
 

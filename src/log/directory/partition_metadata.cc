@@ -60,8 +60,7 @@ Result<std::optional<PartitionMetadata>> read_partition_metadata(io::Disk& disk,
   if (!file) return file.error();
   Bytes content(kPartitionMetadataBytesMax);
   const Result<size_t> size = (*file)->read_at(0, content);
-  // An unreadable sector is handled like any other damage to this file.
-  if (!size) return Error(ErrorCode::parse_error, size.error().message);
+  if (!size) return Error(ErrorCode::corrupt, size.error().message);
   content.resize(*size);
   TRY_ASSIGN(const PartitionMetadata metadata, parse_partition_metadata(as_text(content)));
   return std::optional<PartitionMetadata>(metadata);

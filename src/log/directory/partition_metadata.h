@@ -28,9 +28,13 @@ Result<PartitionMetadata> parse_partition_metadata(std::string_view text);
 /// another topic: two random ids never differ in one bit only.
 bool is_flipped(const Uuid& read, const Uuid& topic_id);
 
-/// Reads the file from a partition directory; nullopt if there is none.
+/// Reads the file from a partition directory; nullopt if there is none. Errors: parse_error if its content is invalid, corrupt if its sector cannot be read, io_error if it cannot be opened.
 Result<std::optional<PartitionMetadata>> read_partition_metadata(io::Disk& disk,
                                                                  const std::string& directory);
+/// Whether an error of read_partition_metadata() concerns that file alone, and not its disk.
+inline bool is_metadata_damage(ErrorCode code) {
+  return code == ErrorCode::parse_error || code == ErrorCode::corrupt;
+}
 /// Writes the file durably. The directory must exist.
 Status write_partition_metadata(io::Disk& disk, const std::string& directory, const Uuid& topic_id);
 

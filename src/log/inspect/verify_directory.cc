@@ -59,7 +59,7 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
   std::set<TopicPartition> unidentified;  // verify_partition() reports their damaged partition.metadata
   for (const PartitionDirectory& d : out.partitions) {
     if (d.topic_id) here.emplace(*d.topic_id, d.partition);
-    if (d.metadata_torn) unidentified.insert({d.topic, d.partition});
+    if (d.metadata_error != ErrorCode::none) unidentified.insert({d.topic, d.partition});
   }
   for (const Manifest::Topic& topic : manifest->topics) {
     for (const Manifest::Entry& e : topic.partitions) {
@@ -186,7 +186,7 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     PartitionDirectory partition{where, name->topic, name->partition, std::nullopt};
     const Result<std::optional<PartitionMetadata>> metadata = read_partition_metadata(disk, where);
     if (metadata && *metadata) partition.topic_id = (*metadata)->topic_id;
-    partition.metadata_torn = !metadata;
+    partition.metadata_error = metadata.code();
     out.partitions.push_back(std::move(partition));
   }
   check_agreement(out);
