@@ -78,6 +78,9 @@ Status Log::truncate_to(Offset offset, Now now) {
     producers_.state().restore_completed(completed);
   }
   if (!status) {
+    // An unreadable sector fails only this log, so checkpoints still get its old recovery point. A power failure
+    // must not bring removed segments back behind the one that was cut: no start would see that hole.
+    (void)segments_.sync_cut();  // an error takes the data directory offline
     files_.set_failed();
     files_.trace().error("{}: truncation to {} failed: {}", files_.path(), offset.v, status.error().message);
     return status;
