@@ -25,7 +25,6 @@ namespace {
 constexpr int8_t kTopicResource = 2;
 constexpr int8_t kGroupResource = 32;
 constexpr int8_t kSet = 0;
-constexpr int32_t kPartitionsMax = 8;
 constexpr int32_t kTimeoutMs = 5'000;
 constexpr uint64_t kScratchNames = 3;
 
@@ -203,7 +202,7 @@ void SimAdmin::delete_scratch() {
 void SimAdmin::add_partitions() {
   std::string topic;
   int32_t partition = 0;
-  if (!pick_partition(world_, dice_, topic, partition) || world_.topics[topic] >= kPartitionsMax)
+  if (!pick_partition(world_, dice_, topic, partition) || world_.topics[topic] >= World::kPartitionsMax)
     return next();
   wire::CreatePartitionsRequest request;
   request.timeout_ms = kTimeoutMs;

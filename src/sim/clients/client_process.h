@@ -66,6 +66,8 @@ struct World {
   std::vector<io::Endpoint> bootstrap;
   /// The existing topics whose records the simulation checks.
   std::map<std::string, int32_t> topics;  // partition count, as far as the administrator knows
+  /// Partitions are added to a topic up to this number.
+  static constexpr int32_t kPartitionsMax = 8;
   std::set<std::string> doomed;           // topics whose deletion was requested
   std::map<std::string, Uuid> topic_ids;  // of `topics`
   RareCounts met{};

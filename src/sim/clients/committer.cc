@@ -198,7 +198,8 @@ void SimCommitter::delete_offsets(const std::string& group) {
 void SimCommitter::delete_group(const std::string& group) {
   std::vector<Place> places;
   for (const auto& [topic, partitions] : world_.topics) {
-    for (int32_t i = 0; i < partitions; ++i) places.push_back({topic, i});
+    // The request can be so late that it also deletes the offsets of partitions that are added meanwhile.
+    for (int32_t i = 0; i < std::max(partitions, World::kPartitionsMax); ++i) places.push_back({topic, i});
   }
   wire::DeleteGroupsRequest request;
   request.groups_names.push_back(group);

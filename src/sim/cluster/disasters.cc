@@ -245,7 +245,10 @@ class Disaster {
       return health_problem_();
     });
     for (size_t i = 0; i < all_.size(); ++i) write();
-    drill_.await([this] { return lag(); });
+    drill_.await([this] {
+      restore_a_vote();  // a removal that has timed out can take effect when the other voters are back
+      return lag();
+    });
   }
 
   void restore_a_vote() {

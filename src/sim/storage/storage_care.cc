@@ -189,6 +189,12 @@ void StorageSim::compact(Slot& slot) {
   if (!slot.ref || !slot.config->log.compact_policy) return;
   slot.committed = std::max(slot.committed, slot.ref->usage().offsets.high_watermark.v);
   if (!slot.compaction) {
+    // As in follow(): the model has no cut into compacted records, after which a replica is rebuilt. The
+    // cluster simulation covers that.
+    const auto is_cut_later = [&](const ModelBatch& b) {
+      return b.last >= slot.leader.parts_at && b.base < slot.committed && b.epoch < slot.leader_epoch;
+    };
+    if (slot.follows && std::ranges::any_of(slot.model.batches(), is_cut_later)) return;
     const Result<log::CompactionNeed> need = slot.ref->compaction().need(clock_.now());
     if (!need.ok()) {
       (void)faults_.judge_error(slot, need.error(), "looking at what is dirty");
