@@ -55,6 +55,7 @@ void PartitionModel::keep_from(int64_t end) {
 void PartitionModel::recovered(int64_t start, int64_t end) {
   keep_from(end);
   cut_to(start, end);
+  deleted_below = std::min(deleted_below, end);
 }
 
 // Until the truncation is synced, a power cut may undo it.
