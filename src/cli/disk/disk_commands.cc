@@ -378,12 +378,33 @@ std::vector<std::string> notes_on_transactions(const log::RepairPlan& plan) {
                                 marker.offset.v));
   }
   for (const auto& [producer, offset] : plan.undecided) {
-    notes.push_back(
-        fmt::format("check the transaction of producer {} at offset {}: if its marker is lost, "
-                    "it gets the outcome of that producer's next transaction",
-                    producer.v, offset.v));
+    notes.push_back(fmt::format("the outcome of the transaction of producer {} at offset {} is not known",
+                                producer.v, offset.v));
   }
   return notes;
+}
+
+Result<log::TxnDecisions> decisions_of(const DiskRepair& options) {
+  log::TxnDecisions decisions;
+  for (const int64_t offset : options.commit) decisions[Offset(offset)] = true;
+  for (const int64_t offset : options.abort) {
+    if (decisions.emplace(Offset(offset), false).first->second)
+      return Error(ErrorCode::invalid_argument,
+                   fmt::format("both --commit and --abort name offset {}", offset));
+  }
+  return decisions;
+}
+
+Error ask_for_decisions(const log::RepairPlan& plan) {
+  std::vector<int64_t> offsets;
+  for (const log::UndecidedTxn& txn : plan.undecided) offsets.push_back(txn.offset.v);
+  return Error(
+      ErrorCode::invalid_argument,
+      fmt::format(
+          "nothing was changed, because the transactions at these offsets may have lost their markers: {0}. "
+          "Name each offset with --commit or --abort. No .txnindex file lists them as aborted, so if they "
+          "had ended and no such file was lost or deleted, use --commit {0}",
+          fmt::join(offsets, ",")));
 }
 
 std::string text_of_loss(const log::Loss& loss) {
@@ -415,7 +436,9 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
   TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path, !options.dry_run));
   const log::RepairMode mode =
       options.drop_from_damage ? log::RepairMode::drop_from_damage : log::RepairMode::skip_damaged;
-  TRY_ASSIGN(const log::RepairPlan plan, log::plan_repair(disk, place.path, mode, place.check));
+  TRY_ASSIGN(const log::TxnDecisions decisions, decisions_of(options));
+  TRY_ASSIGN(const log::RepairPlan plan, log::plan_repair(disk, place.path, mode, place.check, decisions));
+  if (!options.dry_run && !plan.undecided.empty()) return ask_for_decisions(plan);
   if (output == Output::json) {
     Json j = Json::object();
     Json losses = Json::array();
@@ -444,9 +467,10 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
                        options.dry_run ? "would be kept" : "are kept", place.path);
   }
   if (options.dry_run || plan.losses.empty()) return ExitCode::ok;
+  if (!plan.undecided.empty()) return ask_for_decisions(plan);
   TRY(confirm(options.yes, "removing records from " + place.path));
   TRY(log::carry_out(disk, plan));
-  TRY(log::record_end(disk, place.data_directory, place.key, plan.log_end()));
+  TRY(log::record_end(disk, place.data_directory, place.key, plan.log_end(), plan.start));
   return ExitCode::ok;
 }
 

@@ -24,6 +24,8 @@ struct DiskRepair {
   std::string path;  // a partition's directory
   bool drop_from_damage = false;
   bool skip_damaged = false;
+  std::vector<int64_t> commit;  // offsets of transactions whose outcome is not known
+  std::vector<int64_t> abort;
   bool dry_run = false;
   bool yes = false;
 };

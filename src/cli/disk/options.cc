@@ -72,6 +72,14 @@ void add_disk(CommandTable& table) {
     c->add_flag("--drop-from-damage", o.drop_from_damage, "Truncate the log at the first damage");
     c->add_flag("--skip-damaged", o.skip_damaged,
                 "Remove only the damaged parts; this leaves gaps in the offsets");
+    c->add_option("--commit", o.commit, "Transactions of unknown outcome that count as committed")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->type_name("OFFSET,...");
+    c->add_option("--abort", o.abort, "Transactions of unknown outcome that count as aborted")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->type_name("OFFSET,...");
     c->add_flag("--dry-run", o.dry_run, "Only show what would be lost");
     add_yes(c, o.yes);
     table.add_output(c);

@@ -15,36 +15,42 @@ namespace {
 
 class MarkerSearch {
  public:
-  MarkerSearch(io::Disk& disk, RepairPlan& plan) : disk_(disk), plan_(plan) {
-    for (const Loss& loss : plan.losses) {
-      if (loss.from >= plan.end) {
-        gaps_.push_back({plan.end, Offset(INT64_MAX), plan.end});
-        break;
-      }
-      if (loss.from < loss.to) gaps_.push_back({loss.from, loss.to, loss.from});
-    }
-  }
+  MarkerSearch(io::Disk& disk, TxnDecisions decisions, RepairPlan& plan)
+      : disk_(disk), decisions_(std::move(decisions)), plan_(plan) {}
 
-  Status run(Offset recovery_point) {
+  Status run(Offset recovery_point, const std::vector<Loss>& damage) {
     TRY(read_evidence(recovery_point));
+    for (const Loss& loss : damage) {
+      gaps_.push_back({.from = loss.from,
+                       .to = loss.to,
+                       .free = loss.from,
+                       .may_hide_marker = loss.from < loss.to && !is_one_data_batch(loss),
+                       .indexed = loss.bytes > 0 && last_abort_in_[loss.path] >= loss.to});
+    }
     const std::vector<Offset>& bases = plan_.segments;
-    for (size_t i = 0; i < bases.size() && bases[i] < plan_.end; ++i) {
+    for (size_t i = 0; i < bases.size(); ++i) {
       const Offset limit = i + 1 < bases.size() ? bases[i + 1] : Offset(INT64_MAX);
-      TRY(walk_segment(disk_, io::join_path(plan_.directory, file_name(bases[i], FileKind::log)), bases[i],
-                       limit, [this](const WalkedBatch& batch) { add(batch); }));
+      TRY(walk_segment(disk_, segment_path(bases[i]), bases[i], limit,
+                       [this](const WalkedBatch& batch) { add(batch); }));
     }
     for (const auto& [producer, runs] : open_) decide(runs, Outcome::open, Offset(INT64_MAX));
     std::ranges::sort(plan_.markers, {}, &RestoredMarker::offset);
-    return status_;
+    std::ranges::sort(plan_.undecided, {}, &UndecidedTxn::offset);
+    if (decisions_.empty()) return status_;
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("no transaction with an unknown outcome is listed at offset {}",
+                             decisions_.begin()->first.v));
   }
 
  private:
-  enum class Outcome : uint8_t { open, committed, aborted };
+  enum class Outcome : uint8_t { open, committed, aborted, unknown };
 
   struct Gap {
     Offset from;
     Offset to;
-    Offset free;           // the offsets before it have restored markers
+    Offset free;  // the offsets before it have restored markers
+    bool may_hide_marker = false;
+    bool indexed = false;  // an abort marker in the gap would have an entry in `aborted_`
     LeaderEpoch epoch{0};  // of the batch before the gap
   };
 
@@ -52,22 +58,20 @@ class MarkerSearch {
   // first of these batches stands for the whole run.
   using Run = BatchHeader;
 
-  // A file that cannot be used is skipped. If an index is damaged, nothing is known to be committed.
+  // A file that cannot be used is skipped, and proves nothing.
   Status read_evidence(Offset recovery_point) {
     TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk_.list(plan_.directory));
-    bool indexes_intact = true;
     for (const io::DirectoryEntry& entry : entries) {
       const std::optional<FileName> name = parse_file_name(entry.name);
       if (!name || name->stage != FileStage::live) continue;
       if (name->kind == FileKind::txn_index) {
-        indexes_intact &= read_index(entry.name, name->offset).ok();
+        (void)read_index(entry.name, name->offset);
       } else if (name->kind == FileKind::snapshot && name->offset > snapshot_at_ &&
                  name->offset <= recovery_point) {
         const Result<Bytes> content = read(entry.name);
         if (content && snapshot_.load_snapshot(*content, 0)) snapshot_at_ = name->offset;
       }
     }
-    if (!indexes_intact) snapshot_at_ = Offset(0);
     if (const Result<Bytes> content = read(kEpochCheckpointName)) {
       if (Result<EpochCache> parsed = EpochCache::parse(as_text(*content))) epochs_ = std::move(*parsed);
     }
@@ -78,11 +82,27 @@ class MarkerSearch {
     return disk_.read_file(io::join_path(plan_.directory, name), kSnapshotBytesMax);
   }
 
+  std::string segment_path(Offset base) const {
+    return io::join_path(plan_.directory, file_name(base, FileKind::log));
+  }
+
+  // The usual damage: the length and the offsets in the header still match the gap, and the checksum does not.
+  bool is_one_data_batch(const Loss& loss) const {
+    if (loss.bytes < record::kBatchHeaderSize || loss.bytes == record::build_marker({}, 0).size())
+      return false;
+    const Result<std::shared_ptr<io::File>> file = disk_.open(loss.path, io::OpenMode::read);
+    Bytes header(record::kBatchHeaderSize);
+    if (!file || !(*file)->read_at(loss.position, header)) return false;
+    const Result<BatchHeader> batch = BatchHeader::decode(header);
+    return batch && batch->size == loss.bytes && loss.from + batch->last_offset_delta + 1 == loss.to;
+  }
+
   Status read_index(const std::string& name, Offset base) {
     TRY_ASSIGN(const Bytes content, read(name));
     TRY_ASSIGN(const TxnIndex index, TxnIndex::parse(content, base));
     for (const AbortedTxn& txn : index.entries())
       aborted_[txn.producer_id][txn.last_offset] = txn.first_offset;
+    if (!index.empty()) last_abort_in_[segment_path(base)] = index.entries().back().last_offset;
     return {};
   }
 
@@ -93,8 +113,7 @@ class MarkerSearch {
 
   void add(const WalkedBatch& batch) {
     const BatchHeader& header = batch.header;
-    if (header.base_offset >= plan_.end) return;
-    if (const auto next = gaps_between(header.base_offset, plan_.end); !next.empty())
+    if (const auto next = gaps_between(header.base_offset, Offset(INT64_MAX)); !next.empty())
       next.front().epoch = header.leader_epoch;
     const Result<record::BatchView> view = record::BatchView::parse(batch.bytes);
     if (!view || !header.is_transactional() || view->record_count() == 0) return;
@@ -108,47 +127,56 @@ class MarkerSearch {
     }
   }
 
-  // A run needs a marker of its own only if its outcome differs from that of the run or marker after it.
-  void decide(const std::vector<Run>& runs, Outcome next, Offset next_offset) {
-    for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
+  // A run needs a marker of its own only if its outcome differs from that of the run or marker that will follow it.
+  // The operator's answers prove nothing about other runs, so that they do not change the list of questions.
+  void decide(const std::vector<Run>& runs, Outcome proven, Offset next_offset) {
+    Outcome without_marker = next_offset < plan_.end ? proven : Outcome::open;
+    for (auto run = runs.rbegin(); run != runs.rend(); next_offset = (run++)->base_offset) {
       const std::span<Gap> gaps = gaps_between(run->base_offset, next_offset);
-      next_offset = run->base_offset;
-      if (gaps.empty()) continue;
-      const std::optional<Outcome> outcome = outcome_of(*run, next, gaps.back().to);
-      if (!outcome) {
-        plan_.undecided.emplace_back(run->producer_id, run->base_offset);
-      } else if (*outcome != next) {
-        restore(*run, *outcome, gaps);
-        next = *outcome;
-      }
+      const bool is_same = continues_after(*run, gaps);
+      if (!is_same) proven = outcome_of(*run, gaps, proven, next_offset);
+      if (run->base_offset >= plan_.end || (is_same && next_offset < plan_.end)) continue;
+      const Outcome outcome = proven == Outcome::unknown ? take_decision(*run) : proven;
+      if (outcome != Outcome::unknown && outcome != without_marker) restore(*run, outcome, gaps);
+      without_marker = outcome;
     }
   }
 
-  // Offsets that no damaged bytes account for may have been in a segment that is gone together with its index.
-  bool may_lack_segment(Offset after, Offset before) const {
-    Offset damaged_end = kNoOffset;
-    for (const Loss& loss : plan_.losses) {
-      if (loss.bytes == 0 && loss.from != damaged_end && loss.from > after && loss.from < before) return true;
-      damaged_end = loss.to;
-    }
-    return false;
+  bool is_open_in_snapshot(const Run& run) const {
+    const ProducerEntry* producer = snapshot_.find(run.producer_id);
+    return producer != nullptr && producer->in_transaction() && producer->txn_first_offset <= run.base_offset;
   }
 
-  std::optional<Outcome> outcome_of(const Run& run, Outcome next, Offset gaps_end) {
+  // Whether it is certain that the run's marker was in none of `gaps`.
+  bool continues_after(const Run& run, std::span<const Gap> gaps) const {
+    return std::ranges::none_of(gaps, &Gap::may_hide_marker) ||
+           (is_open_in_snapshot(run) && gaps.back().to <= snapshot_at_);
+  }
+
+  // `gaps` lie between the run and its producer's next run or marker, whose outcome is `next`.
+  Outcome outcome_of(const Run& run, std::span<const Gap> gaps, Outcome next, Offset next_offset) {
     const std::map<Offset, Offset>& aborts = aborted_[run.producer_id];
     const auto abort = aborts.lower_bound(run.base_offset);
     if (abort != aborts.end() && abort->second <= run.base_offset) return Outcome::aborted;
-    const bool index_lost = abort == aborts.end() && next == Outcome::aborted;
-    if (index_lost || may_lack_segment(run.base_offset, gaps_end) || snapshot_at_ <= run.base_offset)
-      return std::nullopt;
-    const ProducerEntry* producer = snapshot_.find(run.producer_id);
-    if (producer == nullptr || !producer->in_transaction() || producer->txn_first_offset > run.base_offset)
-      return Outcome::committed;
-    return gaps_end <= snapshot_at_ ? std::optional(next) : std::nullopt;
+    if (std::ranges::any_of(gaps, [](const Gap& g) { return g.may_hide_marker && !g.indexed; }))
+      return Outcome::unknown;
+    // The run has lost no abort marker. Either it has lost a commit marker, or it continues after the gaps.
+    const bool has_ended =
+        next == Outcome::open && snapshot_at_ > run.base_offset && !is_open_in_snapshot(run);
+    const bool another_began = abort != aborts.end() && abort->second <= next_offset;
+    return has_ended || another_began || next == Outcome::committed ? Outcome::committed : Outcome::unknown;
+  }
+
+  Outcome take_decision(const Run& run) {
+    if (const auto decision = decisions_.extract(run.base_offset))
+      return decision.mapped() ? Outcome::committed : Outcome::aborted;
+    plan_.undecided.push_back({run.producer_id, run.base_offset});
+    return Outcome::unknown;
   }
 
   void restore(const Run& run, Outcome outcome, std::span<Gap> gaps) {
-    const auto gap = std::ranges::find_if(gaps, [](const Gap& g) { return g.free < g.to; });
+    const auto gap =
+        std::ranges::find_if(gaps, [this](const Gap& g) { return g.free < g.to || g.from >= plan_.end; });
     if (gap == gaps.end()) {
       status_ = Error(ErrorCode::corrupt, fmt::format("{}: no offset is free for the lost marker of the "
                                                       "transaction at offset {}; use --drop-from-damage",
@@ -157,8 +185,8 @@ class MarkerSearch {
     }
     const Offset offset = gap->free;
     ++gap->free;
-    const LeaderEpoch epoch =
-        offset < plan_.end ? std::max(gap->epoch, epochs_.epoch_of(offset)) : gap->epoch;
+    LeaderEpoch epoch = std::ranges::max_element(gaps.begin(), gap + 1, {}, &Gap::epoch)->epoch;
+    if (offset < plan_.end) epoch = std::max(epoch, epochs_.epoch_of(offset));
     plan_.markers.push_back({offset,
                              epoch,
                              run.max_timestamp,
@@ -166,10 +194,12 @@ class MarkerSearch {
   }
 
   io::Disk& disk_;
+  TxnDecisions decisions_;  // those that were not used yet
   RepairPlan& plan_;
   std::vector<Gap> gaps_;  // ascending
   std::map<ProducerId, std::map<Offset, Offset>>
-      aborted_;  // the first offset of each transaction, by its marker
+      aborted_;                                  // the first offset of each transaction, by its marker
+  std::map<std::string, Offset> last_abort_in_;  // by the path of the segment
   ProducerState snapshot_;
   Offset snapshot_at_{0};
   EpochCache epochs_;
@@ -179,8 +209,9 @@ class MarkerSearch {
 
 }  // namespace
 
-Status find_lost_markers(io::Disk& disk, Offset recovery_point, RepairPlan& plan) {
-  return MarkerSearch(disk, plan).run(recovery_point);
+Status find_lost_markers(io::Disk& disk, Offset recovery_point, const std::vector<Loss>& damage,
+                         const TxnDecisions& decisions, RepairPlan& plan) {
+  return MarkerSearch(disk, decisions, plan).run(recovery_point, damage);
 }
 
 }  // namespace millrace::log

@@ -63,7 +63,6 @@ Status copy_bytes(const io::File& source, uint64_t from, uint64_t to, io::File& 
 Status remove_indexes(io::Disk& disk, const std::string& directory, Offset base) {
   TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::offset_index))));
   TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::time_index))));
-
   return {};
 }
 
@@ -152,103 +151,120 @@ Status cut_epochs(io::Disk& disk, const std::string& directory, Offset end) {
   return disk.replace_file(path, as_bytes(epochs->encode()));
 }
 
+/// What a walk over all segments has found.
+struct Survey {
+  std::vector<Loss> damage;           // ascending: damaged bytes, and offsets between segments
+  std::vector<Loss> from_damage_on;   // everything from the first damaged byte on
+  std::optional<Loss> first_missing;  // of the offsets between segments
+  std::vector<std::pair<std::string, uint64_t>> zeros;
+  Offset end;  // of the last intact batch
+};
+
+Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Names& names,
+                               const PartitionCheck& check) {
+  Survey out;
+  out.end = plan.start;
+  for (size_t i = 0; i < names.segments.size(); ++i) {
+    const Offset base = names.segments[i];
+    const std::string path = io::join_path(plan.directory, file_name(base, FileKind::log));
+    const bool last = i + 1 == names.segments.size();
+    const Offset limit = last ? Offset(INT64_MAX) : names.segments[i + 1];
+    TRY_ASSIGN(SegmentWalk walk, walk_segment(disk, path, base, limit, nullptr));
+    out.end = walk.end;
+    const bool ends_intact = walk.damaged.empty() || walk.damaged.back().next != kNoOffset;
+    if (!walk.damaged.empty() &&
+        is_written_ahead(walk.damaged.front(), check, last ? std::nullopt : std::optional(limit))) {
+      out.zeros.emplace_back(path, walk.damaged.front().position);
+      walk.damaged.clear();
+    }
+    if (!out.from_damage_on.empty()) {
+      out.from_damage_on.push_back(
+          {path, 0, walk.file_bytes, base, std::max(walk.end, base), "lies behind the damage"});
+    } else if (!walk.damaged.empty()) {
+      const DamagedSpan& first = walk.damaged.front();
+      out.from_damage_on.push_back({path, first.position, walk.file_bytes - first.position, first.expected,
+                                    std::max(walk.end, first.expected), first.what});
+    }
+    for (const DamagedSpan& span : walk.damaged) {
+      const Offset to = span.next != kNoOffset ? span.next : last ? span.expected : limit;
+      out.damage.push_back(
+          {path, span.position, span.bytes, span.expected, std::max(to, span.expected), span.what});
+    }
+    if (!last && ends_intact && std::max(walk.end, plan.start) < limit &&
+        !given_up(names.lost, walk.end, limit)) {
+      out.damage.push_back({path, walk.file_bytes, 0, walk.end, limit, "is in no segment"});
+      if (out.from_damage_on.empty() && !out.first_missing) out.first_missing = out.damage.back();
+    }
+  }
+  return out;
+}
+
+/// Adds the offsets below `reached` that were durable once and do not exist any more.
+void add_lost_tail(std::vector<Loss>& losses, Offset end, Offset reached) {
+  for (const Loss& loss : losses) end = std::max(end, loss.to);
+  if (reached > end) losses.push_back({"", 0, 0, end, reached, "was durable and is not there"});
+}
+
 }  // namespace
 
 Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, RepairMode mode,
-                               const PartitionCheck& check) {
+                               const PartitionCheck& check, const TxnDecisions& decisions) {
   TRY_ASSIGN(const Names names, names_in(disk, directory));
+  const Offset recorded_start = check.log_start.value_or(Offset(0));
   RepairPlan plan;
   plan.directory = directory;
   plan.mode = mode;
   plan.segments = names.segments;
-  plan.start = std::max(check.log_start.value_or(Offset(0)),
-                        names.segments.empty() ? Offset(0) : names.segments.front());
-  Offset end = names.segments.empty() ? plan.start : names.segments.front();
-  bool dropping = false;
-  std::vector<Loss> missing;  // between two segments
-  for (size_t i = 0; i < names.segments.size(); ++i) {
-    const std::string path = io::join_path(directory, file_name(names.segments[i], FileKind::log));
-    const bool last = i + 1 == names.segments.size();
-    const Offset limit = last ? Offset(INT64_MAX) : names.segments[i + 1];
-    if (dropping) {  // the whole segment is given up
-      TRY_ASSIGN(const SegmentWalk walk, walk_segment(disk, path, names.segments[i], limit, nullptr));
-      plan.losses.push_back({path, 0, walk.file_bytes, names.segments[i],
-                             std::max(walk.end, names.segments[i]), "lies behind the damage"});
-      continue;
-    }
-    TRY_ASSIGN(const SegmentWalk walk, walk_segment(disk, path, names.segments[i], limit, nullptr));
-    const bool zeros = !walk.damaged.empty() && is_written_ahead(walk.damaged.front(), check,
-                                                                 last ? std::nullopt : std::optional(limit));
-    if (zeros) plan.zeros.emplace_back(path, walk.damaged.front().position);
-    const bool ends_intact = walk.damaged.empty() || walk.damaged.back().next != kNoOffset;
-    if (!last && ends_intact && std::max(walk.end, plan.start) < limit &&
-        !given_up(names.lost, walk.end, limit))
-      missing.push_back({path, walk.file_bytes, 0, walk.end, limit, "is in no segment"});
-    if (walk.damaged.empty() || zeros) {
-      end = walk.end;
-      continue;
-    }
-    if (mode == RepairMode::drop_from_damage) {
-      const DamagedSpan& first = walk.damaged.front();
-      plan.losses.push_back({path, first.position, walk.file_bytes - first.position, first.expected,
-                             std::max(walk.end, first.expected), first.what});
-      end = first.expected;
-      dropping = true;
-      continue;
-    }
-    for (const DamagedSpan& span : walk.damaged) {
-      Offset to = span.next != kNoOffset ? span.next : limit;
-      if (to == Offset(INT64_MAX)) to = span.expected;
-      plan.losses.push_back(
-          {path, span.position, span.bytes, span.expected, std::max(to, span.expected), span.what});
-    }
-    end = walk.end;
-  }
-  // Offsets that were durable once and do not exist any more.
-  Offset reached = std::max(check.recovery_point, check.durable_end);
-  if (dropping) {
-    for (const Loss& loss : plan.losses) reached = std::max(reached, loss.to);
-    Offset covered = plan.losses.front().from;
-    for (Loss& loss : plan.losses) covered = std::max(covered, loss.to);
-    if (reached > covered)
-      plan.losses.push_back({"", 0, 0, covered, reached, "was durable and is not there"});
-  } else if (reached > end) {
-    plan.losses.push_back({"", 0, 0, end, reached, "was durable and is not there"});
-  }
-  // Kafka's compaction leaves such gaps, too, so they are no reason to drop the records after them.
+  plan.start = names.segments.empty() ? recorded_start : std::max(recorded_start, names.segments.front());
+  TRY_ASSIGN(Survey survey, survey_segments(disk, plan, names, check));
+  const Offset reached = std::max(check.recovery_point, check.durable_end);
+  add_lost_tail(survey.damage, survey.end, reached);
+  plan.zeros = std::move(survey.zeros);
+  plan.end = survey.end;
   if (mode == RepairMode::skip_damaged) {
-    plan.losses.insert(plan.losses.end(), missing.begin(), missing.end());
-    std::ranges::stable_sort(plan.losses, {}, &Loss::from);
-  } else if (plan.losses.empty() && !missing.empty()) {
+    plan.losses = survey.damage;
+  } else if (survey.first_missing) {
+    // Kafka's compaction leaves such gaps, too, so they are no reason to drop the records after them.
     return Error(
         ErrorCode::invalid_argument,
-        fmt::format("offsets {} to {} are in no segment, but no batch is damaged: use --skip-damaged",
-                    missing.front().from.v, missing.front().to.v - 1));
+        fmt::format(
+            "offsets {} to {} are in no segment, and no batch before them is damaged: use --skip-damaged",
+            survey.first_missing->from.v, survey.first_missing->to.v - 1));
+  } else {
+    plan.losses = std::move(survey.from_damage_on);
+    if (!plan.losses.empty()) plan.end = plan.losses.front().from;
+    add_lost_tail(plan.losses, plan.end, reached);
   }
-  plan.end = end;
-  if (!plan.losses.empty()) TRY(find_lost_markers(disk, check.recovery_point, plan));
+  if (!plan.losses.empty())
+    TRY(find_lost_markers(disk, check.recovery_point, survey.damage, decisions, plan));
+  if (check.log_start_exact && recorded_start < plan.start)
+    plan.losses.insert(plan.losses.begin(), {"", 0, 0, recorded_start, plan.start, "is in no segment"});
   return plan;
 }
 
 Status carry_out(io::Disk& disk, const RepairPlan& plan) {
+  if (!plan.undecided.empty())
+    return Error(ErrorCode::invalid_argument, "the outcome of a transaction is not known");
   for (const Loss& loss : plan.losses) {
-    if (!loss.path.empty() && (loss.bytes > 0 || loss.from < loss.to))
-      TRY(keep_aside(disk, plan.directory, loss));
+    if (loss.bytes > 0) TRY(keep_aside(disk, plan.directory, loss));
   }
   TRY(disk.sync_directory(plan.directory));
   // The next start would not cut them, because the recovery point will be above them.
   for (const auto& [path, position] : plan.zeros) TRY(cut_file(disk, path, position));
-  // Last segments first: after an interrupted drop the log ends at a segment boundary.
-  for (auto base = plan.segments.rbegin(); base != plan.segments.rend(); ++base) {
-    const std::string path = io::join_path(plan.directory, file_name(*base, FileKind::log));
+  // After an interrupted drop the log must end at a segment boundary, so it begins with the last segment. A skip
+  // begins with the first, because a restored marker must be on disk before later gaps stop counting as damage.
+  const bool drop = plan.mode == RepairMode::drop_from_damage;
+  std::vector<Offset> in_order = plan.segments;
+  if (drop) std::ranges::reverse(in_order);
+  for (const Offset base : in_order) {
+    const std::string path = io::join_path(plan.directory, file_name(base, FileKind::log));
     std::vector<Loss> here;
     for (const Loss& loss : plan.losses) {
       if (loss.path == path) here.push_back(loss);
     }
     if (here.empty()) continue;
-    const bool drop = plan.mode == RepairMode::drop_from_damage;
-    TRY(remove_indexes(disk, plan.directory, *base));
-    if (drop && here.front().position == 0 && *base != plan.segments.front()) {
+    TRY(remove_indexes(disk, plan.directory, base));
+    if (drop && here.front().position == 0 && base != plan.segments.front()) {
       TRY(disk.remove(path));
     } else if (drop) {
       TRY(cut_file(disk, path, here.front().position));
@@ -256,9 +272,11 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
       TRY(rewrite_without(disk, plan, path, here));
     }
     TRY(disk.sync_directory(plan.directory));
+    // An empty .lost file accepts a gap between segments, so it must follow the markers in that gap.
+    if (const Loss& last = here.back(); last.bytes == 0 && last.from < last.to)
+      TRY(keep_aside(disk, plan.directory, last));
   }
   TRY_ASSIGN(const Names names, names_in(disk, plan.directory));
-
   for (const Offset base : names.segments) {
     const std::string path = io::join_path(plan.directory, file_name(base, FileKind::log));
     TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
@@ -267,12 +285,15 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     TRY(file->sync());  // the end is about to be recorded as durable
   }
   // Later snapshots describe batches and markers that the log no longer has in these places.
-  const Offset unchanged_end = plan.losses.empty() ? plan.end : std::min(plan.end, plan.losses.front().from);
+  Offset unchanged_end = plan.end;
+  for (const Loss& loss : plan.losses) {
+    if (loss.to > plan.start) unchanged_end = std::min(unchanged_end, loss.from);
+  }
   for (const Offset snapshot : names.snapshots) {
     if (snapshot > unchanged_end)
       TRY(disk.remove(io::join_path(plan.directory, file_name(snapshot, FileKind::snapshot))));
   }
-  if (!names.txn_indexes.empty()) TRY(rebuild_txn_indexes(disk, plan, names));
+  if (!names.txn_indexes.empty() || !plan.markers.empty()) TRY(rebuild_txn_indexes(disk, plan, names));
   TRY(cut_epochs(disk, plan.directory, plan.end));
   return disk.sync_directory(plan.directory);
 }
@@ -297,11 +318,10 @@ Status leave_manifest(io::Disk& disk, const std::string& data_directory, const T
 }  // namespace
 
 Status record_end(io::Disk& disk, const std::string& data_directory, const PartitionKey& key,
-                  std::optional<Offset> end) {
+                  std::optional<Offset> end, Offset start) {
   TRY(leave_manifest(disk, data_directory, key.name));
   const std::string commit_path = io::join_path(data_directory, kCommitFileName);
   std::optional<CommitFile::Replayed> known;
-  std::optional<Offset> start;
   if (key.topic_id) {
     const Result<Bytes> content = disk.read_file(commit_path, kRepairFileBytesMax);
     if (!content && content.code() != ErrorCode::not_found) return content.error();
@@ -317,7 +337,7 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
     }
     // The first segments may be gone for good: from now on only the checkpoint has the log start.
     if (const auto it = known->starts.find(commit_key); it != known->starts.end()) {
-      start = it->second;
+      start = std::max(start, it->second);
       known->starts.erase(it);
     }
   }
@@ -336,8 +356,8 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
       checkpoint->erase(it);
     } else if (name == kRecoveryPointCheckpoint) {
       (*checkpoint)[key.name] = *end;
-    } else if (name == kLogStartCheckpoint && start) {
-      (*checkpoint)[key.name] = std::min(*end, *start);
+    } else if (name == kLogStartCheckpoint && start > Offset(0)) {
+      (*checkpoint)[key.name] = std::min(*end, start);
     } else {
       if (it == checkpoint->end() || it->second <= *end) continue;
       it->second = *end;

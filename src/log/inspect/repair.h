@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,6 +41,15 @@ struct RestoredMarker {
   record::EndTransactionMarker content;
 };
 
+/// A transaction that may have lost its marker, and whose outcome no file proves.
+struct UndecidedTxn {
+  ProducerId producer;
+  Offset offset;  // of its first batch before the damage
+};
+
+/// The operator's answers for undecided transactions, by UndecidedTxn::offset. True means committed.
+using TxnDecisions = std::map<Offset, bool>;
+
 struct RepairPlan {
   std::string directory;
   RepairMode mode = RepairMode::drop_from_damage;
@@ -49,8 +59,7 @@ struct RepairPlan {
   std::vector<Offset> segments;                         // base offsets before the repair
   std::vector<std::pair<std::string, uint64_t>> zeros;  // written ahead: path of the segment, and position
   std::vector<RestoredMarker> markers;                  // ascending
-  /// Transactions that may have lost a marker of unknown outcome: the producer, and an offset of its records.
-  std::vector<std::pair<ProducerId, Offset>> undecided;
+  std::vector<UndecidedTxn> undecided;  // ascending; the plan cannot be carried out unless this is empty
 
   /// After the repair.
   Offset log_end() const { return markers.empty() ? end : std::max(end, markers.back().offset + 1); }
@@ -60,10 +69,10 @@ struct RepairPlan {
 /// recovery point and durable end (the end of the synced records) from the files of the data directory.
 /// Errors: not_found, io_error, invalid_argument (the other mode is needed), those of find_lost_markers().
 Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, RepairMode mode,
-                               const PartitionCheck& check);
+                               const PartitionCheck& check, const TxnDecisions& decisions = {});
 /// Carries out the plan: saves the removed bytes in .lost files beside the segments, cuts the segments, and
 /// removes or rebuilds files that were derived from these bytes (indexes, later snapshots, leader epochs). Errors:
-/// io_error, no_space.
+/// io_error, no_space, invalid_argument (the plan has undecided transactions; nothing is changed).
 Status carry_out(io::Disk& disk, const RepairPlan& plan);
 
 /// Identifies a partition in the files of its data directory.
@@ -73,9 +82,9 @@ struct PartitionKey {
 };
 /// Records in the checkpoints and the commit file (commit_file.h) of `data_directory` that the partition ends
 /// at `end` and is durable up to there. If `end` is nullopt, removes the partition from these files, so that
-/// the whole partition is recovered.
+/// the whole partition is recovered. The recorded log start is raised to `start`.
 Status record_end(io::Disk& disk, const std::string& data_directory, const PartitionKey& key,
-                  std::optional<Offset> end);
+                  std::optional<Offset> end, Offset start = Offset(0));
 
 /// Sets the durable end of a partition in the commit file of `data_directory`, if that file exists. The whole
 /// partition is still recovered at the next start, but anything missing below `end` then counts as damaged or

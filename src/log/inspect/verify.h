@@ -97,6 +97,7 @@ struct PartitionCheck {
   Offset recovery_point{0};         // from the checkpoint
   Offset durable_end{0};            // from the commit file
   std::optional<Offset> log_start;  // from the checkpoint
+  bool log_start_exact = false;     // retention cannot have gone beyond it: a later first segment is damage
   std::optional<Uuid> topic_id;     // from the cluster metadata
   bool holes_are_damage = false;    // the cluster metadata say that the topic is not compacted
   std::set<Offset> buffered;        // segments whose last bytes may be only in the tail buffer

@@ -209,6 +209,7 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
   }
   if (const auto it = directory.log_starts.find(key); it != directory.log_starts.end())
     check.log_start = it->second;
+  check.log_start_exact = check.clean && check.log_start;
   if (partition.topic_id) {
     const auto it = directory.durable_ends.find({*partition.topic_id, partition.partition});
     if (it != directory.durable_ends.end()) check.durable_end = it->second;
@@ -216,7 +217,10 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
     if (cap != directory.recovery_caps.end() && cap->second >= Offset(0))
       check.recovery_point = std::min(check.recovery_point, cap->second);
     const auto start = directory.recorded_starts.find({*partition.topic_id, partition.partition});
-    if (start != directory.recorded_starts.end()) check.log_start = start->second;
+    if (start != directory.recorded_starts.end()) {
+      check.log_start = start->second;
+      check.log_start_exact = std::max(check.durable_end, check.recovery_point) > Offset(0);
+    }
   }
   const std::string name = partition_directory_name(key.topic, key.partition);
   if (const auto it = directory.buffered.find(name); it != directory.buffered.end())
