@@ -73,15 +73,21 @@ Result<MetaProperties> parse_meta_properties(std::string_view text) {
   return meta;
 }
 
-bool has_only_meta_properties(io::Disk& disk, const std::string& path) {
-  if (disk.exists(io::join_path(path, kCommitFileName)) ||
-      disk.exists(io::join_path(path, kTopicIdCheckpoint)))
-    return false;
+bool was_emptied(io::Disk& disk, const std::string& path) {
+  const auto has = [&](std::string_view name) { return disk.exists(io::join_path(path, name)); };
+  if (has(kCommitFileName)) return false;
   const Result<std::vector<io::DirectoryEntry>> entries = disk.list(path);
-  return entries.ok() && std::ranges::none_of(*entries, [](const io::DirectoryEntry& entry) {
-           return entry.name == kCommitFileName ||
-                  (entry.is_directory && parse_partition_directory(entry.name));
-         });
+  if (!entries || std::ranges::count(*entries, kCommitFileName, &io::DirectoryEntry::name) > 0) return false;
+  const bool has_partitions = std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) {
+    const std::optional<PartitionName> name = parse_partition_directory(entry.name);
+    return entry.is_directory && name && name->topic != kMetadataTopicName;
+  });
+  // A directory of Kafka has recovery points, but neither a commit file nor topic ids.
+  if (!has(kTopicIdCheckpoint)) return !has_partitions || !has(kRecoveryPointCheckpoint);
+  if (has_partitions || has(kRecoveryPointCheckpoint)) return false;
+  const Result<Bytes> content = read_checked_file(disk, io::join_path(path, kTopicIdCheckpoint));
+  const Result<TopicIdCheckpoint> listed = content ? parse_topic_ids(as_text(*content)) : content.error();
+  return listed && !listed->empty();
 }
 
 DataDirectory::DataDirectory(io::Disk& disk, Params params, Trace trace)
@@ -169,7 +175,7 @@ Status DataDirectory::load() {
                              params_.node_id.v));
   }
   // With its old id, its replicas would count as complete although they are gone.
-  if (params_.renew_if_emptied && !meta_.cluster_id.empty() && has_only_meta_properties(disk_, path_)) {
+  if (params_.renew_if_emptied && !meta_.cluster_id.empty() && was_emptied(disk_, path_)) {
     is_new_ = true;
     meta_.directory_id = params_.new_directory_id;
     return {};

@@ -37,8 +37,8 @@ std::optional<BrokerEpoch> marker_broker_epoch(std::string_view json);
 
 std::string encode_meta_properties(const MetaProperties& meta);
 Result<MetaProperties> parse_meta_properties(std::string_view text);
-/// Whether a data directory has neither partitions nor the files that every start creates. Blocks.
-bool has_only_meta_properties(io::Disk& disk, const std::string& path);
+/// Whether a data directory has lost the files that would show which of its partitions are missing. Blocks.
+bool was_emptied(io::Disk& disk, const std::string& path);
 
 struct PartitionDirectory {
   std::string path;
@@ -65,7 +65,7 @@ class DataDirectory {
     BrokerId node_id = kNoBroker;
     Uuid new_directory_id;          // used if the directory is new
     bool create = true;             // create the directory and its meta.properties if absent
-    bool renew_if_emptied = false;  // a directory that has_only_meta_properties() gets `new_directory_id`
+    bool renew_if_emptied = false;  // a directory that was_emptied() gets `new_directory_id`
   };
 
   /// Checks the directory and, unless it is new, locks it. Writes nothing. Errors: already_exists (another

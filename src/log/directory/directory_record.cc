@@ -60,8 +60,7 @@ Status check_recorded_directories(io::Disk& disk, const std::string& record,
     });
   };
   const auto is_empty = [&](const std::string& path) {
-    return read_directory_id(disk, path).code() == ErrorCode::not_found ||
-           has_only_meta_properties(disk, path);
+    return read_directory_id(disk, path).code() == ErrorCode::not_found || was_emptied(disk, path);
   };
   for (const std::string& path : log_dirs) {
     if (disk.exists(io::join_path(path, kNewDirectoryMark))) continue;
@@ -85,8 +84,9 @@ Status check_recorded_directories(io::Disk& disk, const std::string& record,
         fmt::format("{0} {1}, but {2} says that {3} held data directory {4}. Its disk is probably not "
                     "mounted: mount it and start the node again. If the disk was replaced or emptied on "
                     "purpose, run `millrace disk accept-new {0}` first",
-                    path, empty ? "has no data" : "holds data directory " + id->to_string(), record,
-                    expected->first, expected->second.to_string()));
+                    path,
+                    empty ? "is empty or has lost its files" : "holds data directory " + id->to_string(),
+                    record, expected->first, expected->second.to_string()));
   }
   return {};
 }
