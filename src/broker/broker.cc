@@ -379,6 +379,26 @@ std::string Broker::health_problem() const {
   return text;
 }
 
+std::string Broker::offline_replicas() const {
+  constexpr size_t kNamedMax = 20;
+  const View& view = views_->newest();
+  std::vector<std::string> named;
+  size_t count = 0;
+  view.image->topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
+    for (int32_t i = 0; const meta::Partition& state : topic->partitions) {
+      const int32_t number = i++;
+      if (!contains(state.replicas, config_.node_id)) continue;
+      const PartitionRef* hosted = view.partition(topic->id, number);
+      if ((hosted == nullptr || (*hosted)->damaged()) && ++count <= kNamedMax)
+        named.push_back(fmt::format("{}-{}", name, number));
+    }
+  });
+  if (count == 0) return {};
+  return fmt::format("these replicas are missing or damaged on this broker, and its log says why: {}{}",
+                     fmt::join(named, ", "),
+                     count > kNamedMax ? fmt::format(" and {} more", count - kNamedMax) : "");
+}
+
 std::string Broker::refused_writes() const {
   return housekeeping_->refused_writes();
 }

@@ -12,7 +12,7 @@ from confluent_kafka.admin import AdminClient
 
 from lib.cluster_under_test import ADMIN
 from lib.harness import OWN_ENVIRONMENT, Reader, array, batch, eventually, i32, text
-from lib.site import PATIENCE, Site, back_up, back_up_stopped, offline, restore, restore_and_accept
+from lib.site import PATIENCE, Site, back_up, back_up_stopped, offline, reason, restore, restore_and_accept
 from lib.traffic import abort_hanging_transactions, read_committed
 
 pytestmark = pytest.mark.faults
@@ -167,20 +167,21 @@ def test_after_a_power_failure_without_fsync_the_longest_log_leads(folder):
     site.has_all("although the last leader has lost its page cache")
 
 
-@pytest.mark.parametrize("disk", ["first", "second"])
-def test_a_directory_that_was_emptied_except_for_meta_properties_does_not_lead(folder, disk):
+@pytest.mark.parametrize(
+    "disk, kept", [("first", "nothing"), ("second", "nothing"), ("second", "topic-id-*"), ("first", "[_q]*"), ("first", "[_qu]*")]
+)
+def test_a_directory_that_was_emptied_except_for_some_files_does_not_lead(folder, disk, kept):
     site = Site(folder, 1)
     _, node, *others = site.separate_roles()
     directory = node.directory if disk == "first" else node.folder / "second"
     node.own = [f"log.dirs={','.join(map(str, dict.fromkeys([node.directory, directory])))}"]
     site.up()
     site.write()
+    site.write("u")
     move_to_directory(node, directory)
     site.down(*others, node)
-    properties = (directory / "meta.properties").read_text()
-    shutil.rmtree(directory)
-    directory.mkdir()
-    (directory / "meta.properties").write_text(properties)
+    for path in set(directory.iterdir()) - {directory / "meta.properties", *directory.glob(kept)}:
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
     site.up(node)
     site.up()
     assert site.in_sync()
@@ -233,8 +234,9 @@ def test_a_repair_keeps_the_outcome_of_every_transaction(folder, mode):
             end += 12 + int.from_bytes(content[end + 8 : end + 12], "big")
         content[end - 2] ^= 1
         segment.write_bytes(content)
-        code, said = offline("disk", "repair", segment.parent, mode, "--yes")
-        assert code == 0 and "check the transaction" not in said, said
+        # No abort follows the last marker, so nothing proves that the index is complete up to there.
+        code, said = offline("disk", "repair", segment.parent, mode, "--yes", *["--commit=8"] * (damaged == 9))
+        assert code == 0, said
     code, said = offline("verify", "disk", node.directory)
     assert code == 0, said
     site.up()
@@ -263,10 +265,29 @@ def test_a_repair_of_missing_segments_guesses_no_commit(folder):
     for file in partition.glob(f"{1:020}.*"):
         file.unlink()
     assert "use --skip-damaged" in offline("disk", "repair", partition, "--drop-from-damage", "--yes")[1]
-    assert "check the transaction" in offline("disk", "repair", partition, "--skip-damaged", "--yes")[1]
+    repair = ["disk", "repair", partition, "--skip-damaged", "--yes"]
+    assert "may have lost their markers: 0." in offline(*repair)[1]
+    assert "is listed at offset 2" in offline(*repair, "--abort=0,2")[1]
+    assert offline(*repair, "--abort=0")[0] == 0
     assert offline("verify", "disk", partition.parent)[0] == 0
     site.up()
     assert [value for _, value in read_committed(site, "t")] == site.written["t"]
+
+
+def test_a_repair_accepts_the_loss_of_the_first_segment(folder):
+    site = Site(folder, 1)
+    site.up()
+    site.must("topic", "create", "t", "--replication-factor", 1, "--config", "segment.ms=1")
+    for _ in range(3):
+        site.write(count=1)
+        time.sleep(0.05)  # each batch gets a segment
+    site.down()
+    partition = site.nodes[1].directory / "t-0"
+    (partition / f"{0:020}.log").unlink()
+    code, said = offline("disk", "repair", partition, "--skip-damaged", "--yes")
+    assert code == 0 and "offsets 0 to 0" in said, said
+    site.up()
+    assert [value for _, value in site.at_leader("t", lambda c: c.read_values("t", 1))] == site.written["t"][1:]
 
 
 def test_a_lost_abort_marker_commits_nothing(folder):
@@ -437,8 +458,10 @@ def test_a_single_node_resets_a_lost_partition(folder, loss):
     shutil.rmtree(second if loss == "disk" else lost)
     site.written[lost.name[0]] = []
     site.up()
+    site.says(node, f"missing or damaged on this broker, and its log says why: {lost.name}")
     site.must("partition", "reset", "t", "u", "--yes")
     site.write(lost.name[0])
+    assert reason(node) == ""
     node.kill()
     site.up()
     site.has_all("after the reset and a crash")
