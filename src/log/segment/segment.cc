@@ -197,7 +197,11 @@ Status Segment::load_indexes(Bytes& scratch, int32_t index_interval_bytes, uint3
       time_entries_written_ = time_index_.size();
       index_files_ = FileState::prefix;
       // The last entry stands for the whole segment: if it is wrong, lookups by time miss the segment.
-      if (time_index_.empty() ? !has_timestamps(scratch) : names_a_batch(*time_index_.last(), scratch)) {
+      const auto tail =
+          static_cast<uint64_t>(offset_index_.empty() ? 0 : offset_index_.entries().back().position);
+      if (time_index_.empty() ? !has_timestamps(scratch)
+                              : names_a_batch(*time_index_.last(), scratch) &&
+                                    !has_later_timestamp(tail, time_index_.last()->timestamp, scratch)) {
         max_timestamp_ = time_index_.empty() ? -1 : time_index_.last()->timestamp;
         max_timestamp_offset_ =
             time_index_.empty() ? kNoOffset : base_offset_ + int64_t{time_index_.last()->relative_offset};
@@ -215,6 +219,19 @@ bool Segment::has_timestamps(Bytes& scratch) const {
   BatchScanner scanner(*file_, 0, size_bytes_, scratch);
   const Result<bool> more = scanner.next();
   return more && *more && scanner.header().max_timestamp >= 0;
+}
+
+// Index files can end early, for example if the disk was full when they had to be replaced. The batches after the
+// last offset entry show that, and are few otherwise.
+bool Segment::has_later_timestamp(uint64_t from, int64_t timestamp, Bytes& scratch) const {
+  BatchScanner scanner(*file_, from, size_bytes_, scratch);
+  while (true) {
+    const Result<bool> more = scanner.next();
+    if (!more || !*more) return false;
+    if (scanner.header().indexed_timestamp() <= timestamp) continue;
+    const Result<bool> sound = scanner.crc_matches();
+    return sound && *sound;
+  }
 }
 
 bool Segment::holds_records(Bytes& scratch) const {
@@ -531,12 +548,13 @@ void Segment::find_max_timestamp(Bytes& scratch) {
   if (!size || *size < bytes.size() || !read(**times, *size - bytes.size(), bytes)) return;
   const TimeIndex::Entry last{load_be<int64_t>(bytes.data()), load_be<int32_t>(&bytes[8])};
   const Result<uint64_t> offsets_size = (*offsets)->size();
+  const uint64_t entries = offsets_size ? *offsets_size / OffsetIndex::kEntrySize : 0;
+  const MutableByteView entry = MutableByteView(bytes).first(OffsetIndex::kEntrySize);
   uint64_t below = 0;  // number of offset index entries that do not lie beyond it
-  uint64_t beyond = offsets_size ? *offsets_size / OffsetIndex::kEntrySize : 0;
+  uint64_t beyond = entries;
   uint64_t position = 0;
   while (below < beyond) {
     const uint64_t middle = (below + beyond) / 2;
-    const MutableByteView entry = MutableByteView(bytes).first(OffsetIndex::kEntrySize);
     if (!read(**offsets, middle * OffsetIndex::kEntrySize, entry)) return;
     if (load_be<int32_t>(entry.data()) > last.relative_offset) {
       beyond = middle;
@@ -546,6 +564,11 @@ void Segment::find_max_timestamp(Bytes& scratch) {
     }
   }
   if (!names_a_batch(last, position, scratch)) return;
+  if (below < entries) {
+    if (!read(**offsets, (entries - 1) * OffsetIndex::kEntrySize, entry)) return;
+    position = load_be<uint32_t>(&entry[4]);
+  }
+  if (position >= size_bytes_ || has_later_timestamp(position, last.timestamp, scratch)) return;
   max_timestamp_ = last.timestamp;
   max_timestamp_offset_ = base_offset_ + int64_t{last.relative_offset};
   max_timestamp_known_ = true;

@@ -186,6 +186,7 @@ class Segment {
   Result<ScanResult> walk(const ScanParams& params, uint64_t start, Bytes& scratch, LeaderEpoch epoch_before,
                           const std::function<void(const BatchHeader&)>& each);
   bool has_timestamps(Bytes& scratch) const;
+  bool has_later_timestamp(uint64_t from, int64_t timestamp, Bytes& scratch) const;
   bool names_a_batch(const TimeIndex::Entry& entry, Bytes& scratch) const;
   bool names_a_batch(const TimeIndex::Entry& entry, uint64_t from, Bytes& scratch) const;
   void find_max_timestamp(Bytes& scratch);

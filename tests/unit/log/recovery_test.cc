@@ -302,6 +302,27 @@ TEST_CASE("a crash at any moment of a recovery leaves a log that recovers the sa
   }
 }
 
+TEST_CASE("a time index that ends early hides no record") {
+  Fixture f;
+  f.config.index_interval_bytes = 150;
+  f.open();
+  for (int64_t ms = 0; ms < 20; ++ms) {
+    BatchSpec spec;
+    spec.timestamp = kT0 + ms;
+    f.append(spec);
+  }
+  REQUIRE(f.log->roll(at_ms(0)).ok());
+  f.append(BatchSpec());
+  f.reopen_clean();
+  const std::string times = f.path(Offset(0), FileKind::time_index);
+  f.disk.put(times, to_bytes(ByteView(f.disk.content(times)).first(TimeIndex::kEntrySize)));
+  f.reopen_clean();
+  const auto found = f.log->reader().offset_for_timestamp(kT0 + 15, Offset(21));
+  REQUIRE(found.ok());
+  REQUIRE(found->has_value());
+  CHECK((*found)->offset == Offset(15));
+}
+
 TEST_CASE("an offset index that reached the disk alone does not hide the greatest timestamp") {
   Fixture f;
   f.config.index_interval_bytes = 150;
