@@ -197,6 +197,8 @@ std::optional<BrokerEpoch> DataDirectories::clean_epoch() const {
 
 Status DataDirectories::begin_serving() {
   for (size_t i = 0; i < directories_.size(); ++i) {
+    // A marker that stays in the first directory would make its manifest count for a later stop.
+    if (i == 0) TRY(states_[i]->usable());
     if (states_[i]->failed()) continue;
     const Status removed = directories_[i]->remove_clean_marker();
     if (removed.ok()) continue;
