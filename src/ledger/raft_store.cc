@@ -10,6 +10,7 @@
 #include "base/endian.h"
 #include "base/text.h"
 #include "ledger/raft_codec.h"
+#include "log/segment/file_names.h"
 #include "record/batch_iterator.h"
 #include "record/builder.h"
 #include "record/record.h"
@@ -88,6 +89,7 @@ Status RaftStore::open(const std::string& directory, bool alone) {
   directory_ = directory;
   TRY(disk_.make_directories(directory));
   TRY(disk_.sync_directory(io::parent_path(directory)));
+  TRY(check_has_log());
   log::DurableEnds ends;
   TRY_ASSIGN(commits_, log::CommitFile::open(disk_, directory, &ends));
   commits_->set_rewrite_bytes(kCommitRewriteBytes);
@@ -104,8 +106,20 @@ Status RaftStore::open(const std::string& directory, bool alone) {
   const Status known = read_hard_state();
   TRY_ASSIGN(snapshot_, read_newest_snapshot(disk_, directory_));
   TRY(read_entries());
+  if (blank_ && !alone && (snapshot_ || !entries_.empty()))
+    return Error(ErrorCode::corrupt, io::join_path(directory, kHardStateFile) + " is missing");
   TRY(join_snapshot());
   return known.code() == ErrorCode::corrupt && alone ? renew_hard_state(known.error()) : known;
+}
+
+// With its votes but without its entries, a node would help to elect a leader that lacks committed entries.
+Status RaftStore::check_has_log() {
+  TRY_ASSIGN(const std::vector<io::DirectoryEntry> files, disk_.list(directory_));
+  const auto has = [&](std::string_view ending) {
+    return std::ranges::any_of(files, [&](const io::DirectoryEntry& f) { return f.name.ends_with(ending); });
+  };
+  if (!has(kHardStateFile) || has(log::kCommitFileName) || has(log::kLogSuffix)) return {};
+  return Error(ErrorCode::corrupt, directory_ + ": the segments and the commit file are missing");
 }
 
 // The term in the damaged file is unknown. There can only have been few terms since the last entry, so a much

@@ -75,6 +75,7 @@ class RaftStore {
 
  private:
   Status read_entries();
+  Status check_has_log();
   Status read_hard_state();
   Status renew_hard_state(const Error& damage);
   /// Removes log entries that do not follow on from the snapshot. Such entries remain if install_snapshot()
