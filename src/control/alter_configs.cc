@@ -191,6 +191,24 @@ Outcome check_keeps_coordinator_state(const ConfigResource& resource, const Chan
   return {};
 }
 
+// The client that could undo such a change would be locked out, too.
+Outcome check_admits_clients(const ConfigResource& resource, const meta::ConfigValues* now,
+                             const Changes& changes) {
+  if (resource.type != ResourceType::broker || !resource.name.empty()) return {};
+  const auto value_of = [&](const std::string& key) -> std::string {
+    if (const auto change = changes.find(key); change != changes.end()) return change->second.value_or("");
+    return now != nullptr && now->contains(key) ? now->at(key) : "";
+  };
+  for (const std::string key :
+       {"max.connections", "max.connection.creation.rate", "max.connections.per.ip"}) {
+    const Result<int64_t> limit = meta::parse_config_int(value_of(key));
+    const bool has_exceptions = key.ends_with(".ip") && !value_of(key + ".overrides").empty();
+    if (limit.ok() && *limit == 0 && !has_exceptions)
+      return refuse_config(ErrorCode::invalid_config, key + "=0 would keep every client out of every broker");
+  }
+  return {};
+}
+
 void record_changes(Draft& draft, const ConfigResource& resource, const Changes& changes) {
   for (const auto& [key, value] : changes) {
     const meta::ConfigValues* now = draft.image().config(resource);
@@ -298,6 +316,9 @@ Decision<AlterConfigsReply> Controller::alter_each(const Request& request, const
       Changes changes;
       if (Outcome fine = collect(r, draft.image(), changes); !fine.ok()) return fine;
       if (Outcome fine = check_keeps_coordinator_state(r.resource, changes); !fine.ok()) return fine;
+      if (Outcome fine = check_admits_clients(r.resource, draft.image().config(r.resource), changes);
+          !fine.ok())
+        return fine;
       if (too_many(draft.image().config(r.resource), changes, limits_.configs_per_resource)) {
         return refuse_config(
             ErrorCode::policy_violation,

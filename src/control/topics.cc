@@ -8,6 +8,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/placement.h"
+#include "meta/coordinator_topics.h"
 #include "meta/options.h"
 
 namespace millrace::control {
@@ -71,6 +72,10 @@ Decision<DeleteTopicsReply> Controller::handle(const DeleteTopics& request, Now)
       out.outcome =
           t.name ? Outcome{ErrorCode::unknown_topic_or_partition, "This server does not host this topic."}
                  : Outcome{ErrorCode::unknown_topic_id, "This server does not host this topic ID."};
+    } else if (meta::is_coordinator_topic(known->name)) {
+      out.outcome = {ErrorCode::policy_violation,
+                     fmt::format("{} cannot be deleted, because it holds the state of groups or transactions",
+                                 known->name)};
     } else {
       remove_topic(draft, known->id);
     }
@@ -96,6 +101,13 @@ Decision<CreatePartitionsReply> Controller::handle(const CreatePartitions& reque
       const meta::Topic* topic = draft.image().topic(t.name);
       if (topic == nullptr) {
         return {ErrorCode::unknown_topic_or_partition, "This server does not host this topic."};
+      }
+      if (meta::is_coordinator_topic(t.name)) {
+        return {
+            ErrorCode::policy_violation,
+            fmt::format(
+                "{} cannot get more partitions, because groups and transactions would not find their state",
+                t.name)};
       }
       const size_t have = topic->partitions.size();
       if (t.count <= 0) return too_few("Number of partitions must be larger than 0.");

@@ -9,6 +9,10 @@ inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
 inline constexpr std::string_view kShareStateTopic = "__share_group_state";
 
+inline bool is_coordinator_topic(std::string_view name) {
+  return name == kOffsetsTopic || name == kTransactionsTopic || name == kShareStateTopic;
+}
+
 struct RequiredSetting {
   std::string_view topic;
   std::string_view key;

@@ -6,8 +6,9 @@ import pytest
 
 from lib.cluster_under_test import Cluster, Loopback
 from lib.harness import Broker, eventually
+from lib.site import offline
 
-BROKER, INVALID_CONFIG = 4, 40
+BROKER, INVALID_CONFIG, POLICY_VIOLATION = 4, 40, 44
 
 
 def test_unsupported_values_are_rejected_at_run_time(broker):
@@ -23,6 +24,19 @@ def test_unsupported_values_are_rejected_at_run_time(broker):
         assert eventually(lambda: c.find_coordinator("g") and c.alter_config("__consumer_offsets", {"segment.ms": "60000"}) == 0)
         assert c.alter_config("__consumer_offsets", {"cleanup.policy": "delete"}) == INVALID_CONFIG
         assert c.alter_config("", {"cordoned.log.dirs": "", "acme.plugin": "1"}, kind=BROKER) == 0
+
+
+def test_no_command_takes_away_the_state_of_the_coordinators_or_all_connections(broker):
+    with broker.connect() as c:
+        assert c.create_topic("t") == 0
+        assert eventually(lambda: c.find_coordinator("g") and c.commit_offset("g", "t", 7) == 0)
+        assert c.delete_topic("__consumer_offsets") == POLICY_VIOLATION
+        code, said = offline("topic", "add-partitions", "__consumer_offsets", "-p", 99, "-b", f"127.0.0.1:{broker.port}")
+        assert code != 0 and "cannot get more partitions" in said, said
+        for key in "max.connections", "max.connections.per.ip", "max.connection.creation.rate":
+            assert c.alter_config("", {key: "0"}, kind=BROKER) == INVALID_CONFIG, key
+    with broker.connect() as c:
+        assert c.committed_offset("g", "t")[1] == 7
 
 
 @pytest.mark.parametrize(

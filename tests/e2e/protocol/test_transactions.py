@@ -4,6 +4,7 @@ which Millrace differs on purpose (docs/guides/transactions.md), and the loss of
 
 import os
 import select
+import shutil
 import struct
 import time
 
@@ -31,6 +32,7 @@ from lib.harness import (
     values_of,
 )
 from lib.messages import ask, errors, receive, send
+from lib.site import offline
 
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, WRITE_MARKERS, TXN_OFFSET_COMMIT = range(24, 29)
 DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS = 65, 66
@@ -349,7 +351,12 @@ def test_restart(broker, c):
     assert (p.send("c"), c.once_loaded(p.end), c.committed("restart")) == (0, 0, "abc"), "and the transaction continues"
     assert eventually(lambda: c.group_offset("restart", "restart") == (0, 2)), "with its offsets"
     p.send("d")
-    assert c.delete_topic("__transaction_state") == 0, "the coordinators lose their state"
+    broker.kill()
+    for partition in broker.directory.glob("__transaction_state-*"):
+        shutil.rmtree(partition)
+    c = p.c = Client(broker.start().port)
+    code, said = offline("partition", "reset", "__transaction_state", "--yes", "-b", f"127.0.0.1:{broker.port}")
+    assert code == 0, f"the coordinators lose their state: {said}"
     Producer(c, "other")
     assert (c.once_loaded(p.marker), c.committed("restart")) == (0, "abc"), "an operator aborts the hanging transaction"
     assert broker.stop() == 0, "the broker stops cleanly"
