@@ -105,7 +105,8 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
   };
   applier_ = std::make_unique<ImageApplier>(env_, config_, *views_, *host_, *peers_, *membership_,
                                             *replication_, *moves_, std::move(events));
-  housekeeping_ = std::make_unique<Housekeeping>(env_, config_, *views_, *host_, *applier_, *moves_);
+  housekeeping_ = std::make_unique<Housekeeping>(env_, config_, *views_, *host_, *applier_, *moves_,
+                                                 membership_->lease());
   context_ = std::make_unique<HandlerContext>(env_, config_, *views_, *host_, *quorum_, *controller_,
                                               *automatic_topics_, *producer_ids_, *replication_, *moves_,
                                               *housekeeping_, *membership_->lease());
@@ -379,24 +380,34 @@ std::string Broker::health_problem() const {
   return text;
 }
 
-std::string Broker::offline_replicas() const {
-  constexpr size_t kNamedMax = 20;
+std::string Broker::offline_partitions() const {
+  struct Names {
+    std::string_view what;
+    std::vector<std::string> first{};
+    size_t count = 0;
+  };
+  constexpr size_t kNamedMax = 10;
+  Names unusable{"missing or damaged on this broker, whose log says why"}, leaderless{"without a leader"};
   const View& view = views_->newest();
-  std::vector<std::string> named;
-  size_t count = 0;
   view.image->topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
     for (int32_t i = 0; const meta::Partition& state : topic->partitions) {
       const int32_t number = i++;
       if (!contains(state.replicas, config_.node_id)) continue;
       const PartitionRef* hosted = view.partition(topic->id, number);
-      if ((hosted == nullptr || (*hosted)->damaged()) && ++count <= kNamedMax)
-        named.push_back(fmt::format("{}-{}", name, number));
+      const bool is_usable = hosted != nullptr && !(*hosted)->damaged();
+      if (is_usable && state.leader != kNoBroker) continue;
+      Names& names = is_usable ? leaderless : unusable;
+      if (++names.count <= kNamedMax) names.first.push_back(fmt::format("{}-{}", name, number));
     }
   });
-  if (count == 0) return {};
-  return fmt::format("these replicas are missing or damaged on this broker, and its log says why: {}{}",
-                     fmt::join(named, ", "),
-                     count > kNamedMax ? fmt::format(" and {} more", count - kNamedMax) : "");
+  std::vector<std::string> parts;
+  for (const Names& names : {unusable, leaderless}) {
+    if (names.count == 0) continue;
+    parts.push_back(
+        fmt::format("{}: {}{}", names.what, fmt::join(names.first, ", "),
+                    names.count > kNamedMax ? fmt::format(" and {} more", names.count - kNamedMax) : ""));
+  }
+  return fmt::format("{}", fmt::join(parts, "; "));
 }
 
 std::string Broker::refused_writes() const {

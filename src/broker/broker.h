@@ -71,8 +71,8 @@ class Broker {
   std::string waiting_for() const;
   /// What is wrong with the storage; empty if nothing is.
   std::string health_problem() const;
-  /// Which replicas of this broker could not be opened or are damaged; empty if none.
-  std::string offline_replicas() const;
+  /// Which replicas of this broker could not be opened, are damaged or have no leader; empty if none.
+  std::string offline_partitions() const;
   /// Which topics refuse writes on this broker; empty if none does.
   std::string refused_writes() const;
   /// Why this node has suspended retention or expiry; empty if it has not.

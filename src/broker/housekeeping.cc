@@ -22,13 +22,14 @@ constexpr size_t kCheckpointGroup = 32;  // open logs
 
 Housekeeping::Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config,
                            const ViewPublisher& views, PartitionHost& host, ImageApplier& applier,
-                           ReplicaMoves& moves)
+                           ReplicaMoves& moves, std::shared_ptr<const partition::Lease> lease)
     : env_(env),
       config_(config),
       views_(views),
       host_(host),
       applier_(applier),
       moves_(moves),
+      lease_(std::move(lease)),
       cleaner_(cleaner_environment()),
       scrubber_(
           {env.control_loop, env.disk, env.clock, env.random, env.metrics, env.trace.named("scrub")},
@@ -54,7 +55,9 @@ Cleaner::Environment Housekeeping::cleaner_environment() {
     std::erase_if(all, [&](const PartitionRef& p) { return disputed.contains(p->name().topic); });
     return all;
   };
-  e.clock_trusted = [clock = env_.cluster_clock](Now now) { return clock->trusted(now); };
+  e.may_begin = [clock = env_.cluster_clock, lease = lease_](Now now) {
+    return clock->trusted(now) && !lease->session_over(now.mono_ms);
+  };
   e.settings = [this] {
     return cleaner_settings(meta::ConfigView(views_.image(), config_.node_id, *config_.settings));
   };
@@ -117,13 +120,15 @@ void Housekeeping::run_retention() {
 void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, std::function<void()> done) {
   env_.disk->run(
       *env_.control_loop,
-      [clock = env_.cluster_clock, image = views_.newest().image, all = std::move(partitions), urgent] {
+      [clock = env_.cluster_clock, lease = lease_, image = views_.newest().image, all = std::move(partitions),
+       urgent] {
         const meta::DisputedTopics disputed(*image, meta::Deletion::retention);
         for (const PartitionRef& p : all) {
           const Now now = clock->now();
           log::RetentionScope scope =
               clock->trusted(now) ? log::RetentionScope::all : log::RetentionScope::size;
-          if (disputed.contains(p->name().topic)) scope = log::RetentionScope::log_start;
+          if (disputed.contains(p->name().topic) || lease->session_over(now.mono_ms))
+            scope = log::RetentionScope::log_start;
           p->keep_house(now, urgent, scope);
         }
       },

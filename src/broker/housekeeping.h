@@ -13,6 +13,7 @@
 #include "broker/storage/disk_watch.h"
 #include "broker/storage/scrubber.h"
 #include "broker/storage/write_refusals.h"
+#include "partition/replication/lease.h"
 
 namespace millrace::broker {
 
@@ -24,7 +25,8 @@ class ViewPublisher;
 class Housekeeping {
  public:
   Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-               PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves);
+               PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves,
+               std::shared_ptr<const partition::Lease> lease);
 
   /// Begins to watch the free space. Call it when the data directories are open.
   void watch_disks();
@@ -68,6 +70,8 @@ class Housekeeping {
   PartitionHost& host_;
   ImageApplier& applier_;
   ReplicaMoves& moves_;
+  // Without a session this broker may have missed a change of the settings, so it deletes and compacts nothing.
+  const std::shared_ptr<const partition::Lease> lease_;
   Cleaner cleaner_;
   Scrubber scrubber_;
   DiskWatch disk_watch_;

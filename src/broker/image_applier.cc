@@ -197,8 +197,10 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     // If there are other brokers, this one takes a role only in leader epochs since its registration. These
     // metadata may be old: a partition that has one replica in them may have more by now, and then what is
     // here is not necessarily committed.
+    const log::CommitKey key{id, PartitionId(static_cast<int32_t>(i))};
     const bool withheld =
-        !membership_.is_registered(*change.image) && (config_.has_peers() || state.replicas.size() > 1);
+        !membership_.is_registered(*change.image) &&
+        (config_.has_peers() || state.replicas.size() > 1 || host_.incomplete().contains(key));
     if (withheld) withheld_.insert(id);
     const bool leads = state.leader == config_.node_id && !withheld;
     if (row[i] && !withheld && may_put_aside(*row[i], state)) {
@@ -228,7 +230,6 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     spec.directory = state.directory_of(config_.node_id);
     spec.has_peers = config_.has_peers();
     spec.expendable = !withheld && is_expendable(state);
-    const log::CommitKey key{id, PartitionId(static_cast<int32_t>(i))};
     spec.awaits_comparison = state.awaits_comparison();
     spec.was_reset = state.reset_epoch != kNoLeaderEpoch;
     if (leads && state.reset_epoch == state.leader_epoch && !spec.existing) {

@@ -45,6 +45,8 @@ struct RegisterBroker {
   /// Partitions that await a comparison, and of which the broker has a log although the metadata give it no
   /// replica. Recovered metadata may lack the move that brought them here.
   std::vector<PartitionKey> unassigned = {};
+  /// Replicas that lack records within their log, for example after `disk repair`. They count as restored.
+  std::vector<PartitionKey> incomplete = {};
 };
 
 struct RegisterBrokerReply {
@@ -69,10 +71,13 @@ struct LogReport {
   PartitionKey partition;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;  // the report is valid only while the partition has this epoch
   State state = State::offline;
-  LeaderEpoch last_epoch = kNoLeaderEpoch;  // of the last record; none: the log is empty
+  LeaderEpoch last_epoch = kNoLeaderEpoch;  // of the last record, also a deleted one; none: not known
   Offset log_start{0};
   Offset log_end{0};
   Offset last_epoch_start{0};  // the first record of `last_epoch`
+  Offset high_watermark{0};    // too low after a crash
+  LeaderEpoch committed_epoch =
+      kNoLeaderEpoch;  // of the last record below it; without one, of the first record
   bool operator==(const LogReport&) const = default;
 };
 

@@ -91,6 +91,7 @@ Outcome Controller::check_registration(const RegisterBroker& request, Now now) {
       request.features.size() > limits_.features_per_broker ||
       request.damaged.size() > limits_.listed_partitions_per_broker ||
       request.unassigned.size() > limits_.listed_partitions_per_broker ||
+      request.incomplete.size() > limits_.listed_partitions_per_broker ||
       request.unsynced.size() > limits_.listed_partitions_per_broker) {
     return bad("A registration may not list so much");
   }
@@ -174,6 +175,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
     const bool clean = known != nullptr && request.clean_epoch == known->epoch;
     const std::set<PartitionKey> damaged(request.damaged.begin(), request.damaged.end());
     const std::set<PartitionKey> unsynced(request.unsynced.begin(), request.unsynced.end());
+    const std::set<PartitionKey> incomplete(request.incomplete.begin(), request.incomplete.end());
     index_.replicas_on(request.id).for_each([&](const PartitionKey& key) {
       const meta::Topic& topic = *image_.topic(key.topic);
       const meta::Partition& p = *image_.partition(key.topic, key.partition);
@@ -181,6 +183,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
       if (request.alone) {
         // There is no other copy. The new incarnation leads in a new leader epoch.
         if (p.leader == request.id || p.leader == kNoBroker) change.lead_anew();
+        if (incomplete.contains(key) && p.replicas.size() == 1) change.elect_uncleanly(request.id);
       } else {
         change.without(request.id);
         if (!has_directory(p, request.id, known, request.log_dirs)) {
@@ -191,7 +194,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
           }
         } else if (damaged.contains(key)) {
           change.mark_lossy(request.id);
-        } else if (request.restored) {
+        } else if (request.restored || incomplete.contains(key)) {
           change.mark_restored(request.id);
         } else if (!clean && (unsynced.contains(key) || !rules.of(topic).fsync)) {
           change.drop(request.id);

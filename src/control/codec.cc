@@ -136,6 +136,7 @@ void put(const RegisterBroker& m, pb::BrokerRequest& request) {
   put_partitions(m.damaged, *out.mutable_damaged());
   put_partitions(m.unsynced, *out.mutable_unsynced());
   put_partitions(m.unassigned, *out.mutable_unassigned());
+  put_partitions(m.incomplete, *out.mutable_incomplete());
   out.set_restored(m.restored);
   if (m.min_insync_replicas) out.set_min_insync_replicas(*m.min_insync_replicas);
   put_settings(m.retention_defaults, *out.mutable_retention_defaults());
@@ -168,6 +169,7 @@ Result<BrokerRequest> take(const pb::RegisterBrokerRequest& in) {
   TRY(take_partitions(in.damaged(), m.damaged));
   TRY(take_partitions(in.unsynced(), m.unsynced));
   TRY(take_partitions(in.unassigned(), m.unassigned));
+  TRY(take_partitions(in.incomplete(), m.incomplete));
   m.restored = in.restored();
   if (in.has_min_insync_replicas()) m.min_insync_replicas = in.min_insync_replicas();
   TRY(take_settings(in.retention_defaults(), m.retention_defaults));
@@ -200,6 +202,8 @@ void put_logs(const std::vector<LogReport>& logs, pb::LogReports& out) {
     to.set_log_start(r.log_start.v);
     to.set_log_end(r.log_end.v);
     to.set_last_epoch_start(r.last_epoch_start.v);
+    to.set_high_watermark(r.high_watermark.v);
+    to.set_committed_epoch(r.committed_epoch.v);
   }
 }
 
@@ -217,6 +221,8 @@ Status take_logs(const pb::LogReports& in, std::vector<LogReport>& logs) {
     to.log_start = Offset(r.log_start());
     to.log_end = Offset(r.log_end());
     to.last_epoch_start = Offset(r.last_epoch_start());
+    to.high_watermark = Offset(r.high_watermark());
+    to.committed_epoch = LeaderEpoch(r.committed_epoch());
   }
   return {};
 }

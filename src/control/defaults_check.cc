@@ -43,9 +43,10 @@ Outcome check_defaults_stay_equal(const meta::Image& before, const meta::Image& 
     if (difference.empty() || !meta::describe_difference(before, key.name).empty()) continue;
     return {
         ErrorCode::invalid_config,
-        fmt::format("After this change {}, so one of them would delete what the other keeps. Set the key for "
-                    "all brokers (--broker-default), or set it on topics",
-                    difference)};
+        fmt::format(
+            "After this change {}, so one of them would delete what the other keeps. Make their properties "
+            "files equal first, keep the key set for all brokers (--broker-default), or set it on topics",
+            difference)};
   }
   return {};
 }

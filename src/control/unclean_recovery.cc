@@ -95,16 +95,29 @@ const UncleanRecovery::Replica* UncleanRecovery::longest_continuation(const Repl
   return best;
 }
 
+// A leader can commit the records of an earlier epoch without writing one of its own. Records of an epoch between
+// the two were then never committed, although they are newer (figure 3.7 of the Raft thesis).
+bool UncleanRecovery::contradicts_committed(const Replica& replica) const {
+  const LogReport& log = *replica.log;
+  return replica.has_records() && std::ranges::any_of(replicas_, [&](const Replica& other) {
+           return other.has_records() && other.log->last_epoch < log.last_epoch &&
+                  log.committed_epoch <= other.log->last_epoch &&
+                  log.last_epoch_start < other.log->high_watermark;
+         });
+}
+
 const UncleanRecovery::Replica* UncleanRecovery::best() const {
   if (const Replica* leader = last_leader()) return longest_continuation(*leader);
 
   const Replica* best = nullptr;
   for (const Replica& r : replicas_) {
-    if (r.is(LogReport::State::open) && (best == nullptr || r.rank() > best->rank())) best = &r;
+    if (!r.is(LogReport::State::open) || contradicts_committed(r)) continue;
+    if (best == nullptr || r.rank() > best->rank()) best = &r;
   }
-  // A log that retention has emptied shows no epoch, but its end proves that all earlier records were deleted.
+  // A follower that began empty at its leader's log start has no epoch, but all earlier records were deleted.
   for (const Replica& r : replicas_) {
-    const bool emptied = r.is(LogReport::State::open) && !r.has_records() && r.log->log_end > Offset(0);
+    const bool emptied = r.is(LogReport::State::open) && r.log->last_epoch == kNoLeaderEpoch &&
+                         !r.has_records() && r.log->log_end > Offset(0);
     if (emptied && r.log->log_end >= best->log->log_end) best = &r;
   }
   if (best != nullptr && best->log->log_end > Offset(0)) return best;
@@ -119,11 +132,11 @@ Outcome UncleanRecovery::elect() {
   if (Outcome needed = check_needed(); !needed.ok()) return needed;
   const Replica* chosen = best();
   if (chosen == nullptr) {
-    return {
-        ErrorCode::eligible_leaders_not_available,
-        fmt::format("No live replica has a log: {}. If the records are lost for good, `millrace partition "
-                    "reset` starts the partition empty.",
-                    text())};
+    return {ErrorCode::eligible_leaders_not_available,
+            fmt::format("No live replica has a log: {}. Start the brokers that are down. Only if the records "
+                        "are lost for "
+                        "good, `millrace partition reset` starts the partition empty.",
+                        text())};
   }
   make_leader(chosen->broker);
   const std::string lost = chosen->log == nullptr

@@ -55,7 +55,10 @@ class UncleanRecovery {
     bool is(LogReport::State state) const { return log != nullptr && log->state == state; }
     bool has_records() const { return is(LogReport::State::open) && log->log_start < log->log_end; }
     /// Of two logs with the same end, the one that has carried out more deletions is the more recent one.
-    auto rank() const { return std::tuple(log->last_epoch, log->log_end, log->log_start); }
+    auto rank() const {
+      return std::tuple(log->log_end > Offset(0) ? log->last_epoch : kNoLeaderEpoch, log->log_end,
+                        log->log_start);
+    }
     std::string text() const;
   };
 
@@ -65,6 +68,7 @@ class UncleanRecovery {
   /// The last known leader, if it is back from a crash and no replica is eligible any more; otherwise null.
   const Replica* last_leader() const;
   const Replica* longest_continuation(const Replica& leader) const;
+  bool contradicts_committed(const Replica& replica) const;
   const Replica* best() const;
   std::string text() const;
   void make_leader(BrokerId broker);

@@ -114,6 +114,17 @@ Status EpochRecovery::compare_with_batches() {
   return {};
 }
 
+std::optional<LeaderEpoch> EpochRecovery::epoch_of_emptied_log() const {
+  const Offset end = segments_.log_end_offset();
+  if (end == Offset(0) || segments_.log_start_offset() < end) return std::nullopt;
+  std::optional<LeaderEpoch> last;
+  if (const auto found = epochs_.cache().latest(); found && found->start_offset < end) last = found->epoch;
+  for (const EpochStart& e : known_epochs_) {
+    if (e.start_offset <= end) last = std::max(last, std::optional(e.epoch));
+  }
+  return last;
+}
+
 // True if the batch at `at` has the epoch that the file gives for it and, with `begins`, if no batch reaches
 // across `at`. Also true if there is no such batch or it cannot be read.
 bool EpochRecovery::epoch_fits(Offset at, bool begins) {

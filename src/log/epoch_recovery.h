@@ -33,6 +33,8 @@ class EpochRecovery {
   /// Rebuilds the epochs if the batches contradict the file. Call it last, when the log's start and end
   /// offsets are known. Errors: io_error, corrupt.
   Status compare_with_batches();
+  /// The epoch in which a log ends whose records were all deleted, if the file has it.
+  std::optional<LeaderEpoch> epoch_of_emptied_log() const;
 
  private:
   Status read_file();

@@ -415,7 +415,10 @@ Status LogOpener::check_ends() {
     // Records up to the log start were deleted, and the tail that reached it was lost: nothing is left.
     TRY(log_.truncate_fully_and_start_at(segments_.log_start_offset(), params_.now));
   }
+  // An unclean election needs this epoch to tell to which history the deleted records belonged.
+  const std::optional<LeaderEpoch> emptied_in = epoch_recovery_.epoch_of_emptied_log();
   epochs_.truncate_from_end(segments_.log_end_offset());
+  if (emptied_in) epochs_.assign(*emptied_in, segments_.log_end_offset());
   epochs_.truncate_from_start(segments_.log_start_offset());
   return {};
 }

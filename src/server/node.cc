@@ -440,8 +440,8 @@ http::Response Node::health() const {
   if (const auto alone = server_->broker().no_controller())
     return told(alone->leads ? 200 : 503, "no_controller", alone->reason);
   // Status 200: the broker works, and a restart would not help.
-  const std::string offline = server_->broker().offline_replicas();
-  if (!offline.empty()) return told(200, "replicas_offline", offline);
+  const std::string offline = server_->broker().offline_partitions();
+  if (!offline.empty()) return told(200, "partitions_offline", offline);
   const std::string refused = server_->broker().refused_writes();
   if (!refused.empty()) return told(200, "refusing_writes", refused);
   const std::string suspended = server_->broker().suspended_deletion();

@@ -47,13 +47,15 @@ control::LogReport LogReports::report(const View& view, const control::Partition
   if (const PartitionRef* partition = view.partition(key.topic, key.partition.v)) {
     const std::optional<replica::LocalLog> log = (*partition)->as_follower().local_log();
     if (!log) return out;
-    return {key,
-            out.leader_epoch,
-            control::LogReport::State::open,
-            log->last_epoch,
-            log->log_start,
-            log->ends.log_end,
-            (*partition)->as_follower().start_of(log->last_epoch)};
+    const partition::FollowerRole& replica = (*partition)->as_follower();
+    out.state = control::LogReport::State::open;
+    out.log_start = log->log_start;
+    out.log_end = log->ends.log_end;
+    out.last_epoch = out.log_start < out.log_end ? log->last_epoch : replica.epoch_of(out.log_end);
+    out.last_epoch_start = replica.start_of(out.last_epoch);
+    out.high_watermark = (*partition)->usage().offsets.high_watermark;
+    out.committed_epoch = replica.epoch_of(std::max(out.high_watermark - 1, out.log_start));
+    return out;
   }
   const bool all_readable =
       std::ranges::none_of(host_.data_directories().states(), [](const auto& s) { return s->failed(); });

@@ -79,7 +79,10 @@ void BrokerRegistration::on_leader(BrokerId leader) {
     lifecycle_ = std::make_unique<Lifecycle>(*env_.control_loop, *env_.clock, trace_, config_.node_id,
                                              lifecycle_links());
     if (is_whole_cluster()) {
-      register_alone();
+      // The registration reports what the opening of the partitions has found.
+      ledger_.when_published(ledger_.committed(), INT64_MAX, [this] {
+        if (!stopping_) register_alone();
+      });
     } else {
       lifecycle_->begin();
     }
@@ -131,6 +134,7 @@ control::RegisterBroker BrokerRegistration::registration() const {
   // Other brokers take over the leadership of these partitions, which are then copied from there.
   for (const log::CommitKey& k : host_.damaged()) request.damaged.push_back({k.topic_id, k.partition});
   for (const log::CommitKey& k : host_.unsynced()) request.unsynced.push_back({k.topic_id, k.partition});
+  for (const log::CommitKey& k : host_.incomplete()) request.incomplete.push_back({k.topic_id, k.partition});
   report_replicas_not_found(views_.newest(), request);
   request.clean_epoch = host_.data_directories().clean_epoch();
   request.restored = identity_.restored();

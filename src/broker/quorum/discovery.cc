@@ -357,7 +357,9 @@ std::string Discovery::waiting_for() const {
   if (members.voters.size() - lost < members.majority()) {
     return text +
            ". Start these nodes with their disks again; if the disks are gone or were restored, run "
-           "`millrace disk recover-quorum` on the node with the newest metadata, which may be a broker";
+           "`millrace disk recover-quorum` on the node with the newest metadata, which may be a broker. If "
+           "that has been done and this node still waits, see \"The cluster has two quorums\" in "
+           "docs/operating/recovery.md";
   }
   if (faults.empty()) return text;
   return fmt::format("{}. A node with a new address is found through {}{}", text, quorum_key(config_),

@@ -231,7 +231,8 @@ std::string QuorumFounding::follow(const std::vector<const Answer*>& members) {
 // Every founder computes the same result from the same answers.
 std::string QuorumFounding::found_with_all() {
   if (!params_.data.empty())
-    return "no node has the metadata log; " + refusal_to_found(config_, params_.data);
+    return fmt::format("no node of {} has the metadata log; {}", quorum_key(config_),
+                       refusal_to_found(config_, params_.data));
   if (founders_.empty()) return fmt::format("no node of {} belongs to a cluster yet", quorum_key(config_));
   ledger::Founding f;
   f.voters.push_back({config_.node_id, params_.directory});

@@ -106,7 +106,7 @@ struct Cleaner::Search {
 void Cleaner::look(bool settle) {
   const CleanerSettings settings = env_.settings();
   if (stopping_ || looking_ || !settings.enable || runs_.size() >= settings.threads) return;
-  if (!env_.clock_trusted(env_.clock->now())) return;
+  if (!env_.may_begin(env_.clock->now())) return;
   auto search = std::make_shared<Search>();
   std::erase_if(set_aside_, [](const auto& item) { return item.second.partition.expired(); });
   for (PartitionRef& p : env_.partitions()) {
@@ -169,12 +169,12 @@ void Cleaner::on_looked(Search& search) {
 void Cleaner::step(const std::shared_ptr<Run>& run) {
   env_.disk->run(
       *env_.loop,
-      [run, clock = env_.clock, trusted = env_.clock_trusted] {
+      [run, clock = env_.clock, may_begin = env_.may_begin] {
         const Now now = clock->now();
         run->bytes = 0;
-        if (!run->compaction && !trusted(now)) {
+        if (!run->compaction && !may_begin(now)) {
           run->more = false;
-          run->outcome = Error(ErrorCode::cancelled, "the clock is not trusted");
+          run->outcome = Error(ErrorCode::cancelled, "the clock or the settings cannot be trusted");
           return;
         }
         if (!run->compaction) {

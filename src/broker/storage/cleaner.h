@@ -48,7 +48,7 @@ class Cleaner {
     std::function<std::vector<PartitionRef>()> partitions;  // what this broker hosts now
     std::function<CleanerSettings()> settings;              // in force now
     std::function<void()> on_cleaned;                       // a run succeeded: the checkpoints have changed
-    std::function<bool(Now)> clock_trusted;                 // if not, no run begins
+    std::function<bool(Now)> may_begin;                     // whether clock and settings can be trusted
   };
 
   explicit Cleaner(Environment environment);

@@ -37,11 +37,10 @@ Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offlin
   const std::string unreadable = unreadable_paths();
   if (spec.expendable && (all_missing_ || unreadable.empty())) missed_.erase(identity);
   if (!missed_.contains(identity)) return {};
-  const std::string where =
-      unreadable.empty() ? "a directory that is not in log.dirs any more, or was replaced by an empty one"
-                         : unreadable;
   return Error(ErrorCode::kafka_storage_error,
-               "the partition lies in no directory that can be read; it should be in " + where);
+               unreadable.empty()
+                   ? "its data directory was replaced by an empty one, or is not in log.dirs any more"
+                   : "the partition is in no directory that can be read; it may be in " + unreadable);
 }
 
 Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {

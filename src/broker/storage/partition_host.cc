@@ -8,9 +8,14 @@
 namespace millrace::broker {
 namespace {
 
+bool is_incomplete_at_start(partition::Partition& partition, const PartitionSpec& spec) {
+  const std::optional<replica::LocalLog> log = partition.as_follower().local_log();
+  return spec.existing && log && log->ends.log_end < log->horizon.compacted_end;
+}
+
 // A partition that this broker does not lead opens its log and gets its leader later.
 Status begin_role(partition::Partition& partition, const PartitionSpec& spec) {
-  if (spec.leads) return partition.lead(spec.leadership);
+  if (spec.leads && !is_incomplete_at_start(partition, spec)) return partition.lead(spec.leadership);
   // open() logs why it fails. A damaged partition must not count as a serving replica: other brokers may have
   // its data.
   const Status opened = partition.open(true);
@@ -59,6 +64,7 @@ Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& parti
     const std::optional<log::RestingLog> rest = p->resting();
     if (!rest) with_failed_log.insert(p->directory());
     if (!rest || !rest->on_disk()) continue;
+    if (incomplete_.contains({p->topic_id(), p->name().partition})) continue;  // the next start must open it
     const size_t i = directories_.index_of(p->directory());
     ASSERT(i < manifests.size());
     const auto [row, added] = rows[i].emplace(p->topic_id(), manifests[i].topics.size());
@@ -268,8 +274,10 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   return partition;
 }
 
-void PartitionHost::opened(const OpenPlan& plan, const partition::Partition& partition) {
+void PartitionHost::opened(const OpenPlan& plan, partition::Partition& partition) {
   found_.opened({plan.spec.name.topic, plan.spec.name.partition});
+  if (is_incomplete_at_start(partition, plan.spec))
+    incomplete_.insert({plan.spec.topic_id, plan.spec.name.partition});
   if (plan.clean || plan.high_watermark <= partition.usage().offsets.log_end) return;
   trace_.warn(
       "{} ends at {}, though records below {} were committed: it was not synced when the broker ended",

@@ -67,7 +67,7 @@ class PartitionHost {
   /// append. Blocking, any thread.
   Result<PartitionRef> open(const OpenPlan& plan) const;
   /// Call it after open() succeeded: drops what was recorded about the partition at start.
-  void opened(const OpenPlan& plan, const partition::Partition& partition);
+  void opened(const OpenPlan& plan, partition::Partition& partition);
   /// Call it when open() failed for a new partition, so that the next plan() starts from the beginning.
   void abandon(const OpenPlan& plan);
 
@@ -80,6 +80,9 @@ class PartitionHost {
   /// Partitions whose log ends below the known high watermark, because an unclean stop lost unsynced records.
   /// They are reported like damaged ones, but their remaining records are valid.
   const std::set<log::CommitKey>& unsynced() const { return unsynced_; }
+  /// Partitions whose log ended below its CompactionHorizon at the start: it was repaired, or was being copied. They do
+  /// not lead before the registration has reported them.
+  const std::set<log::CommitKey>& incomplete() const { return incomplete_; }
 
   /// The path to which the directory of a deleted partition is renamed.
   std::string tombstone(const partition::Partition& partition);
@@ -113,6 +116,7 @@ class PartitionHost {
   bool recovered_ = false;
   std::set<log::CommitKey> damaged_;
   std::set<log::CommitKey> unsynced_;
+  std::set<log::CommitKey> incomplete_;
   /// OpenPlan::stale of plans that failed.
   std::map<log::TopicPartition, std::vector<std::string>> stale_;
 };

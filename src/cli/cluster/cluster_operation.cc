@@ -38,7 +38,7 @@ struct Work {
 
 ExitCode stopped_by(const Error& error) {
   if (error.code == ErrorCode::cancelled)
-    complain("interrupted: moves that have started continue; repeat the command to do the rest");
+    complain("interrupted: any moves that have started continue; repeat the command to do the rest");
   return fail(error);
 }
 

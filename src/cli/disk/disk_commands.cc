@@ -468,7 +468,10 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
   }
   if (options.dry_run || plan.losses.empty()) return ExitCode::ok;
   if (!plan.undecided.empty()) return ask_for_decisions(plan);
-  TRY(confirm(options.yes, "removing records from " + place.path));
+  if (!options.yes) {
+    return Error(ErrorCode::invalid_argument,
+                 "nothing was changed: --dry-run shows what would be lost, and --yes carries out the repair");
+  }
   TRY(log::carry_out(disk, plan));
   TRY(log::record_end(disk, place.data_directory, place.key, plan.log_end(), plan.start));
   return ExitCode::ok;
@@ -550,7 +553,7 @@ constexpr const char* kLostMetadata =
     "  - changes of the metadata after that entry: topics, partitions, moves, settings, ACLs and users\n";
 constexpr const char* kAfterNewQuorum =
     "Start it, and then the other nodes. The partitions get their leaders when all brokers\n"
-    "are back; `millrace partition elect --unclean --all --dry-run` shows which are missing.\n";
+    "are back; `millrace cluster status` shows which are missing.\n";
 
 Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options, Output output,
                                 std::string& out) {
@@ -564,7 +567,8 @@ Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options
                                io::PosixRandom().uuid()));
     out = fmt::format(
         "node {} is now the only voter.\n{}Then run `millrace cluster replace NODE` for each other former "
-        "voter.\n",
+        "voter.\nIf this node is not in controller.quorum.voters, see \"Most voters lost their disks\" in\n"
+        "docs/operating/recovery.md for how the other nodes find it.\n",
         stored.node.v, kAfterNewQuorum);
   } else {
     out =

@@ -22,7 +22,7 @@ namespace millrace::log {
 
 struct CompactionHorizon {
   /// Records were removed because of later records below this offset. A log that ends before it is incomplete:
-  /// it may have neither the old nor the new value of a key.
+  /// it may have neither the old nor the new value of a key. `disk repair` marks its result in the same way.
   Offset compacted_end{0};
   /// All tombstones and transaction markers that were removed lay below this offset. At most `compacted_end`.
   Offset removed_end{0};

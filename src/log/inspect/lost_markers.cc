@@ -21,11 +21,7 @@ class MarkerSearch {
   Status run(Offset recovery_point, const std::vector<Loss>& damage) {
     TRY(read_evidence(recovery_point));
     for (const Loss& loss : damage) {
-      gaps_.push_back({.from = loss.from,
-                       .to = loss.to,
-                       .free = loss.from,
-                       .may_hide_marker = loss.from < loss.to && !is_one_data_batch(loss),
-                       .indexed = loss.bytes > 0 && last_abort_in_[loss.path] >= loss.to});
+      gaps_.push_back({loss.from, loss.to, loss.from, loss.from < loss.to && !is_one_data_batch(loss)});
     }
     const std::vector<Offset>& bases = plan_.segments;
     for (size_t i = 0; i < bases.size(); ++i) {
@@ -50,7 +46,6 @@ class MarkerSearch {
     Offset to;
     Offset free;  // the offsets before it have restored markers
     bool may_hide_marker = false;
-    bool indexed = false;  // an abort marker in the gap would have an entry in `aborted_`
     LeaderEpoch epoch{0};  // of the batch before the gap
   };
 
@@ -102,7 +97,6 @@ class MarkerSearch {
     TRY_ASSIGN(const TxnIndex index, TxnIndex::parse(content, base));
     for (const AbortedTxn& txn : index.entries())
       aborted_[txn.producer_id][txn.last_offset] = txn.first_offset;
-    if (!index.empty()) last_abort_in_[segment_path(base)] = index.entries().back().last_offset;
     return {};
   }
 
@@ -134,7 +128,7 @@ class MarkerSearch {
     for (auto run = runs.rbegin(); run != runs.rend(); next_offset = (run++)->base_offset) {
       const std::span<Gap> gaps = gaps_between(run->base_offset, next_offset);
       const bool is_same = continues_after(*run, gaps);
-      if (!is_same) proven = outcome_of(*run, gaps, proven, next_offset);
+      if (!is_same) proven = is_listed_as_aborted(*run) ? Outcome::aborted : Outcome::unknown;
       if (run->base_offset >= plan_.end || (is_same && next_offset < plan_.end)) continue;
       const Outcome outcome = proven == Outcome::unknown ? take_decision(*run) : proven;
       if (outcome != Outcome::unknown && outcome != without_marker) restore(*run, outcome, gaps);
@@ -142,29 +136,18 @@ class MarkerSearch {
     }
   }
 
-  bool is_open_in_snapshot(const Run& run) const {
-    const ProducerEntry* producer = snapshot_.find(run.producer_id);
-    return producer != nullptr && producer->in_transaction() && producer->txn_first_offset <= run.base_offset;
-  }
-
   // Whether it is certain that the run's marker was in none of `gaps`.
   bool continues_after(const Run& run, std::span<const Gap> gaps) const {
-    return std::ranges::none_of(gaps, &Gap::may_hide_marker) ||
-           (is_open_in_snapshot(run) && gaps.back().to <= snapshot_at_);
+    if (std::ranges::none_of(gaps, &Gap::may_hide_marker)) return true;
+    const ProducerEntry* producer = snapshot_.find(run.producer_id);
+    return gaps.back().to <= snapshot_at_ && producer != nullptr && producer->in_transaction() &&
+           producer->txn_first_offset <= run.base_offset;
   }
 
-  // `gaps` lie between the run and its producer's next run or marker, whose outcome is `next`.
-  Outcome outcome_of(const Run& run, std::span<const Gap> gaps, Outcome next, Offset next_offset) {
+  bool is_listed_as_aborted(const Run& run) {
     const std::map<Offset, Offset>& aborts = aborted_[run.producer_id];
     const auto abort = aborts.lower_bound(run.base_offset);
-    if (abort != aborts.end() && abort->second <= run.base_offset) return Outcome::aborted;
-    if (std::ranges::any_of(gaps, [](const Gap& g) { return g.may_hide_marker && !g.indexed; }))
-      return Outcome::unknown;
-    // The run has lost no abort marker. Either it has lost a commit marker, or it continues after the gaps.
-    const bool has_ended =
-        next == Outcome::open && snapshot_at_ > run.base_offset && !is_open_in_snapshot(run);
-    const bool another_began = abort != aborts.end() && abort->second <= next_offset;
-    return has_ended || another_began || next == Outcome::committed ? Outcome::committed : Outcome::unknown;
+    return abort != aborts.end() && abort->second <= run.base_offset;
   }
 
   Outcome take_decision(const Run& run) {
@@ -198,8 +181,7 @@ class MarkerSearch {
   RepairPlan& plan_;
   std::vector<Gap> gaps_;  // ascending
   std::map<ProducerId, std::map<Offset, Offset>>
-      aborted_;                                  // the first offset of each transaction, by its marker
-  std::map<std::string, Offset> last_abort_in_;  // by the path of the segment
+      aborted_;  // the first offset of each transaction, by its marker
   ProducerState snapshot_;
   Offset snapshot_at_{0};
   EpochCache epochs_;

@@ -1,9 +1,8 @@
 // Finds the transaction markers that were among the damaged bytes of a log. Without its marker, a transaction would
 // get the outcome of its producer's next one: aborted records would appear, or committed ones disappear.
 //
-// The transaction indexes show which transactions were aborted, and the last producer snapshot shows which have ended.
-// An index file can be lost or cut short, too. So a commit is inferred only where an index has an entry after the
-// damage, which proves that it covers the damaged part. Everything else is left to the operator.
+// The transaction indexes show which transactions were aborted, and the last producer snapshot shows which were still
+// open. No file proves a commit, because an index can have lost entries, so the operator has to confirm it.
 #pragma once
 
 #include "log/inspect/repair.h"

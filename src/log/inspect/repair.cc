@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/endian.h"
+#include "log/compaction/compaction_horizon.h"
 #include "log/directory/checked_file.h"
 #include "log/directory/commit_file.h"
 #include "log/directory/manifest.h"
@@ -151,6 +152,13 @@ Status cut_epochs(io::Disk& disk, const std::string& directory, Offset end) {
   return disk.replace_file(path, as_bytes(epochs->encode()));
 }
 
+// The repaired log differs from other replicas at offsets that have the same leader epoch. With a horizon beyond its
+// end it leads only after an unclean election, and either it or all the others are rebuilt (replica/follower.h).
+Status mark_incomplete(io::Disk& disk, const RepairPlan& plan) {
+  return write_horizon(disk, plan.directory,
+                       CompactionHorizon::at(std::max(plan.log_end(), plan.losses.back().to) + 1));
+}
+
 /// What a walk over all segments has found.
 struct Survey {
   std::vector<Loss> damage;           // ascending: damaged bytes, and offsets between segments
@@ -245,6 +253,7 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
 Status carry_out(io::Disk& disk, const RepairPlan& plan) {
   if (!plan.undecided.empty())
     return Error(ErrorCode::invalid_argument, "the outcome of a transaction is not known");
+  if (!plan.losses.empty()) TRY(mark_incomplete(disk, plan));
   for (const Loss& loss : plan.losses) {
     if (loss.bytes > 0) TRY(keep_aside(disk, plan.directory, loss));
   }

@@ -71,8 +71,8 @@ struct RepairPlan {
 Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, RepairMode mode,
                                const PartitionCheck& check, const TxnDecisions& decisions = {});
 /// Carries out the plan: saves the removed bytes in .lost files beside the segments, cuts the segments, and
-/// removes or rebuilds files that were derived from these bytes (indexes, later snapshots, leader epochs). Errors:
-/// io_error, no_space, invalid_argument (the plan has undecided transactions; nothing is changed).
+/// removes or rebuilds files that were derived from these bytes (indexes, later snapshots, leader epochs). The log
+/// then counts as incomplete (CompactionHorizon). Errors: io_error, no_space, invalid_argument (the plan has undecided transactions; nothing is changed).
 Status carry_out(io::Disk& disk, const RepairPlan& plan);
 
 /// Identifies a partition in the files of its data directory.

@@ -89,6 +89,11 @@ Offset FollowerRole::start_of(LeaderEpoch epoch) const {
   return log_.end();
 }
 
+LeaderEpoch FollowerRole::epoch_of(Offset offset) const {
+  const std::lock_guard lock(local_.mutex());
+  return log_ ? log_->epochs().epoch_of(offset) : kNoLeaderEpoch;
+}
+
 void FollowerRole::set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag) {
   const std::lock_guard lock(local_.mutex());
   local_.watches().set_fetcher(std::move(fetcher), tag);
@@ -230,11 +235,13 @@ std::optional<Offset> FollowerRole::take_moved_start() {
 
 // After a crash the high watermark is too low to show which records were committed. So everything is kept that
 // was written before an unclean election.
-Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) {
+Status FollowerRole::set_aside_before(const replica::Step& step, LeaderEpoch leader_epoch, log::Log& log) {
   const Offset end = log.log_end_offset();
   const Offset from = step.reset_to ? log.log_start_offset() : step.truncate_to.value_or(end);
   if (from >= end) return {};
-  if (step.reset_to >= end) return {};  // the leader's retention has passed this log
+  // The leader's retention has passed this log. A leader that was just elected uncleanly may have deleted other records
+  // at these offsets.
+  if (step.reset_to >= end && leader_epoch != unclean_epoch()) return {};
   const bool before_unclean = log.epochs().epoch_of(end - 1) < unclean_epoch();
   owes_set_aside_ = owes_set_aside_ || step.lost_committed || before_unclean;
   if (!owes_set_aside_) {
@@ -314,7 +321,7 @@ void FollowerRole::cut_log(Now now) {
   const auto work = [&](log::Log& l, Offset& cut_at) -> Status {
     before = l.log_end_offset();
     ended_in = l.epochs().latest_epoch();
-    TRY(set_aside_before(step, l));
+    TRY(set_aside_before(step, told->epoch, l));
     if (step.reset_to) TRY(truncation.restart(l, *step.reset_to, now, cut_at));
     if (step.truncate_to) TRY(truncation.truncate(l, *step.truncate_to, now, cut_at));
     if (step.horizon) {

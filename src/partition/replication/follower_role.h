@@ -60,6 +60,8 @@ class FollowerRole {
   std::optional<replica::LocalLog> local_log() const;
   /// The offset at which a leader epoch begins in the log; the log end if that is not known.
   Offset start_of(LeaderEpoch epoch) const;
+  /// The leader epoch at `offset`, which may be the log end; kNoLeaderEpoch if that is not known.
+  LeaderEpoch epoch_of(Offset offset) const;
 
   /// Sets the fetcher of this partition. The fetcher is notified on its loop when there is a new durable end
   /// (end of the synced records) to report to the leader. A fetch in flight, perhaps by an earlier fetcher or
@@ -94,7 +96,7 @@ class FollowerRole {
     Bytes records;                       // for step.append
   };
   std::optional<Offset> take_moved_start();
-  Status set_aside_before(const replica::Step& step, log::Log& log);
+  Status set_aside_before(const replica::Step& step, LeaderEpoch leader_epoch, log::Log& log);
   void keep_outdated_copy(log::Log& log);
   std::string outdated_copy_path() const;
   std::optional<replica::FetchPosition> with_recorded_start(

@@ -38,6 +38,43 @@ def move(site, *moves):
     site.must("partition", "reassign", *moves, "--yes")
 
 
+def transact(producer, *values, end="commit"):
+    producer.begin_transaction()
+    for value in values:
+        producer.produce("t", value)
+        assert producer.flush(PATIENCE) == 0
+    if end:
+        getattr(producer, f"{end}_transaction")(PATIENCE)
+
+
+def values_of(site, topic="t"):
+    return [value for _, value in read_committed(site, topic)]
+
+
+def await_stable(site, topic="t"):
+    assert site.at_leader(topic, lambda c: (f := c.fetch(topic, 0))["error"] == 0 and f["stable"] == f["high"])
+
+
+def damage_batch(partition, number):
+    (segment,) = partition.glob("*.log")
+    content, end = bytearray(segment.read_bytes()), 0
+    for _ in range(number + 1):
+        end += 12 + int.from_bytes(content[end + 8 : end + 12], "big")
+    content[end - 2] ^= 1
+    segment.write_bytes(content)
+
+
+def repair(partition, *options):
+    code, said = offline("disk", "repair", partition, *options, "--yes")
+    assert code == 0, said
+
+
+def delete_records(site, offset):
+    admin = AdminClient({"bootstrap.servers": site.servers, **ADMIN})
+    for deleted in admin.delete_records([TopicPartition("t", 0, offset)]).values():
+        deleted.result()
+
+
 def move_to_directory(node, directory):
     with node.connect() as c:
         c.request(ALTER_REPLICA_LOG_DIRS, 1, array([text(str(directory)) + array([text("t") + array([i32(0)])])]))
@@ -198,9 +235,7 @@ def test_a_move_to_another_directory_keeps_the_producers_of_deleted_records(fold
     with node.connect() as c:
         once = batch([b"once"], producer=(7, 0, 0))
         assert c.produce("t", once)[:2] == (0, 1)
-        admin = AdminClient({"bootstrap.servers": site.servers, **ADMIN})
-        for deleted in admin.delete_records([TopicPartition("t", 0, 2)]).values():
-            deleted.result()
+        delete_records(site, 2)
         move_to_directory(node, node.folder / "second")
         assert c.produce("t", once)[:2] == (0, 1)
 
@@ -214,34 +249,28 @@ def test_a_repair_keeps_the_outcome_of_every_transaction(folder, mode):
     site.must("topic", "create", *topics, "--replication-factor", 1)
     producer = transactional(site)
 
-    def transact(value):
+    def transact_in_all(value):
         producer.begin_transaction()
         for topic in topics:
             producer.produce(topic, value)
         assert producer.flush(PATIENCE) == 0
         (producer.abort_transaction if value == b"aborted" else producer.commit_transaction)(PATIENCE)
         for topic in topics:
-            assert site.at_leader(topic, lambda c: (f := c.fetch(topic, 0))["error"] == 0 and f["stable"] == f["high"])
+            await_stable(site, topic)
 
     values = [b"first", b"aborted", b"second", b"aborted", b"last"]
     for value in values:
-        transact(value)
+        transact_in_all(value)
     site.down()
     for damaged, topic in enumerate(topics):
-        (segment,) = node.directory.glob(f"{topic}-0/*.log")
-        content, end = bytearray(segment.read_bytes()), 0
-        for _ in range(damaged + 1):
-            end += 12 + int.from_bytes(content[end + 8 : end + 12], "big")
-        content[end - 2] ^= 1
-        segment.write_bytes(content)
-        # No abort follows the last marker, so nothing proves that the index is complete up to there.
-        code, said = offline("disk", "repair", segment.parent, mode, "--yes", *["--commit=8"] * (damaged == 9))
-        assert code == 0, said
+        damage_batch(node.directory / f"{topic}-0", damaged)
+        is_commit_marker = damaged % 4 == 1
+        repair(node.directory / f"{topic}-0", mode, *[f"--commit={damaged - 1}"] * is_commit_marker)
     code, said = offline("verify", "disk", node.directory)
     assert code == 0, said
     site.up()
     producer = transactional(site)
-    transact(b"later")
+    transact_in_all(b"later")
     for damaged, topic in enumerate(topics):
         left = [v for i, v in enumerate(values) if 2 * i < damaged or (2 * i > damaged and mode == "--skip-damaged")]
         assert [v for _, v in read_committed(site, topic)] == [v for v in left if v != b"aborted"] + [b"later"], topic
@@ -265,13 +294,151 @@ def test_a_repair_of_missing_segments_guesses_no_commit(folder):
     for file in partition.glob(f"{1:020}.*"):
         file.unlink()
     assert "use --skip-damaged" in offline("disk", "repair", partition, "--drop-from-damage", "--yes")[1]
-    repair = ["disk", "repair", partition, "--skip-damaged", "--yes"]
-    assert "may have lost their markers: 0." in offline(*repair)[1]
-    assert "is listed at offset 2" in offline(*repair, "--abort=0,2")[1]
-    assert offline(*repair, "--abort=0")[0] == 0
+    command = ["disk", "repair", partition, "--skip-damaged", "--yes"]
+    assert "may have lost their markers: 0." in offline(*command)[1]
+    assert "is listed at offset 2" in offline(*command, "--abort=0,2")[1]
+    assert offline(*command, "--abort=0")[0] == 0
     assert offline("verify", "disk", partition.parent)[0] == 0
     site.up()
     assert [value for _, value in read_committed(site, "t")] == site.written["t"]
+
+
+def test_a_repair_does_not_trust_an_index_that_was_lost_and_has_grown_again(folder):
+    site = Site(folder, 1)
+    partition = site.nodes[1].directory / "t-0"
+    site.up()
+    site.must("topic", "create", "t", "--replication-factor", 1)
+    for remove_index in (True, False):
+        site.up()
+        producer = transactional(site)
+        transact(producer, b"aborted", end="abort")
+        transact(producer, b"good")
+        transact(producer, b"the last marker may be late")
+        site.down()
+        if remove_index:
+            next(partition.glob("*.txnindex")).unlink()
+    damage_batch(partition, 1)
+    assert "may have lost their markers: 0." in offline("disk", "repair", partition, "--skip-damaged", "--yes")[1]
+    assert "nothing was changed" in offline("disk", "repair", partition, "--skip-damaged", "--abort=0")[1]
+
+
+@pytest.mark.parametrize("mode", ["--skip-damaged", "--drop-from-damage"])
+@pytest.mark.parametrize("others", ["complete", "behind"])
+def test_all_replicas_serve_the_same_records_after_a_repair(folder, mode, others):
+    site = Site(folder, 1)
+    _, repaired, other, _ = site.separate_roles()
+    site.up()
+    site.write(replicas=2, count=1)
+    producer = transactional(site)
+    move(site, "t:0=2,3", "__transaction_state:0=4")
+    transact(producer, b"aborted", b"aborted", end="abort")
+    transact(producer, b"good")
+    await_stable(site)
+    site.down(other)
+    if others == "behind":
+        site.write(count=1)
+    site.down(repaired)
+    damage_batch(repaired.directory / "t-0", 2)
+    repair(repaired.directory / "t-0", mode)
+    site.up(repaired)
+    site.says(repaired, "without a leader: t-0")
+    site.up()
+    assert site.in_sync()
+    transact(transactional(site), b"later")
+    await_stable(site)
+    last = [b"t-1"] if (others, mode) == ("behind", "--skip-damaged") else []
+    assert values_of(site) == [b"t-0", b"good", *last, b"later"]
+
+    def batches(node):
+        return offline("dump", next(node.directory.glob("t-0/*.log")))[1].replace(str(node.directory), "")
+
+    site.down()
+    assert batches(repaired) == batches(other)
+
+
+@pytest.mark.parametrize("lost, mode", [(4, "--drop-from-damage"), (5, "--skip-damaged")])
+def test_a_repair_of_the_transaction_state_fences_the_producers(folder, lost, mode):
+    """Batch 4 raises the epoch for the second producer, and batch 5 begins its transaction."""
+    site = Site(folder, 1)
+    site.up()
+    site.write(replicas=1, count=1)
+    transact(transactional(site), b"first")
+    abandoned = transactional(site)
+    transact(abandoned, b"never committed", end=None)
+    site.down()
+    damage_batch(state := site.nodes[1].directory / "__transaction_state-0", lost)
+    repair(state, mode)
+    site.up()
+    transact(transactional(site), b"third")
+    abort_hanging_transactions(site)
+    await_stable(site)
+    assert values_of(site) == [b"t-0", b"first", b"third"]
+
+
+def test_an_emptied_log_of_an_old_history_does_not_win(folder):
+    site = Site(folder, 1)
+    _, new, old = site.separate_roles(2)
+    site.up()
+    site.write(replicas=2, count=10)
+    site.down(new)
+    site.write(count=90)
+    delete_records(site, 100)
+    site.down(old)
+    site.up(new)
+    site.must("partition", "elect", "--unclean", "t:0", "--yes")
+    site.written["t"] = []
+    site.write(count=20)
+    site.down(new)
+    back_up(new)
+    restore_and_accept(new)
+    site.up(old)
+    site.down(old)  # its epoch must survive more than one start
+    site.up()
+    assert site.in_sync()
+    site.has_all("after the restore")
+
+
+def test_an_uncommitted_record_of_a_later_epoch_does_not_win(folder):
+    site = Site(folder, 1)
+    controller, first, second, third = site.separate_roles()
+    site.up()
+    site.write(count=1)
+    move(site, "t:0=2,3,4")
+    assert site.in_sync()
+    site.tool("partition", "elect", "--preferred", "t")
+    assert eventually(lambda: first.leaders("t").get(0) == first.number, PATIENCE, 0.1)
+    site.down(third)
+    second.pause()
+    retried = batch([b"acknowledged"], producer=(7, 0, 0))
+    with first.connect() as c:
+        c.produce("t", batch([b"answers the fetch that is waiting"]), acks=1)
+        time.sleep(0.2)
+        assert c.produce("t", retried, timeout=200)[0] != 0
+    site.down(first)
+    second.resume()
+    assert site.at_leader("t", lambda c: c.produce("t", batch([b"never committed"]), acks=1)[0] == 0)
+    site.down(second)
+    site.up(first, third)
+    assert site.at_leader("t", lambda c: c.produce("t", retried)[0] == 0)
+    site.down(third, first, controller)
+    controller.lose_disk()
+    assert offline("disk", "recover-quorum", first.directory, "--yes")[0] == 0
+    site.up(first, second, third)
+    site.written["t"].append(b"acknowledged")
+    site.has_all("after the recovery")
+
+
+@pytest.mark.parametrize("kept", ["quorum-state", "[!q]*"])
+def test_a_voter_with_half_a_metadata_log_does_not_start(folder, kept):
+    site = Site(folder)
+    site.up()
+    site.write()
+    site.down(node := site.nodes[1])
+    log = node.directory / "__cluster_metadata-0"
+    for file in set(log.iterdir()) - set(log.glob(kept)):
+        file.unlink()
+    for _ in range(2):
+        site.refuses(node, "give this node its vote back", code=1)
 
 
 def test_a_repair_accepts_the_loss_of_the_first_segment(folder):
@@ -458,7 +625,7 @@ def test_a_single_node_resets_a_lost_partition(folder, loss):
     shutil.rmtree(second if loss == "disk" else lost)
     site.written[lost.name[0]] = []
     site.up()
-    site.says(node, f"missing or damaged on this broker, and its log says why: {lost.name}")
+    site.says(node, f"missing or damaged on this broker, whose log says why: {lost.name}")
     site.must("partition", "reset", "t", "u", "--yes")
     site.write(lost.name[0])
     assert reason(node) == ""

@@ -180,6 +180,36 @@ def test_new_broker_lacks_the_default(folder):
     assert starts(cluster, "t") == {0}
 
 
+@pytest.mark.faults
+def test_a_broker_without_a_controller_deletes_nothing(folder):
+    """It cannot know whether the settings have changed meanwhile."""
+    cluster = Cluster(folder, Loopback(), 1, [*SETTINGS, "broker.session.timeout.ms=1000", "broker.heartbeat.interval.ms=100"])
+    controller = cluster.nodes[1].spawn()
+    await_serving(controller)
+    away = Node(cluster, 2, "broker").spawn()
+    await_serving(away)
+    cluster.nodes[2] = away
+    assert cluster.tool("topic", "create", "old", "keyed", "-p", "1", "-r", "1")[0] == 0
+    assert cluster.tool("partition", "reassign", "old:0=2", "keyed:0=2")[0] == 0
+    settings = {
+        "old": ["retention.ms=5000"],
+        "keyed": ["cleanup.policy=compact", "min.compaction.lag.ms=5000", "min.cleanable.dirty.ratio=0"],
+    }
+    for topic in settings:
+        assert cluster.tool("config", "set", "--topic", topic, "segment.ms=1", *settings[topic])[0] == 0
+    for _ in range(3):
+        for topic in settings:
+            write(cluster, topic, batch([b"x"], keys=[b"k"], timestamp=int(time.time() * 1000)))
+        time.sleep(0.05)
+    sizes = [stored_bytes(away, topic) for topic in settings]
+    controller.kill()
+    time.sleep(5)  # until retention and compaction are due
+    let_retention_run()
+    assert [stored_bytes(away, topic) for topic in settings] == sizes
+    await_serving(controller.spawn())
+    assert eventually(lambda: all(stored_bytes(away, topic) < size for topic, size in zip(settings, sizes)), 30)
+
+
 def test_default_is_changed_in_all_files(folder):
     cluster = start(folder, own=KEEP)
     fill(cluster, "t", age_days=30)
