@@ -5,6 +5,7 @@ import time
 import pytest
 
 from lib.cluster_under_test import Cluster, Loopback
+from lib.disk_client import delete_topic
 from lib.harness import Broker, eventually
 from lib.site import offline
 
@@ -30,7 +31,7 @@ def test_no_command_takes_away_the_state_of_the_coordinators_or_all_connections(
     with broker.connect() as c:
         assert c.create_topic("t") == 0
         assert eventually(lambda: c.find_coordinator("g") and c.commit_offset("g", "t", 7) == 0)
-        assert c.delete_topic("__consumer_offsets") == POLICY_VIOLATION
+        assert delete_topic(c, "__consumer_offsets") == POLICY_VIOLATION
         code, said = offline("topic", "add-partitions", "__consumer_offsets", "-p", 99, "-b", f"127.0.0.1:{broker.port}")
         assert code != 0 and "cannot get more partitions" in said, said
         for key in "max.connections", "max.connections.per.ip", "max.connection.creation.rate":

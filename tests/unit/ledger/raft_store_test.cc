@@ -40,6 +40,8 @@ struct StoreRig {
     const Status opened = try_open();
     INFO((opened.ok() ? std::string() : opened.error().message));
     REQUIRE(opened.ok());
+    if (store->is_blank())
+      REQUIRE(store->write_hard_state({}).ok());  // as a node does before its first entry
     std::vector<std::string> out;
     for (const raft::Entry& e : store->take_entries()) {
       out.push_back(std::to_string(e.index.v) + "/" + std::to_string(e.term.v) + "/" +
