@@ -77,7 +77,8 @@ struct LogReport {
   Offset last_epoch_start{0};  // the first record of `last_epoch`
   Offset high_watermark{0};    // too low after a crash
   LeaderEpoch committed_epoch =
-      kNoLeaderEpoch;  // of the last record below it; without one, of the first record
+      kNoLeaderEpoch;       // of the last record below it; without one, of the first record
+  bool incomplete = false;  // see RegisterBroker
   bool operator==(const LogReport&) const = default;
 };
 

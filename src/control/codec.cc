@@ -204,6 +204,7 @@ void put_logs(const std::vector<LogReport>& logs, pb::LogReports& out) {
     to.set_last_epoch_start(r.last_epoch_start.v);
     to.set_high_watermark(r.high_watermark.v);
     to.set_committed_epoch(r.committed_epoch.v);
+    to.set_incomplete(r.incomplete);
   }
 }
 
@@ -223,6 +224,7 @@ Status take_logs(const pb::LogReports& in, std::vector<LogReport>& logs) {
     to.last_epoch_start = Offset(r.last_epoch_start());
     to.high_watermark = Offset(r.high_watermark());
     to.committed_epoch = LeaderEpoch(r.committed_epoch());
+    to.incomplete = r.incomplete();
   }
   return {};
 }

@@ -117,7 +117,7 @@ const UncleanRecovery::Replica* UncleanRecovery::best() const {
   // A follower that began empty at its leader's log start has no epoch, but all earlier records were deleted.
   for (const Replica& r : replicas_) {
     const bool emptied = r.is(LogReport::State::open) && r.log->last_epoch == kNoLeaderEpoch &&
-                         !r.has_records() && r.log->log_end > Offset(0);
+                         !r.has_records() && r.log->log_end > Offset(0) && !r.log->incomplete;
     if (emptied && r.log->log_end >= best->log->log_end) best = &r;
   }
   if (best != nullptr && best->log->log_end > Offset(0)) return best;
@@ -203,8 +203,8 @@ std::string UncleanRecovery::Replica::text() const {
   if (is(LogReport::State::offline)) return "cannot read its log";
   if (is(LogReport::State::lost)) return "has lost its log";
   if (!has_records()) return "has no records";
-  return fmt::format("has offsets {} to {} (last leader epoch {})", log->log_start.v, log->log_end.v - 1,
-                     log->last_epoch.v);
+  return fmt::format("has offsets {} to {} (last leader epoch {}){}", log->log_start.v, log->log_end.v - 1,
+                     log->last_epoch.v, log->incomplete ? " with gaps" : "");
 }
 
 std::string UncleanRecovery::text() const {

@@ -54,10 +54,10 @@ class UncleanRecovery {
 
     bool is(LogReport::State state) const { return log != nullptr && log->state == state; }
     bool has_records() const { return is(LogReport::State::open) && log->log_start < log->log_end; }
-    /// Of two logs with the same end, the one that has carried out more deletions is the more recent one.
+    /// Of two logs with the same end, a complete one is better, and then the one that has carried out more deletions.
     auto rank() const {
-      return std::tuple(log->log_end > Offset(0) ? log->last_epoch : kNoLeaderEpoch, log->log_end,
-                        log->log_start);
+      const LeaderEpoch epoch = log->log_end > Offset(0) ? log->last_epoch : kNoLeaderEpoch;
+      return std::tuple(epoch, log->log_end, !log->incomplete, log->log_start);
     }
     std::string text() const;
   };

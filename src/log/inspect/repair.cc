@@ -165,7 +165,8 @@ struct Survey {
   std::vector<Loss> from_damage_on;   // everything from the first damaged byte on
   std::optional<Loss> first_missing;  // of the offsets between segments
   std::vector<std::pair<std::string, uint64_t>> zeros;
-  Offset end;  // of the last intact batch
+  Offset end;            // of the last intact batch
+  Offset end_at_damage;  // of the last batch before `from_damage_on`
 };
 
 Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Names& names,
@@ -178,7 +179,8 @@ Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Nam
     const bool last = i + 1 == names.segments.size();
     const Offset limit = last ? Offset(INT64_MAX) : names.segments[i + 1];
     TRY_ASSIGN(SegmentWalk walk, walk_segment(disk, path, base, limit, nullptr));
-    out.end = walk.end;
+    const Offset earlier_end = out.end;
+    if (walk.batches > 0) out.end = walk.end;
     const bool ends_intact = walk.damaged.empty() || walk.damaged.back().next != kNoOffset;
     if (!walk.damaged.empty() &&
         is_written_ahead(walk.damaged.front(), check, last ? std::nullopt : std::optional(limit))) {
@@ -190,6 +192,7 @@ Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Nam
           {path, 0, walk.file_bytes, base, std::max(walk.end, base), "lies behind the damage"});
     } else if (!walk.damaged.empty()) {
       const DamagedSpan& first = walk.damaged.front();
+      out.end_at_damage = first.position > 0 ? first.expected : earlier_end;
       out.from_damage_on.push_back({path, first.position, walk.file_bytes - first.position, first.expected,
                                     std::max(walk.end, first.expected), first.what});
     }
@@ -240,7 +243,7 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
             survey.first_missing->from.v, survey.first_missing->to.v - 1));
   } else {
     plan.losses = std::move(survey.from_damage_on);
-    if (!plan.losses.empty()) plan.end = plan.losses.front().from;
+    if (!plan.losses.empty()) plan.end = survey.end_at_damage;
     add_lost_tail(plan.losses, plan.end, reached);
   }
   if (!plan.losses.empty())
@@ -271,9 +274,11 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     for (const Loss& loss : plan.losses) {
       if (loss.path == path) here.push_back(loss);
     }
-    if (here.empty()) continue;
+    // Consumers and followers would wait in a gap at the end of the log, so no segment stays after the last batch.
+    const bool is_beyond = base > plan.end && !plan.losses.empty();
+    if (here.empty() && !is_beyond) continue;
     TRY(remove_indexes(disk, plan.directory, base));
-    if (drop && here.front().position == 0 && base != plan.segments.front()) {
+    if (is_beyond) {
       TRY(disk.remove(path));
     } else if (drop) {
       TRY(cut_file(disk, path, here.front().position));
@@ -282,8 +287,8 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     }
     TRY(disk.sync_directory(plan.directory));
     // An empty .lost file accepts a gap between segments, so it must follow the markers in that gap.
-    if (const Loss& last = here.back(); last.bytes == 0 && last.from < last.to)
-      TRY(keep_aside(disk, plan.directory, last));
+    if (!is_beyond && here.back().bytes == 0 && here.back().from < here.back().to)
+      TRY(keep_aside(disk, plan.directory, here.back()));
   }
   TRY_ASSIGN(const Names names, names_in(disk, plan.directory));
   for (const Offset base : names.segments) {

@@ -356,6 +356,26 @@ def test_all_replicas_serve_the_same_records_after_a_repair(folder, mode, others
     assert batches(repaired) == batches(other)
 
 
+@pytest.mark.parametrize("lost", [0, 2])
+def test_an_intact_replica_wins_over_a_repaired_one_of_the_same_length(folder, lost):
+    site = Site(folder, 1)
+    _, repaired, intact = site.separate_roles(2)
+    site.up()
+    site.must("topic", "create", "t", "--replication-factor", 2, "--config", "segment.ms=1")
+    move(site, "t:0=2,3")
+    for _ in range(4):
+        site.write(count=1)
+        time.sleep(0.05)  # each batch gets a segment
+    assert site.in_sync()
+    site.down(intact, repaired)
+    (repaired.directory / f"t-0/{lost:020}.log").unlink()
+    repair(repaired.directory / "t-0", "--skip-damaged")
+    site.up()
+    assert site.in_sync()
+    site.down(intact)
+    assert site.at_leader("t", lambda c: c.read_values("t")) == list(enumerate(site.written["t"]))
+
+
 @pytest.mark.parametrize("lost, mode", [(4, "--drop-from-damage"), (5, "--skip-damaged")])
 def test_a_repair_of_the_transaction_state_fences_the_producers(folder, lost, mode):
     """Batch 4 raises the epoch for the second producer, and batch 5 begins its transaction."""

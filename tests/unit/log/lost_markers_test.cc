@@ -90,6 +90,7 @@ class DamagedTransactions : Fixture {
     p.recovery_point = p.durable_end = plan.log_end();
     open(p);
     std::map<ProducerId, std::vector<Offset>> waiting;
+    Offset end = plan.start;
     for (const SegmentInfo& segment : log->segments()) {
       const auto walk = walk_segment(
           disk, path(segment.base_offset, FileKind::log), segment.base_offset, Offset(INT64_MAX),
@@ -103,7 +104,9 @@ class DamagedTransactions : Fixture {
             }
           });
       REQUIRE(walk->damaged.empty());
+      if (walk->batches > 0) end = walk->end;
     }
+    REQUIRE(end == log->log_end_offset());
     for (const auto& [producer, batches] : waiting) REQUIRE(batches.empty());
   }
 
