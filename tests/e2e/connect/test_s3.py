@@ -121,6 +121,28 @@ def test_avro_container_files(sink, bucket, monkeypatch, codec):
     assert avro_records(content) == [{"n": n, "text": text, **rest} for n, text in enumerate(texts)]
 
 
+@pytest.mark.parametrize("name", ["shop.Address", "Address", None])
+def test_a_type_that_is_used_twice_is_defined_once_in_an_avro_file(sink, bucket, name):
+    address = {**struct(field("zip", "int32")), **({"name": name} if name else {})}
+    counts = {"type": "map", "keys": {"type": "int32"}, "values": address}
+    parts = {
+        "billing": address,
+        "shipping": {**address, "optional": True},
+        "usual": {**address, "default": {"zip": 0}},
+        "earlier": {"type": "array", "items": address},
+        "namesake": {**address, "fields": [field("city", "string")]},
+        "first": counts,
+        "second": counts,
+    }
+    place = {"zip": 1}
+    value = {"billing": place, "shipping": None, "usual": place, "earlier": [place], "namesake": {"city": "Bern"}}
+    schema = struct(*({**part, "field": key} for key, part in parts.items()))
+    sink.produce([enveloped(schema, {**value, "first": [[7, place]], "second": []})])
+    sink.create(bucket.settings, WITH_SCHEMAS, {"format.class": "AvroFormat", "flush.size": 1})
+    (content,) = await_objects(bucket, 1).values()
+    assert avro_records(content) == [{**value, "first": [{"key": 7, "value": place}], "second": []}]
+
+
 V1 = struct(field("n", "int32"), version=1)
 V2 = struct(field("n", "int64"), field("color", "string", default="red"), version=2)
 

@@ -64,8 +64,11 @@ class AvroExport {
     // The default of a union belongs to its first branch.
     if (is_optional(schema))
       return type.default_value ? "[" + type_of(type) + R"(,"null"])" : R"(["null",)" + type_of(type) + "]";
+    const std::optional<std::string> name = name_of(type);
+    const Use use = name ? use_of(*name, type) : Use();
+    if (use.is_defined) return json_quoted(use.name);
     std::string out = "{";
-    add_structure(type, out);
+    add_structure(type, use.name, out);
     if (style_.connect_meta_data) {
       if (type.doc) add_member("connect.doc", json_quoted(*type.doc), out);
       add_version_and_parameters(type, out);
@@ -92,11 +95,61 @@ class AvroExport {
     return style_.scrub_invalid_names ? scrubbed_name(name) : std::string(name);
   }
 
-  std::string named(std::string_view keyword, const std::string& given) const {
-    const std::string name = style_.scrub_invalid_names ? scrubbed_full_name(given) : given;
+  /// The full name of a record or an enum.
+  std::optional<std::string> name_of(const Schema& type) {
+    if (type.type == Type::record) return type.name.empty() ? numbered(type, kAvroDefaultName) : type.name;
+    return type.type == Type::string && style_.enhanced ? parameter_of(type, kAvroEnumParameter)
+                                                        : std::nullopt;
+  }
+
+  static bool has_same_parts(const Schema& a, const Schema& b) {
+    const auto is_same = [](const serde::Field& x, const serde::Field& y) {
+      return x.name == y.name && x.schema == y.schema;
+    };
+    return a.type == b.type && a.key == b.key && a.element == b.element &&
+           std::ranges::equal(a.fields, b.fields, is_same) &&
+           symbols_of(a, kAvroEnumParameter) == symbols_of(b, kAvroEnumParameter);
+  }
+
+  struct Use {
+    std::string name;
+    bool is_defined = false;
+  };
+
+  /// Avro allows one definition of a name; further uses refer to it. Another type of that name gets a number.
+  Use use_of(const std::string& given, const Schema& type) {
+    const std::string base = style_.scrub_invalid_names ? scrubbed_full_name(given) : given;
+    const bool can_refer = !style_.for_any_reader || base.find('.') != base.npos || !in_namespace_;
+    for (size_t number = 1;; ++number) {
+      std::string name = number == 1 ? base : fmt::format("{}_{}", base, number);
+      const auto [first, is_new] = defined_.try_emplace(name, &type);
+      if (is_new || (can_refer && has_same_parts(*first->second, type))) return {std::move(name), !is_new};
+    }
+  }
+
+  static std::string named(std::string_view keyword, const std::string& name) {
     const size_t dot = name.rfind('.');
     return fmt::format(R"("type":"{}","name":{},"namespace":{})", keyword, json_quoted(simple_name(name)),
                        json_quoted(name.substr(0, dot == name.npos ? 0 : dot)));
+  }
+
+  void add_record(const std::string& name, std::span<const serde::Field> fields, std::string& out) {
+    const bool outer = std::exchange(in_namespace_, name.find('.') != name.npos);
+    out += named("record", name);
+    add_member("fields", fields_of(fields), out);
+    in_namespace_ = outer;
+  }
+
+  std::string entry_of(const Schema& map) {
+    const Use use =
+        use_of(map.name.empty() ? numbered(map, "io.confluent.connect.avro.MapEntry") : map.name, map);
+    if (use.is_defined) return json_quoted(use.name);
+    const serde::Field entry[] = {{.name = "key", .schema = map.key},
+                                  {.name = "value", .schema = map.element}};
+    std::string out = "{";
+    add_record(use.name, entry, out);
+    if (!use.name.ends_with("avro.MapEntry")) add_member("connect.internal.type", R"("MapEntry")", out);
+    return out + "}";
   }
 
   std::string fields_of(std::span<const serde::Field> fields) {
@@ -120,30 +173,21 @@ class AvroExport {
     return number == 1 ? std::string(base) : fmt::format("{}{}", base, number);
   }
 
-  void add_structure(const Schema& type, std::string& out) {
+  void add_structure(const Schema& type, const std::string& name, std::string& out) {
     constexpr std::string_view kPrimitives[] = {"null", "boolean", "int",    "int",    "int",
                                                 "long", "float",   "double", "string", "bytes"};
-    const auto enum_name = style_.enhanced ? parameter_of(type, kAvroEnumParameter) : std::nullopt;
     if (type.type == Type::record) {
-      out += named("record", type.name.empty() ? numbered(type, kAvroDefaultName) : type.name);
-      add_member("fields", fields_of(type.fields), out);
+      add_record(name, type.fields, out);
     } else if (type.type == Type::array || (type.type == Type::map && has_string_keys(type))) {
       out += type.type == Type::array ? R"("type":"array","items":)" : R"("type":"map","values":)";
       out += type_of(*type.element);
     } else if (type.type == Type::map) {
-      const serde::Field entry[] = {{.name = "key", .schema = type.key},
-                                    {.name = "value", .schema = type.element}};
-      const std::string name =
-          type.name.empty() ? numbered(type, "io.confluent.connect.avro.MapEntry") : type.name;
-      out += R"("type":"array","items":{)" + named("record", name);
-      add_member("fields", fields_of(entry), out);
-      if (!name.ends_with("avro.MapEntry")) add_member("connect.internal.type", R"("MapEntry")", out);
-      out += '}';
-    } else if (type.type == Type::string && enum_name) {
+      out += R"("type":"array","items":)" + entry_of(type);
+    } else if (!name.empty()) {
       std::string symbols = "[";
       for (const auto& symbol : symbols_of(type, kAvroEnumParameter))
         add_item(json_quoted(symbol.second), symbols);
-      out += named("enum", *enum_name);
+      out += named("enum", name);
       add_member("symbols", symbols + "]", out);
     } else {
       add_member("type", json_quoted(kPrimitives[static_cast<size_t>(std::min(type.type, Type::bytes))]),
@@ -186,6 +230,8 @@ class AvroExport {
 
   const SchemaStyle style_;
   std::map<std::string_view, std::map<const Schema*, size_t>> numbers_;
+  std::map<std::string, const Schema*> defined_;  // by full name
+  bool in_namespace_ = false;                     // the enclosing record has one
 };
 
 std::string json_schema_of(const Schema& schema, std::optional<size_t> index = std::nullopt) {

@@ -158,7 +158,8 @@ class AvroFormat final : public Format {
         level_(static_cast<int>(options.number(prefix + "compression.level"))),
         style_{.connect_meta_data = options.flag("connect.meta.data"),
                .enhanced = options.flag("enhanced.avro.schema.support"),
-               .scrub_invalid_names = true} {}
+               .scrub_invalid_names = true,
+               .for_any_reader = true} {}
 
   std::string extension() const override { return ".avro"; }
   bool has_schema() const override { return true; }
