@@ -100,6 +100,9 @@ bool Worker::stop() {
 
 service::Health Worker::health() const {
   using HealthState = service::Health::State;
+  for (const Journal* journal : {&configs_.journal(), &offsets_.journal(), &statuses_.journal()}) {
+    if (std::string loss = journal->loss(); !loss.empty()) return {HealthState::degraded, std::move(loss)};
+  }
   if (!configs_.snapshot()) return {HealthState::starting, parts_.configs.journal().loading_reason()};
   const std::lock_guard lock(mutex_);
   return {trouble_.empty() ? HealthState::serving : HealthState::degraded, trouble_};

@@ -59,6 +59,17 @@ def test_a_sink_notices_a_new_topic_of_the_same_name_and_deleted_records(bootstr
         worker.http.wait("out", lambda: "t-0 was deleted before it was read; going on at offset 4" in worker.log(), 20)
 
 
+@pytest.mark.parametrize("topic", ["config", "offset", "status"])
+def test_health_names_a_deleted_topic_of_the_worker(bootstrap, admin, folder, topic):
+    create_topic(admin)
+    (folder / "in.txt").write_text("a line\n")
+    with Worker(folder, bootstrap, [*QUICK, f"{topic}.storage.topic=own"]).start() as worker:
+        worker.http.create("in", SOURCE)
+        worker.http.wait("in", lambda: worker.http.offsets("in") and consume(bootstrap, "own"))
+        admin.delete_topics(["own"])["own"].result(30)
+        assert eventually(lambda: "topic own was deleted" in worker.http.get("/health")[1].get("reason", ""), 30)
+
+
 def test_a_source_that_waits_in_the_middle_of_a_batch_does_not_repeat_its_start(bootstrap, admin, folder):
     """Tombstones need no registry, and the other records wait for it."""
     schema = {"type": "record", "name": "r", "fields": [{"name": "f", "type": ["null", "string"]}]}

@@ -48,7 +48,7 @@ class ConfigStore {
 
   ConfigStore(const OpenJournal& open, Events events);
 
-  Journal& journal() { return *journal_; }
+  Journal& journal() const { return *journal_; }
   /// Null until the journal has been read.
   std::shared_ptr<const Connectors> snapshot() const;
   /// With all changes that were acknowledged before the call. Errors: those of Journal::sync().

@@ -32,11 +32,7 @@ class TopicJournal final : public Journal {
   Status sync() override { return topic_.sync(timeout_ms_); }
   Status prepare() override {
     if (prepared_) return {};
-    if (topic_.is_deleted())
-      return Error(
-          ErrorCode::invalid_config,
-          fmt::format("topic {} was deleted; restore it, or restart the workers to go on without its records",
-                      topic_.name()));
+    if (topic_.is_deleted()) return Error(ErrorCode::invalid_config, loss());
     Result<bool> safe = topic_.is_safe();
     if (safe.code() == ErrorCode::unknown_topic_or_partition) {
       TRY(topic_.create());
@@ -53,6 +49,12 @@ class TopicJournal final : public Journal {
     return {};
   }
   std::string loading_reason() const override { return topic_.loading_reason(); }
+  std::string loss() const override {
+    if (!topic_.is_deleted()) return "";
+    return fmt::format(
+        "topic {} was deleted; restore it, or restart the workers to go on without its records",
+        topic_.name());
+  }
   void stop() override { topic_.stop(); }
 
  private:

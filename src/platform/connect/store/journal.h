@@ -33,6 +33,8 @@ class Journal {
   virtual Status prepare() { return {}; }
   /// Why Fold::publish has not been called yet.
   virtual std::string loading_reason() const { return ""; }
+  /// Why the stored entries are gone; empty if they are not.
+  virtual std::string loss() const { return ""; }
   /// Ends the calls that wait.
   virtual void stop() {}
 };

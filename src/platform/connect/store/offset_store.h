@@ -18,7 +18,7 @@ class OffsetStore {
  public:
   explicit OffsetStore(const OpenJournal& open);
 
-  Journal& journal() { return *journal_; }
+  Journal& journal() const { return *journal_; }
   /// Waits for the end of the journal, and so for open transactions. Errors: those of Journal::sync().
   Result<SourceOffsets> read(const std::string& connector);
   /// The entry that stores an offset, or deletes it. `partition` is canonical. A stored key keeps its bytes, whose

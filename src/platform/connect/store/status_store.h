@@ -39,7 +39,7 @@ class StatusStore {
  public:
   explicit StatusStore(const OpenJournal& open);
 
-  Journal& journal() { return *journal_; }
+  Journal& journal() const { return *journal_; }
   bool loaded() const { return loaded_; }
   Statuses all() const;
   Statuses of(const std::string& connector) const;
