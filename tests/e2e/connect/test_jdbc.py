@@ -412,6 +412,95 @@ def test_upserts_and_deletes_keep_the_order_of_each_key_and_bad_records_are_alon
     assert sorted(message.value().decode() for message in consume(platform.bootstrap, "dead")) == sorted(bad)
 
 
+# Tables whose rows depend on each other, each with a function that draws the value of a row.
+DEPENDENT_ROWS = {
+    "mail": ("id int PRIMARY KEY, v varchar(9) UNIQUE", lambda: f"m{random.randrange(12)}"),
+    "tree": (
+        "id int PRIMARY KEY, v int, FOREIGN KEY (v) REFERENCES {0} (id) ON DELETE CASCADE",
+        lambda: random.choice([None, *range(8)]),
+    ),
+    "counted": ("id int PRIMARY KEY, v int, changes int DEFAULT 0", lambda: random.randrange(1000)),
+    "plain": ("id int PRIMARY KEY, v int", lambda: random.randrange(1000)),
+}
+UPSERTS = {"insert_mode": "upsert", "pk_mode": "record_key", "pk_fields": "id", "delete_enabled": "true"}
+
+
+def create_dependent(db, name, kind):
+    db.run(f"CREATE TABLE {name} ({DEPENDENT_ROWS[kind][0].format(name)})")
+    if kind == "counted" and db.product == "postgresql":
+        db.run(
+            "CREATE OR REPLACE FUNCTION count_change() RETURNS trigger LANGUAGE plpgsql AS "
+            "$$ BEGIN NEW.changes = OLD.changes + 1; RETURN NEW; END $$;"
+            f"CREATE TRIGGER counts BEFORE UPDATE ON {name} FOR EACH ROW EXECUTE FUNCTION count_change()"
+        )
+    elif kind == "counted":
+        db.run(f"CREATE TRIGGER {name}_counts BEFORE UPDATE ON {name} FOR EACH ROW SET NEW.changes = OLD.changes + 1")
+
+
+def valid_history(db, table, kind):
+    """Changes the table by plain statements, and returns the records of those that the database has accepted."""
+    records = []
+    for _ in range(120):
+        key, value = random.randrange(8), DEPENDENT_ROWS[kind][1]()
+        rows = {int(row[0]): row[1] for row in db.rows(f"SELECT id, v FROM {table}")}
+        if random.random() < 0.2:
+            db.run(f"DELETE FROM {table} WHERE id = {key}")
+            records.append({"key": str(key), "value": None, "partition": 0})
+        elif not (kind == "mail" and value in rows.values()) and not (kind == "tree" and value not in [None, *rows]):
+            literal = "NULL" if value is None else repr(value)
+            update = f"UPDATE {table} SET v = {literal} WHERE id = {key}"
+            db.run(update if key in rows else f"INSERT INTO {table} (id, v) VALUES ({key}, {literal})")
+            records.append({"key": str(key), "value": json.dumps({"v": value}), "partition": 0})
+    return records
+
+
+@on("mariadb", slow=["postgres", "odbc", "odbc-mariadb"])
+def test_a_batch_gives_the_same_table_as_its_records_one_by_one(platform, db, seed):
+    kinds = {f"{kind}{number}": kind for kind in DEPENDENT_ROWS for number in range(5)}
+    count = 0
+    for name, kind in kinds.items():
+        create_dependent(db, name, kind)
+        create_dependent(db, f"original_{name}", kind)
+        produce(platform.bootstrap, name, records := valid_history(db, f"original_{name}", kind))
+        count += len(records)
+    platform.worker.create("out", sink(db, topics=",".join(kinds), **UPSERTS))
+    platform.worker.await_committed("out", count)
+    for name in kinds:
+        assert db.rows(f"SELECT * FROM {name} ORDER BY id") == db.rows(f"SELECT * FROM original_{name} ORDER BY id"), name
+
+
+@on(slow=[*SERVERS, "sqlite"])
+def test_a_batch_follows_second_keys_and_collations(platform, db):
+    def send(topic, *changes):
+        produce(platform.bootstrap, topic, [{"key": k, "value": v and json.dumps(v), "partition": 0} for k, v in changes])
+
+    if db.product == "postgresql":
+        db.run("CREATE EXTENSION citext")
+    any_case = {"postgresql": "citext", "mariadb": "varchar(9)", "sqlite": "text COLLATE NOCASE"}[db.product]
+    db.run(f"CREATE TABLE words (id {any_case} PRIMARY KEY, v int)")
+    send("words", ("a", {"v": 1}), ("A", None), ("b", {"v": 2}))
+    db.run("CREATE TABLE people (id int PRIMARY KEY, mail varchar(9) UNIQUE); INSERT INTO people VALUES (1, 'a')")
+    send("people", ("1", {"mail": "b"}), ("2", {"mail": "a"}), ("1", {"mail": "c"}), ("3", {"mail": "c"}))
+    for topic, count in ("words", 3), ("people", 4):
+        platform.worker.create(topic, sink(db, topics=topic, **UPSERTS) | TOLERANT)
+        platform.worker.await_committed(topic, count)
+    assert db.rows("SELECT * FROM words") == [("b", "2")]
+    assert db.rows("SELECT * FROM people ORDER BY id") == [("1", "c"), ("2", "a")]
+    assert [message.key() for message in consume(platform.bootstrap, "dead")] == [b"3"]
+
+
+@on(slow=["mariadb"])
+@pytest.mark.parametrize("session_zone", ["%2B02:00", "-05:00"])
+def test_the_limit_of_a_poll_is_in_the_zone_of_the_column(platform, db, session_zone):
+    db.run("CREATE TABLE orders (id int AUTO_INCREMENT PRIMARY KEY, at datetime(3) NOT NULL DEFAULT utc_timestamp(3))")
+    db.run("INSERT INTO orders (at) VALUES (utc_timestamp() + INTERVAL 1 HOUR), (utc_timestamp() - INTERVAL 1 MINUTE)")
+    db.access["connection.url"] = db.url(f"sessionVariables=time_zone='{session_zone}'")
+    platform.worker.create("in", source(db, mode="timestamp", timestamp_column_name="at", topic_prefix="t-", db_timezone="UTC"))
+    await_ids(platform, "in", "t-orders", [2])
+    db.run("INSERT INTO orders () VALUES ()")
+    await_ids(platform, "in", "t-orders", [2, 3])
+
+
 @on(slow=SERVERS)
 def test_a_bad_record_fails_the_task_and_nothing_is_cut_or_written_twice(platform, db):
     db.run("CREATE TABLE t (id int PRIMARY KEY, name varchar(3))")

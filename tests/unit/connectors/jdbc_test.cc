@@ -1,6 +1,7 @@
 #include "platform/connectors/database/dialect.h"
 #include "platform/connectors/database/drivers.h"
 #include "platform/connectors/jdbc/commit_horizon.h"
+#include "platform/connectors/jdbc/target_tables.h"
 #include "support/catch.h"
 #include "support/connect_context.h"
 
@@ -12,6 +13,45 @@ using database::OpenTransaction;
 int64_t horizon_after(CommitHorizon& horizon, int64_t now_ms, const std::vector<OpenTransaction>& open) {
   horizon.observe(now_ms, open);
   return horizon.time_ms();
+}
+
+TEST_CASE("changes are combined only as far as the table's constraints allow") {
+  using database::Operation;
+  const std::vector<database::Column> all{
+      {.name = "id"}, {.name = "mail"}, {.name = "serial", .auto_increment = true}};
+  database::TableConstraints table{
+      .unique_keys = {{"id"}}, .has_foreign_keys = false, .has_triggers = false, .exact_columns = {"id"}};
+  const auto rules = [&](Operation operation) {
+    return WriteRules::of(table, operation, std::span(all).first(2), 1, all);
+  };
+  CHECK(rules(Operation::upsert).batching == Batching::by_key);
+
+  SECTION("keys that no change can collide in do not count") {
+    table.unique_keys = {{"serial"}, {"id"}, {"id", "mail"}};
+    CHECK(rules(Operation::upsert).batching == Batching::by_key);
+  }
+  SECTION("a second key, also one on an expression") {
+    table.unique_keys.push_back(GENERATE(std::vector<std::string>{"mail"}, std::vector<std::string>{}));
+    CHECK(rules(Operation::upsert).batching == Batching::one_by_one);
+    CHECK(rules(Operation::upsert).has_second_key);
+    CHECK(rules(Operation::insert).batching == Batching::in_order);
+  }
+  SECTION("a key that is not unique") {
+    table.unique_keys = {{"id", "mail"}};
+    CHECK(rules(Operation::upsert).batching == Batching::one_by_one);
+  }
+  SECTION("a key that is not compared by its bytes") {
+    table.exact_columns.clear();
+    CHECK(rules(Operation::upsert).batching == Batching::in_order);
+  }
+  SECTION("a foreign key") {
+    table.has_foreign_keys = true;
+    CHECK(rules(Operation::upsert).batching == Batching::in_order);
+  }
+  SECTION("a table of which nothing is known") {
+    table = {};
+    CHECK(rules(Operation::insert).batching == Batching::one_by_one);
+  }
 }
 
 TEST_CASE("a transaction without a known start began after the last list that did not have it") {

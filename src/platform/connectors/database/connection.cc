@@ -126,6 +126,17 @@ std::string Connection::values_statement(const Write& write, size_t count) const
   return sql;
 }
 
+Result<size_t> Connection::write_each(const Write& write) {
+  Write single = write;
+  size_t found = 0;
+  for (size_t i = 0; i < write.rows.size(); ++i) {
+    single.rows = write.rows.subspan(i, 1);
+    TRY_ASSIGN(const size_t count, this->write(single));
+    found += count;
+  }
+  return found;
+}
+
 std::string Connection::on_conflict(const Write& write) const {
   if (write.operation != Operation::upsert) return "";
   const std::string changes = joined(write.columns.subspan(write.key_count), "{0} = EXCLUDED.{0}");

@@ -38,9 +38,10 @@ enum class SqlType : uint8_t {
 struct Column {
   std::string name{};
   SqlType type = SqlType::other;
-  bool is_array = false;  ///< of `type`; only PostgreSQL has arrays
-  int32_t precision = 0;  ///< of a decimal; 0 if it has no declared precision and scale
-  int16_t scale = 0;      ///< digits after the point, of a decimal or a time
+  bool is_array = false;         ///< of `type`; only PostgreSQL has arrays
+  int32_t precision = 0;         ///< of a decimal; 0 if it has no declared precision and scale
+  int16_t scale = 0;             ///< digits after the point, of a decimal or a time
+  bool in_session_zone = false;  ///< a timestamp that the server converts to the session's time zone
 
   // Not known for the columns of a result.
   bool nullable = true;
@@ -86,8 +87,22 @@ struct Write {
   const TableName& table;
   std::span<const Column> columns;  ///< from describe(), the key first; for `remove`, only the key
   size_t key_count;
-  /// Each points to a value for each column. An update has a column beyond the key. No two rows of an upsert or an update have the same key.
+  /// Each points to a value for each column. An update has a column beyond the key. Two rows of an upsert or an
+  /// update have the same key only with `one_by_one`.
   std::span<const Parameter* const> rows;
+  bool one_by_one = false;  ///< each row needs a statement of its own, in the given order
+  /// A row can collide with another one in a unique key that is not the key of this write. That must be an error.
+  bool has_second_key = false;
+};
+
+/// How the rows of a table depend on each other. The defaults stand for a table of which nothing is known.
+struct TableConstraints {
+  /// The columns of each unique key. None for a key on an expression, a prefix or some of the rows.
+  std::vector<std::vector<std::string>> unique_keys{};
+  bool has_foreign_keys = true;
+  bool has_triggers = true;  ///< also for rules and views
+  /// Two values of these columns are equal only if their bytes are. That is not so for a case-insensitive text.
+  std::vector<std::string> exact_columns{};
 };
 
 struct DatabaseClock {
@@ -133,6 +148,10 @@ class Connection {
   virtual Result<std::vector<ListedTable>> tables() = 0;
   /// Empty if there is no such table.
   virtual Result<std::vector<Column>> describe(const TableName& table) = 0;
+  /// For a table that exists. `key`: the columns by which it is written.
+  virtual Result<TableConstraints> constraints(const TableName&, std::span<const Column> /*key*/) {
+    return TableConstraints();
+  }
   virtual Result<DatabaseClock> clock() = 0;
   /// All that was open when the call began and is not yet visible when it returns, except the sessions of this
   /// program that only read. Empty if the product does not tell. Error: also timed_out, for "ask again later".
@@ -168,6 +187,8 @@ class Connection {
   static size_t column_of_marker(const Write& write, Operation operation, size_t marker) {
     return (marker + (operation == Operation::update ? write.key_count : 0)) % write.columns.size();
   }
+  /// Calls write() for each row alone.
+  Result<size_t> write_each(const Write& write);
   /// The end of an upsert in PostgreSQL and SQLite.
   std::string on_conflict(const Write& write) const;
 

@@ -81,6 +81,7 @@ Column mysql_column(const MYSQL_FIELD& field) {
     case MYSQL_TYPE_DATETIME:
     case MYSQL_TYPE_TIMESTAMP:
       column.type = timestamp;
+      column.in_session_zone = field.type == MYSQL_TYPE_TIMESTAMP;
       break;
     case MYSQL_TYPE_JSON:
       column.type = json;
@@ -217,6 +218,8 @@ class Mysql final : public Connection {
   /// Many rows in each statement, except for updates.
   Result<size_t> write(const Write& write) override {
     if (write.operation == Operation::update) return update(write);
+    if (write.one_by_one && write.rows.size() > 1) return write_each(write);
+    if (write.operation == Operation::upsert && write.has_second_key) return insert_or_update(write);
     const bool removes = write.operation == Operation::remove;
     const std::string head = removes ? fmt::format("DELETE FROM {} WHERE ", quoted(write.table))
                                      : fmt::format("INSERT INTO {} ({}) VALUES ", quoted(write.table),
@@ -278,6 +281,45 @@ class Mysql final : public Connection {
       described[i].has_default = !r[4].empty() || described[i].auto_increment;
     }
     return described;
+  }
+
+  /// The server shows triggers only to a user who has the privilege TRIGGER.
+  Result<TableConstraints> constraints(const TableName& table, std::span<const Column> key) override {
+    const auto text = [](std::string_view name) {
+      std::string out;
+      append_mysql_literal({Parameter::Kind::text, name}, out);
+      return out;
+    };
+    const std::string schema = table.catalog.empty() ? "DATABASE()" : text(table.catalog);
+    TRY_ASSIGN(const Rows found, query(fmt::format(R"(
+        SELECT 'trigger' FROM information_schema.triggers WHERE event_object_schema = {0} AND event_object_table = {1}
+        UNION SELECT 'foreign' FROM information_schema.table_constraints
+          WHERE table_schema = {0} AND table_name = {1} AND constraint_type = 'FOREIGN KEY')",
+                                                   schema, text(table.name)),
+                                       1));
+    TableConstraints out{.has_foreign_keys = contains(found, std::vector<std::string>{"foreign"}),
+                         .has_triggers = contains(found, std::vector<std::string>{"trigger"})};
+    // Table, not unique, index, position in it, column, order, cardinality, length of the prefix.
+    TRY_ASSIGN(const Rows indexes, query("SHOW INDEX FROM " + quoted(table), 8));
+    std::map<std::string, std::vector<std::string>> keys;
+    for (const auto& r : indexes) {
+      if (r[1] == "0") keys[r[2]].push_back(r[7].empty() ? r[4] : "");
+    }
+    for (auto& [index, columns] : keys) {
+      if (contains(columns, "")) columns.clear();
+      out.unique_keys.push_back(std::move(columns));
+    }
+    TRY_ASSIGN(const Rows columns,
+               query("SHOW FULL COLUMNS FROM " + quoted(table), 3));  // name, type, collation
+    for (const auto& r : columns) {
+      const Column* column = find_column(key, r[0]);
+      const bool is_exact_text =
+          r[1].starts_with("varchar") && (r[2].ends_with("nopad_bin") || r[2].ends_with("0900_bin"));
+      if (column != nullptr &&
+          (column->type <= SqlType::int64 || r[1].starts_with("varbinary") || is_exact_text))
+        out.exact_columns.push_back(r[0]);
+    }
+    return out;
   }
 
   Result<DatabaseClock> clock() override {
@@ -442,15 +484,29 @@ class Mysql final : public Connection {
     return execute(sql);
   }
 
+  /// ON DUPLICATE KEY UPDATE would overwrite the row with which this one collides in any unique key. The insert comes
+  /// first, because an update of a missing row locks a gap, and tasks would deadlock.
+  Result<size_t> insert_or_update(const Write& write) {
+    constexpr unsigned kDuplicateEntry = 1062;
+    ASSERT(write.rows.size() == 1);
+    Result<size_t> inserted =
+        this->write({Operation::insert, write.table, write.columns, write.key_count, write.rows});
+    if (inserted.ok() || my_.error_number(connection_) != kDuplicateEntry) return inserted;
+    TRY_ASSIGN(const size_t found, update(write));
+    return found > 0 ? found : inserted;
+  }
+
   Result<size_t> update(const Write& write) {
     size_t found = 0;
     for (const Parameter* row : write.rows) {
       std::string sql = "UPDATE " + quoted(write.table);
-      for (size_t marker = 0; marker < write.columns.size(); ++marker) {
-        const size_t i = column_of_marker(write, Operation::update, marker);
-        sql += marker == 0 ? " SET " : i == 0 ? " WHERE " : i < write.key_count ? " AND " : ", ";
-        append_mysql_literal(row[i], sql += quoted(write.columns[i].name) + " = ");
-      }
+      const auto add = [&](std::string_view before, size_t i) {
+        append_mysql_literal(row[i], sql.append(before).append(quoted(write.columns[i].name)).append(" = "));
+      };
+      const size_t first_changed = write.key_count < write.columns.size() ? write.key_count : 0;
+      for (size_t i = first_changed; i < write.columns.size(); ++i)
+        add(i == first_changed ? " SET " : ", ", i);
+      for (size_t i = 0; i < write.key_count; ++i) add(i == 0 ? " WHERE " : " AND ", i);
       TRY(execute_with_values(sql));
       found += my_.affected_rows(connection_);
     }

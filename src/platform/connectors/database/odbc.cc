@@ -137,21 +137,27 @@ class Odbc final : public Connection {
   Result<size_t> write(const Write& write) override {
     if (dialect_ != nullptr && dialect_->merge.empty()) return write_together(write);
     if (write.operation != Operation::upsert || dialect_ != nullptr)
-      return write_rows(write, write.operation, write.rows);
+      return write_rows(write, write.operation);
+    if (write.rows.size() > 1) return write_each(write);
     // The count of an UPDATE would not do: some drivers count only the rows that have changed.
     const std::span<const Column> key = write.columns.first(write.key_count);
     TRY(prepare(
         fmt::format("SELECT 1 FROM {} WHERE {}", quoted(write.table), joined(key, "{0} = ?", " AND "))));
-    std::vector<const Parameter*> present, absent;
-    for (const Parameter* row : write.rows) {
-      TRY(run(write, Operation::remove, key.size(), row));
-      const SQLRETURN fetched = odbc_.Fetch(statement_);
-      TRY(check(fetched));
-      (fetched == SQL_NO_DATA ? absent : present).push_back(row);
-      odbc_.FreeStmt(statement_, SQL_CLOSE);
-    }
-    if (key.size() < write.columns.size()) TRY(write_rows(write, Operation::update, present));
-    return write_rows(write, Operation::insert, absent);
+    TRY(run(write, Operation::remove, key.size(), write.rows.front()));
+    const SQLRETURN fetched = odbc_.Fetch(statement_);
+    TRY(check(fetched));
+    odbc_.FreeStmt(statement_, SQL_CLOSE);
+    if (fetched == SQL_NO_DATA) return write_rows(write, Operation::insert);
+    return key.size() < write.columns.size() ? write_rows(write, Operation::update) : 1;
+  }
+
+  /// Snowflake has no triggers, and enforces no keys.
+  Result<TableConstraints> constraints(const TableName&, std::span<const Column> key) override {
+    if (!is(Dialect::Kind::snowflake)) return TableConstraints();
+    std::vector<std::string> names;
+    for (const Column& column : key) names.push_back(column.name);
+    return TableConstraints{
+        .unique_keys = {names}, .has_foreign_keys = false, .has_triggers = false, .exact_columns = names};
   }
 
   Result<std::vector<ListedTable>> tables() override {
@@ -448,12 +454,11 @@ class Odbc final : public Connection {
     }
   }
 
-  Result<size_t> write_rows(const Write& write, Operation operation, std::span<const Parameter* const> rows) {
+  Result<size_t> write_rows(const Write& write, Operation operation) {
     size_t found = 0;
     const bool merges = operation == Operation::upsert;
-    if (!rows.empty())
-      TRY(prepare(merges ? merge_statement(write, dialect_->merge) : row_statement(write, operation)));
-    for (const Parameter* row : rows) {
+    TRY(prepare(merges ? merge_statement(write, dialect_->merge) : row_statement(write, operation)));
+    for (const Parameter* row : write.rows) {
       TRY(run(write, operation, write.columns.size() * (merges ? 2 : 1), row));
       TRY_ASSIGN(const SQLLEN count, changed_rows());
       found += count == 0 ? 0 : 1;

@@ -199,6 +199,7 @@ class Postgres final : public ReplicationSession {
 
   /// One statement for all rows. Each column is one array in the binary format, whose elements need no escapes.
   Result<size_t> write(const Write& write) override {
+    if (write.one_by_one && write.rows.size() > 1) return write_each(write);
     const size_t count = write.columns.size();
     std::vector<Oid> types(count);
     std::vector<const char*> values(count);
@@ -260,6 +261,37 @@ class Postgres final : public ReplicationSession {
       column.native_type = r[7];
     }
     return described;
+  }
+
+  /// Partitions can have triggers and indexes of their own.
+  Result<TableConstraints> constraints(const TableName& table, std::span<const Column>) override {
+    const std::string relation = "to_regclass(" + postgres_literal(quoted(table)) + ")::oid";
+    TRY_ASSIGN(const Rows rows, query(fmt::format(R"(
+        WITH RECURSIVE tree AS (SELECT {0} AS id UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id)
+        SELECT 'trigger', 0::oid, '' FROM pg_trigger JOIN tree ON tgrelid = id WHERE NOT tgisinternal
+        UNION SELECT 'trigger', 0, '' FROM pg_class c JOIN tree ON c.oid = id WHERE relhasrules OR relkind NOT IN ('r', 'p')
+        UNION SELECT 'foreign', 0, '' FROM pg_constraint JOIN tree ON conrelid = id WHERE contype = 'f'
+        UNION SELECT 'unique', indexrelid,
+            CASE WHEN indexprs IS NULL AND indpred IS NULL AND NOT indisexclusion THEN attname::text ELSE '' END
+          FROM pg_index JOIN tree ON indrelid = id
+            LEFT JOIN pg_attribute ON attrelid = id AND attnum = ANY (indkey[0:indnkeyatts - 1])
+          WHERE indisunique OR indisexclusion
+        UNION SELECT 'exact', 0, attname::text FROM pg_attribute LEFT JOIN pg_collation c ON c.oid = attcollation
+          WHERE attrelid = {0} AND to_jsonb(c) ->> 'collisdeterministic' IS DISTINCT FROM 'false'
+            AND atttypid = ANY ('{{bool,int2,int4,int8,bytea,uuid,text,varchar}}'::regtype[]))",
+                                                  relation),
+                                      3));
+    TableConstraints out{.has_foreign_keys = false, .has_triggers = false};
+    std::map<std::string, std::vector<std::string>> keys;
+    for (const auto& r : rows) {
+      out.has_triggers |= r[0] == "trigger";
+      out.has_foreign_keys |= r[0] == "foreign";
+      if (r[0] == "exact") out.exact_columns.push_back(r[2]);
+      if (r[0] != "unique") continue;
+      if (std::vector<std::string>& columns = keys[r[1]]; !r[2].empty()) columns.push_back(r[2]);
+    }
+    for (auto& [index, columns] : keys) out.unique_keys.push_back(std::move(columns));
+    return out;
   }
 
   Result<DatabaseClock> clock() override {

@@ -18,7 +18,7 @@ Result<Login> read_login(const service::Options& options, const connect::Context
   if (zone_name && address->product == database::Product::postgresql)
     address->variables["TimeZone"] = *zone_name;
   if (zone_name) address->time_zone = *zone_name;
-  return Login{std::move(*address), *zone};
+  return Login{std::move(*address), *zone, zone_name.has_value()};
 }
 
 void limit_for_test(database::Address& address) {

@@ -9,6 +9,7 @@ namespace millrace::connectors::jdbc {
 struct Login {
   database::Address address;
   database::Zone zone;
+  bool zone_is_set = false;  ///< false: `zone` is the default, UTC
 };
 
 /// Does not connect. Error: connect::wrong_setting().

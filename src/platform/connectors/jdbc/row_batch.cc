@@ -61,25 +61,67 @@ Status RowBatch::write(Rows rows) {
 
 /// The rows have one layout.
 Status RowBatch::write_run(Rows rows) {
-  using database::Operation;
   const Layout& layout = *rows[0].layout;
   if (layout.fields.empty()) {  // only a truncate has none
     const bool is_wanted = std::ranges::count(rows, Change::Kind::truncate, &Row::kind) > 0;
     return is_wanted ? connection_.execute("DELETE FROM " + connection_.quoted(layout.table)) : Status();
   }
+  const bool may_reorder = layout.rules.batching == Batching::by_key && !has_unusual_uuid(rows);
+  while (!rows.empty()) {
+    const auto is = [](Change::Kind kind) { return [kind](const Row& row) { return row.kind == kind; }; };
+    const auto first_write = std::ranges::find_if(rows, is(Change::Kind::write));
+    const auto end =
+        may_reorder ? rows.end() : std::find_if(first_write, rows.end(), is(Change::Kind::remove));
+    TRY(delete_then_write({rows.begin(), end}));
+    rows = {end, rows.end()};
+  }
+  return {};
+}
+
+/// PostgreSQL accepts several spellings of one uuid.
+bool RowBatch::has_unusual_uuid(Rows rows) {
+  const Layout& layout = *rows[0].layout;
+  for (size_t k = 0; k < layout.key_count; ++k) {
+    const auto is_unusual = [k](const Row& row) {
+      const std::string_view text = row.values[k].data;
+      return text.size() != 36 || text.find_first_not_of("0123456789abcdef-") != text.npos;
+    };
+    if (layout.columns[k].type == database::SqlType::uuid && std::ranges::any_of(rows, is_unusual))
+      return true;
+  }
+  return false;
+}
+
+Status RowBatch::delete_then_write(Rows rows) {
+  using database::Operation;
+  const Layout& layout = *rows[0].layout;
   const Operation operation = layout.must_update ? Operation::update : operation_;
-  choose_last_changes(rows, operation == Operation::insert);
+  const bool one_by_one = layout.rules.batching == Batching::one_by_one;
+  if (one_by_one) {
+    choose_all_changes(rows);
+  } else {
+    choose_last_changes(rows, operation == Operation::insert);
+  }
   const std::span<const database::Column> columns = layout.columns;
   if (!deletes_.empty())
-    TRY(connection_.write(
-        {Operation::remove, layout.table, columns.first(layout.key_count), layout.key_count, deletes_}));
+    TRY(connection_.write({Operation::remove, layout.table, columns.first(layout.key_count), layout.key_count,
+                           deletes_, one_by_one}));
   if (writes_.empty() || (operation == Operation::update && columns.size() == layout.key_count)) return {};
-  TRY_ASSIGN(const size_t found,
-             connection_.write({operation, layout.table, columns, layout.key_count, writes_}));
+  TRY_ASSIGN(const size_t found, connection_.write({operation, layout.table, columns, layout.key_count,
+                                                    writes_, one_by_one, layout.rules.has_second_key}));
   if (layout.must_update && found < writes_.size())
     return Error(ErrorCode::invalid_record,
                  "the change event lacks an unchanged value that is required, and the row does not exist");
   return {};
+}
+
+void RowBatch::choose_all_changes(Rows rows) {
+  writes_.clear();
+  deletes_.clear();
+  for (const Row& row : rows) {
+    if (row.kind != Change::Kind::none)
+      (row.kind == Change::Kind::remove ? deletes_ : writes_).push_back(row.values);
+  }
 }
 
 /// Chooses the deletes and the writes that give the result of all rows in their order, if the deletes run first: a

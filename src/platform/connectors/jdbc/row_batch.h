@@ -1,4 +1,5 @@
-// The rows of one put(), and how they are written: all in one transaction, with few statements. If the database refuses
+// The rows of one put(), and how they are written: all in one transaction, with as few statements as the table's
+// constraints allow (WriteRules). If the database refuses
 // a row, the batch is halved until that row is alone.
 #pragma once
 
@@ -32,6 +33,9 @@ class RowBatch {
   Status isolate(Rows rows, Scope scope);
   Status write(Rows rows);
   Status write_run(Rows rows);
+  static bool has_unusual_uuid(Rows rows);
+  Status delete_then_write(Rows rows);
+  void choose_all_changes(Rows rows);
   void choose_last_changes(Rows rows, bool keeps_all_writes);
 
   database::Operation operation_;

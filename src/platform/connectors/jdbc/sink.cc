@@ -38,7 +38,7 @@ class JdbcSinkTask final : public connect::SinkTask {
   static constexpr size_t kLayoutsMax = 64;
 
   Status write(std::span<const connect::Record> records) {
-    tables_.expire();
+    tables_.expire(context_.wall_ms());
     for (const connect::Record& record : records) {
       if (layouts_.size() == kLayoutsMax) TRY(store());
       Status added = add(record);

@@ -73,8 +73,13 @@ Status TableReader::prepare() {
   if (settings_.by_time) {
     TRY_ASSIGN(time_expression_, find_time_expression(columns));
     TRY(connection_.execute(fmt::format("SELECT {} FROM {} WHERE 1 = 0", time_expression_, source_)));
-    is_zoned_ =
-        !connection_.columns().empty() && connection_.columns()[0].type == database::SqlType::zoned_timestamp;
+    const database::Column time =
+        connection_.columns().empty() ? database::Column() : connection_.columns()[0];
+    is_zoned_ = time.type == database::SqlType::zoned_timestamp;
+    const database::Product product = settings_.login.address.product;
+    has_own_zone_ =
+        product == database::Product::sqlite ||
+        (product == database::Product::mysql && settings_.login.zone_is_set && !time.in_session_zone);
   }
   return {};
 }
@@ -187,7 +192,7 @@ std::string TableReader::number_condition(int64_t now_ms, int64_t horizon_ms) {
 
 database::Time TableReader::column_time(int64_t unix_ms, const database::DatabaseClock& clock) const {
   const database::Time utc = database::Time::of(unix_ms, 1000);
-  if (settings_.login.address.product == database::Product::sqlite) return settings_.login.zone.to_local(utc);
+  if (has_own_zone_) return settings_.login.zone.to_local(utc);
   return {utc.seconds + (is_zoned_ ? 0 : clock.offset_seconds), utc.nanos};
 }
 

@@ -65,6 +65,7 @@ class TableReader {
   std::string number_column_;    // as SQL
   std::string time_expression_;  // as SQL
   bool is_zoned_ = false;
+  bool has_own_zone_ = false;  // the column's times are in db.timezone, which is not the zone of the session
 
   // Times are as the column has them: UTC only if `is_zoned_`.
   Position position_;

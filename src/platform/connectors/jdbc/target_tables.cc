@@ -1,5 +1,6 @@
 #include "platform/connectors/jdbc/target_tables.h"
 
+#include "base/contains.h"
 #include "base/text.h"
 
 namespace millrace::connectors::jdbc {
@@ -14,6 +15,36 @@ const Layout::Field* missing_field(const Layout& layout, std::span<const databas
 }
 
 }  // namespace
+
+WriteRules WriteRules::of(const database::TableConstraints& constraints, database::Operation operation,
+                          std::span<const database::Column> written, size_t key_count,
+                          std::span<const database::Column> all) {
+  const std::span<const database::Column> key = written.first(key_count);
+  const auto key_is_in = [&](const std::vector<std::string>& names) {
+    return std::ranges::all_of(key, [&](const database::Column& c) { return contains(names, c.name); });
+  };
+  const auto is_generated = [&](const std::string& name) {
+    const database::Column* column = find_column(all, name);
+    return column != nullptr && column->auto_increment && find_column(written, name) == nullptr;
+  };
+  WriteRules rules;
+  bool key_is_unique = false;
+  for (const std::vector<std::string>& unique : constraints.unique_keys) {
+    if (key_count > 0 && key_is_in(unique)) {
+      key_is_unique |= unique.size() == key_count;
+    } else {
+      rules.has_second_key |= std::ranges::none_of(unique, is_generated);
+    }
+  }
+  const bool are_independent = key_is_unique && !rules.has_second_key;
+  if (constraints.has_triggers || (!are_independent && operation != database::Operation::insert))
+    return rules;
+  // A delete can cascade back into this table only through a foreign key of its own.
+  const bool may_reorder =
+      are_independent && !constraints.has_foreign_keys && key_is_in(constraints.exact_columns);
+  rules.batching = may_reorder ? Batching::by_key : Batching::in_order;
+  return rules;
+}
 
 bool Layout::fits(const Change& change) const {
   if (change.key_count != key_count || change.table != table_text) return false;
@@ -79,7 +110,29 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
                           return !column.nullable && !column.has_default &&
                                  find_column(layout->columns, column.name) == nullptr;
                         });
+  TRY(read_constraints(*layout, table));
+  layout->rules = WriteRules::of(table.constraints, settings_.operation, layout->columns, layout->key_count,
+                                 table.columns);
   return layout;
+}
+
+Status TargetTables::read_constraints(const Layout& layout, Table& table) {
+  const auto key = std::span(layout.columns).first(layout.key_count);
+  std::vector<std::string> names;
+  for (const database::Column& column : key) names.push_back(column.name);
+  const bool is_recent =
+      table.constraints_read_ms && std::abs(wall_ms_ - *table.constraints_read_ms) < kConstraintsAgeMaxMs;
+  if (is_recent && table.key == names) return {};
+  Result<database::TableConstraints> found = connection_.constraints(layout.table, key);
+  if (!found.ok() && connect::may_pass(found.error())) return found.error();
+  // Other servers speak these protocols, too, and have other catalogs.
+  if (!found.ok() && !table.constraints_read_ms)
+    trace_.warn("the rows of {} are written one by one, because its constraints cannot be read: {}",
+                layout.table.text(), found.error().message);
+  table.constraints = found.ok() ? std::move(*found) : database::TableConstraints();
+  table.key = std::move(names);
+  table.constraints_read_ms = wall_ms_;
+  return {};
 }
 
 std::string TargetTables::stored_name(std::string_view name) const {

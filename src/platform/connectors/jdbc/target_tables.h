@@ -6,6 +6,23 @@
 
 namespace millrace::connectors::jdbc {
 
+/// How far the changes of a batch can be combined, so that the table is the same as if they were written one by one.
+enum class Batching : uint8_t {
+  one_by_one,  ///< a statement for each change
+  in_order,    ///< many rows in a statement, but no delete moves before a write
+  by_key,      ///< rows with different keys are independent, so only the last change of each key is written
+};
+
+struct WriteRules {
+  Batching batching = Batching::one_by_one;
+  bool has_second_key = false;  ///< see database::Write
+
+  /// `written`: the columns of the changes, the key first. `all`: those of the table.
+  static WriteRules of(const database::TableConstraints& constraints, database::Operation operation,
+                       std::span<const database::Column> written, size_t key_count,
+                       std::span<const database::Column> all);
+};
+
 /// Where the fields of a change go. It serves all changes that have the same table, names and schemas.
 struct Layout {
   struct Field {
@@ -22,6 +39,7 @@ struct Layout {
   bool is_partial = false;
   /// A row could not be inserted, because a column that the change leaves out needs a value.
   bool must_update = false;
+  WriteRules rules;
   std::vector<Field> fields;
   std::vector<database::Column> columns;  ///< for each field
 };
@@ -36,19 +54,28 @@ class TargetTables {
   /// (a column is missing), invalid_config (the table is), and those of the connection.
   Result<std::unique_ptr<Layout>> lay_out(const Change& change);
   /// A table that lacks a column is described again, but only once between two of these calls.
-  void expire() { ++generation_; }
+  void expire(int64_t wall_ms) {
+    ++generation_;
+    wall_ms_ = wall_ms;
+  }
 
  private:
   static constexpr size_t kTablesMax = 10'000;
+  /// An index or a trigger can be added at any time.
+  static constexpr int64_t kConstraintsAgeMaxMs = 1'000;
 
   struct Table {
     std::vector<database::Column> columns;
     int64_t generation = -1;
+    database::TableConstraints constraints;
+    std::vector<std::string> key;  // for which the constraints were read
+    std::optional<int64_t> constraints_read_ms;
   };
 
   std::string stored_name(std::string_view name) const;
   database::TableName table_name(std::string_view text) const;
   Status describe(const database::TableName& name, Table& table);
+  Status read_constraints(const Layout& layout, Table& table);
   Status extend(const Layout& layout, Table& table);
   Result<std::string> definition(const Layout& layout, size_t index, bool is_new_table) const;
 
@@ -57,6 +84,7 @@ class TargetTables {
   const Trace& trace_;
   std::map<std::string, Table> tables_;  // by Change::table
   int64_t generation_ = 0;
+  int64_t wall_ms_ = 0;
 };
 
 }  // namespace millrace::connectors::jdbc
