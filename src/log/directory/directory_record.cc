@@ -84,8 +84,7 @@ Status check_recorded_directories(io::Disk& disk, const std::string& record,
         fmt::format("{0} {1}, but {2} says that {3} held data directory {4}. Its disk is probably not "
                     "mounted: mount it and start the node again. If the disk was replaced or emptied on "
                     "purpose, run `millrace disk accept-new {0}` first. The same holds for a backup from "
-                    "before the disk "
-                    "was replaced, after `millrace disk accept-backup`",
+                    "before the disk was replaced, after `millrace disk accept-backup`",
                     path,
                     empty ? "is empty or has lost its files" : "holds data directory " + id->to_string(),
                     record, expected->first, expected->second.to_string()));
