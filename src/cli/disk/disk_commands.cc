@@ -467,7 +467,6 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
                        options.dry_run ? "would be kept" : "are kept", place.path);
   }
   if (options.dry_run || plan.losses.empty()) return ExitCode::ok;
-  if (!plan.undecided.empty()) return ask_for_decisions(plan);
   if (!options.yes) {
     return Error(ErrorCode::invalid_argument,
                  "nothing was changed: --dry-run shows what would be lost, and --yes carries out the repair");
