@@ -466,8 +466,9 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   }
   const bool twice_damaged = model.damaged && (slot.allowed.other_start || slot.allowed.forgotten_end);
   const bool nothing_promised = start == end && model.promised <= model.log_start;
-  // Deleted records that came back at an earlier start may disappear again.
-  const bool hides_records = start > std::max(model.log_start, model.deleted_below);
+  // Deleted records that came back with a lost or damaged commit file may disappear again.
+  const bool repeats_deletion = slot.allowed.other_start && start <= model.deleted_below;
+  const bool hides_records = start > model.log_start && !repeats_deletion;
   if (hides_records && !emptied && !slot.restarting && !twice_damaged && !nothing_promised) {
     report_.fail("{}: starts at {}, it started at {}", slot.name(), start, model.log_start);
     return;
