@@ -34,6 +34,9 @@ struct LocalLog {
   LeaderEpoch last_epoch = kNoLeaderEpoch;  // of the last record; none: the log is empty
   log::CompactionHorizon horizon{};
   bool blank = false;  // it has no batch and no open transaction, not even below the log start
+
+  /// True while a copy of a compacted log lacks records that its leader had already compacted.
+  bool incomplete() const { return ends.log_end < horizon.compacted_end; }
 };
 
 struct FetchPosition {
@@ -138,7 +141,7 @@ class Follower {
   Step on_diverging(const FetchAnswer& answer, const log::EpochCache& epochs, Now now);
   Step on_out_of_range(const FetchAnswer& answer, Now now);
   Step on_records(const FetchAnswer& answer, Now now);
-  bool incomplete() const { return local_.ends.log_end < local_.horizon.compacted_end; }
+  bool incomplete() const { return local_.incomplete(); }
   /// An incomplete log reports nothing as durable, which keeps it out of the ISR.
   Offset reported_durable_end() const { return incomplete() ? Offset(0) : local_.ends.durable_end; }
   bool must_rebuild(const FetchAnswer& answer) const;

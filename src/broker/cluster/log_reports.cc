@@ -55,7 +55,7 @@ control::LogReport LogReports::report(const View& view, const control::Partition
     out.last_epoch_start = replica.start_of(out.last_epoch);
     out.high_watermark = (*partition)->usage().offsets.high_watermark;
     out.committed_epoch = replica.epoch_of(std::max(out.high_watermark - 1, out.log_start));
-    out.incomplete = out.log_end < log->horizon.compacted_end;
+    out.incomplete = log->incomplete();
     return out;
   }
   const bool all_readable =

@@ -125,7 +125,7 @@ class MetadataRun {
     if (!control::topic_name_fault(*asked.name).empty()) return refuse(ErrorCode::invalid_topic_exception);
     const bool may_create = call_.version() < 4 || request_.allow_auto_topic_creation;
     if (may_create) {
-      if (is_internal_topic(*asked.name) ||
+      if (meta::is_coordinator_topic(*asked.name) ||
           call_.broker().config().setting_bool(image_, "auto.create.topics.enable")) {
         if (!may_create_topic(call_, *asked.name)) return refuse(ErrorCode::topic_authorization_failed);
         call_.audit("automatic creation of topic " + *asked.name, ErrorCode::none);
@@ -144,7 +144,7 @@ class MetadataRun {
     t.name = topic.name;
     t.topic_authorized_operations = operations_on(topic.name);
     t.topic_id = topic.id;
-    t.is_internal = is_internal_topic(topic.name);
+    t.is_internal = meta::is_coordinator_topic(topic.name);
     t.partitions.reserve(topic.partitions.size());
     int32_t index = 0;
     for (const meta::Partition& p : topic.partitions) {

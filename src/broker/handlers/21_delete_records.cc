@@ -40,7 +40,7 @@ Result<std::pair<PartitionRef, Offset>> delete_one(const DeleteRecordsJob& job, 
   const meta::Topic* known = job.view->image->topic(topic);
   const PartitionRef* found = known == nullptr ? nullptr : job.view->partition(known->id, index);
   if (found == nullptr) return absence(known, index, job.call->broker().config().node_id);
-  if (is_internal_topic(topic)) return ErrorCode::invalid_topic_exception;
+  if (meta::is_coordinator_topic(topic)) return ErrorCode::invalid_topic_exception;
   const std::shared_ptr<const partition::PartitionConfig> config = (*found)->config();
   if (config->log.compact_policy && !config->log.delete_policy) return ErrorCode::policy_violation;
   TRY_ASSIGN(const Offset start, (*found)->retention().delete_records(Offset(offset)));

@@ -17,7 +17,8 @@ constexpr int16_t kSeveralTransactionsFrom = 4;
 
 // Clients add partitions of __consumer_offsets with AddOffsetsToTxn, which checks the group.
 bool may_add_topic(const Call& call, const std::string& name) {
-  return from_broker(call) || (call.may(Operation::write, Resource::topic(name)) && !is_internal_topic(name));
+  return from_broker(call) ||
+         (call.may(Operation::write, Resource::topic(name)) && !meta::is_coordinator_topic(name));
 }
 
 void add_to_transaction(const std::shared_ptr<AddGather>& gather, size_t position,

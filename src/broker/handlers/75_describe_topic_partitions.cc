@@ -42,7 +42,7 @@ void handle(Call call, wire::DescribeTopicPartitionsRequest& request) {
       continue;
     }
     t.topic_authorized_operations = call.authorized_operations(Resource::topic(name));
-    t.is_internal = is_internal_topic(name);
+    t.is_internal = meta::is_coordinator_topic(name);
     const meta::Topic* topic = image.topic(name);
     if (topic == nullptr) {
       t.error_code =

@@ -22,7 +22,7 @@ Status check_names_to_create(const wire::StreamsGroupHeartbeatRequest& request) 
   for (const auto& sub : request.topology->subtopologies) {
     for (const auto* topics : {&sub.repartition_source_topics, &sub.state_changelog_topics}) {
       for (const auto& t : *topics) {
-        if (is_internal_topic(t.name) || !control::topic_name_fault(t.name).empty())
+        if (meta::is_coordinator_topic(t.name) || !control::topic_name_fault(t.name).empty())
           return Error(ErrorCode::streams_invalid_topology,
                        fmt::format("A topology cannot use the topic name '{}'.", t.name.substr(0, 255)));
       }

@@ -99,7 +99,7 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
     return refuse(tag, records.view,
                   by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition);
   }
-  if (is_internal_topic(known->name) && !may_write_internal(call_, known->name))
+  if (meta::is_coordinator_topic(known->name) && !may_write_internal(call_, known->name))
     return refuse(tag, records.view, ErrorCode::invalid_topic_exception,
                   "internal topics are not for producers");
   const PartitionRef* partition = call_.view().partition(known->id, index);

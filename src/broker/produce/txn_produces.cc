@@ -57,8 +57,8 @@ class TxnProduces {
         if (denial != ErrorCode::none) continue;
         const PartitionRef* here = known == nullptr ? nullptr : w.call.view().partition(known->id, p.index);
         const Result<record::BatchView> batch = record::BatchView::parse(p.records.view);
-        if (here == nullptr || is_internal_topic(known->name) || !batch.ok() || !batch->is_transactional() ||
-            batch->producer_id() == kNoProducerId) {
+        if (here == nullptr || meta::is_coordinator_topic(known->name) || !batch.ok() ||
+            !batch->is_transactional() || batch->producer_id() == kNoProducerId) {
           continue;
         }
         if (write.producer == kNoProducerId) {

@@ -32,9 +32,4 @@ inline const InternalTopic& internal_topic(CoordinatorType type) {
   return kInternalTopics[static_cast<size_t>(type)];
 }
 
-/// Ordinary producers must not write to an internal topic.
-inline bool is_internal_topic(std::string_view name) {
-  return name == kOffsetsTopic || name == kTransactionsTopic || name == kShareStateTopic;
-}
-
 }  // namespace millrace::broker

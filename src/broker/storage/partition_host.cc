@@ -9,8 +9,9 @@ namespace millrace::broker {
 namespace {
 
 bool is_incomplete_at_start(partition::Partition& partition, const PartitionSpec& spec) {
+  if (!spec.existing) return false;
   const std::optional<replica::LocalLog> log = partition.as_follower().local_log();
-  return spec.existing && log && log->ends.log_end < log->horizon.compacted_end;
+  return log && log->incomplete();
 }
 
 // A partition that this broker does not lead opens its log and gets its leader later.
