@@ -74,7 +74,8 @@ Outcome UncleanRecovery::check_needed() const {
 const UncleanRecovery::Replica* UncleanRecovery::last_leader() const {
   if (!state_.isr.empty() || !state_.elr.empty() || state_.awaits_comparison()) return nullptr;
   for (const Replica& r : replicas_) {
-    const bool readable = r.is(LogReport::State::open) || (r.live && !r.reports);
+    // The end of a repaired log can be a marker that no other replica has.
+    const bool readable = r.is(LogReport::State::open) ? !r.log->incomplete : r.live && !r.reports;
     if (readable && contains(state_.last_known_elr, r.broker) &&
         directory_is_online(state_, *draft_.image().broker(r.broker)))
       return &r;
@@ -134,8 +135,7 @@ Outcome UncleanRecovery::elect() {
   if (chosen == nullptr) {
     return {ErrorCode::eligible_leaders_not_available,
             fmt::format("No live replica has a log: {}. Start the brokers that are down. Only if the records "
-                        "are lost for "
-                        "good, `millrace partition reset` starts the partition empty.",
+                        "are lost for good, `millrace partition reset` starts the partition empty.",
                         text())};
   }
   make_leader(chosen->broker);

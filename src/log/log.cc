@@ -65,7 +65,8 @@ Status Log::truncate_to(Offset offset, Now now) {
     }
     TRY(segments_.active().load_indexes(segments_.scratch(), config_.index_interval_bytes, nullptr));
     (void)producers_.txn_index_of(segments_.size() - 1);  // truncate_active() reports the error
-    return segments_.truncate_active(offset);
+    TRY(segments_.truncate_active(offset));
+    return damage_.withdraw_lost_beyond(segments_.active().next_offset());
   };
   Status status = cut();
   if (status) {
@@ -101,6 +102,7 @@ Status Log::truncate_fully_and_start_at(Offset offset, Now now) {
       segments_.drop_last();
     }
     TRY(segments_.begin_segment(offset, now));
+    TRY(damage_.withdraw_lost_beyond(offset));
     return segments_.sync_cut();
   };
   Status status = restart();

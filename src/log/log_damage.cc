@@ -78,4 +78,8 @@ Status LogDamage::check_undamaged(const Segment& segment, const Place& start, Pl
   return {};
 }
 
+Status LogDamage::withdraw_lost_beyond(Offset log_end) {
+  return withdraw_lost_ranges(files_.disk(), files_.path(), log_end, lost_);
+}
+
 }  // namespace millrace::log

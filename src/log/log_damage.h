@@ -36,6 +36,8 @@ class LogDamage {
 
   void note_lost(const LostRange& range) { lost_.push_back(range); }
   const std::vector<LostRange>& lost() const { return lost_; }
+  /// For a log that was cut: see withdraw_lost_ranges().
+  Status withdraw_lost_beyond(Offset log_end);
 
  private:
   const LogDirectory& files_;

@@ -456,7 +456,7 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
     j["done"] = !options.dry_run && !plan.losses.empty();
     out = render_json(j);
   } else if (plan.losses.empty()) {
-    out = fmt::format("{}: nothing is damaged, nothing was changed\n", place.path);
+    out = fmt::format("{}: no record is damaged or missing, and the log was not changed\n", place.path);
   } else {
     out = fmt::format("{}: {}\n", place.path,
                       options.dry_run ? "would be removed from the log" : "removed from the log");
@@ -466,13 +466,16 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
                        options.dry_run ? "would end" : "ends", plan.log_end().v,
                        options.dry_run ? "would be kept" : "are kept", place.path);
   }
+  // The manifest also counts segments below the log start, whose loss costs no record.
+  if (plan.losses.empty() && options.yes && !options.dry_run)
+    TRY(log::leave_manifest(disk, place.data_directory, place.key.name));
   if (options.dry_run || plan.losses.empty()) return ExitCode::ok;
   if (!options.yes) {
     return Error(ErrorCode::invalid_argument,
                  "nothing was changed: --dry-run shows what would be lost, and --yes carries out the repair");
   }
   TRY(log::carry_out(disk, plan));
-  TRY(log::record_end(disk, place.data_directory, place.key, plan.log_end(), plan.start));
+  TRY(log::record_end(disk, place.data_directory, place.key, plan.log_end(), plan.start, plan.end));
   return ExitCode::ok;
 }
 

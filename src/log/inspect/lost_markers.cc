@@ -129,11 +129,17 @@ class MarkerSearch {
       const std::span<Gap> gaps = gaps_between(run->base_offset, next_offset);
       const bool is_same = continues_after(*run, gaps);
       if (!is_same) proven = is_listed_as_aborted(*run) ? Outcome::aborted : Outcome::unknown;
-      if (run->base_offset >= plan_.end || (is_same && next_offset < plan_.end)) continue;
+      if (is_dropped(*run) || (is_same && next_offset < plan_.end)) continue;
       const Outcome outcome = proven == Outcome::unknown ? take_decision(*run) : proven;
       if (outcome != Outcome::unknown && outcome != without_marker) restore(*run, outcome, gaps);
       without_marker = outcome;
     }
+  }
+
+  // If the first batch is damaged, the plan's end is the log start, which can be above the damage.
+  bool is_dropped(const Run& run) const {
+    return run.base_offset >= plan_.end ||
+           (plan_.mode == RepairMode::drop_from_damage && run.base_offset >= plan_.losses.front().from);
   }
 
   // Whether it is certain that the run's marker was in none of `gaps`.

@@ -24,6 +24,17 @@ std::string lost_name(const LostRange& range) {
   return fmt::format("{:020}-{:020}-{:020}{}", range.from.v, range.to.v, range.position, kLostSuffix);
 }
 
+Status withdraw_lost_ranges(io::Disk& disk, const std::string& directory, Offset log_end,
+                            std::vector<LostRange>& lost) {
+  const auto is_beyond = [&](const LostRange& range) { return range.to > log_end; };
+  for (const LostRange& range : lost) {
+    const std::string path = io::join_path(directory, lost_name(range));
+    if (!is_beyond(range) || !disk.exists(path)) continue;
+    TRY(disk.rename(path, fmt::format("{}.cut{}", path.substr(0, path.rfind('.')), kLostSuffix)));
+  }
+  return std::erase_if(lost, is_beyond) > 0 ? disk.sync_directory(directory) : Status();
+}
+
 std::optional<LostRange> parse_lost_name(std::string_view name) {
   if (name.size() != 3 * kLostDigits + 2 + kLostSuffix.size() || !name.ends_with(kLostSuffix) ||
       name[kLostDigits] != '-' || name[2 * kLostDigits + 1] != '-') {

@@ -4,6 +4,9 @@
 //
 //   <first>-<end>-<position>.lost   20 digits each: offsets [first, end), and the position that the bytes had
 //                                   in their segment
+//
+// Offsets at or beyond the end of the log are written again, and a gap there is a new loss. Such a file is renamed to
+// <first>-<end>-<position>.cut.lost, which excuses no gap.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +17,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "io/disk.h"
 
 namespace millrace::log {
 
@@ -33,5 +37,9 @@ inline bool given_up(const std::vector<LostRange>& lost, Offset from, Offset to)
 }
 /// nullopt if the name has another form.
 std::optional<LostRange> parse_lost_name(std::string_view name);
+/// Renames the files of the ranges that reach beyond `log_end`, durably, and removes them from `lost`.
+/// Errors: io_error.
+Status withdraw_lost_ranges(io::Disk& disk, const std::string& directory, Offset log_end,
+                            std::vector<LostRange>& lost);
 
 }  // namespace millrace::log

@@ -188,13 +188,13 @@ Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Nam
       walk.damaged.clear();
     }
     if (!out.from_damage_on.empty()) {
-      out.from_damage_on.push_back(
-          {path, 0, walk.file_bytes, base, std::max(walk.end, base), "lies behind the damage"});
+      out.from_damage_on.push_back({path, 0, walk.file_bytes, base, last ? std::max(walk.end, base) : limit,
+                                    "lies behind the damage"});
     } else if (!walk.damaged.empty()) {
       const DamagedSpan& first = walk.damaged.front();
       out.end_at_damage = first.position > 0 ? first.expected : earlier_end;
       out.from_damage_on.push_back({path, first.position, walk.file_bytes - first.position, first.expected,
-                                    std::max(walk.end, first.expected), first.what});
+                                    last ? std::max(walk.end, first.expected) : limit, first.what});
     }
     for (const DamagedSpan& span : walk.damaged) {
       const Offset to = span.next != kNoOffset ? span.next : last ? span.expected : limit;
@@ -290,7 +290,8 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     if (!is_beyond && here.back().bytes == 0 && here.back().from < here.back().to)
       TRY(keep_aside(disk, plan.directory, here.back()));
   }
-  TRY_ASSIGN(const Names names, names_in(disk, plan.directory));
+  TRY_ASSIGN(Names names, names_in(disk, plan.directory));
+  TRY(withdraw_lost_ranges(disk, plan.directory, plan.end, names.lost));
   for (const Offset base : names.segments) {
     const std::string path = io::join_path(plan.directory, file_name(base, FileKind::log));
     TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
@@ -312,9 +313,6 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
   return disk.sync_directory(plan.directory);
 }
 
-namespace {
-
-/// Removes the log from the manifest, which is out of date now. The next start then opens the log.
 Status leave_manifest(io::Disk& disk, const std::string& data_directory, const TopicPartition& name) {
   const std::string path = io::join_path(data_directory, kManifestName);
   const Result<Bytes> content = disk.read_file(path, kManifestBytesMax);
@@ -329,10 +327,8 @@ Status leave_manifest(io::Disk& disk, const std::string& data_directory, const T
   return disk.replace_file(path, encode_manifest(*manifest));
 }
 
-}  // namespace
-
 Status record_end(io::Disk& disk, const std::string& data_directory, const PartitionKey& key,
-                  std::optional<Offset> end, Offset start) {
+                  std::optional<Offset> end, Offset start, Offset committed_max) {
   TRY(leave_manifest(disk, data_directory, key.name));
   const std::string commit_path = io::join_path(data_directory, kCommitFileName);
   std::optional<CommitFile::Replayed> known;
@@ -373,8 +369,9 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
     } else if (name == kLogStartCheckpoint && start > Offset(0)) {
       (*checkpoint)[key.name] = std::min(*end, start);
     } else {
-      if (it == checkpoint->end() || it->second <= *end) continue;
-      it->second = *end;
+      const Offset most = name == kHighWatermarkCheckpoint ? std::min(*end, committed_max) : *end;
+      if (it == checkpoint->end() || it->second <= most) continue;
+      it->second = most;
     }
     // A directory of Kafka gets no checksums before its topic ids: see DataDirectory::read_topic_ids().
     const std::string text = encode_checkpoint(*checkpoint);

@@ -82,9 +82,13 @@ struct PartitionKey {
 };
 /// Records in the checkpoints and the commit file (commit_file.h) of `data_directory` that the partition ends
 /// at `end` and is durable up to there. If `end` is nullopt, removes the partition from these files, so that
-/// the whole partition is recovered. The recorded log start is raised to `start`.
+/// the whole partition is recovered. The recorded log start is raised to `start`, and the high watermark is lowered to
+/// `committed_max`: no other replica has the markers that a repair has appended.
 Status record_end(io::Disk& disk, const std::string& data_directory, const PartitionKey& key,
-                  std::optional<Offset> end, Offset start = Offset(0));
+                  std::optional<Offset> end, Offset start = Offset(0),
+                  Offset committed_max = Offset(INT64_MAX));
+/// Removes the log from the manifest, so that the next start opens the log and does not compare it with that entry.
+Status leave_manifest(io::Disk& disk, const std::string& data_directory, const TopicPartition& name);
 
 /// Sets the durable end of a partition in the commit file of `data_directory`, if that file exists. The whole
 /// partition is still recovered at the next start, but anything missing below `end` then counts as damaged or

@@ -69,6 +69,12 @@ def repair(partition, *options):
     assert code == 0, said
 
 
+def write_segments(site, count):
+    for _ in range(count):
+        site.write(count=1)
+        time.sleep(0.05)  # with segment.ms=1, each batch gets a segment
+
+
 def delete_records(site, offset):
     admin = AdminClient({"bootstrap.servers": site.servers, **ADMIN})
     for deleted in admin.delete_records([TopicPartition("t", 0, offset)]).values():
@@ -363,9 +369,7 @@ def test_an_intact_replica_wins_over_a_repaired_one_of_the_same_length(folder, l
     site.up()
     site.must("topic", "create", "t", "--replication-factor", 2, "--config", "segment.ms=1")
     move(site, "t:0=2,3")
-    for _ in range(4):
-        site.write(count=1)
-        time.sleep(0.05)  # each batch gets a segment
+    write_segments(site, 4)
     assert site.in_sync()
     site.down(intact, repaired)
     (repaired.directory / f"t-0/{lost:020}.log").unlink()
@@ -465,9 +469,7 @@ def test_a_repair_accepts_the_loss_of_the_first_segment(folder):
     site = Site(folder, 1)
     site.up()
     site.must("topic", "create", "t", "--replication-factor", 1, "--config", "segment.ms=1")
-    for _ in range(3):
-        site.write(count=1)
-        time.sleep(0.05)  # each batch gets a segment
+    write_segments(site, 3)
     site.down()
     partition = site.nodes[1].directory / "t-0"
     (partition / f"{0:020}.log").unlink()
@@ -475,6 +477,76 @@ def test_a_repair_accepts_the_loss_of_the_first_segment(folder):
     assert code == 0 and "offsets 0 to 0" in said, said
     site.up()
     assert [value for _, value in site.at_leader("t", lambda c: c.read_values("t", 1))] == site.written["t"][1:]
+
+
+def test_a_restored_marker_does_not_make_a_short_log_win(folder):
+    site = Site(folder, 1)
+    _, repaired, intact, _ = site.separate_roles(3)
+    site.up()
+    site.write(replicas=2, count=1)
+    producer = transactional(site)
+    move(site, "t:0=2,3", "__transaction_state:0=4")
+    assert site.in_sync()
+    transact(producer, b"in two epochs", end=None)
+    leader = repaired.leaders("t")[0]
+    move(site, f"t:0={5 - leader},{leader}")
+    site.tool("partition", "elect", "--preferred", "t")
+    assert eventually(lambda: repaired.leaders("t")[0] != leader, PATIENCE)
+    site.write(count=1)
+    producer.commit_transaction(PATIENCE)
+    await_stable(site)
+    site.write(count=5)
+    expected = values_of(site)
+    intact.kill()
+    site.write(count=1)
+    site.down(repaired)
+    damage_batch(repaired.directory / "t-0", 2)
+    repair(repaired.directory / "t-0", "--drop-from-damage")
+    site.up()
+    assert site.in_sync()
+    assert values_of(site) == expected
+
+
+def test_an_earlier_repair_excuses_no_later_loss(folder):
+    site = Site(folder, 1)
+    site.up()
+    site.must("topic", "create", "t", "--replication-factor", 1, "--config", "segment.ms=1")
+    write_segments(site, 6)
+    site.down()
+    partition = site.nodes[1].directory / "t-0"
+    (partition / f"{2:020}.log").write_bytes(b"\xff" * 70)
+    code, said = offline("disk", "repair", partition, "--drop-from-damage", "--yes")
+    assert code == 0 and "offsets 2 to 2" in said, said
+    site.up()
+    write_segments(site, 5)
+    site.down()
+    (partition / f"{3:020}.log").unlink()
+    assert offline("verify", "disk", site.nodes[1].directory)[0] != 0
+    assert "offsets 3 to 3" in offline("disk", "repair", partition, "--skip-damaged", "--dry-run")[1]
+
+
+@pytest.mark.parametrize("damage", ["a segment", "a batch before a transaction"])
+def test_damage_below_the_log_start_can_be_repaired(folder, damage):
+    site = Site(folder, 1)
+    site.up()
+    site.must("topic", "create", "t", "--replication-factor", 1, *(["--config", "segment.ms=1"] if damage == "a segment" else []))
+    write_segments(site, 2)
+    transact(producer := transactional(site), b"deleted", end=None)
+    write_segments(site, 5)
+    producer.commit_transaction(PATIENCE)
+    await_stable(site)
+    delete_records(site, 5)
+    site.down()
+    partition = site.nodes[1].directory / "t-0"
+    if damage == "a segment":
+        (partition / f"{1:020}.log").unlink()
+        repair(partition, "--skip-damaged")
+    else:
+        damage_batch(partition, 0)
+        repair(partition, "--drop-from-damage")
+    site.up()
+    site.write(count=1)
+    assert values_of(site) == site.written["t"][-4 if damage == "a segment" else -1 :]
 
 
 def test_a_lost_abort_marker_commits_nothing(folder):

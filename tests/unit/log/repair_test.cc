@@ -109,7 +109,8 @@ TEST_CASE("dropping from the damage on ends the log there and keeps the bytes") 
         to_bytes("0\n1\norders 0 " + std::to_string(end.v) + "\n"));
   // Aside, byte for byte.
   const LostRange lost{end, plan.losses.front().to, size};
-  const Bytes aside = f.disk.content(kDirectory + "/" + lost_name(lost));
+  const std::string name = lost_name(lost);
+  const Bytes aside = f.disk.content(kDirectory + "/" + name.substr(0, name.find('.')) + ".cut.lost");
   CHECK(aside.size() == before.size() - size);
   CHECK(parse_lost_name(lost_name(lost))->from == end);
 
