@@ -332,6 +332,20 @@ groups:
           summary: "PostgreSQL keeps {{ $value | humanize1024 }}B of WAL for connector {{ $labels.connector }}."
           description: "A snapshot, a long transaction or a stopped task holds the slot back. Watch the database's disk."
 
+      - alert: MillraceConnectMissedRecords
+        expr: sum by (job, connector) (millrace_connect_task_missed_records_total) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Records were deleted before connector {{ $labels.connector }} had stored them."
+          description: "The worker's log names the offsets. Keep the topic's records longer than the sink can be down."
+
+      - alert: MillraceConnectDifferent
+        expr: max by (job, connector) (millrace_connect_verify_different_keys) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The tables and the topics of connector {{ $labels.connector }} differ."
+          description: "`millrace connect verify NAME --last` lists the keys, and `--repair` sends them again."
+
       - alert: MillraceConnectSkipping
         expr: sum by (job, connector) (increase(millrace_connect_task_skipped_records_total[10m])) > 0
         labels: {severity: warning}

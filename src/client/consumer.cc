@@ -104,6 +104,7 @@ void Consumer::set_position(Partition& p, int64_t offset) {
   p.begun_at = p.fetch_offset = std::max<int64_t>(offset, -1);
   p.look_up = offset < 0 ? std::optional(offset) : std::nullopt;
   p.commit_start = false;
+  p.reset_to = -1;
   p.bytes_max = options_.partition_bytes_max;
   if (p.done_with > offset) p.done_with = -1;
 }

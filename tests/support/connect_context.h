@@ -39,8 +39,9 @@ struct TestContext final : SourceContext, SinkContext {
   Status reject(const Record&, Error why) override { return why; }
   void request_commit() override {}
   Status commit_note(const client::TopicPartition&, int64_t, std::string) override { return {}; }
-  Result<std::string> committed_note(const client::TopicPartition&) override { return std::string(); }
-  Result<Uuid> topic_id(const client::TopicPartition&) override { return Uuid(); }
+  void set_note(const client::TopicPartition&, std::string) override {}
+  std::string note(const client::TopicPartition&) const override { return ""; }
+  Status await_dead_letters() override { return {}; }
 
   std::string name = "test";
   Schemas pool;

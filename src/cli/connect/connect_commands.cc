@@ -2,8 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <thread>
+
 #include "base/text.h"
 #include "cli/output/json.h"
+#include "cli/output/progress_line.h"
 #include "cli/records/registry_access.h"
 #include "io/local_file.h"
 #include "platform/connect/config/connector_file.h"
@@ -35,6 +38,46 @@ std::string indented_lines(std::string_view text) {
   std::string out;
   while (!text.empty()) out += "  " + printable(take_until(text, '\n')) + "\n";
   return out;
+}
+
+/// "reading the tables [#####...............] 250000 of about 1000000"
+std::string progress_text(const Json& progress) {
+  constexpr int64_t kBarWidth = 20;
+  const int64_t done = serde::integer_member(progress, "done").value_or(0);
+  const int64_t total = serde::integer_member(progress, "total").value_or(0);
+  const std::string phase = progress.is_null() ? "connecting" : printable(connect_text(progress, "phase"));
+  if (done <= 0 || total < done) return done <= 0 ? phase : fmt::format("{}: {}", phase, done);
+  const auto filled = static_cast<size_t>(static_cast<double>(done) / static_cast<double>(total) * kBarWidth);
+  return fmt::format("{} [{:.<{}}] {} of about {}", phase, std::string(filled, '#'), kBarWidth, done, total);
+}
+
+std::string verification_text(const Json& report) {
+  const auto count = [keys = connect_member(report, "keys")](std::string_view name) {
+    return serde::integer_member(keys, name).value_or(0);
+  };
+  Table table({{"table", "TABLE"}, {"key", "KEY"}, {"problem", "PROBLEM"}, {"columns", "COLUMNS"}});
+  for (const Json& difference : connect_member(report, "differences")) {
+    std::string columns;
+    for (const Json& column : connect_member(difference, "columns"))
+      columns += (columns.empty() ? "" : ", ") + (column.is_string() ? column.get<std::string>() : "");
+    table.add({connect_text(difference, "table"), connect_text(difference, "key"),
+               connect_text(difference, "problem"), columns});
+  }
+  std::string text = table.size() > 0 ? table.text() + "\n" : "";
+  text += fmt::format("Equal keys: {}\nDifferent keys: {}", count("equal"), count("different"));
+  text += std::cmp_less(table.size(), count("different")) ? fmt::format(" ({} are listed)\n", table.size())
+                                                          : "\n";
+  constexpr std::pair<std::string_view, std::string_view> kFurtherCounts[] = {
+      {"repaired", "Sent again"},
+      {"changing", "Not checked, because they changed meanwhile"},
+      {"expired", "Not checked, because retention has deleted records"},
+      {"without_key", "Not checked, because the rows have no key"}};
+  for (const auto& [name, title] : kFurtherCounts) {
+    if (count(name) > 0) text += fmt::format("{}: {}\n", title, count(name));
+  }
+  for (const Json& note : connect_member(report, "notes"))
+    text += printable(note.is_string() ? note.get<std::string>() : "") + "\n";
+  return text;
 }
 
 class ConnectTool {
@@ -70,6 +113,8 @@ class ConnectTool {
         return change("DELETE", "", "deleted");
       case Verb::offsets:
         return offsets();
+      case Verb::verify:
+        return verify();
       case Verb::plugins:
         return command_.name.empty() ? plugins() : plugin_options();
     }
@@ -239,6 +284,45 @@ class ConnectTool {
       table.add({serde::dump_json(connect_member(entry, "partition")),
                  serde::dump_json(connect_member(entry, "offset"))});
     return show(answer, table.text());
+  }
+
+  Status verify() const {
+    if (command_.cancel) return change("DELETE", "/verification", "cancelled the verification of");
+    const std::string path = path_of(command_.name) + "/verification";
+    const Json request{{"repair", command_.repair},
+                       {"rows_per_second", command_.rows_per_second},
+                       {"wait_ms", command_.wait_seconds * 1000}};
+    TRY_ASSIGN(Json report,
+               command_.shows_last ? ask("GET", path) : ask("POST", path, serde::dump_json(request)));
+    TRY(follow_verification(path, report));
+    const std::string state = connect_text(report, "state");
+    TRY(show(report, state == "FAILED" ? "" : verification_text(report)));
+    if (state == "EQUAL") return {};
+    if (state == "FAILED")
+      return Error(ErrorCode::io_error, "the verification has failed: " + connect_text(report, "error"));
+    if (state != "DIFFERENT") return Error(ErrorCode::io_error, "no key could be checked");
+    return Error(ErrorCode::io_error, serde::boolean_member(report, "repair") == true
+                                          ? "these keys still differ after the repair"
+                                          : "the keys differ; --repair sends them again");
+  }
+
+  Status follow_verification(const std::string& path, Json& report) const {
+    std::mutex mutex;  // guards the report
+    const ProgressLine line([&](int64_t) {
+      const std::lock_guard lock(mutex);
+      return progress_text(connect_member(report, "progress"));
+    });
+    const std::string id = connect_text(report, "id");
+    while (connect_text(report, "state") == "RUNNING") {
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      Result<Json> next = ask("GET", path);
+      if (next.code() == ErrorCode::not_found || (next.ok() && connect_text(*next, "id") != id))
+        return Error(ErrorCode::io_error, "the verification was cancelled");
+      TRY(next);
+      const std::lock_guard lock(mutex);
+      report = std::move(*next);
+    }
+    return {};
   }
 
   /// For a narrow table: a class without its package, which names it too, and a sentence without its details.

@@ -19,6 +19,7 @@ struct ConnectCommand {
     stop,
     remove,
     offsets,
+    verify,
     plugins
   };
 
@@ -32,6 +33,12 @@ struct ConnectCommand {
   bool only_failed = false;
   bool reset = false;
   bool yes = false;
+  // For verify.
+  bool repair = false;
+  bool shows_last = false;
+  bool cancel = false;
+  int64_t rows_per_second = 0;
+  int64_t wait_seconds = 60;
 };
 
 /// `status` and `validate` fail if the connector has failed or is invalid.

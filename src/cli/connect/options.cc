@@ -61,6 +61,25 @@ void add_connect(CommandTable& table) {
       ->type_name("FILE")
       ->excludes(offsets->add_flag("--reset", o.reset, "Delete them all"));
   add_yes(offsets, o.yes);
+  CLI::App* verify =
+      of_connector(Verb::verify, "verify",
+                   "Compare the tables of a connector with the latest record of each key, while it runs");
+  CLI::Option* repair =
+      verify->add_flag("--repair", o.repair, "Send the keys that differ again, and compare once more");
+  CLI::Option* last =
+      verify->add_flag("--last", o.shows_last, "Show the latest result, or follow a verification that runs");
+  verify->add_flag("--cancel", o.cancel, "End a verification that runs")->excludes(repair, last);
+  last->excludes(repair);
+  verify
+      ->add_option("--rate", o.rows_per_second,
+                   "The most rows and records to read in a second; 0 is unlimited")
+      ->type_name("N")
+      ->check(CLI::NonNegativeNumber);
+  verify
+      ->add_option("--wait", o.wait_seconds,
+                   "How long the connector may take to catch up; 60 unless it is set")
+      ->type_name("SECONDS")
+      ->check(CLI::Range(0, 86'400));
   CLI::App* plugins =
       command(Verb::plugins, "plugins", "List the plug-ins of a worker, or the example and the keys of one");
   plugins->add_option("class", o.name, "A class name, or its last part")->type_name("CLASS");

@@ -117,6 +117,32 @@ class ConnectService final : public service::Service {
         "millrace_connect_task_skipped_records_total",
         "Bad records that were skipped or sent to the dead letter topic.",
         of_tasks([](const TaskStatus&, const TaskSignals& s) -> Sample { return s.skipped.load(); }));
+    metrics_.computed_counter(
+        "millrace_connect_task_missed_records_total",
+        "Offsets that were deleted from a topic before the sink had stored them.",
+        of_tasks([](const TaskStatus&, const TaskSignals& s) -> Sample { return s.missed.load(); }));
+    const auto of_reports = [this](Sample (*read)(const serde::Json&)) {
+      return [this, read](MetricsRegistry::Samples& samples) {
+        for (const auto& [name, plan] : worker_->plans()) {
+          const serde::Json report = worker_->verifications().report(name);
+          if (report.contains("keys")) samples.push_back({{{"connector", name}}, read(report).value_or(0)});
+        }
+      };
+    };
+    metrics_.gauge("millrace_connect_verify_different_keys",
+                   "The keys that differed in the connector's latest verification.",
+                   of_reports([](const serde::Json& report) -> Sample {
+                     return serde::integer_member(report["keys"], "different");
+                   }));
+    metrics_.gauge("millrace_connect_verify_timestamp_seconds", "When that verification ended, in Unix time.",
+                   of_reports([](const serde::Json& report) -> Sample {
+                     return static_cast<double>(serde::integer_member(report, "updated_ms").value_or(0)) /
+                            1000;
+                   }));
+    metrics_.gauge("millrace_connect_topics_missing", "How many of the worker's three topics were deleted.",
+                   [this](MetricsRegistry::Samples& samples) {
+                     samples.push_back({{}, static_cast<double>(worker_->lost_topics().size())});
+                   });
     metrics_.gauge("millrace_connect_connector_failed",
                    "1 if this worker cannot use the settings of the connector.",
                    [this](MetricsRegistry::Samples& samples) {

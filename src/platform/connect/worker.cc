@@ -98,13 +98,25 @@ bool Worker::stop() {
   return true;
 }
 
+std::vector<std::string> Worker::lost_topics() const {
+  std::vector<std::string> losses;
+  for (const Journal* journal : {&configs_.journal(), &offsets_.journal(), &statuses_.journal()}) {
+    if (std::string loss = journal->loss(); !loss.empty()) losses.push_back(std::move(loss));
+  }
+  return losses;
+}
+
 service::Health Worker::health() const {
   using HealthState = service::Health::State;
-  for (const Journal* journal : {&configs_.journal(), &offsets_.journal(), &statuses_.journal()}) {
-    if (std::string loss = journal->loss(); !loss.empty()) return {HealthState::degraded, std::move(loss)};
-  }
+  if (const auto losses = lost_topics(); !losses.empty()) return {HealthState::degraded, losses.front()};
   if (!configs_.snapshot()) return {HealthState::starting, parts_.configs.journal().loading_reason()};
   const std::lock_guard lock(mutex_);
+  for (const auto& [id, slot] : slots_) {
+    if (trouble_.empty() && slot.thread && slot.thread->signals().missed > 0)
+      return {HealthState::degraded,
+              "records were deleted before a sink had stored them; the metric "
+              "millrace_connect_task_missed_records_total names the sink"};
+  }
   return {trouble_.empty() ? HealthState::serving : HealthState::degraded, trouble_};
 }
 
@@ -199,6 +211,7 @@ void Worker::run() {
     if (const auto connectors = configs_.snapshot()) guarded([&] { reconcile(*connectors); });
   }
   guarded([this] { stop_tasks(); });
+  verifications_.stop();
   stopped_ = true;
 }
 

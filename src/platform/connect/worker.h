@@ -7,6 +7,7 @@
 
 #include "platform/connect/cluster/worker_group.h"
 #include "platform/connect/task/task_thread.h"
+#include "platform/connect/verify/verifications.h"
 #include "platform/service/health.h"
 
 namespace millrace::connect {
@@ -37,9 +38,12 @@ class Worker {
   /// False if a task is stuck in a driver or a plug-in: the worker must then never be destroyed.
   bool stop();
   service::Health health() const;
+  /// A sentence for each of the worker's topics that was deleted.
+  std::vector<std::string> lost_topics() const;
 
   const WorkerParts& parts() const { return parts_; }
   StatusStore& statuses() { return statuses_; }
+  Verifications& verifications() { return verifications_; }
   ConnectorPlan plan_of(const std::string& name, const StoredConnector& connector);
   std::map<std::string, ConnectorPlan> plans() const;
   /// Held from the check of a change until it is written.
@@ -102,6 +106,7 @@ class Worker {
   OffsetStore offsets_;
   StatusStore statuses_;
   const WorkerParts parts_;
+  Verifications verifications_{parts_};
   std::unique_ptr<WorkerGroup> group_;  // from the first connector on; on the worker's thread
   TraceLimit report_failures_;
   // A status topic that is away must not keep the worker from stopping a task that has moved. One write at a time.

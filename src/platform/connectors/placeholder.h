@@ -10,6 +10,8 @@
 
 namespace millrace::connectors {
 
+inline constexpr std::string_view kDefaultPlaceholder = "__debezium_unavailable_value";
+
 /// `text`, and the texts that a source makes of it. None if it is empty.
 inline std::vector<std::string> placeholder_forms(const std::string& text) {
   if (text.empty()) return {};

@@ -521,7 +521,7 @@ def test_an_earlier_repair_excuses_no_later_loss(folder):
     write_segments(site, 5)
     site.down()
     (partition / f"{3:020}.log").unlink()
-    assert offline("verify", "disk", site.nodes[1].directory)[0] != 0
+    assert "offsets 3 to 3 are missing" in offline("verify", "disk", site.nodes[1].directory)[1]
     assert "offsets 3 to 3" in offline("disk", "repair", partition, "--skip-damaged", "--dry-run")[1]
 
 
@@ -546,7 +546,8 @@ def test_damage_below_the_log_start_can_be_repaired(folder, damage):
         repair(partition, "--drop-from-damage")
     site.up()
     site.write(count=1)
-    assert values_of(site) == site.written["t"][-4 if damage == "a segment" else -1 :]
+    served = [value for _, value in site.at_leader("t", lambda c: c.read_values("t", 5))]
+    assert [value for value in served if value.startswith(b"t-")] == site.written["t"][-4 if damage == "a segment" else -1 :]
 
 
 def test_a_lost_abort_marker_commits_nothing(folder):

@@ -31,7 +31,7 @@ def append_and_await(worker, folder, lines, line):
     out = folder / "out.txt"
     assert eventually(lambda: out.exists() and line in out.read_text(), 120), worker.log()
     end = [{"position": (folder / "in.txt").stat().st_size}]
-    assert eventually(lambda: [entry["offset"] for entry in worker.http.offsets("in")] == end, 60)
+    assert eventually(lambda: [entry["offset"] for entry in worker.http.kafka_offsets("in")] == end, 60)
     assert out.read_text().splitlines() == lines
 
 

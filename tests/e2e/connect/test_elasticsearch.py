@@ -10,6 +10,7 @@ import threading
 import pytest
 
 from lib.certificates import Authority
+from lib.disk_client import delete_topic
 from lib.harness import assert_becomes, free_ports
 from lib.search_servers import SERVERS, OpenSearch
 from lib.sinks import decimal_of, enveloped, field, logical, struct
@@ -271,3 +272,16 @@ def test_tls_and_logins(sink, server, index):
             sink.produce([{"n": n}], keys="a")
             await_documents(server, index, {"a": {"n": n}})
     assert "open-sesame" not in sink.log()
+
+
+@pytest.mark.parametrize("ignores_keys", [True, False])
+def test_a_recreated_topic_loses_no_document_and_no_change(sink, server, index, ignores_keys):
+    sink.produce([{"n": 0}, {"n": 1}], keys=["a", "a"])
+    sink.create(server.settings, {"key.ignore": ignores_keys})
+    sink.await_committed(2)
+    with sink.broker.connect() as c:
+        assert delete_topic(c, sink.topic) == 0
+    sink.topics.clear()
+    sink.produce([{"n": 2}], keys=["a"])
+    expected = [0, 1, 2] if ignores_keys else [2]
+    assert_becomes(lambda: sorted(d["n"] for d in server.documents(index).values()), expected, "the documents", 30)

@@ -107,7 +107,7 @@ def test_a_paused_worker_writes_nothing_twice(start_worker, broker, folder):
             file.write(b"\n".join([*lines, b""]))
         written.extend(lines)
         size = (folder / "a.txt").stat().st_size
-        asked.http.wait("a", lambda: [entry["offset"] for entry in asked.http.offsets("a")] == [{"position": size}])
+        asked.http.wait("a", lambda: [entry["offset"] for entry in asked.http.kafka_offsets("a")] == [{"position": size}])
 
     write_and_await(workers[0])
     assert eventually(lambda: placement(workers[0]), 60)

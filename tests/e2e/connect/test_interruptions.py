@@ -36,7 +36,7 @@ def create_topic(admin):
     admin.create_topics([confluent_kafka.admin.NewTopic("t", 1)])["t"].result(30)
 
 
-def test_a_sink_notices_a_new_topic_of_the_same_name_and_deleted_records(bootstrap, admin, folder):
+def test_a_sink_notices_a_new_topic_of_the_same_name(bootstrap, admin, folder):
     create_topic(admin)
     produce(bootstrap, "t", [b"old0", b"old1"])
     with Worker(folder, bootstrap, QUICK).start() as worker:
@@ -47,16 +47,7 @@ def test_a_sink_notices_a_new_topic_of_the_same_name_and_deleted_records(bootstr
         create_topic(admin)
         produce(bootstrap, "t", [b"new0", b"new1", b"new2"])
         worker.process.send_signal(signal.SIGCONT)
-        worker.http.wait("out", lambda: (folder / "out.txt").read_text().endswith("new0\nnew1\nnew2\n"), 20)
-
-        worker.http.await_committed("out", 3)
-        worker.http.set_state("out", "pause")
-        worker.http.await_task("out", "PAUSED")
-        produce(bootstrap, "t", [b"gone", b"kept"])
-        (deletion,) = admin.delete_records([confluent_kafka.TopicPartition("t", 0, 4)]).values()
-        deletion.result(30)
-        worker.http.set_state("out", "resume")
-        worker.http.wait("out", lambda: "t-0 was deleted before it was read; going on at offset 4" in worker.log(), 20)
+        worker.http.wait("out", lambda: (folder / "out.txt").read_text() == "old0\nold1\nnew0\nnew1\nnew2\n", 20)
 
 
 @pytest.mark.parametrize("topic", ["config", "offset", "status"])

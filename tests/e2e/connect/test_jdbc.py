@@ -327,7 +327,7 @@ def test_offsets_have_the_format_of_the_java_connector(platform, db):
     platform.worker.set_state("in", "resume")
     assert await_values(platform, "in", "t", 2) == [{"id": 7, "at": midnight + 250}, {"id": 1, "at": midnight + 1500}]
     offset = {"incrementing": 1, "timestamp": midnight + 1500, "timestamp_nanos": 500_000_000}
-    platform.worker.wait("in", lambda: platform.worker.offsets("in") == [{"partition": partition, "offset": offset}])
+    platform.worker.wait("in", lambda: platform.worker.kafka_offsets("in") == [{"partition": partition, "offset": offset}])
 
 
 @on(slow=["sqlite", "odbc-sqlite"])

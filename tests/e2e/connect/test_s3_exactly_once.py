@@ -56,6 +56,7 @@ def test_names_stay_if_the_first_records_of_the_round_are_gone(sink, bucket):
     admin = AdminClient({"bootstrap.servers": sink.bootstrap})
     for future in admin.delete_records([TopicPartition("t", 0, FOLDERS)]).values():
         future.result()
+    sink.config["behavior.on.missing.records"] = "warn"
     sink.kill_and_start()
     sink.await_committed(2 * FOLDERS)
     objects = bucket.objects()
@@ -119,3 +120,43 @@ def test_random_kills_of_the_worker_and_the_store(sink, bucket, seed):
     objects = bucket.objects()
     assert numbers(objects) == list(range(count))
     assert {name: objects.get(name) for name in seen} == seen
+
+
+def recreate_topic(sink):
+    admin = AdminClient({"bootstrap.servers": sink.bootstrap})
+    admin.delete_topics(["t"])["t"].result(30)
+    sink.topics.clear()
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_a_recreated_topic_replaces_no_object(sink, bucket, is_running):
+    sink.produce(values(0, 8))
+    sink.create(bucket.settings, {"format.class": "json", "flush.size": 3})
+    sink.await_activity("2 records wait")
+    if not is_running:
+        sink.await_committed(6)
+        sink.worker.kill()
+    recreate_topic(sink)
+    sink.produce(values(8, 14))
+    if not is_running:
+        sink.kill_and_start()
+    expected = [n for n in range(14) if is_running or n not in (6, 7)]
+    assert_becomes(lambda: numbers(bucket.objects()), expected, "the stored records", 30)
+
+
+def test_a_new_connector_replaces_no_object_unless_its_offsets_were_set(sink, bucket):
+    sink.produce(values(0, 3))
+    sink.create(bucket.settings, {"format.class": "json", "flush.size": 3})
+    sink.await_committed(3)
+    sink.connect.remove("sink")
+    recreate_topic(sink)
+    sink.produce(values(3, 6))
+    for _ in range(2):
+        sink.connect.delete("/connectors/other")
+        sink.connect.create("other", sink.config)
+        sink.connect.await_task("other", "FAILED", "already exists")
+    assert numbers(bucket.objects()) == [0, 1, 2]
+    sink.connect.set_state("other", "stop")
+    sink.connect.expect((200,), "DELETE", "/connectors/other/offsets")
+    sink.connect.set_state("other", "resume")
+    assert_becomes(lambda: numbers(bucket.objects()), [3, 4, 5], "the stored records", 30)

@@ -27,10 +27,10 @@ def test_the_commands_follow_a_connector_through_its_life(platform, folder):
     assert_becomes(lambda: "waiting for new lines in in.txt" in tool("status", "in")[1], True, "the status")
 
     assert tool("stop", "in")[0] == 0
-    assert_becomes(lambda: '{"position":4}' in tool("offsets", "in")[1], True, "the offsets")
+    assert_becomes(lambda: '{"position":4,"head":' in tool("offsets", "in")[1], True, "the offsets")
     (saved := folder / "saved.json").write_text(tool("offsets", "in", "--json")[1])
     assert "position" not in tool("offsets", "in", "--reset")[1]
-    assert '{"position":4}' in tool("offsets", "in", "--alter", saved)[1]
+    assert '{"position":4,"head":' in tool("offsets", "in", "--alter", saved)[1]
 
     assert tool("create", settings, "--replace", "--set", "file=.")[0] == 0 and tool("resume", "in")[0] == 0
     platform.worker.await_task("in", "FAILED")

@@ -41,7 +41,7 @@ def test_a_file_goes_through_a_topic_into_a_file(platform, folder):
     append(given, "a\r\n\r\n\nb\rc\nunfinished")
     connect.wait("out", lambda: lines_of(out) == ["a", "", "", "b", "c"])
     assert_becomes(
-        lambda: connect.offsets("a b/c"), [{"partition": {"filename": "in.txt"}, "offset": {"position": 10}}], "offsets"
+        lambda: connect.kafka_offsets("a b/c"), [{"partition": {"filename": "in.txt"}, "offset": {"position": 10}}], "offsets"
     )
     connect.await_committed("out", 5)
     assert_becomes(lambda: connect.tasks("out")[0].get("lag"), 0, "the sink has caught up")

@@ -7,6 +7,8 @@ import re
 import shutil
 
 import pytest
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
 
 from lib.connect import Connect, produce
 from lib.databases import LogicalPostgres
@@ -169,6 +171,20 @@ def connectors(job, node):
     job.fires("ConnectSkipping", once=lambda: connect.create("tolerant", {**sink, "errors.tolerance": "all"}), repeat=bad_record)
     job.fires("ConnectWaiting", once=lambda: connect.create("waiting", {**sink, **away}))
 
+    def start_after_a_deletion():
+        produce(bootstrap, "short", [b"1"])
+        connect.create("late", {**sink, "topics": "short", "value.converter": "StringConverter"})
+        connect.await_committed("late", 1)
+        connect.set_state("late", "pause")
+        connect.await_task("late", "PAUSED")
+        produce(bootstrap, "short", [b"2"])
+        admin = AdminClient({"bootstrap.servers": bootstrap})
+        for deletion in admin.delete_records([TopicPartition("short", 0, 2)]).values():
+            deletion.result(30)
+        connect.set_state("late", "resume")
+
+    job.fires("ConnectMissedRecords", once=start_after_a_deletion)
+
 
 def capture(job, node, folder):
     """A quota slows the connector down, so it falls behind and holds its slot back."""
@@ -177,6 +193,12 @@ def capture(job, node, folder):
         server.run("CREATE TABLE t (id serial PRIMARY KEY, note text)")
         connect.create("capture", {**server.capture(), "topic.prefix": "p"})
         connect.await_task("capture", says="streaming")
+        produce(
+            f"127.0.0.1:{node.port}",
+            "p.public.t",
+            [{"key": '{"schema": null, "payload": {"id": 0}}', "value": '{"schema": null, "payload": {}}'}],
+        )
+        job.fires("ConnectDifferent", once=lambda: connect.expect((202,), "POST", "/connectors/capture/verification"))
 
         def flood():
             server.run("INSERT INTO t (note) SELECT repeat('x', 1000) FROM generate_series(1, 200000)")

@@ -1,7 +1,6 @@
 // The tasks of connectors. A task is made, called and destroyed on one thread, and its calls may block.
 #pragma once
 
-#include "base/uuid.h"
 #include "platform/connect/api/context.h"
 #include "platform/connect/api/record.h"
 
@@ -58,7 +57,8 @@ class SourceTask {
  public:
   virtual ~SourceTask() = default;
   /// Fills an empty batch with up to a few megabytes. If there is nothing, it should wait, but at most a second.
-  /// The batch is dropped after an error.
+  /// The batch is dropped after an error. The error offset_out_of_range means that a stored offset is not valid in
+  /// the source system; no later task starts until a user has changed the offsets.
   virtual Status poll(SourceBatch& batch) = 0;
   /// These offsets have been stored, so the source system may discard what lies before them.
   virtual Status committed(std::span<const SourceOffset>) { return {}; }
@@ -79,15 +79,16 @@ class SinkContext : public virtual Context {
 
   // For exactly once: a task writes down what it is about to do with the records from an offset on.
 
-  /// Commits `offset`, before which all must be stored, with a `note` of up to 4,096 bytes, and waits. Later commits
+  /// Commits `offset`, before which all must be stored, with a `note` of up to 4,000 bytes, and waits. Later commits
   /// keep the note; a user who sets the offsets removes it. Error: unavailable(), always if the task has lost the
   /// partition.
   virtual Status commit_note(const client::TopicPartition& where, int64_t offset, std::string note) = 0;
+  /// Replaces the note without a commit. It goes with the next offset that is committed.
+  virtual void set_note(const client::TopicPartition& where, std::string note) = 0;
   /// The partition's latest note, also that of an earlier task; empty if there is none.
-  virtual Result<std::string> committed_note(const client::TopicPartition& where) = 0;
-  /// For a task that keeps offsets in its target: they mean nothing for a later topic of the same name. Zero if the
-  /// brokers have no topic ids. Errors: the brokers'.
-  virtual Result<Uuid> topic_id(const client::TopicPartition& where) = 0;
+  virtual std::string note(const client::TopicPartition& where) const = 0;
+  /// Waits until the dead letter topic has all rejected records. For a task that stores offsets in its target.
+  virtual Status await_dead_letters() = 0;
 };
 
 class SinkTask {
@@ -103,6 +104,9 @@ class SinkTask {
   virtual std::optional<int64_t> first_pending(const client::TopicPartition&) const { return std::nullopt; }
   /// The last chance to store pending records, before a commit and close().
   virtual Status flush() { return {}; }
+  /// The pending records of these partitions are no longer in their topics, so they must be stored now. Notes cannot
+  /// be committed for them.
+  virtual Status drain(const client::Partitions&) { return flush(); }
   /// The task loses these partitions, or is about to end. It discards what is pending. If the partitions come back,
   /// reading starts at the committed offsets.
   virtual void close(const client::Partitions&) {}

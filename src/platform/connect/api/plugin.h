@@ -5,7 +5,7 @@
 // valid during the call. A function that finds a wrong setting returns wrong_setting().
 #pragma once
 
-#include "platform/connect/api/connector.h"
+#include "platform/connect/api/verifier.h"
 #include "platform/service/options.h"
 
 namespace millrace::connect {
@@ -64,6 +64,15 @@ struct ConnectorPlugin {
   std::function<Status(const SourceOffset&)> check_offset{};
   /// Optional: whether a source that is restarted at an offset repeats nothing before it (KIP-618).
   std::function<bool(const service::Options&)> supports_exactly_once{};
+  /// Optional: whether a source's late record could replace a newer one of its key. Its tasks are then fenced by
+  /// transactions, unless source.fencing is false.
+  std::function<bool(const service::Options&)> needs_fencing{};
+  /// Optional: whether a sink's late write could replace a newer one, and its target cannot reject it. The records
+  /// after such a write are then delivered again.
+  std::function<bool(const service::Options&)> overwrites_without_fence{};
+  /// Optional, for `millrace connect verify`. They may connect.
+  Make<SourceVerifier, SourceContext> make_source_verifier{};
+  Make<SinkVerifier, SinkContext> make_sink_verifier{};
   /// Optional: names what no second connector of this plug-in may use, such as a replication slot; empty for nothing.
   /// Returns the key that chooses it, and that name.
   std::function<std::pair<std::string, std::string>(const service::Options&)> exclusive_use{};

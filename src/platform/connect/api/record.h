@@ -2,6 +2,7 @@
 // owns the memory, and the task's Schemas own the schemas.
 #pragma once
 
+#include "base/uuid.h"
 #include "client/fetched_batch.h"
 #include "platform/serde/schema.h"
 
@@ -32,10 +33,25 @@ struct Header {
   Datum datum;
 };
 
+/// Tells a topic from earlier ones of the same name, whose records had the same offsets.
+struct TopicHistory {
+  Uuid id{};                      ///< zero if the brokers have no topic ids
+  int32_t generation = 0;         ///< how many earlier topics of this name the connector has read; below 2^15
+  bool offsets_were_set = false;  ///< a user has altered or reset the connector's offsets in this topic
+
+  /// What follows the topic's name wherever that name and an offset identify a record: nothing in generation 0, and
+  /// otherwise `delimiter` and the id.
+  std::string suffix(std::string_view delimiter) const {
+    return generation == 0 ? "" : std::string(delimiter) + id.to_string();
+  }
+};
+inline constexpr TopicHistory kUnknownHistory{};
+
 /// Where a sink's record was read. Transforms do not change it.
 struct Origin {
   const client::TopicPartition* where = nullptr;
   const client::FetchedRecord* fetched = nullptr;  ///< with the offset and the original bytes
+  const TopicHistory* history = &kUnknownHistory;
 };
 
 struct Record {

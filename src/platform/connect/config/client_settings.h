@@ -21,7 +21,7 @@ inline constexpr service::Option kClientOptions[] = {
      .type = service::OptionType::number,
      .default_value = "60000",
      .min = 1,
-     .doc = "Of an exactly-once source."},
+     .doc = "Of a source that writes in transactions."},
     {.name = "group.id", .doc = "Of a sink. Without it, `connect-NAME`."},
     {.name = "auto.offset.reset",
      .type = service::OptionType::choice,

@@ -355,6 +355,13 @@ int32_t ConnectorConfig::task_count() const {
   return limit ? std::clamp(limit(connector.options()), 1, wanted) : wanted;
 }
 
+bool ConnectorConfig::is_transactional(const WorkerConfig& worker) const {
+  if (is_sink() || worker.standalone()) return false;
+  if (worker.exactly_once) return true;
+  if (kind_options().is_set("source.fencing")) return kind_options().flag("source.fencing");
+  return connector.plugin->needs_fencing && connector.plugin->needs_fencing(connector.options());
+}
+
 std::string ConnectorConfig::consumer_group() const {
   const std::string given = client.text("group.id");
   return given.empty() ? "connect-" + name : given;

@@ -50,6 +50,8 @@ struct ConnectorConfig {
   Secrets secrets;
 
   bool is_sink() const { return connector.plugin->make_sink != nullptr; }
+  /// Whether a source writes its records and offsets in transactions.
+  bool is_transactional(const WorkerConfig& worker) const;
   /// The tables of connector_options.h: that of all connectors, and that of sinks or of sources.
   service::Options common_options() const;
   service::OptionTable kind_table() const;

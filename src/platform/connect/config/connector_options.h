@@ -54,6 +54,13 @@ inline constexpr std::string_view kIgnoredConnectorKeys =
 inline constexpr service::Option kSinkOptions[] = {
     {.name = "topics", .doc = "The topics to read, separated by commas."},
     {.name = "topics.regex", .doc = "Instead of `topics`: an expression that matches their whole names."},
+    {.name = "behavior.on.missing.records",
+     .type = service::OptionType::choice,
+     .default_value = "fail",
+     .allowed = "fail,warn",
+     .doc = "What happens if records were deleted before the sink read them, or its offsets have expired. "
+            "With `warn` "
+            "the task continues with the oldest record that it may not have stored."},
     {.name = "errors.deadletterqueue.topic.name",
      .doc = "Skipped records go here, with their original bytes."},
     {.name = "errors.deadletterqueue.topic.replication.factor",
@@ -75,6 +82,11 @@ inline constexpr service::Option kSourceOptions[] = {
          "For a rule's name or `default`: `NAME.partitions`, `NAME.replication.factor`, `NAME.include` and "
          "`NAME.exclude` (lists of expressions), and settings of the topic."},
     {.name = "offsets.storage.topic", .doc = "A topic for the offsets of this connector alone."},
+    {.name = "source.fencing",
+     .type = service::OptionType::flag,
+     .doc = "Whether tasks write in transactions, so that the brokers reject the writes of a replaced task. "
+            "If it is not "
+            "set, connectors that send new versions of a row do. It has no effect on a standalone worker."},
     {.name = "exactly.once.support",
      .type = service::OptionType::choice,
      .default_value = "requested",

@@ -55,6 +55,11 @@ Answer get_offsets(const Call& call);
 Answer alter_offsets(const Call& call);
 Answer reset_offsets(const Call& call);
 
+// verify.cc
+Answer start_verification(const Call& call);
+Answer get_verification(const Call& call);
+Answer delete_verification(const Call& call);
+
 // plugins.cc
 Answer list_plugins(const Call& call);
 Answer get_plugin_options(const Call& call);

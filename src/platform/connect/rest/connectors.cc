@@ -207,6 +207,9 @@ Answer delete_connector(const Call& call) {
   const std::lock_guard one_at_a_time(call.worker.change_mutex());
   TRY(call.connector());
   TRY(call.configs().remove(call.name()));
+  // A repair must not outlive its connector, and a later one of this name must not show its result.
+  if (!call.worker.verifications().report(call.name()).is_null())
+    TRY(call.worker.verifications().remove(call.name()));
   return http::Response{204};
 }
 

@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "client/admin/group_changes.h"
 #include "platform/connect/rest/call.h"
+#include "platform/connect/store/sink_checkpoints.h"
 #include "platform/connect/task/run.h"
 
 namespace millrace::connect {
@@ -50,7 +51,7 @@ Status await_stopped(const Call& call, const OffsetAccess& access) {
       return unavailable(fmt::format("A task on worker {} has not ended yet.", left.begin()->second.worker));
     TRY(call.worker.parts().session.pause(50));
   }
-  if (access.config.is_sink() || !call.config().exactly_once) return {};
+  if (!access.config.is_transactional(call.config())) return {};
   return fence_tasks(*access.session, call.config().group, access.config.name, access.stored.fenced_count);
 }
 
@@ -80,7 +81,11 @@ std::optional<int64_t> whole_number(const serde::Json& object, std::string_view 
                        most);
 }
 
-Status alter_sink_offsets(const OffsetAccess& access, const OffsetList& offsets) {
+SinkCheckpoints checkpoints_of(const Call& call, const OffsetAccess& access) {
+  return {call.worker.parts().offsets, access.config.name, access.config.consumer_group()};
+}
+
+Status alter_sink_offsets(const Call& call, const OffsetAccess& access, const OffsetList& offsets) {
   std::map<client::TopicPartition, int64_t> changed;
   client::Partitions deleted;
   for (const auto& [partition, offset] : offsets) {
@@ -101,20 +106,31 @@ Status alter_sink_offsets(const OffsetAccess& access, const OffsetList& offsets)
     altered = client::delete_group_offsets(*access.session, group, deleted);
   if (altered.code() == ErrorCode::unknown_topic_or_partition)
     return bad_offsets("There is no such topic or partition.");
-  return altered.code() == ErrorCode::group_id_not_found ? Status() : altered;
+  if (altered.code() != ErrorCode::group_id_not_found) TRY(altered);
+  client::Partitions all = deleted;
+  for (const auto& [where, offset] : changed) all.push_back(where);
+  return checkpoints_of(call, access).forget(all);
+}
+
+Status reset_sink_offsets(const Call& call, const OffsetAccess& access) {
+  const Status deleted = client::delete_group(*access.session, access.config.consumer_group());
+  if (deleted.code() != ErrorCode::group_id_not_found) TRY(deleted);
+  return checkpoints_of(call, access).forget(std::nullopt);
 }
 
 Status alter_source_offsets(const Call& call, const OffsetAccess& access, const OffsetList& offsets) {
   ConnectorOffsets::Changes changes;
   for (const auto& [partition, offset] : offsets) {
     TRY_ASSIGN(const std::string canonical, canonical_partition(serde::dump_json(partition)));
+    if (canonical == kRefusalPartition) continue;
     changes[canonical] = offset.is_null() ? std::nullopt : std::optional(serde::dump_json(offset));
     const auto& check = access.config.connector.plugin->check_offset;
     const Status usable = check && !offset.is_null() ? check({canonical, *changes[canonical]}) : Status();
     if (!usable.ok()) return bad_offsets(usable.error().message);
   }
   ConnectorOffsets stored = call.worker.parts().offsets_of(access.config, *access.session);
-  TRY(stored.read());  // for the bytes of the keys
+  TRY_ASSIGN(const SourceOffsets before, stored.read());  // also for the bytes of the keys
+  if (before.contains(kRefusalPartition)) changes[std::string(kRefusalPartition)] = std::nullopt;
   return stored.write(changes);
 }
 
@@ -155,7 +171,7 @@ Answer alter_offsets(const Call& call) {
   TRY_ASSIGN(const OffsetList offsets, offsets_in_body(call));
   TRY_ASSIGN(const OffsetAccess access, open_offsets(call));
   TRY(await_stopped(call, access));
-  TRY(access.config.is_sink() ? alter_sink_offsets(access, offsets)
+  TRY(access.config.is_sink() ? alter_sink_offsets(call, access, offsets)
                               : alter_source_offsets(call, access, offsets));
   return json_response({{"message", "The offsets for this connector have been altered successfully"}});
 }
@@ -163,10 +179,7 @@ Answer alter_offsets(const Call& call) {
 Answer reset_offsets(const Call& call) {
   TRY_ASSIGN(const OffsetAccess access, open_offsets(call));
   TRY(await_stopped(call, access));
-  const Status reset = access.config.is_sink()
-                           ? client::delete_group(*access.session, access.config.consumer_group())
-                           : reset_source_offsets(call, access);
-  if (reset.code() != ErrorCode::group_id_not_found) TRY(reset);
+  TRY(access.config.is_sink() ? reset_sink_offsets(call, access) : reset_source_offsets(call, access));
   return json_response({{"message", "The offsets for this connector have been reset successfully"}});
 }
 

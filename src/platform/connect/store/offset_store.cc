@@ -55,6 +55,14 @@ Result<SourceOffsets> OffsetStore::read(const std::string& connector) {
   return out;
 }
 
+std::optional<std::string> OffsetStore::find(const std::string& connector,
+                                             const std::string& partition) const {
+  const std::lock_guard lock(mutex_);
+  const auto known = stored_.find(connector);
+  if (known == stored_.end() || !known->second.contains(partition)) return std::nullopt;
+  return known->second.at(partition).offset;
+}
+
 Journal::Entry OffsetStore::entry(const std::string& connector, const std::string& partition,
                                   std::optional<std::string> offset) const {
   const std::lock_guard lock(mutex_);

@@ -10,6 +10,10 @@ namespace millrace::connect {
 /// The same text for JSON objects that differ only in the order of their members. Errors: those of parse_json().
 Result<std::string> canonical_partition(std::string_view json);
 
+/// Its offset is {"reason": TEXT}: why a task has rejected the connector's other offsets. The source system may later
+/// look as if they were valid, for example once the log of a restored database has grown past them.
+inline constexpr std::string_view kRefusalPartition = R"({"millrace":"refusal"})";
+
 /// Offsets by canonical partition.
 using SourceOffsets = std::map<std::string, std::string, std::less<>>;
 
@@ -21,6 +25,8 @@ class OffsetStore {
   Journal& journal() const { return *journal_; }
   /// Waits for the end of the journal, and so for open transactions. Errors: those of Journal::sync().
   Result<SourceOffsets> read(const std::string& connector);
+  /// What has been read of the journal so far. `partition` is canonical.
+  std::optional<std::string> find(const std::string& connector, const std::string& partition) const;
   /// The entry that stores an offset, or deletes it. `partition` is canonical. A stored key keeps its bytes, whose
   /// order of members may be Java's: only then does compaction remove the older offsets.
   Journal::Entry entry(const std::string& connector, const std::string& partition,

@@ -73,6 +73,12 @@ Error Pipeline::unreadable(Converter::Role role, const record::OptionalBytes& da
 
 Result<bool> Pipeline::read(const client::TopicPartition& where, const client::FetchedRecord& fetched,
                             serde::Arena& arena, Record& out) {
+  TRY(convert(where, fetched, arena, out));
+  return transform(out, arena);
+}
+
+Status Pipeline::convert(const client::TopicPartition& where, const client::FetchedRecord& fetched,
+                         serde::Arena& arena, Record& out) {
   Result<Datum> key = key_->read(where.topic, fetched.key, fetched.headers, arena);
   if (!key.ok()) return unreadable(Converter::Role::key, fetched.key, key.release_error());
   Result<Datum> value = value_->read(where.topic, fetched.value, fetched.headers, arena);
@@ -89,26 +95,26 @@ Result<bool> Pipeline::read(const client::TopicPartition& where, const client::F
     }
   }
   out.origin = {&where, &fetched};
-  return transform(out, arena);
+  return {};
 }
 
 Result<bool> Pipeline::write(Record& record, serde::Arena& arena, client::RecordView& out) {
   TRY_ASSIGN(const bool kept, transform(record, arena));
   if (!kept) return false;
-  const auto convert = [&](Converter& converter, Converter::Role role, Datum datum, Bytes& buffer,
-                           record::OptionalBytes& bytes) -> Status {
+  const auto encode = [&](Converter& converter, Converter::Role role, Datum datum, Bytes& buffer,
+                          record::OptionalBytes& bytes) -> Status {
     buffer.clear();
     Result<bool> present = converter.write(record.topic, datum, buffer);
     if (!present.ok()) return failed(role, present.release_error());
     bytes = *present ? record::OptionalBytes(buffer) : std::nullopt;
     return {};
   };
-  TRY(convert(*key_, Converter::Role::key, record.key, key_bytes_, out.key));
-  TRY(convert(*value_, Converter::Role::value, record.value, value_bytes_, out.value));
+  TRY(encode(*key_, Converter::Role::key, record.key, key_bytes_, out.key));
+  TRY(encode(*value_, Converter::Role::value, record.value, value_bytes_, out.value));
   headers_.clear();
   for (const Header& header : record.headers) {
     record::OptionalBytes value;
-    TRY(convert(*header_, Converter::Role::header, header.datum, header_bytes_, value));
+    TRY(encode(*header_, Converter::Role::header, header.datum, header_bytes_, value));
     if (value) value = arena.bytes(*value).as_bytes();
     headers_.push_back({as_bytes(header.name), value});
   }

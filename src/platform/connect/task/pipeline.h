@@ -21,9 +21,12 @@ class Pipeline {
   /// For a sink: converts and transforms. The result refers to `arena` and `fetched`. False: a transform drops it.
   Result<bool> read(const client::TopicPartition& where, const client::FetchedRecord& fetched,
                     serde::Arena& arena, Record& out);
+  /// The first half of read().
+  Status convert(const client::TopicPartition& where, const client::FetchedRecord& fetched,
+                 serde::Arena& arena, Record& out);
   /// For a source: transforms and converts. The result is valid until the next call. False: as above.
   Result<bool> write(Record& record, serde::Arena& arena, client::RecordView& out);
-  /// Of the last error of these two.
+  /// Of the last error of these three.
   Stage stage() const { return stage_; }
 
   /// Succeeds if errors.tolerance lets the task go on without a record, and then counts and logs it. Otherwise

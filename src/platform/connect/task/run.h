@@ -21,7 +21,11 @@ std::unique_ptr<Run> make_source_run(TaskContext& context, Pipeline& pipeline, b
                                      int64_t version);
 std::unique_ptr<Run> make_sink_run(TaskContext& context, Pipeline& pipeline, blocking::Session& session);
 
-/// Fences the producers of the first `count` tasks of an exactly-once source, and aborts their transactions.
+/// Those of `topics`, or the existing ones that match topics.regex. Errors: the brokers'.
+Result<std::vector<std::string>> topics_of_sink(const WorkerConfig& worker, const ConnectorConfig& config,
+                                                blocking::Session& session);
+
+/// Fences the producers of the first `count` tasks of a transactional source, and aborts their transactions.
 /// Errors: those of Producer::init_transactions().
 Status fence_tasks(blocking::Session& session, const std::string& group, const std::string& connector,
                    int32_t count);

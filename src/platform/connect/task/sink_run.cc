@@ -8,6 +8,7 @@
 #include "client/admin/group_description.h"
 #include "client/admin/records.h"
 #include "platform/blocking/consumer.h"
+#include "platform/connect/store/sink_checkpoints.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
 
@@ -16,16 +17,15 @@ namespace {
 
 constexpr int64_t kSinkPollMs = 500;
 constexpr int64_t kSinkLookMs = 2'000;  // how often the lag and new topics are looked for
+constexpr int64_t kCheckpointMs = 60'000;
 constexpr int kNoteAttemptsMax = 10;
 
+/// The run decides where a partition starts, and what an offset that is out of range means.
 client::ConsumerOptions consumer_options_of(const service::Options& options) {
-  const std::string reset = options.text("auto.offset.reset");
   return {.fetch_bytes_max = 2 << 20,
           .buffered_bytes_max = 4 << 20,
           .read_committed = options.text("isolation.level") == "read_committed",
-          .start = reset == "earliest" ? client::StartAt::beginning
-                   : reset == "latest" ? client::StartAt::end
-                                       : client::StartAt::fail,
+          .start = client::StartAt::beginning,
           .commit = false};
 }
 
@@ -38,14 +38,15 @@ class SinkRun final : public Run {
         session_(session),
         group_(config_.consumer_group()),
         records_max_(static_cast<size_t>(config_.client_options().number("max.poll.records"))),
-        dead_letter_topic_(trim(config_.kind_options().text("errors.deadletterqueue.topic.name"))) {
+        dead_letter_topic_(trim(config_.kind_options().text("errors.deadletterqueue.topic.name"))),
+        accepts_loss_(config_.kind_options().text("behavior.on.missing.records") == "warn"),
+        checkpoints_(context.worker().offsets, config_.name, group_) {
     context_.on_reject = [this](const Record& record, Error why) {
       why.code = ErrorCode::invalid_record;
       return skip({"TASK_PUT", &config_.connector.plugin->info}, why, record.origin);
     };
     context_.on_commit_note = std::bind_front(&SinkRun::commit_note, this);
-    context_.on_committed_note = std::bind_front(&SinkRun::committed_note, this);
-    context_.on_topic_id = std::bind_front(&SinkRun::topic_id, this);
+    context_.on_await_dead_letters = std::bind_front(&SinkRun::await_dead_letters, this);
     context_.on_retry = std::bind_front(&SinkRun::show_backlog, this);
   }
 
@@ -56,27 +57,18 @@ class SinkRun final : public Run {
       context_.sleep(kSinkPollMs);
       return {};
     }
+    TRY(place_new_partitions());
     Result<std::vector<client::FetchedBatch>> batches = consumer_->poll(kSinkPollMs, records_max_);
     if (!batches.ok()) {
       broken_ = true;
       return batches.error();
     }
     if (broken_) return unavailable("the task could not go back to its stored offsets");  // in a rebalance
-    for (const client::FetchedBatch& batch : *batches)
-      stored_.try_emplace(batch.where, batch.records.front().offset);
-    // The consumer does not say from which topic of that name a batch is.
-    if (uses_topic_ids_ && !batches->empty()) {
-      const Result<bool> has_gone_back = look_for_lost_records();
-      if (!has_gone_back.ok()) {
-        go_back();
-        return has_gone_back.error();
-      }
-      if (*has_gone_back) return {};
-    }
-    if (Status delivered = deliver(*batches); !delivered.ok()) {
+    if (!unplaced_.empty()) return {};  // a poll that assigns partitions has no records
+    if (Status handled = handle(*batches); !handled.ok()) {
       go_back();
       show_backlog();
-      return delivered;
+      return handled;
     }
     if (!trouble_.empty()) {
       context_.describe("waiting for the brokers: " + trouble_, true);
@@ -89,7 +81,8 @@ class SinkRun final : public Run {
       context_.describe(batches->empty() ? "waiting for new records" : "writing records");
     }
     const bool is_due = context_.mono_ms() - committed_ms_ >= context_.worker().config.flush_interval_ms;
-    return std::exchange(context_.commit_requested, false) || is_due ? commit() : Status();
+    if (std::exchange(context_.commit_requested, false) || is_due) TRY(commit());
+    return {};
   }
   bool can_continue() const override { return !broken_; }
 
@@ -98,39 +91,22 @@ class SinkRun final : public Run {
     give_up(client::Partitions(partitions_.begin(), partitions_.end()), true);
     (void)consumer_->close();  // else the group notices at the session timeout
     consumer_.reset();
-    // The consumer may have had partitions that it has not reported yet.
-    for (auto* offsets : {&taken_, &stored_, &committed_}) offsets->clear();
   }
 
  private:
-  Result<std::vector<std::string>> wanted_topics() {
-    const service::Options options = config_.kind_options();
-    const std::string listed = options.text("topics");
-    const std::vector<std::string_view> names = split_list(listed);
-    std::set<std::string> topics(names.begin(), names.end());
-    if (names.empty()) {
-      const RE2 pattern(std::string(trim(options.text("topics.regex"))), RE2::Quiet);
-      TRY_ASSIGN(const client::ClusterView view, session_.metadata(std::nullopt));
-      // The topic for configs has the passwords of all connectors.
-      for (const auto& [name, topic] : view.topics()) {
-        if (!topic.internal && name != context_.worker().config.config_topic.name &&
-            RE2::FullMatch(name, pattern))
-          topics.insert(name);
-      }
-    }
-    return std::vector(topics.begin(), topics.end());
-  }
-
   Status look_around() {
-    TRY_ASSIGN(std::vector<std::string> topics, wanted_topics());
+    TRY_ASSIGN(std::vector<std::string> topics, topics_of_sink(context_.worker().config, config_, session_));
     if (topics != topics_) {
       finish();
       topics_ = std::move(topics);
       if (!topics_.empty()) subscribe();
     }
     TRY(measure_lag());
-    if (!partitions_.empty() && trouble_.empty())
-      (void)look_for_lost_records();  // after an error, the next look finds the same
+    if (!partitions_.empty() && trouble_.empty()) {
+      (void)restart_recreated_topics();  // after an error, the next look finds the same
+      TRY(redeliver_on_request());
+      TRY(store_checkpoints(context_.mono_ms() - checkpointed_ms_ >= kCheckpointMs));
+    }
     look_ms_ = context_.mono_ms() + kSinkLookMs;
     return {};
   }
@@ -150,6 +126,7 @@ class SinkRun final : public Run {
                          {.on_assigned =
                               [this](const client::Partitions& added) {
                                 partitions_.insert(added.begin(), added.end());
+                                unplaced_.insert(added.begin(), added.end());
                                 look_ms_ = 0;
                               },
                           .on_revoked = [this](const client::Partitions& revoked) { give_up(revoked, true); },
@@ -186,31 +163,208 @@ class SinkRun final : public Run {
     if (trouble_.empty() && !context_.stopping()) (void)measure_lag();  // only for the status
   }
 
-  /// The consumer goes on by itself when its offset is gone, and reads a topic that was created again from the offset
-  /// that it had in the old one. True if the run has gone back for that reason.
-  Result<bool> look_for_lost_records() {
-    for (const auto& [where, offset] : consumer_->take_resets()) {
-      context_.trace().warn("the next record of {} was deleted before it was read; going on at offset {}",
-                            to_string(where), offset);
+  Error refusal(const std::string& reason) const {
+    return Error(
+        ErrorCode::offset_out_of_range,
+        fmt::format("{0}. To continue, run `millrace connect stop {1}`, choose new offsets with `millrace "
+                    "connect offsets {1}` and --alter or --reset, and resume the connector",
+                    reason, config_.name));
+  }
+
+  Status place_new_partitions() {
+    if (unplaced_.empty()) return {};
+    TRY(checkpoints_.sync());
+    TRY_ASSIGN(const client::ClusterView view, session_.metadata(topics_));
+    TRY_ASSIGN(client::GroupOffsets committed, client::committed_of(session_, group_));
+    for (; !unplaced_.empty(); unplaced_.erase(unplaced_.begin())) {
+      const client::TopicPartition& where = *unplaced_.begin();
+      const client::TopicInfo* topic = view.topic(where.topic);
+      if (topic == nullptr || topic->partition(where.partition) == nullptr) {
+        broken_ = true;  // the next run gets a new assignment
+        return unavailable(fmt::format("the partition {} does not exist", to_string(where)));
+      }
+      TRY(place(where, topic->id, committed[where]));
     }
+    TRY(commit());
+    return store_checkpoints(false);
+  }
+
+  Status place(const client::TopicPartition& where, Uuid topic_id, const client::CommittedOffset& committed) {
+    if (committed.error != ErrorCode::none)
+      return Error(committed.error, "cannot read the committed offset of " + to_string(where));
+    TRY_ASSIGN(histories_[where], checkpoints_.history(where.topic, topic_id));
+    Result<SinkStart> start =
+        choose_start(where, histories_[where], committed, checkpoints_.find(where), accepts_loss_);
+    if (!start.ok()) return refusal(start.error().message);
+    if (!start->warning.empty()) context_.trace().warn("{}", start->warning);
+    const service::Options options = config_.client_options();
+    const std::string policy = options.text("auto.offset.reset");
+    if (!start->offset && policy == "none")
+      return refusal("the group has committed no offset for " + to_string(where));
+    if (!start->offset && policy == "latest") {
+      TRY_ASSIGN(auto ends, client::log_offsets(session_, {where}, client::kLatest,
+                                                consumer_options_of(options).read_committed));
+      start->offset = ends[where];
+    }
+    TRY(consumer_->seek(where, start->offset.value_or(client::kEarliest)));
+    if (start->offset) stored_[where] = *start->offset;
+    if (start->is_committed) committed_[where] = *start->offset;
+    context_.notes[where] = std::move(start->note);
+    return {};
+  }
+
+  /// Unless `all` is set, only for partitions whose checkpoint would mislead a later task.
+  Status store_checkpoints(bool all, bool paused = false) {
+    SinkCheckpoints::ByPartition changed;
+    for (const auto& [where, offset] : committed_) {
+      const SinkCheckpoint now{histories_[where].id, offset, paused ? context_.note(where) : "", paused};
+      const std::optional<SinkCheckpoint> before = checkpoints_.find(where);
+      const bool is_same_topic = before && before->topic_id == now.topic_id;
+      if (is_same_topic && !before->refusal.empty() && before->offset == offset) continue;
+      if (all || !is_same_topic || before->paused || before->offset == 0 || before->offset > offset)
+        changed[where] = now;
+    }
+    TRY(checkpoints_.store(changed));
+    if (all) checkpointed_ms_ = context_.mono_ms();
+    return {};
+  }
+
+  /// Those of `partitions` whose topic is not the one in which they were placed. A missing topic counts if
+  /// `with_missing` is set.
+  Result<client::Partitions> replaced_among(const client::Partitions& partitions, bool with_missing) {
     const Result<client::ClusterView> view = session_.metadata(topics_);
     if (!view.ok()) return unavailable(view.error().message);
-    client::Partitions recreated;
-    for (const client::TopicPartition& where : partitions_) {
+    client::Partitions replaced;
+    for (const client::TopicPartition& where : partitions) {
       const client::TopicInfo* topic = view->topic(where.topic);
-      if (topic == nullptr) continue;
-      const Uuid before = std::exchange(topic_ids_[where], topic->id);
-      if (!before.is_zero() && before != topic->id) recreated.push_back(where);
+      if (!histories_.contains(where)) continue;
+      if (topic != nullptr
+              ? topic->id != histories_[where].id
+              : with_missing && view->topic_error(where.topic) == ErrorCode::unknown_topic_or_partition)
+        replaced.push_back(where);
     }
+    return replaced;
+  }
+
+  /// The consumer reads a recreated topic from the offset that it had in the old one. True if there was such a topic;
+  /// the run has then gone back to its stored offsets.
+  Result<bool> restart_recreated_topics() {
+    TRY_ASSIGN(const client::Partitions recreated,
+               replaced_among({partitions_.begin(), partitions_.end()}, false));
     if (recreated.empty()) return false;
-    if (task_ && task_->flush().ok()) note_stored();  // the records of the old topic cannot be read again
-    for (const client::TopicPartition& where : recreated) {
-      context_.trace().warn("the topic of {} was created again; reading it from the start", to_string(where));
-      stored_[where] = 0;
-      notes_[where] = "";
-    }
+    drain(recreated);
+    forget(recreated);
+    unplaced_.insert(recreated.begin(), recreated.end());
     go_back();
     return true;
+  }
+
+  /// Lets the task store its pending records of partitions in which they cannot be read again.
+  void drain(const client::Partitions& partitions) {
+    const Status drained = task_ ? task_->drain(partitions) : Status();
+    if (drained.ok() && task_) note_stored();
+    if (drained.ok()) return;
+    for (const client::TopicPartition& where : partitions) {
+      if (!taken_.contains(where) || taken_[where] <= stored_[where]) continue;
+      context_.signals().missed += static_cast<uint64_t>(taken_[where] - stored_[where]);
+      context_.trace().error("offsets {} to {} of {} were deleted before they could be stored: {}",
+                             stored_[where], taken_[where] - 1, to_string(where), drained.error().message);
+    }
+    task_.reset();
+  }
+
+  Status handle(std::vector<client::FetchedBatch>& batches) {
+    // The consumer does not say from which topic of that name a batch is.
+    for (const auto& [where, offset] : consumer_->take_resets()) resets_.try_emplace(where, offset);
+    if (!batches.empty() || !resets_.empty()) {
+      TRY_ASSIGN(const bool has_gone_back, restart_recreated_topics());
+      if (has_gone_back) return {};
+    }
+    for (const client::FetchedBatch& batch : batches)
+      stored_.try_emplace(batch.where, batch.records.front().offset);
+    if (resets_.empty()) return deliver(batches);
+
+    // Records that were fetched before a gap are delivered first, because they are no longer in the topic.
+    const auto after_gap = std::ranges::find_if(batches, [this](const client::FetchedBatch& batch) {
+      return resets_.contains(batch.where) && batch.records.front().offset >= resets_[batch.where];
+    });
+    const bool is_at_gap = after_gap != batches.end() || batches.empty();
+    const client::TopicPartition where =
+        after_gap != batches.end() ? after_gap->where : resets_.begin()->first;
+    batches.erase(after_gap, batches.end());
+    if (!batches.empty()) TRY(deliver(batches));
+    if (!is_at_gap) return {};
+    TRY(handle_gap(where, resets_[where]));
+    go_back();
+    return {};
+  }
+
+  /// The consumer's position was out of range, and the partition now starts at `log_start`.
+  Status handle_gap(const client::TopicPartition& where, int64_t log_start) {
+    if (!stored_.contains(where)) return {};
+    const int64_t next = taken_.contains(where) ? taken_[where] : stored_[where];
+    if (log_start < next) {
+      const std::string reason = fmt::format(
+          "the sink has read {} up to offset {}, but the partition ended before that. It has lost records, "
+          "for "
+          "example in a restore, and new records get offsets that the sink has already stored",
+          to_string(where), next);
+      // The offset will be in range again when the partition has grown.
+      TRY(commit());
+      TRY(checkpoints_.store(
+          {{where, {.topic_id = histories_[where].id, .offset = stored_[where], .refusal = reason}}}));
+      return refusal(reason);
+    }
+    if (log_start == next) return {};
+    drain({where});
+    context_.signals().missed += static_cast<uint64_t>(log_start - next);
+    const std::string reason = fmt::format("offsets {} to {} of {} were deleted before the sink read them",
+                                           next, log_start - 1, to_string(where));
+    if (!accepts_loss_) return refusal(reason + ", and behavior.on.missing.records is fail");
+    context_.trace().warn("{}; continuing at offset {}", reason, log_start);
+    stored_[where] = log_start;
+    return {};
+  }
+
+  /// Unless the group confirms that this task still has these partitions, it may have written old records after their
+  /// next owner wrote newer ones.
+  void request_redelivery(const client::Partitions& lost, bool may_be_member) {
+    const auto& overwrites = config_.connector.plugin->overwrites_without_fence;
+    if (!overwrites || !overwrites(config_.connector.options())) return;
+    SinkCheckpoints::ByPartition from;
+    for (const client::TopicPartition& where : lost) {
+      if (unconfirmed_.contains(where)) from[where] = {histories_[where].id, unconfirmed_[where]};
+    }
+    blocking::Consumer::Offsets same;
+    for (const auto& [where, start] : from) same[where] = stored_[where];
+    if (from.empty() || (may_be_member && commit_as_member(same).ok())) return;
+    // The brokers may still be unreachable, and nothing else repairs the target.
+    for (Status requested; !(requested = checkpoints_.request_redelivery(from)).ok();) {
+      if (context_.stopping() || !may_pass(requested.error())) {
+        context_.trace().error("a replaced task may have written old records over new ones: {}",
+                               requested.error().message);
+        return;
+      }
+      context_.wait_to_retry("waiting for the brokers: " + requested.error().message, kSinkPollMs);
+    }
+  }
+
+  Status redeliver_on_request() {
+    for (const client::TopicPartition& where : partitions_) {
+      const std::optional<SinkCheckpoint> request = checkpoints_.redelivery(where);
+      if (!request || !stored_.contains(where)) continue;
+      if (request->topic_id == histories_[where].id && request->offset < stored_[where]) {
+        TRY_ASSIGN(const int64_t log_start, client::log_offset(session_, where, client::kEarliest));
+        stored_[where] = std::min(stored_[where], std::max(request->offset, log_start));
+        context_.trace().warn(
+            "a replaced task may have written old records of {}; delivering them again from offset {}",
+            to_string(where), stored_[where]);
+        go_back();
+      }
+      if (committed_.contains(where) && committed_[where] <= stored_[where])
+        TRY(checkpoints_.end_redelivery(where));
+    }
+    return {};
   }
 
   Status deliver(const std::vector<client::FetchedBatch>& batches) {
@@ -222,15 +376,28 @@ class SinkRun final : public Run {
     // The records before a bad one are delivered, so that the task stops exactly there.
     blocking::Consumer::Offsets next;
     const Status converted = convert(batches, next);
+    for (const client::FetchedBatch& batch : batches)
+      unconfirmed_.try_emplace(batch.where, batch.records.front().offset);
     TRY(task_->put(records_));
-    if (std::exchange(has_dead_letters_, false)) TRY(dead_letters_->flush());
+    TRY(await_dead_letters());
     context_.signals().records += records_.size();
     // Without records the positions may have passed transaction markers.
-    for (const auto& [where, offset] : batches.empty() ? consumer_->positions() : next)
-      taken_[where] = offset;
+    if (batches.empty()) {
+      next = consumer_->positions();
+      for (const auto& [where, offset] : consumer_->take_resets()) resets_.try_emplace(where, offset);
+    }
+    for (const auto& [where, offset] : next) {
+      if (histories_.contains(where) && !(batches.empty() && resets_.contains(where))) taken_[where] = offset;
+    }
     note_stored();
     if (!converted.ok() && task_->flush().ok()) note_stored();
     return converted;
+  }
+
+  Status await_dead_letters() {
+    if (has_dead_letters_) TRY(dead_letters_->flush());
+    has_dead_letters_ = false;
+    return {};
   }
 
   void note_stored() {
@@ -241,8 +408,10 @@ class SinkRun final : public Run {
     for (const client::FetchedBatch& batch : batches) {
       context_.signals().use_topic(batch.where.topic);
       int64_t& reached = next[batch.where] = batch.records.front().offset;
+      const TopicHistory& history = histories_[batch.where];
       for (const client::FetchedRecord& fetched : batch.records) {
         const Result<bool> kept = pipeline_.read(batch.where, fetched, arena_, records_.emplace_back());
+        records_.back().origin.history = &history;
         if (!kept.ok() || !*kept) records_.pop_back();
         if (!kept.ok()) TRY(skip(pipeline_.stage(), kept.error(), {&batch.where, &fetched}));
         reached = fetched.offset + 1;
@@ -296,6 +465,7 @@ class SinkRun final : public Run {
     dead_letters_.reset();
     has_dead_letters_ = false;
     taken_.clear();
+    resets_.clear();
     for (const auto& [where, offset] : stored_) broken_ = broken_ || !consumer_->seek(where, offset).ok();
     (void)commit();  // the error that led here matters more
   }
@@ -307,10 +477,21 @@ class SinkRun final : public Run {
       return committed_.contains(e.first) && committed_[e.first] == e.second;
     });
     if (changed.empty()) return {};
-    for (const auto& [where, offset] : changed) TRY(committed_note(where));  // the commit must not erase it
-    const Status committed = consumer_->commit_as_member(changed, notes_);
-    if (committed.ok()) committed_ = stored_;
+    const Status committed = commit_as_member(changed);
     return rebalances(committed) ? Status() : committed;
+  }
+
+  Status commit_as_member(const blocking::Consumer::Offsets& offsets) {
+    client::OffsetMetadata metadata;
+    for (const auto& [where, offset] : offsets)
+      metadata[where] = commit_metadata(histories_[where].id, context_.note(where));
+    TRY(consumer_->commit_as_member(offsets, metadata));
+    for (const auto& [where, offset] : offsets) {
+      committed_[where] = offset;
+      // The partition had no other owner so far. But a put() that is running can still write from this offset on.
+      if (unconfirmed_.contains(where)) unconfirmed_[where] = offset;
+    }
+    return {};
   }
 
   /// After a rebalance the next commit succeeds, or the partitions are reported as lost.
@@ -321,14 +502,13 @@ class SinkRun final : public Run {
   }
 
   Status commit_note(const client::TopicPartition& where, int64_t offset, std::string note) {
-    if (has_dead_letters_) TRY(dead_letters_->flush());
+    TRY(await_dead_letters());
     // Also if the commit fails: go_back() must not read from before the note.
     stored_[where] = offset;
-    notes_[where] = std::move(note);
+    context_.notes[where] = std::move(note);
     // An error makes the task read again all that it holds, so a short rebalance is waited for.
     for (int attempt = 1;; ++attempt) {
-      const Status committed = consumer_->commit_as_member({{where, offset}}, notes_);
-      if (committed.ok()) committed_[where] = offset;
+      const Status committed = commit_as_member({{where, offset}});
       if (!rebalances(committed)) return committed;
       if (attempt == kNoteAttemptsMax || committed.code() == ErrorCode::unknown_member_id)
         return unavailable("the consumer group is rebalancing");
@@ -336,39 +516,42 @@ class SinkRun final : public Run {
     }
   }
 
-  Result<std::string> committed_note(const client::TopicPartition& where) {
-    if (!notes_.contains(where)) {
-      TRY_ASSIGN(client::GroupOffsets found, client::committed_of(session_, group_));
-      for (const client::TopicPartition& own : partitions_) notes_.try_emplace(own, found[own].metadata);
-      notes_.try_emplace(where, found[where].metadata);
-    }
-    return notes_[where];
-  }
-
-  /// The id that look_for_lost_records() compares, so a task ends when it changes.
-  Result<Uuid> topic_id(const client::TopicPartition& where) {
-    uses_topic_ids_ = true;
-    if (!topic_ids_.contains(where)) {
-      TRY_ASSIGN(const client::ClusterView view, session_.metadata(topics_));
-      const client::TopicInfo* topic = view.topic(where.topic);
-      if (topic == nullptr) return unavailable(fmt::format("the topic {} does not exist", where.topic));
-      topic_ids_[where] = topic->id;
-    }
-    return topic_ids_[where];
-  }
-
   void give_up(const client::Partitions& partitions, bool may_commit) {
+    const auto is_pending = [this](const auto& where) { return task_ && task_->first_pending(where); };
+    if (std::ranges::any_of(partitions, is_pending)) {
+      const Result<client::Partitions> deleted = replaced_among(partitions, true);
+      if (deleted.ok() && !deleted->empty()) {
+        drain(*deleted);
+        forget(*deleted);
+        if (!task_) go_back();
+      }
+    }
     if (task_ && may_commit) {
       task_->flush().ok() ? note_stored() : go_back();  // the next task reports the error if it lasts
     }
-    if (const Status committed = may_commit ? commit() : Status(); !committed.ok())
+    if (const Status committed = may_commit ? commit() : Status(); !committed.ok()) {
       context_.trace().warn("the last records will be delivered again: {}", committed.error().message);
+    } else if (may_commit && trouble_.empty()) {
+      (void)store_checkpoints(true, context_.stopping() && is_paused());  // an older one stops the next task
+    }
+    request_redelivery(partitions, may_commit);
+    forget(partitions);
+    for (const client::TopicPartition& where : partitions) partitions_.erase(where);
+  }
+
+  bool is_paused() const {
+    const auto connectors = context_.worker().configs.snapshot();
+    return connectors && connectors->contains(config_.name) &&
+           connectors->at(config_.name).target == TargetState::paused;
+  }
+
+  void forget(const client::Partitions& partitions) {
     if (task_) task_->close(partitions);
     for (const client::TopicPartition& where : partitions) {
-      partitions_.erase(where);
-      notes_.erase(where);
-      topic_ids_.erase(where);
-      for (auto* offsets : {&taken_, &stored_, &committed_}) offsets->erase(where);
+      unplaced_.erase(where);
+      histories_.erase(where);
+      context_.notes.erase(where);
+      for (auto* offsets : {&taken_, &stored_, &committed_, &unconfirmed_, &resets_}) offsets->erase(where);
     }
   }
 
@@ -379,19 +562,24 @@ class SinkRun final : public Run {
   const std::string group_;
   const size_t records_max_;
   const std::string dead_letter_topic_;
+  const bool accepts_loss_;
+  SinkCheckpoints checkpoints_;
 
   std::vector<std::string> topics_;
   std::unique_ptr<blocking::Consumer> consumer_;  // null without topics
   bool broken_ = false;
   std::string trouble_;  // why the ends of the partitions are unknown
   std::set<client::TopicPartition> partitions_;
-  std::map<client::TopicPartition, Uuid> topic_ids_;
-  bool uses_topic_ids_ = false;  // a task has asked for one
+  std::set<client::TopicPartition> unplaced_;  // assigned, but their start is not decided yet
+  std::map<client::TopicPartition, TopicHistory> histories_;
   // The next offsets: after what the task has taken, what its target has stored, and what the group has.
   blocking::Consumer::Offsets taken_;
   blocking::Consumer::Offsets stored_;
   blocking::Consumer::Offsets committed_;
-  client::OffsetMetadata notes_;  // fetched when they are first needed
+  blocking::Consumer::Offsets
+      unconfirmed_;                     // from here on, the task may have written after losing the partition
+  blocking::Consumer::Offsets resets_;  // where the consumer continued after a position out of range
+  int64_t checkpointed_ms_ = 0;
   int64_t committed_ms_ = 0;
   int64_t look_ms_ = 0;
 
@@ -403,6 +591,24 @@ class SinkRun final : public Run {
 };
 
 }  // namespace
+
+Result<std::vector<std::string>> topics_of_sink(const WorkerConfig& worker, const ConnectorConfig& config,
+                                                blocking::Session& session) {
+  const service::Options options = config.kind_options();
+  const std::string listed = options.text("topics");
+  const std::vector<std::string_view> names = split_list(listed);
+  std::set<std::string> topics(names.begin(), names.end());
+  if (names.empty()) {
+    const RE2 pattern(std::string(trim(options.text("topics.regex"))), RE2::Quiet);
+    TRY_ASSIGN(const client::ClusterView view, session.metadata(std::nullopt));
+    // The topic for configs has the passwords of all connectors.
+    for (const auto& [name, topic] : view.topics()) {
+      if (!topic.internal && name != worker.config_topic.name && RE2::FullMatch(name, pattern))
+        topics.insert(name);
+    }
+  }
+  return std::vector(topics.begin(), topics.end());
+}
 
 std::unique_ptr<Run> make_sink_run(TaskContext& context, Pipeline& pipeline, blocking::Session& session) {
   return std::make_unique<SinkRun>(context, pipeline, session);

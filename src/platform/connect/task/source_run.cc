@@ -1,10 +1,13 @@
-// A source task. At least once: an offset is stored after the records before it are acknowledged. Exactly once
-// (KIP-618): records and offsets are in one transaction, and a task reads its offsets only after every earlier
+// A source task. At least once: an offset is stored after the records before it are acknowledged. In transactions
+// (KIP-618): records and offsets are committed together, and a task reads its offsets only after every earlier
 // task that could have the same source partitions is fenced.
+#include <nlohmann/json.hpp>
+
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/producer.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
+#include "platform/serde/json_document.h"
 
 namespace millrace::connect {
 namespace {
@@ -22,6 +25,7 @@ class SourceRun final : public Run {
         pipeline_(pipeline),
         session_(session),
         version_(version),
+        transactional_(config_.is_transactional(worker_.config)),
         boundary_(config_.kind_options().text("transaction.boundary")),
         offsets_(worker_.offsets_of(config_, session)),
         writer_(
@@ -30,21 +34,32 @@ class SourceRun final : public Run {
               return worker_.config.creates_topics ? std::optional(config_.topic_rules.topic(topic))
                                                    : std::nullopt;
             },
-            exactly_once() ? transactional_id_of(worker_.config.group, config_.name, context.task()) : "") {
+            transactional_ ? transactional_id_of(worker_.config.group, config_.name, context.task()) : "") {
     context_.on_store = std::bind_front(&SourceRun::store_at_once, this);
     context_.on_read_topic = std::bind_front(&SourceRun::read_topic, this);
     const service::Options options = config_.kind_options();
-    if (exactly_once() && options.is_set("transaction.boundary.interval.ms"))
+    if (transactional_ && options.is_set("transaction.boundary.interval.ms"))
       interval_ms_ = options.number("transaction.boundary.interval.ms");
     // The coordinator would abort each longer transaction, and the task would never get further.
-    if (exactly_once())
+    if (transactional_)
       interval_ms_ = std::min(interval_ms_, config_.client_options().number("transaction.timeout.ms") / 2);
   }
 
   Status step() override {
     Status stepped = task_ ? move_batch() : start();
-    if (stepped.ok() || !exactly_once()) return stepped;
+    if (stepped.ok()) return stepped;
     committable_ = false;
+    if (stepped.code() == ErrorCode::offset_out_of_range) return refuse(stepped.error());
+    if (!transactional_) return stepped;
+    if (stepped.code() == ErrorCode::transactional_id_authorization_failed)
+      return Error(
+          stepped.code(),
+          fmt::format("the task's login needs the right Write on the transactional id {}{}",
+                      transactional_id_of(worker_.config.group, config_.name, context_.task()),
+                      worker_.config.exactly_once
+                          ? ""
+                          : ". With source.fencing=false it needs none, but a task that was replaced "
+                            "can then write old records after new ones"));
     // A successor or a task that starts has fenced this one. The worker stops it if it is not the owner.
     const ErrorCode code = stepped.code();
     const bool is_aborted = code == ErrorCode::producer_fenced || code == ErrorCode::invalid_producer_epoch ||
@@ -57,7 +72,7 @@ class SourceRun final : public Run {
 
   void finish() override {
     if (!task_) return;
-    if (exactly_once()) {
+    if (transactional_) {
       // A failure needs no handling: the next producer with this id aborts the transaction.
       if (in_transaction_ && !(committable_ && commit_transaction().ok())) (void)writer_.abort();
       return;
@@ -68,14 +83,32 @@ class SourceRun final : public Run {
   }
 
  private:
-  bool exactly_once() const { return worker_.config.exactly_once; }
-
   Status start() {
-    if (exactly_once()) TRY(become_only_writer());
+    if (transactional_) TRY(become_only_writer());
     TRY_ASSIGN(context_.offsets, offsets_.read());
+    if (const auto refusal = context_.offsets.find(kRefusalPartition); refusal != context_.offsets.end()) {
+      TRY_ASSIGN(const serde::Json json, serde::parse_json(refusal->second));
+      return Error(ErrorCode::offset_out_of_range, serde::string_member(json, "reason").value_or(""));
+    }
     TRY_ASSIGN(task_, config_.connector.plugin->make_source(config_.connector.options(), context_));
     stored_ms_ = context_.mono_ms();
     return move_batch();
+  }
+
+  /// Stores the reason, so that a restart fails as well.
+  Error refuse(const Error& why) {
+    if (!context_.offsets.contains(kRefusalPartition)) {
+      const std::string reason = status_text(config_.secrets.remove_from(why.message));
+      const Status stored =
+          offsets_.write({{std::string(kRefusalPartition), serde::dump_json({{"reason", reason}})}});
+      if (!stored.ok()) context_.trace().warn("cannot store why the task fails: {}", stored.error().message);
+    }
+    return Error(
+        why.code,
+        fmt::format(
+            "{0}\nThe task fails again after a restart, until you run `millrace connect stop {1}` and "
+            "then `millrace connect offsets {1}` with --reset or --alter.",
+            why.message, config_.name));
   }
 
   Result<StoredConnector> current_connector() {
@@ -142,14 +175,21 @@ class SourceRun final : public Run {
     TRY(writer_.check());
     if (batch_.wants_confirmation) return confirm();
     const bool is_due = context_.mono_ms() - stored_ms_ >= interval_ms_;
-    if (!exactly_once()) return is_due ? store_offsets() : Status();
+    if (!transactional_) return is_due ? store_offsets() : Status();
     committable_ = boundary_ != "connector" || batch_.ends_transaction;
-    return in_transaction_ && committable_ && (boundary_ != "interval" || is_due) ? commit_transaction()
-                                                                                  : Status();
+    return in_transaction_ && committable_ && (is_due || !joins_next_batch()) ? commit_transaction()
+                                                                              : Status();
+  }
+
+  /// A task that is only fenced commits at once while it keeps up, and at intervals while it has a backlog.
+  bool joins_next_batch() const {
+    constexpr size_t kBacklogRecords = 500;
+    if (boundary_ == "interval") return true;
+    return !worker_.config.exactly_once && boundary_ == "poll" && batch_.records.size() >= kBacklogRecords;
   }
 
   Status confirm() {
-    if (!exactly_once()) {
+    if (!transactional_) {
       TRY(writer_.flush());
       TRY(store_offsets());
     } else if (in_transaction_) {
@@ -183,7 +223,7 @@ class SourceRun final : public Run {
 
   Status store_at_once(std::span<const SourceOffset> positions) {
     // A task that has been fenced learns it only from its next transaction.
-    if (exactly_once()) TRY(current_connector());
+    if (transactional_) TRY(current_connector());
     ConnectorOffsets::Changes changes;
     for (const SourceOffset& position : positions) {
       TRY_ASSIGN(const std::string partition, canonical_partition(position.partition));
@@ -265,6 +305,7 @@ class SourceRun final : public Run {
   Pipeline& pipeline_;
   blocking::Session& session_;
   const int64_t version_;
+  const bool transactional_;
   const std::string boundary_;
   int64_t interval_ms_ = worker_.config.flush_interval_ms;
   ConnectorOffsets offsets_;

@@ -47,9 +47,10 @@ class TaskSignals {
   /// Those that were used since the last call.
   std::set<std::string, std::less<>> take_topics();
 
-  std::atomic<uint64_t> records{0};   ///< written to the log, or given to the sink
-  std::atomic<uint64_t> skipped{0};   ///< by errors.tolerance
-  std::atomic<bool> waiting{false};   ///< for a system that is away
+  std::atomic<uint64_t> records{0};  ///< written to the log, or given to the sink
+  std::atomic<uint64_t> skipped{0};  ///< by errors.tolerance
+  std::atomic<uint64_t> missed{0};   ///< offsets that were deleted from a topic before the sink had read them
+  std::atomic<bool> waiting{false};  ///< for a system that is away
   std::atomic<bool> retrying{false};  ///< the same within one step; see Context::wait_to_retry()
   /// Those of SourceBatch; -1 if the task has none.
   std::atomic<int64_t> delay_ms{-1}, unread_bytes{-1}, retained_bytes{-1};
@@ -96,19 +97,22 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   Status commit_note(const client::TopicPartition& where, int64_t offset, std::string note) override {
     return on_commit_note(where, offset, std::move(note));
   }
-  Result<std::string> committed_note(const client::TopicPartition& where) override {
-    return on_committed_note(where);
+  void set_note(const client::TopicPartition& where, std::string note) override {
+    notes[where] = std::move(note);
   }
-  Result<Uuid> topic_id(const client::TopicPartition& where) override { return on_topic_id(where); }
+  std::string note(const client::TopicPartition& where) const override {
+    return notes.contains(where) ? notes.at(where) : "";
+  }
+  Status await_dead_letters() override { return on_await_dead_letters(); }
 
   // For the run that owns the plug-ins.
   SourceOffsets offsets;
+  std::map<client::TopicPartition, std::string> notes;
   std::function<Status(std::span<const SourceOffset>)> on_store;
   std::function<Result<std::vector<Message>>(const std::string&, int64_t)> on_read_topic;
   std::function<Status(const Record&, Error)> on_reject;
   std::function<Status(const client::TopicPartition&, int64_t, std::string)> on_commit_note;
-  std::function<Result<std::string>(const client::TopicPartition&)> on_committed_note;
-  std::function<Result<Uuid>(const client::TopicPartition&)> on_topic_id;
+  std::function<Status()> on_await_dead_letters;
   std::function<void()> on_retry;  ///< may be empty
   bool commit_requested = false;
   /// Shows what the run does, unless the connector has its own words. `instead`: also then.

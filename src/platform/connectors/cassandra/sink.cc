@@ -131,7 +131,8 @@ connect::ConnectorPlugin sink_plugin() {
       .test_connection = [](const service::Options& options, connect::Context& context) -> Status {
         TRY(open_target(options, context, 10'000));
         return {};
-      }};
+      },
+      .overwrites_without_fence = [](const service::Options&) { return true; }};
 }
 
 }  // namespace millrace::connectors::cassandra

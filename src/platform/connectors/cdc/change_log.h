@@ -80,6 +80,8 @@ class ChangeLog {
   virtual Status mark_end(database::Connection& reader) = 0;
   /// Whether read() has emitted all before the latest mark. Must become true on an idle server, too.
   virtual bool has_reached_mark() const = 0;
+  /// The same for the task that has stored this offset.
+  virtual bool is_past_mark(const serde::Json& offset) const = 0;
 
   struct Backlog {
     /// The age of the latest change that was read; 0 if the log has been read to its end.
@@ -110,6 +112,8 @@ struct Product {
   /// each problem with the statement that mends it. Only the constant functions of `events` may be called.
   Status (*test_connection)(const service::Options& options, connect::Context& context, const Events& events);
 };
+
+bool is_in_first_snapshot(const serde::Json& offset);
 
 /// The key database.initial.statements: `;` separates them, and `;;` is a semicolon.
 std::vector<std::string> initial_statements_of(const service::Options& options);

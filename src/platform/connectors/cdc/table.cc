@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "platform/connect/api/names.h"
+#include "platform/connectors/database/sink_offsets.h"
 
 namespace millrace::connectors::cdc {
 
@@ -51,6 +52,7 @@ bool TableRules::is_signal_table(const TableName& name) const {
 }
 
 bool TableRules::captures(const TableName& name) const {
+  if (name.name == database::kSinkOffsetsTable) return false;
   return is_signal_table(name) ||
          (groups_.admits(name.schema.empty() ? name.catalog : name.schema) && tables_.admits(name.text()));
 }

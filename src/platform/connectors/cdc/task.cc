@@ -7,18 +7,10 @@
 
 #include "base/text.h"
 #include "platform/connectors/cdc/backfill.h"
+#include "platform/connectors/cdc/verifier.h"
 
 namespace millrace::connectors::cdc {
 namespace {
-
-/// Debezium has written `true` before version 3, and marks the last row's offset as completed.
-bool is_in_first_snapshot(const serde::Json& offset) {
-  const auto is_true = [&](std::string_view key) {
-    return serde::boolean_member(offset, key).value_or(false);
-  };
-  return (is_true("snapshot") || serde::string_member(offset, "snapshot") == "INITIAL") &&
-         !is_true("snapshot_completed") && !is_true("last_snapshot_record");
-}
 
 class CaptureTask final : public connect::SourceTask {
  public:
@@ -285,6 +277,15 @@ Status check_shared_options(const service::Options& options, connect::Context& c
 
 }  // namespace
 
+/// Debezium has written `true` before version 3, and marks the last row's offset as completed.
+bool is_in_first_snapshot(const serde::Json& offset) {
+  const auto is_true = [&](std::string_view key) {
+    return serde::boolean_member(offset, key).value_or(false);
+  };
+  return (is_true("snapshot") || serde::string_member(offset, "snapshot") == "INITIAL") &&
+         !is_true("snapshot_completed") && !is_true("last_snapshot_record");
+}
+
 std::vector<std::string> initial_statements_of(const service::Options& options) {
   const std::string all = options.text("database.initial.statements");
   std::vector<std::string> statements(1);
@@ -300,6 +301,7 @@ std::vector<std::string> initial_statements_of(const service::Options& options) 
 }
 
 connect::ConnectorPlugin make_connector(connect::PluginInfo info, const Product& product) {
+  const service::OptionTable table = info.options;
   return {.info = std::move(info),
           .make_source =
               [product = std::make_shared<Product>(product)](const service::Options& options,
@@ -315,7 +317,13 @@ connect::ConnectorPlugin make_connector(connect::PluginInfo info, const Product&
             return product.test_connection(options, context, *recorder);
           },
           .tasks_max = [](const service::Options&) { return 1; },
-          .supports_exactly_once = [](const service::Options&) { return true; }};
+          .supports_exactly_once = [](const service::Options&) { return true; },
+          .needs_fencing = [](const service::Options&) { return true; },
+          .make_source_verifier =
+              [product = std::make_shared<Product>(product), table](const service::Options& options,
+                                                                    connect::SourceContext& context) {
+                return make_verifier(*product, table, options, context);
+              }};
 }
 
 }  // namespace millrace::connectors::cdc

@@ -47,6 +47,7 @@ struct Column {
   bool nullable = true;
   bool has_default = false;
   bool auto_increment = false;
+  bool is_padded = false;     ///< CHAR, whose trailing spaces mean nothing
   std::string native_type{};  ///< what the driver needs in order to write the column
 };
 
@@ -105,6 +106,12 @@ struct TableConstraints {
   std::vector<std::string> exact_columns{};
 };
 
+/// For a reader that keeps a position in a table. Each part is missing if the product or the login does not tell.
+struct TableHistory {
+  std::string identity{};                ///< differs for a table that was recreated, or is in another cluster
+  std::optional<int64_t> last_number{};  ///< the highest that the database has generated for a column
+};
+
 struct DatabaseClock {
   int64_t unix_ms = 0;
   int64_t offset_seconds = 0;  ///< what the session adds to UTC
@@ -151,6 +158,10 @@ class Connection {
   /// For a table that exists. `key`: the columns by which it is written.
   virtual Result<TableConstraints> constraints(const TableName&, std::span<const Column> /*key*/) {
     return TableConstraints();
+  }
+  /// `column` may be empty.
+  virtual Result<TableHistory> history(const TableName&, const std::string& /*column*/) {
+    return TableHistory();
   }
   virtual Result<DatabaseClock> clock() = 0;
   /// All that was open when the call began and is not yet visible when it returns, except the sessions of this

@@ -95,6 +95,7 @@ Column mysql_column(const MYSQL_FIELD& field) {
     default:
       break;
   }
+  if (column.type == time || column.type == timestamp) column.scale = static_cast<int16_t>(field.decimals);
   return column;
 }
 
@@ -232,8 +233,8 @@ class Mysql final : public Connection {
                              (removes ? quoted(column.name) + " = " : ""));
     std::string tail;
     if (write.operation == Operation::upsert) {
-      const size_t first_changed = write.key_count < write.columns.size() ? write.key_count : 0;
-      tail = " ON DUPLICATE KEY UPDATE " + joined(write.columns.subspan(first_changed), "{0} = VALUES({0})");
+      tail = " ON DUPLICATE KEY UPDATE " +
+             joined(write.columns.subspan(first_assigned(write)), "{0} = VALUES({0})");
     }
     // The optimizer has a limit for the ranges of one statement, and scans the table beyond it.
     const size_t rows_max = removes ? 200 : SIZE_MAX;
@@ -276,6 +277,7 @@ class Mysql final : public Connection {
       const auto& r = (*rows)[i];
       described[i] = columns_[i];
       if (r[1].starts_with("bit(")) described[i].native_type = "bit";
+      described[i].is_padded = r[1].starts_with("char(");
       described[i].nullable = r[2] == "YES";
       described[i].auto_increment = r[5].find("auto_increment") != std::string::npos;
       described[i].has_default = !r[4].empty() || described[i].auto_increment;
@@ -285,17 +287,12 @@ class Mysql final : public Connection {
 
   /// The server shows triggers only to a user who has the privilege TRIGGER.
   Result<TableConstraints> constraints(const TableName& table, std::span<const Column> key) override {
-    const auto text = [](std::string_view name) {
-      std::string out;
-      append_mysql_literal({Parameter::Kind::text, name}, out);
-      return out;
-    };
-    const std::string schema = table.catalog.empty() ? "DATABASE()" : text(table.catalog);
+    const std::string schema = table.catalog.empty() ? "DATABASE()" : mysql_literal(table.catalog);
     TRY_ASSIGN(const Rows found, query(fmt::format(R"(
         SELECT 'trigger' FROM information_schema.triggers WHERE event_object_schema = {0} AND event_object_table = {1}
         UNION SELECT 'foreign' FROM information_schema.table_constraints
           WHERE table_schema = {0} AND table_name = {1} AND constraint_type = 'FOREIGN KEY')",
-                                                   schema, text(table.name)),
+                                                   schema, mysql_literal(table.name)),
                                        1));
     TableConstraints out{.has_foreign_keys = contains(found, std::vector<std::string>{"foreign"}),
                          .has_triggers = contains(found, std::vector<std::string>{"trigger"})};
@@ -320,6 +317,23 @@ class Mysql final : public Connection {
         out.exact_columns.push_back(r[0]);
     }
     return out;
+  }
+
+  /// MySQL keeps the counter in information_schema for a day, so it is taken from the definition.
+  Result<TableHistory> history(const TableName& table, const std::string& column) override {
+    TRY_ASSIGN(const std::vector<Column> columns, describe(table));
+    const Column* counted = find_column(columns, column);
+    if (counted == nullptr || !counted->auto_increment) return TableHistory();
+    TRY_ASSIGN(const Rows rows, query("SHOW CREATE TABLE " + quoted(table), 2));
+    std::string_view options = rows.empty() ? "" : std::string_view(rows[0][1]);
+    const size_t start = options.find("\n) ENGINE=");
+    if (start == options.npos) return TableHistory();
+    options.remove_prefix(start);
+    take_until(options, '=');
+    take_until(options, ' ');
+    if (!take_prefix(options, "AUTO_INCREMENT=")) return TableHistory{.last_number = 0};
+    const std::optional<int64_t> next = parse_integer(take_until(options, ' '), 1);
+    return TableHistory{.last_number = next ? std::optional(*next - 1) : std::nullopt};
   }
 
   Result<DatabaseClock> clock() override {
@@ -496,6 +510,11 @@ class Mysql final : public Connection {
     return found > 0 ? found : inserted;
   }
 
+  /// A table that has only a key assigns the key, because a statement must assign something.
+  static size_t first_assigned(const Write& write) {
+    return write.key_count < write.columns.size() ? write.key_count : 0;
+  }
+
   Result<size_t> update(const Write& write) {
     size_t found = 0;
     for (const Parameter* row : write.rows) {
@@ -503,7 +522,7 @@ class Mysql final : public Connection {
       const auto add = [&](std::string_view before, size_t i) {
         append_mysql_literal(row[i], sql.append(before).append(quoted(write.columns[i].name)).append(" = "));
       };
-      const size_t first_changed = write.key_count < write.columns.size() ? write.key_count : 0;
+      const size_t first_changed = first_assigned(write);
       for (size_t i = first_changed; i < write.columns.size(); ++i)
         add(i == first_changed ? " SET " : ", ", i);
       for (size_t i = 0; i < write.key_count; ++i) add(i == 0 ? " WHERE " : " AND ", i);

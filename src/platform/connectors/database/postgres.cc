@@ -25,6 +25,11 @@ struct Libpq {
   MILLRACE_IMPORT(PQ, setnonblocking);
   MILLRACE_IMPORT(PQ, sendQueryParams);
   MILLRACE_IMPORT(PQ, sendQuery);
+  MILLRACE_IMPORT(PQ, sendPrepare);
+  MILLRACE_IMPORT(PQ, sendQueryPrepared);
+  MILLRACE_IMPORT(PQ, enterPipelineMode);
+  MILLRACE_IMPORT(PQ, pipelineSync);
+  MILLRACE_IMPORT(PQ, exitPipelineMode);
   MILLRACE_IMPORT(PQ, getCopyData);
   MILLRACE_IMPORT(PQ, putCopyData);
   MILLRACE_IMPORT(PQ, freemem);
@@ -63,6 +68,9 @@ Column postgres_column(std::string name, Oid oid, int modifier) {
   for (const auto& [known, type] : kTypes) {
     if (known == oid) column.type = type;
   }
+  if (column.type >= time && column.type <= zoned_timestamp)
+    column.scale = static_cast<int16_t>(modifier >= 0 ? modifier : 6);
+  column.is_padded = oid == 1042;
   if (column.type == decimal && modifier >= 4) {
     column.precision = (modifier - 4) >> 16;
     column.scale = static_cast<int16_t>((((modifier - 4) & 0x7ff) ^ 1024) - 1024);  // 11 bits with a sign
@@ -199,23 +207,10 @@ class Postgres final : public ReplicationSession {
 
   /// One statement for all rows. Each column is one array in the binary format, whose elements need no escapes.
   Result<size_t> write(const Write& write) override {
-    if (write.one_by_one && write.rows.size() > 1) return write_each(write);
-    const size_t count = write.columns.size();
-    std::vector<Oid> types(count);
-    std::vector<const char*> values(count);
-    std::vector<int> sizes(count), formats(count, 1);
-    std::vector<Bytes> arrays(count);
-    for (size_t i = 0; i < count; ++i) {
-      const bool is_binary = write.columns[i].type == SqlType::binary && !write.columns[i].is_array;
-      arrays[i] = array_of(write, i, is_binary ? kByteaOid : kTextOid);
-      if (arrays[i].size() >= 1 << 30)
-        return Error(ErrorCode::invalid_record, "a value is too large for PostgreSQL");
-      types[i] = is_binary ? kByteaArrayOid : kTextArrayOid;
-      values[i] = as_text(arrays[i]).data();
-      sizes[i] = static_cast<int>(arrays[i].size());
-    }
-    if (pq_.sendQueryParams(connection_, array_statement(write).c_str(), static_cast<int>(count),
-                            types.data(), values.data(), sizes.data(), formats.data(), 0) == 0)
+    if (write.one_by_one && write.rows.size() > 1) return write_in_pipeline(write);
+    TRY_ASSIGN(const Arrays arrays, arrays_of(write));
+    if (pq_.sendQueryParams(connection_, array_statement(write).c_str(), arrays.count(), arrays.types.data(),
+                            arrays.values.data(), arrays.sizes.data(), arrays.formats.data(), 0) == 0)
       return lost();
     TRY(receive());
     const size_t found = parse_integer<size_t>(pq_.cmdTuples(result_)).value_or(0);
@@ -292,6 +287,28 @@ class Postgres final : public ReplicationSession {
     }
     for (auto& [index, columns] : keys) out.unique_keys.push_back(std::move(columns));
     return out;
+  }
+
+  Result<TableHistory> history(const TableName& table, const std::string& column) override {
+    const std::string name = postgres_literal(quoted(table));
+    const auto value_of = [this](const std::string& sql) -> Result<std::string> {
+      const Result<Rows> rows = query(sql, 1);
+      if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
+      return rows.ok() && !rows->empty() ? rows->front()[0] : "";  // a right or a function may be missing
+    };
+    TableHistory history;
+    TRY_ASSIGN(
+        history.identity,
+        value_of(fmt::format("SELECT system_identifier || '/' || oid FROM pg_control_system(), pg_class "
+                             "WHERE oid = to_regclass({}) AND relkind IN ('r', 'p')",
+                             name)));
+    if (column.empty()) return history;
+    TRY_ASSIGN(const std::string last,
+               value_of(fmt::format("SELECT COALESCE(pg_sequence_last_value(s::regclass), 0) FROM "
+                                    "pg_get_serial_sequence({}, {}) s WHERE s IS NOT NULL",
+                                    name, postgres_literal(column))));
+    history.last_number = parse_integer(last);
+    return history;
   }
 
   Result<DatabaseClock> clock() override {
@@ -395,12 +412,75 @@ class Postgres final : public ReplicationSession {
     if (status == PGRES_SINGLE_TUPLE || status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) return {};
     if (status == PGRES_COPY_BOTH) return {};
     if (status != PGRES_FATAL_ERROR) return Error(ErrorCode::invalid_config, "the statement is no query");
-    const char* state = pq_.resultErrorField(result_, PG_DIAG_SQLSTATE);
-    const char* message = pq_.resultErrorField(result_, PG_DIAG_MESSAGE_PRIMARY);
-    if (state == nullptr || message == nullptr) return lost();
-    Error error = error_of_state(state, message);
+    Error error = result_error();
     if (!connect::may_pass(error)) TRY(finish_statement());
     return error;
+  }
+
+  Error result_error() const {
+    const char* state = pq_.resultErrorField(result_, PG_DIAG_SQLSTATE);
+    const char* message = pq_.resultErrorField(result_, PG_DIAG_MESSAGE_PRIMARY);
+    return state == nullptr || message == nullptr ? lost() : error_of_state(state, message);
+  }
+
+  /// The parameters of array_statement().
+  struct Arrays {
+    int count() const { return static_cast<int>(types.size()); }
+
+    std::vector<Bytes> storage;
+    std::vector<Oid> types;
+    std::vector<const char*> values;
+    std::vector<int> sizes, formats;
+  };
+
+  static Result<Arrays> arrays_of(const Write& write) {
+    Arrays arrays;
+    for (size_t i = 0; i < write.columns.size(); ++i) {
+      const bool is_binary = write.columns[i].type == SqlType::binary && !write.columns[i].is_array;
+      const Bytes& array = arrays.storage.emplace_back(array_of(write, i, is_binary ? kByteaOid : kTextOid));
+      if (array.size() >= 1 << 30)
+        return Error(ErrorCode::invalid_record, "a value is too large for PostgreSQL");
+      arrays.types.push_back(is_binary ? kByteaArrayOid : kTextArrayOid);
+      arrays.values.push_back(as_text(array).data());
+      arrays.sizes.push_back(static_cast<int>(array.size()));
+      arrays.formats.push_back(1);
+    }
+    return arrays;
+  }
+
+  /// A statement for each row, which is parsed once. All are sent before the first result is read.
+  Result<size_t> write_in_pipeline(const Write& write) {
+    if (pq_.enterPipelineMode(connection_) == 0) return lost();
+    Status outcome;
+    Write single = write;
+    for (size_t i = 0; i < write.rows.size() && outcome.ok(); ++i) {
+      single.rows = write.rows.subspan(i, 1);
+      const Result<Arrays> row = arrays_of(single);
+      if (!row.ok()) {
+        outcome = row.error();
+      } else if ((i == 0 && pq_.sendPrepare(connection_, "", array_statement(single).c_str(), row->count(),
+                                            row->types.data()) == 0) ||
+                 pq_.sendQueryPrepared(connection_, "", row->count(), row->values.data(), row->sizes.data(),
+                                       row->formats.data(), 0) == 0) {
+        return lost();
+      }
+    }
+    if (pq_.pipelineSync(connection_) == 0) return lost();
+    size_t found = 0;
+    // The results of a statement end with null. After an error the server skips the others.
+    for (bool had_result = false;; had_result = result_ != nullptr) {
+      TRY(take_result());
+      if (result_ == nullptr && !had_result) return lost();
+      if (result_ == nullptr) continue;
+      const ExecStatusType status = pq_.resultStatus(result_);
+      if (status == PGRES_PIPELINE_SYNC) break;
+      if (status == PGRES_COMMAND_OK) found += parse_integer<size_t>(pq_.cmdTuples(result_)).value_or(0);
+      if (status == PGRES_FATAL_ERROR && outcome.ok()) outcome = result_error();
+    }
+    pq_.clear(std::exchange(result_, nullptr));
+    if (pq_.exitPipelineMode(connection_) == 0) return lost();
+    TRY(outcome);
+    return found;
   }
 
   Status finish_statement() {

@@ -52,6 +52,7 @@ Column sqlite_column(std::string name, std::string_view declared) {
   const auto* word =
       std::ranges::find_if(kWords, [&](const auto& w) { return upper.find(w.first) != upper.npos; });
   Column column{.name = std::move(name), .type = word == std::end(kWords) ? other : word->second};
+  if (column.type == time || column.type == timestamp) column.scale = 9;  // they are stored as text
   if (column.type != decimal) return column;
   take_until(declared, '(');
   declared = take_until(declared, ')');

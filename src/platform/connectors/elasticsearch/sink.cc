@@ -32,6 +32,12 @@ Error invalid(std::string message) {
   return {ErrorCode::invalid_record, std::move(message)};
 }
 
+/// The records of a recreated topic get higher versions than all of the earlier one.
+int64_t offset_version(const connect::Origin& origin) {
+  constexpr int kOffsetBits = 48;
+  return (int64_t{origin.history->generation} << kOffsetBits) + origin.fetched->offset;
+}
+
 struct Rules {
   explicit Rules(const service::Options& options)
       : upsert(options.text("write.method") == "UPSERT"),
@@ -155,7 +161,9 @@ class Sink final : public connect::SinkTask {
   Result<std::string> id_of(const Record& record, bool keyed) const {
     if (rules_.server_ids) return std::string();
     const client::TopicPartition& where = *record.origin.where;
-    if (!keyed) return fmt::format("{}+{}+{}", where.topic, where.partition, record.origin.fetched->offset);
+    if (!keyed)
+      return fmt::format("{}{}+{}+{}", where.topic, record.origin.history->suffix("+"), where.partition,
+                         record.origin.fetched->offset);
     const serde::Value key = record.key.value;
     if (key.kind() == Kind::integer) return std::to_string(key.as_integer());
     if (key.kind() != Kind::string) {
@@ -169,7 +177,7 @@ class Sink final : public connect::SinkTask {
   }
 
   Result<int64_t> version_of(const Record& record) const {
-    if (rules_.version_header.empty()) return record.origin.fetched->offset;
+    if (rules_.version_header.empty()) return offset_version(record.origin);
     std::optional<int64_t> version;
     for (const auto& [name, datum] : record.headers) {
       if (name != rules_.version_header) continue;
@@ -311,7 +319,7 @@ class Sink final : public connect::SinkTask {
     if (conflicts_.empty()) return;
     const int64_t now_ms = context_.wall_ms();
     for (const Record& record : records)
-      progress_[*record.origin.where] = {record.origin.fetched->offset, now_ms};
+      progress_[*record.origin.where] = {offset_version(record.origin), now_ms};
     for (const auto& [where, progress] : progress_) {
       const bool quiet = records.empty() && now_ms - progress.wall_ms >= kQuietMs;
       const std::vector<std::string> missed =
@@ -319,9 +327,10 @@ class Sink final : public connect::SinkTask {
       if (missed.empty()) continue;
       lost_ += missed.size();
       context_.trace().warn(
-          "the server has refused changes of {} documents, such as {}, whose versions are not from {}. If "
-          "keys "
-          "have moved or the topic is new, set external.version.enabled=false and read it again",
+          "the server has rejected changes of {} documents, such as {}, whose versions are not from {}. If "
+          "keys have "
+          "moved, or another connector wrote this index, set external.version.enabled=false and read the "
+          "topic again",
           missed.size(), bounded_text(missed[0]), to_string(where));
     }
   }
@@ -408,5 +417,9 @@ millrace::connect::ConnectorPlugin millrace::connectors::elasticsearch_sink() {
                       "behavior.on.null.values=delete\n"},
       .make_sink = elasticsearch::make_sink,
       .check = elasticsearch::check,
-      .test_connection = elasticsearch::test_connection};
+      .test_connection = elasticsearch::test_connection,
+      .overwrites_without_fence = [](const service::Options& options) {
+        const elasticsearch::Rules rules(options);
+        return !rules.versions && !rules.ignore_keys && !rules.server_ids;
+      }};
 }

@@ -1,4 +1,5 @@
-// Follows a file as `tail -F` does. The offset is Kafka's: {"filename": FILE} has {"position": BYTES}. A line ends
+// Follows a file as `tail -F` does. The offset is Kafka's: {"filename": FILE} has {"position": BYTES}. We add "head", a
+// checksum of the file's first bytes, by which a task recognizes a file that was replaced before it started. A line ends
 // with LF, CR LF or CR; the last line waits for its end.
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -6,7 +7,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/crc32c.h"
 #include "base/json_string.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
@@ -47,6 +50,8 @@ class FileSource final : public connect::SourceTask {
   Status seek_to_offset() {
     const std::optional<std::string> offset = context_.offset(partition_);
     TRY_ASSIGN(position_, offset ? position_in(*offset) : Result<int64_t>(0));
+    if (const Result<serde::Json> json = serde::parse_json(offset.value_or("{}")))
+      stored_head_ = serde::string_member(*json, "head").value_or("");
     return {};
   }
 
@@ -59,7 +64,8 @@ class FileSource final : public connect::SourceTask {
       if (!has_read && batch.records.empty()) context_.sleep(kIdleMs);
     }
     if (position_ != before)
-      batch.offsets.push_back({partition_, fmt::format(R"({{"position":{}}})", position_)});
+      batch.offsets.push_back(
+          {partition_, fmt::format(R"({{"position":{},"head":"{}"}})", position_, head(position_))});
     if (!file_) return {};
     lines_ += batch.records.size();
     line_bytes_ += static_cast<uint64_t>(std::max<int64_t>(0, position_ - before));
@@ -74,6 +80,16 @@ class FileSource final : public connect::SourceTask {
   static constexpr int64_t kIdleMs = 100;
   static constexpr size_t kReadBytes = 256 << 10;
   static constexpr size_t kLineBytesMax = 64 << 20;
+
+  /// "BYTES-CHECKSUM" of the start of the file, of at most 1 KB.
+  std::string head(int64_t bytes_max) const {
+    std::array<uint8_t, 1024> bytes{};
+    const ssize_t got =
+        file_ ? ::pread(file_->get(), bytes.data(), std::min(bytes.size(), static_cast<size_t>(bytes_max)), 0)
+              : 0;
+    const ByteView start = ByteView(bytes).first(static_cast<size_t>(std::max<ssize_t>(got, 0)));
+    return fmt::format("{}-{:08x}", start.size(), crc32c(start));
+  }
 
   void take_lines(connect::SourceBatch& batch) {
     std::string_view rest = std::string_view(buffer_).substr(taken_);
@@ -132,7 +148,13 @@ class FileSource final : public connect::SourceTask {
     const int fd = ::open(path_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0 && errno != ENOENT) return io::posix_error(errno, "open", path_);
     if (fd < 0) context_.set_activity(fmt::format("waiting for {} to be created", path_));
-    if (fd >= 0) file_.emplace(fd);
+    if (fd < 0) return {};
+    file_.emplace(fd);
+    const std::string stored = std::exchange(stored_head_, "");
+    if (!stored.empty() && stored != head(parse_integer(stored.substr(0, stored.find('-')), 0).value_or(0))) {
+      context_.trace().warn("{} was replaced; reading it from the start", name_);
+      position_ = 0;
+    }
     return {};
   }
 
@@ -146,8 +168,9 @@ class FileSource final : public connect::SourceTask {
   std::string path_;
   std::optional<io::Descriptor> file_;
   std::string buffer_;
-  size_t taken_ = 0;      // of the buffer
-  int64_t position_ = 0;  // in the file, of the first byte that is not taken
+  size_t taken_ = 0;         // of the buffer
+  int64_t position_ = 0;     // in the file, of the first byte that is not taken
+  std::string stored_head_;  // until the file is opened
   // For the estimate of the lag.
   int64_t size_ = 0;
   uint64_t lines_ = 0;

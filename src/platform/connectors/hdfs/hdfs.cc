@@ -144,6 +144,13 @@ class WebHdfs final : public s3::Store {
     }
   }
 
+  Result<bool> exists(const std::string& object) override {
+    const Result<http::Response> answer = ask(client_, "GET", object, "GETFILESTATUS");
+    if (!answer && answer.error().message.starts_with("HTTP 404 FileNotFound")) return false;
+    TRY(answer);
+    return true;
+  }
+
   void begin(s3::Upload& upload) override {
     upload.id = fmt::format("{}/+tmp/{}/{}", root_, upload.object.substr(folder_of(upload.object).size()),
                             io::PosixRandom().uuid().to_string());

@@ -1,6 +1,7 @@
 // The settings of the Iceberg sink.
 #pragma once
 
+#include "platform/connectors/placeholder.h"
 #include "platform/service/option.h"
 
 namespace millrace::connectors::iceberg {
@@ -36,7 +37,7 @@ inline constexpr service::Option kOptions[] = {
    .doc = "The columns that identify a row. By default the table's identifier fields, or else the fields of the record's key."},
   {.name = "iceberg.tables.key-cache-bytes", .type = OptionType::number, .default_value = "67108864", .max = INT64_MAX,
    .doc = "The memory of a task for the ids of stored rows. Ids that do not fit are read again for each commit."},
-  {.name = "unavailable.value.placeholder", .default_value = "__debezium_unavailable_value",
+  {.name = "unavailable.value.placeholder", .default_value = kDefaultPlaceholder,
    .doc = "A change with this value in a column is refused, because it is not the whole row. Empty accepts all."},
   {.name = "iceberg.tables.default-commit-branch", .default_value = "main", .doc = "The branch. A new one begins at `main`."},
   {.name = "iceberg.table.*", .doc = "For one table: `NAME.route-regex`, `NAME.id-columns`, `NAME.partition-by` and `NAME.commit-branch`."},

@@ -58,6 +58,7 @@ void append_key_part(Type type, Value value, std::string& key) {
   }
   if (value.kind() == Kind::decimal && !value.is_wide_decimal()) value = Value::integer(value.unscaled());
   if (value.kind() == Kind::boolean) value = Value::integer(value.as_boolean() ? 1 : 0);
+  if (value.kind() == Kind::real) value = Value::integer(std::bit_cast<int64_t>(value.as_real()));
   append_avro_bytes(value.kind() == Kind::integer ? as_text(ordered(value.as_integer())) : value.as_string(),
                     key);
 }
@@ -87,6 +88,29 @@ Result<std::vector<Deletion>> RowFinder::find(const ChangedKeys& keys, std::span
     if (!deletion.positions.empty()) deletions.push_back(std::move(deletion));
   }
   return deletions;
+}
+
+Status RowFinder::visit_rows(std::span<const Manifest> manifests, std::span<const Field> columns,
+                             const std::function<Status(std::span<const Value>)>& visit) {
+  TRY(list_files(manifests));
+  for (const auto& [location, files] : manifests_) {
+    if (std::ranges::count(files, Content::equality_deletes, &DataFile::content) > 0)
+      return bad_metadata("another writer has added equality deletes; let an engine compact the table");
+  }
+  std::vector<parquet::WantedColumn> wanted;
+  for (const Field& column : columns) wanted.push_back({column.id, column.name, true});
+  Status visited;
+  for (const auto& entry : data_files_) {
+    const Rows& rows = entry.second;
+    if (rows.deleted_count == rows.file->rows) continue;
+    size_t position = 0;
+    TRY(read_rows(table_, *rows.file, wanted, [&](std::span<const Value> row) {
+      if (visited && (position >= rows.deleted.size() || !rows.deleted[position])) visited = visit(row);
+      ++position;
+    }));
+    TRY(visited);
+  }
+  return {};
 }
 
 void RowFinder::forget_matches() {

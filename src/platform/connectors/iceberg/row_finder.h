@@ -37,6 +37,9 @@ class RowFinder {
   const std::vector<Field>& id_columns() const { return id_columns_; }
   /// The rows with these keys in the snapshot that has these manifests. Errors: those of Storage, and corrupt.
   Result<std::vector<Deletion>> find(const ChangedKeys& keys, std::span<const Manifest> manifests);
+  /// Visits these columns, which are not nested, of all rows of that snapshot. Errors: as find(), and those of `visit`.
+  Status visit_rows(std::span<const Manifest> manifests, std::span<const Field> columns,
+                    const std::function<Status(std::span<const serde::Value>)>& visit);
   /// Call it before find() gets other keys. Until then, find() searches only the files that are new.
   void forget_matches();
 

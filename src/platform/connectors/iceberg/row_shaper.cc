@@ -118,6 +118,7 @@ Status RowShaper::fill(Shape& shape, Datum datum) {
   Value row = datum.value;
   TRY(source_->conversion->apply(row, arena_, unknown_));
   TRY(shape.layout.split(row, arena_, shaped_.cells));
+  shaped_.row = row;
   shaped_.key.clear();
   for (const size_t position : shape.id_positions) {
     if (row[position].is_null()) return no_id(shape.row.children[position]);

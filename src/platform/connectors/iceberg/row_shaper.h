@@ -29,6 +29,7 @@ struct Shape {
 
 /// Valid until the shaper's next call, and while the record is.
 struct ShapedRow {
+  serde::Value row;  ///< a value for each column
   std::vector<parquet::Cell> cells;
   std::string partition;
   std::string key;  ///< in a change stream

@@ -5,7 +5,9 @@
 #include "base/text.h"
 #include "platform/connectors/iceberg/iceberg.h"
 #include "platform/connectors/iceberg/options.h"
+#include "platform/connectors/iceberg/router.h"
 #include "platform/connectors/iceberg/table_writer.h"
+#include "platform/connectors/iceberg/verifier.h"
 
 namespace millrace::connectors::iceberg {
 namespace {
@@ -70,32 +72,19 @@ class Sink final : public connect::SinkTask {
   }
 
  private:
-  struct Route {
-    const RE2* pattern;
-    TableWriter* table;
-  };
-
   Status write(const connect::Record& record, int64_t now_ms) {
     if (record.value.value.is_null() && !settings_.upserts) return {};
     TRY_ASSIGN(const Change change, change_of(record, settings_));
-    std::string choice;
-    if (!settings_.route_field.empty()) {
-      for (const connect::Datum part : {record.value, change.row, change.before, change.key}) {
-        if (choice.empty()) choice = text_at(part, settings_.route_field);
-      }
-    }
-    TRY(find_routes(settings_.tables.empty() ? std::string_view(choice) : record.topic));
+    const std::span<const std::string_view> names = router_.tables_of(record, change);
     Status refusal;
-    bool routed = false;
-    for (const Route& route : routes_) {
-      if (route.pattern != nullptr && (choice.empty() || !RE2::FullMatch(choice, *route.pattern))) continue;
-      routed = true;
-      if (Status written = route.table->write(record.origin, change, now_ms); !written) {
+    for (const std::string_view name : names) {
+      TRY_ASSIGN(TableWriter* const table, writer_of(name));
+      if (Status written = table->write(record.origin, change, now_ms); !written) {
         if (written.code() != ErrorCode::invalid_record) return written;
         refusal = std::move(written);
       }
     }
-    if (!routed && unrouted_++ == 0)
+    if (names.empty() && unrouted_++ == 0)
       context_.trace().warn(
           "the record at offset {} of {} matches no table and is skipped; the task's status counts such "
           "records",
@@ -103,35 +92,20 @@ class Sink final : public connect::SinkTask {
     return refusal;
   }
 
-  /// For a topic, or for the value of a route field that names the table.
-  Status find_routes(std::string_view subject) {
-    if (routes_subject_ == subject) return {};
-    routes_subject_.reset();
-    routes_.clear();
-    if (settings_.tables.empty() && !subject.empty()) TRY(add_route(lower_case(subject), nullptr));
-    for (const std::string& name : settings_.tables)
-      TRY(add_route(table_for_topic(name, std::string(subject)), settings_.table(name).route.get()));
-    routes_subject_ = subject;
-    return {};
-  }
-
-  Status add_route(const std::string& name, const RE2* pattern) {
-    if (!tables_.contains(name)) {
-      if (!is_table_name(name))
-        return Error(ErrorCode::invalid_record,
-                     fmt::format("'{}' is not NAMESPACE.TABLE", bounded_text(name)));
-      if (settings_.tables.empty()) {
-        const Status found = Table(name, environment_).refresh();
-        TRY(found.code() == ErrorCode::invalid_config
-                ? Error(ErrorCode::invalid_record, found.error().message)
-                : found);
-      }
-      if (tables_.size() == kTablesMax)
-        return Error(ErrorCode::limit_exceeded,
-                     fmt::format("a task writes to at most {} tables; use several connectors", kTablesMax));
+  Result<TableWriter*> writer_of(std::string_view wanted) {
+    if (const auto known = tables_.find(wanted); known != tables_.end()) return &known->second;
+    const std::string name(wanted);
+    if (!is_table_name(name))
+      return Error(ErrorCode::invalid_record, fmt::format("'{}' is not NAMESPACE.TABLE", bounded_text(name)));
+    if (settings_.tables.empty()) {
+      const Status found = Table(name, environment_).refresh();
+      TRY(found.code() == ErrorCode::invalid_config ? Error(ErrorCode::invalid_record, found.error().message)
+                                                    : found);
     }
-    routes_.push_back({pattern, &tables_.try_emplace(name, name, environment_, context_).first->second});
-    return {};
+    if (tables_.size() == kTablesMax)
+      return Error(ErrorCode::limit_exceeded,
+                   fmt::format("a task writes to at most {} tables; use several connectors", kTablesMax));
+    return &tables_.try_emplace(name, name, environment_, context_).first->second;
   }
 
   Status commit_due() {
@@ -141,10 +115,8 @@ class Sink final : public connect::SinkTask {
       if (is_full || age_ms >= settings_.interval_ms || age_ms < 0) TRY(table.commit());
     }
     // Tables whose names come from records come and go.
-    if (tables_.size() > kTablesMax / 2) {
+    if (tables_.size() > kTablesMax / 2)
       std::erase_if(tables_, [](const auto& entry) { return entry.second.pending_records() == 0; });
-      routes_subject_.reset();
-    }
     return {};
   }
 
@@ -168,9 +140,8 @@ class Sink final : public connect::SinkTask {
   const Settings settings_;
   connect::SinkContext& context_;
   Environment environment_;
-  std::map<std::string, TableWriter> tables_;
-  std::optional<std::string> routes_subject_;
-  std::vector<Route> routes_;
+  std::map<std::string, TableWriter, std::less<>> tables_;
+  Router router_{settings_};
   service::Budget::Lease lease_;
   bool must_commit_ = false;
   int64_t unrouted_ = 0;
@@ -194,6 +165,13 @@ Status test_connection(const service::Options& options, connect::Context& contex
 }
 
 }  // namespace
+
+Result<std::unique_ptr<connect::SinkTask>> make_task(Settings settings, connect::SinkContext& context) {
+  auto sink = std::make_unique<Sink>(std::move(settings), context);
+  TRY(sink->start());
+  return std::unique_ptr<connect::SinkTask>(std::move(sink));
+}
+
 }  // namespace millrace::connectors::iceberg
 
 millrace::connect::ConnectorPlugin millrace::connectors::iceberg_sink() {
@@ -215,13 +193,16 @@ millrace::connect::ConnectorPlugin millrace::connectors::iceberg_sink() {
       .make_sink = [](const service::Options& options,
                       connect::SinkContext& context) -> Result<std::unique_ptr<connect::SinkTask>> {
         TRY_ASSIGN(iceberg::Settings settings, iceberg::Settings::of(options, context));
-        auto sink = std::make_unique<iceberg::Sink>(std::move(settings), context);
-        TRY(sink->start());
-        return std::unique_ptr<connect::SinkTask>(std::move(sink));
+        return iceberg::make_task(std::move(settings), context);
       },
       .check = [](const service::Options& options, connect::Context& context) -> Status {
         TRY(iceberg::Settings::of(options, context));
         return {};
       },
-      .test_connection = iceberg::test_connection};
+      .test_connection = iceberg::test_connection,
+      .make_sink_verifier = [](const service::Options& options, connect::SinkContext& context)
+          -> Result<std::unique_ptr<connect::SinkVerifier>> {
+        TRY_ASSIGN(iceberg::Settings settings, iceberg::Settings::of(options, context));
+        return iceberg::make_verifier(std::move(settings), context);
+      }};
 }

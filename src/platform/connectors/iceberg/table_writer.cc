@@ -14,10 +14,10 @@ constexpr int64_t kRefreshMs = 300'000;
 
 }  // namespace
 
-Result<Round::Span*> TableWriter::span_of(const client::TopicPartition& where) {
+Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
+  const client::TopicPartition& where = *origin.where;
   if (const auto found = spans_.find(where); found != spans_.end()) return &found->second;
-  TRY_ASSIGN(const Uuid id, context_.topic_id(where));
-  Round::Span span{fmt::format("{}/{}", where.topic, id.to_string()), where.partition, -1, 0};
+  Round::Span span{fmt::format("{}/{}", where.topic, origin.history->id.to_string()), where.partition, -1, 0};
   if (table_.exists()) {
     const Offsets& offsets = table_.metadata().offsets;
     if (offsets.contains(span.topic) && offsets.at(span.topic).contains(span.partition))
@@ -31,7 +31,7 @@ Status TableWriter::write(const connect::Origin& origin, const Change& change, i
     TRY(table_.refresh());
     refreshed_ms_ = now_ms;
   }
-  TRY_ASSIGN(Round::Span* const span, span_of(*origin.where));
+  TRY_ASSIGN(Round::Span* const span, span_of(origin));
   const int64_t offset = origin.fetched->offset;
   if (offset < span->end) {
     if (!std::exchange(has_skipped_, true))

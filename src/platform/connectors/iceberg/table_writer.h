@@ -36,7 +36,7 @@ class TableWriter {
     uint32_t index = 0;  // in the round's files
   };
 
-  Result<Round::Span*> span_of(const client::TopicPartition& where);
+  Result<Round::Span*> span_of(const connect::Origin& origin);
   Status apply(const Change& change);
   Result<RowPlace> add(const ShapedRow& row);
   void replace(const std::string& key, std::optional<RowPlace> place);

@@ -126,7 +126,9 @@ Status Change::name_table(std::string_view topic, Datum source, const SinkSettin
 Status Change::add_key(const connect::Record& record, Datum value, const SinkSettings& settings) {
   const std::vector<std::string>& names = settings.key_fields;
   if (settings.key_mode == KeyMode::kafka) {
-    fields = {{names[0], {nullptr, serde::Value::string(record.origin.where->topic)}},
+    const std::string& topic =
+        *origin_topics_.insert(record.origin.where->topic + record.origin.history->suffix("+")).first;
+    fields = {{names[0], {nullptr, serde::Value::string(topic)}},
               {names[1], {nullptr, serde::Value::integer(record.origin.where->partition)}},
               {names[2], {nullptr, serde::Value::integer(record.origin.fetched->offset)}}};
   } else if (settings.key_mode == KeyMode::record_header) {

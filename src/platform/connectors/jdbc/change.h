@@ -1,6 +1,8 @@
 // What a record means for a table: which table, which operation, and the fields that become columns.
 #pragma once
 
+#include <set>
+
 #include "platform/connectors/jdbc/sink_settings.h"
 
 namespace millrace::connectors::jdbc {
@@ -28,7 +30,8 @@ struct Change {
   Status add_key(const connect::Record& record, connect::Datum value, const SinkSettings& settings);
   Status add_values(std::string_view topic, connect::Datum value, const SinkSettings& settings);
 
-  std::string topic_;  // if not empty, `table` is the table of all its records
+  std::set<std::string> origin_topics_;  // for keys of KeyMode::kafka, which outlive the next read()
+  std::string topic_;                    // if not empty, `table` is the table of all its records
 };
 
 }  // namespace millrace::connectors::jdbc

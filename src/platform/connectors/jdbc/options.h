@@ -1,7 +1,9 @@
 // The settings of the JDBC connectors.
 #pragma once
 
+#include "platform/connectors/database/sink_offsets.h"
 #include "platform/connectors/joined_options.h"
+#include "platform/connectors/placeholder.h"
 
 namespace millrace::connectors::jdbc {
 
@@ -75,8 +77,11 @@ inline constexpr auto kCommonSinkOptions = std::to_array<Option>({
    .doc = "`upsert` inserts or updates by the key. `update` changes only rows that exist. `multi` is `insert`."},
   {.name = "delete.enabled", .type = OptionType::flag, .default_value = "false",
    .doc = "A tombstone, or a change event of a delete, deletes the row. The key must come from `record_key`."},
-  {.name = "unavailable.value.placeholder", .default_value = "__debezium_unavailable_value",
+  {.name = "unavailable.value.placeholder", .default_value = kDefaultPlaceholder,
    .doc = "A field with this value, as PostgreSQL's connector sends for a large value that has not changed, is not written."},
+  {.name = "offsets.table", .default_value = database::kSinkOffsetsTable,
+   .doc = "`table` or `schema.table`, which the sink creates. It stores its offsets there in the same transaction as the rows. "
+          "With `none`, records are repeated after a crash, and a replaced task can write old rows."},
   {.name = "truncate.enabled", .type = OptionType::flag, .default_value = "false", .doc = "A change event of a TRUNCATE deletes all rows."},
 });
 

@@ -16,8 +16,7 @@ Status RowBatch::store_rows(Rows rows) {
     // One transaction, so that a rejection that stops the task leaves nothing that would be inserted twice.
     TRY(connection_.begin());
     TRY(isolate(rows, Scope::savepoint));
-    if (Status committed = connection_.commit(); committed.code() != ErrorCode::invalid_record)
-      return committed;
+    if (Status committed = commit(rows); committed.code() != ErrorCode::invalid_record) return committed;
     TRY(connection_.rollback());  // a deferred constraint, which only a commit checks
   }
   return isolate(rows, Scope::transaction);
@@ -28,7 +27,7 @@ Status RowBatch::attempt(Rows rows, Scope scope) {
   const bool is_whole = scope == Scope::transaction;
   TRY(is_whole ? connection_.begin() : connection_.execute("SAVEPOINT part"));
   Status status = write(rows);
-  if (status.ok() && is_whole) status = connection_.commit();
+  if (status.ok() && is_whole) status = commit(rows);
   if (!status.ok() && status.code() != ErrorCode::invalid_record) return status;
   if (!status.ok())
     TRY(is_whole ? connection_.rollback() : connection_.execute("ROLLBACK TO SAVEPOINT part"));
@@ -45,6 +44,11 @@ Status RowBatch::isolate(Rows rows, Scope scope) {
   }
   TRY(isolate(rows.first(rows.size() / 2), scope));
   return isolate(rows.subspan(rows.size() / 2), scope);
+}
+
+Status RowBatch::commit(Rows rows) {
+  for (const Row& row : rows) offsets_.add(*row.record);
+  return offsets_.commit();
 }
 
 Status RowBatch::write(Rows rows) {

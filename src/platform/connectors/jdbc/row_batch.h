@@ -1,8 +1,8 @@
 // The rows of one put(), and how they are written: all in one transaction, with as few statements as the table's
-// constraints allow (WriteRules). If the database refuses
-// a row, the batch is halved until that row is alone.
+// constraints allow (WriteRules). If the database rejects a row, the batch is halved until that row is alone.
 #pragma once
 
+#include "platform/connectors/jdbc/offset_table.h"
 #include "platform/connectors/jdbc/target_tables.h"
 
 namespace millrace::connectors::jdbc {
@@ -17,8 +17,9 @@ class RowBatch {
   };
 
   /// The arguments must outlive the object.
-  RowBatch(database::Operation operation, database::Connection& connection, connect::SinkContext& context)
-      : operation_(operation), connection_(connection), context_(context) {}
+  RowBatch(database::Operation operation, database::Connection& connection, OffsetTable& offsets,
+           connect::SinkContext& context)
+      : operation_(operation), connection_(connection), offsets_(offsets), context_(context) {}
 
   void add(const Row& row) { rows_.push_back(row); }
   /// Empties the batch. After success, each row is committed or rejected.
@@ -31,6 +32,7 @@ class RowBatch {
   Status store_rows(Rows rows);
   Status attempt(Rows rows, Scope scope);
   Status isolate(Rows rows, Scope scope);
+  Status commit(Rows rows);
   Status write(Rows rows);
   Status write_run(Rows rows);
   static bool has_unusual_uuid(Rows rows);
@@ -40,6 +42,7 @@ class RowBatch {
 
   database::Operation operation_;
   database::Connection& connection_;
+  OffsetTable& offsets_;
   connect::SinkContext& context_;
   std::vector<Row> rows_;
 

@@ -4,6 +4,7 @@
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/jdbc/options.h"
 #include "platform/connectors/jdbc/row_batch.h"
+#include "platform/connectors/jdbc/sink_verifier.h"
 
 namespace millrace::connectors::jdbc {
 namespace {
@@ -17,7 +18,8 @@ class JdbcSinkTask final : public connect::SinkTask {
         context_(context),
         tables_(settings_, *connection_, context.trace()),
         encoder_(settings_.login.zone),
-        batch_(settings_.operation, *connection_, context) {}
+        offsets_(tables_.offsets_table(), *connection_, context),
+        batch_(settings_.operation, *connection_, offsets_, context) {}
 
   Status put(std::span<const connect::Record> records) override {
     if (!records.empty()) {
@@ -33,13 +35,17 @@ class JdbcSinkTask final : public connect::SinkTask {
     return {};
   }
 
+  void close(const client::Partitions& partitions) override { offsets_.release(partitions); }
+
  private:
   /// Records without a schema can have any number of layouts.
   static constexpr size_t kLayoutsMax = 64;
 
   Status write(std::span<const connect::Record> records) {
     tables_.expire(context_.wall_ms());
+    TRY(offsets_.claim(records));
     for (const connect::Record& record : records) {
+      if (offsets_.has_stored(record)) continue;
       if (layouts_.size() == kLayoutsMax) TRY(store());
       Status added = add(record);
       TRY(added.code() == ErrorCode::invalid_record ? context_.reject(record, std::move(added).error())
@@ -102,6 +108,7 @@ class JdbcSinkTask final : public connect::SinkTask {
   Change change_;
   bool has_skipped_ = false;
 
+  OffsetTable offsets_;
   RowBatch batch_;
   // What the batch refers to.
   std::vector<std::unique_ptr<Layout>> layouts_;
@@ -126,9 +133,7 @@ connect::ConnectorPlugin sink_plugin(connect::PluginInfo info, bool is_debezium)
       .make_sink = [=](const service::Options& options,
                        connect::SinkContext& context) -> Result<std::unique_ptr<connect::SinkTask>> {
         TRY_ASSIGN(SinkSettings settings, SinkSettings::read(options, is_debezium, context));
-        context.set_activity("connecting to the database");
-        TRY_ASSIGN(auto connection, database::Connection::open(settings.login.address, context));
-        return {std::make_unique<JdbcSinkTask>(std::move(settings), std::move(connection), context)};
+        return make_sink_task(std::move(settings), context);
       },
       .check = [=](const service::Options& options, connect::Context& context) -> Status {
         TRY(SinkSettings::read(options, is_debezium, context));
@@ -138,10 +143,28 @@ connect::ConnectorPlugin sink_plugin(connect::PluginInfo info, bool is_debezium)
         TRY_ASSIGN(SinkSettings settings, SinkSettings::read(options, is_debezium, context));
         return test_sink(std::move(settings), context);
       },
+      .overwrites_without_fence =
+          [](const service::Options& options) {
+            return options.text("offsets.table") == kNoOffsetsTable &&
+                   options.text("insert.mode").starts_with("up");
+          },
+      .make_sink_verifier = [=](const service::Options& options, connect::SinkContext& context)
+          -> Result<std::unique_ptr<connect::SinkVerifier>> {
+        TRY_ASSIGN(SinkSettings settings, SinkSettings::read(options, is_debezium, context));
+        return make_sink_verifier(std::move(settings), context);
+      },
   };
 }
 
 }  // namespace
+
+Result<std::unique_ptr<connect::SinkTask>> make_sink_task(SinkSettings settings,
+                                                          connect::SinkContext& context) {
+  context.set_activity("connecting to the database");
+  TRY_ASSIGN(auto connection, database::Connection::open(settings.login.address, context));
+  return {std::make_unique<JdbcSinkTask>(std::move(settings), std::move(connection), context)};
+}
+
 }  // namespace millrace::connectors::jdbc
 
 namespace millrace::connectors {
@@ -156,7 +179,7 @@ connect::ConnectorPlugin jdbc_sink() {
        .ignored =
            "batch.size,connection.attempts,connection.backoff.ms,dialect.name,max.retries,retry.backoff.ms,"
            "table.types,trim.sensitive.log,mssql.use.merge.holdlock",
-       .guarantee = "at least once; upserts give exactly the right table",
+       .guarantee = "exactly once, through the table of offsets.table",
        .tried = jdbc::kTried,
        .example = "connection.url=jdbc:postgresql://localhost:5432/demo\n"
                   "connection.user=shop\nconnection.password=secret\n"
@@ -174,7 +197,7 @@ connect::ConnectorPlugin debezium_jdbc_sink() {
            "batch.size,connection.pool.*,connection.provider,connection.restart.on.errors,flush.max.retries,"
            "flush.retry.delay.ms,use.reduction.buffer,hibernate.dialect,hibernate.c3p0.*,dialect.postgres."
            "unnest.insert.enabled",
-       .guarantee = "at least once; upserts give exactly the right table",
+       .guarantee = "exactly once, through the table of offsets.table",
        .tried = "tried against PostgreSQL 15 and MariaDB 10.11",
        .example = "connection.url=jdbc:postgresql://localhost:5432/demo\n"
                   "connection.user=shop\nconnection.password=secret\n"

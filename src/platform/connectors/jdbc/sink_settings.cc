@@ -49,6 +49,8 @@ Result<SinkSettings> SinkSettings::read(const service::Options& options, bool is
   s.operation = mode == "upsert"   ? Operation::upsert
                 : mode == "update" ? Operation::update
                                    : Operation::insert;
+  s.offsets_table = options.text("offsets.table");
+  if (s.offsets_table.empty()) return connect::wrong_setting("offsets.table", "expected a table, or none");
   s.deletes = options.flag("delete.enabled");
   s.truncates = options.flag("truncate.enabled");
   s.placeholders = placeholder_forms(options.text("unavailable.value.placeholder"));

@@ -5,6 +5,8 @@
 
 namespace millrace::connectors::jdbc {
 
+inline constexpr std::string_view kNoOffsetsTable = "none";
+
 enum class KeyMode : uint8_t { none, kafka, record_key, record_value, record_header };
 
 struct SinkSettings {
@@ -18,6 +20,7 @@ struct SinkSettings {
   bool deletes = false, truncates = false;
   bool creates = false, evolves = false;
 
+  std::string offsets_table{};
   std::string table_format{};
   std::map<std::string, std::string, std::less<>> tables_of_topics{};
   bool normalizes_topics = false;

@@ -7,6 +7,7 @@
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/jdbc/options.h"
 #include "platform/connectors/jdbc/table_reader.h"
+#include "platform/connectors/source_rows.h"
 
 namespace millrace::connectors::jdbc {
 namespace {
@@ -114,6 +115,7 @@ class JdbcSourceTask final : public connect::SourceTask {
     if (steady_ms() >= next_search_ms_) TRY(find_tables());
     for (auto& [name, reader] : readers_) {
       context_.set_activity("querying " + reader.title());
+      TRY(about(reader, reader.check_history()));
       TRY(about(reader, reader.mark()));
       due_.push_back(&reader);
     }
@@ -199,6 +201,98 @@ Result<std::unique_ptr<connect::SourceTask>> make_source(const service::Options&
   return {std::make_unique<JdbcSourceTask>(std::move(settings), std::move(connection), context)};
 }
 
+/// Reads each table as a task without offsets would, but up to its end.
+class JdbcSourceVerifier final : public connect::SourceVerifier {
+ public:
+  JdbcSourceVerifier(SourceSettings settings, std::unique_ptr<database::Connection> connection,
+                     connect::SourceContext& context)
+      : settings_(std::move(settings)), connection_(std::move(connection)), context_(context) {}
+
+  Status start() {
+    TRY_ASSIGN(const std::vector<ChosenTable> chosen, choose_tables(settings_, *connection_));
+    for (const ChosenTable& table : chosen) {
+      TableReader& reader = tables_.emplace_back(Scanned{{table.name, settings_, *connection_}}).reader;
+      TRY(reader.prepare());
+      TRY(reader.restore(context_));
+      TRY_ASSIGN(tables_.back().key, reader.key_columns());
+      keys_of_topics_[reader.topic()] = tables_.back().key;
+    }
+    return {};
+  }
+
+  Result<bool> scan(connect::SourceBatch& batch) override {
+    constexpr int64_t kNeverMs = 250'000'000'000'000;  // in the year 9892
+    if (next_ == tables_.size()) {
+      current_ = nullptr;
+      return false;
+    }
+    current_ = &tables_[next_];
+    if (!is_reading_) {
+      TRY(current_->reader.mark());
+      TRY_ASSIGN(is_reading_, current_->reader.start({kNeverMs}, kNeverMs, context_.schemas()));
+    }
+    if (is_reading_) {
+      TRY_ASSIGN(is_reading_, current_->reader.read(batch));
+    }
+    if (!is_reading_) tables_[next_++].end = current_->reader.position();
+    return true;
+  }
+
+  std::set<std::string> topics() const override {
+    std::set<std::string> all;
+    for (const Scanned& table : tables_) all.insert(table.reader.topic());
+    return all;
+  }
+
+  Result<std::string> awaited(const connect::SourceContext& stored) override {
+    for (Scanned& table : tables_) {
+      TRY(table.reader.restore(stored));
+      const Position& at = table.reader.position();
+      if (std::tie(at.time, at.number) < std::tie(table.end.time, table.end.number))
+        return "it has not read all rows of " + table.reader.title();
+    }
+    return std::string();
+  }
+
+  Status describe(const connect::Record& record, const connect::VisitRow& visit) override {
+    auto key = keys_of_topics_.find(record.topic);
+    // A transform has renamed the topic.
+    if (key == keys_of_topics_.end())
+      key = keys_of_topics_.emplace(record.topic, current_ != nullptr ? current_->key : Key()).first;
+    return rows_.describe(record, key->second, visit);
+  }
+
+ private:
+  using Key = std::vector<std::string>;
+  struct Scanned {
+    TableReader reader;
+    Key key{};
+    Position end{};
+  };
+
+  const SourceSettings settings_;
+  std::unique_ptr<database::Connection> connection_;
+  connect::SourceContext& context_;
+  std::deque<Scanned> tables_;
+  std::map<std::string, Key, std::less<>> keys_of_topics_;
+  size_t next_ = 0;
+  Scanned* current_ = nullptr;  // of the latest batch
+  bool is_reading_ = false;
+  SourceRows rows_;
+};
+
+Result<std::unique_ptr<connect::SourceVerifier>> make_source_verifier(const service::Options& options,
+                                                                      connect::SourceContext& context) {
+  TRY_ASSIGN(SourceSettings settings, SourceSettings::read(options, context));
+  if ((!settings.by_number && !settings.by_time) || settings.initial_ms == -1)
+    return Error(ErrorCode::invalid_config,
+                 "with mode=bulk or timestamp.initial=-1 it is unknown which rows the topic should have");
+  TRY_ASSIGN(auto connection, database::Connection::open(settings.login.address, context));
+  auto verifier = std::make_unique<JdbcSourceVerifier>(std::move(settings), std::move(connection), context);
+  TRY(verifier->start());
+  return std::unique_ptr<connect::SourceVerifier>(std::move(verifier));
+}
+
 Status test_source(const service::Options& options, connect::Context& context) {
   TRY_ASSIGN(SourceSettings settings, SourceSettings::read(options, context));
   limit_for_test(settings.login.address);
@@ -255,6 +349,9 @@ connect::ConnectorPlugin jdbc_source() {
       },
       .supports_exactly_once =
           [](const service::Options& options) { return options.text("mode").ends_with("incrementing"); },
+      .needs_fencing =
+          [](const service::Options& options) { return options.text("mode").starts_with("timestamp"); },
+      .make_source_verifier = jdbc::make_source_verifier,
   };
 }
 

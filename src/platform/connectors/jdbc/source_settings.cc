@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/crc32c.h"
 #include "base/text.h"
+#include "platform/connectors/database/sink_offsets.h"
 
 namespace millrace::connectors::jdbc {
 namespace {
@@ -150,6 +151,7 @@ std::optional<size_t> SourceSettings::slot_of(const database::ListedTable& table
   const auto is_in = [](const std::string& part, const Pattern& pattern) {
     return !pattern || part.empty() || RE2::FullMatch(part, *pattern);
   };
+  if (whitelist.empty() && lower_case(table.name.name) == database::kSinkOffsetsTable) return std::nullopt;
   if (!contains(table_types, table.type) || !is_in(table.name.schema, schemas) ||
       !is_in(table.name.catalog, catalogs) || std::ranges::any_of(blacklist, is_named) ||
       std::ranges::any_of(excluded, matches))

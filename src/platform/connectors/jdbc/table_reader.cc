@@ -23,6 +23,7 @@ std::string partition_of(const std::string& full_name) {
 Result<Position> Position::parse(std::string_view json) {
   const Result<serde::Json> object = serde::parse_json(json);
   const auto is_known = [](const auto& member) {
+    if (member.key() == "table_id") return member.value().is_string();
     return member.value().is_number_integer() &&
            (member.key() == "incrementing" || member.key() == "timestamp" ||
             member.key() == "timestamp_nanos");
@@ -33,8 +34,10 @@ Result<Position> Position::parse(std::string_view json) {
   }
   if (!is_valid)
     return Error(ErrorCode::invalid_config,
-                 "an offset may have only the integers incrementing, timestamp and timestamp_nanos");
-  Position position{.number = serde::integer_member(*object, "incrementing")};
+                 "an offset may have only the integers incrementing, timestamp and timestamp_nanos, and the "
+                 "text table_id");
+  Position position{.number = serde::integer_member(*object, "incrementing"),
+                    .table_id = serde::string_member(*object, "table_id").value_or("")};
   if (const std::optional<int64_t> ms = serde::integer_member(*object, "timestamp")) {
     position.time = database::Time::of(*ms, 1000);
     position.time->nanos = serde::integer_member(*object, "timestamp_nanos").value_or(position.time->nanos);
@@ -51,6 +54,7 @@ std::string Position::json() const {
     members += fmt::format(R"({}"timestamp":{},"timestamp_nanos":{})", number ? "," : "",
                            time->count(1000).value_or(0), time->nanos);
   }
+  if (!members.empty() && !table_id.empty()) members += R"(,"table_id":)" + json_quoted(table_id);
   return "{" + members + "}";
 }
 
@@ -94,7 +98,7 @@ Result<database::Column> TableReader::named_column(std::span<const database::Col
   return *column;
 }
 
-Result<std::string> TableReader::find_number_column(std::span<const database::Column> columns) const {
+Result<std::string> TableReader::find_number_column(std::span<const database::Column> columns) {
   constexpr std::string_view kKey = "incrementing.column.name";
   std::vector<std::string> names = settings_.columns_of(settings_.number_columns, table_);
   const auto filled = std::ranges::find_if(columns, &database::Column::auto_increment);
@@ -112,6 +116,7 @@ Result<std::string> TableReader::find_number_column(std::span<const database::Co
                                   fmt::format("the column {} of {} allows NULL, and such rows would "
                                               "never be read; make it NOT NULL, or set this to false",
                                               column.name, title()));
+  number_name_ = column.name;
   return "q." + connection_.quoted(column.name);
 }
 
@@ -154,6 +159,56 @@ Status TableReader::restore(const connect::SourceContext& context) {
     position_.time = database::Time::of(*settings_.initial_ms, 1000);
   if (position_.time && !is_zoned_) position_.time = settings_.login.zone.to_local(*position_.time);
   return {};
+}
+
+Status TableReader::check_history() {
+  if (!settings_.by_number && !settings_.by_time) return {};
+  const auto refusal = [](const std::string& why) {
+    return Error(ErrorCode::offset_out_of_range, why +
+                                                     ". Reset the offsets to read all rows again, or set one "
+                                                     "without table_id that fits the present table");
+  };
+  std::optional<int64_t> end;
+  const bool counts = !settings_.by_time && position_.number && position_.number != settings_.initial_number;
+  if (counts) {
+    TRY_ASSIGN(const database::Rows rows,
+               connection_.query(fmt::format("SELECT MAX({}) FROM {}", number_column_, source_), 1));
+    end = parse_integer(rows.empty() ? "" : rows[0][0]).value_or(INT64_MIN);
+  }
+  const bool is_behind = counts && end < position_.number;
+  // Deleted rows also leave the end below the position. But then it cannot grow.
+  if (const auto before = std::exchange(table_end_, is_behind ? end : std::nullopt);
+      before && is_behind && end > before)
+    return refusal(
+        fmt::format("a new row has the number {}, but all up to {} count as read", *end, *position_.number));
+  if (table_.name.empty()) return {};
+
+  TRY_ASSIGN(const database::TableHistory history,
+             connection_.history(table_, is_behind ? number_name_ : ""));
+  if (is_behind && history.last_number && history.last_number < position_.number)
+    return refusal(fmt::format("its counter is at {}, below the offset {}; it was emptied or restored",
+                               *history.last_number, *position_.number));
+  if (history.identity.empty()) return {};
+  const bool has_read = position_.number != settings_.initial_number || position_.time;
+  if (has_read && !position_.table_id.empty() && position_.table_id != history.identity)
+    return refusal("the offset belongs to an earlier table of this name, or to another server");
+  position_.table_id = history.identity;
+  return {};
+}
+
+Result<std::vector<std::string>> TableReader::key_columns() {
+  if (!number_name_.empty()) return std::vector{number_name_};
+  if (table_.name.empty()) return std::vector<std::string>();
+  TRY_ASSIGN(const database::TableConstraints constraints, connection_.constraints(table_, {}));
+  TRY_ASSIGN(const std::vector<database::Column> columns, connection_.describe(table_));
+  const auto is_required = [&](const std::string& name) {
+    const database::Column* column = find_column(columns, name);
+    return column != nullptr && !column->nullable;
+  };
+  for (const std::vector<std::string>& key : constraints.unique_keys) {
+    if (!key.empty() && std::ranges::all_of(key, is_required)) return key;
+  }
+  return std::vector<std::string>();
 }
 
 Status TableReader::mark() {

@@ -10,6 +10,7 @@ namespace millrace::connectors::jdbc {
 struct Position {
   std::optional<int64_t> number{};
   std::optional<database::Time> time{};  ///< UTC
+  std::string table_id{};                ///< TableHistory::identity, which Confluent's connector ignores
 
   /// Error: invalid_config.
   static Result<Position> parse(std::string_view json);
@@ -26,6 +27,9 @@ class TableReader {
   Status prepare();
   Status restore(const connect::SourceContext& context);
 
+  /// Error: offset_out_of_range if the position belongs to another table of this name, or new rows get numbers below it.
+  Status check_history();
+
   /// In the incrementing mode, notes the highest number that is visible.
   Status mark();
   /// `clock` was read after mark(). False if there is nothing to read.
@@ -35,6 +39,10 @@ class TableReader {
 
   /// "table public.orders" or "the query".
   std::string title() const { return table_.name.empty() ? "the query" : "table " + table_.text(); }
+  const std::string& topic() const { return topic_; }
+  const Position& position() const { return position_; }
+  /// The columns that identify a row; none if there are none.
+  Result<std::vector<std::string>> key_columns();
   /// The visible rows that have not been read. Only the incrementing mode counts them.
   int64_t lag() const { return std::max<int64_t>(lag_, 0); }
   /// Whether the last start() left out visible rows, because numbers below theirs may still be committed.
@@ -47,7 +55,7 @@ class TableReader {
     int64_t time_ms = 0;
   };
 
-  Result<std::string> find_number_column(std::span<const database::Column> columns) const;
+  Result<std::string> find_number_column(std::span<const database::Column> columns);
   Result<std::string> find_time_expression(std::span<const database::Column> columns) const;
   Result<database::Column> named_column(std::span<const database::Column> columns, std::string_view key,
                                         std::string_view name) const;
@@ -61,7 +69,8 @@ class TableReader {
   const SourceSettings& settings_;
   database::Connection& connection_;
   std::string topic_, partition_;
-  std::string source_;           // what follows FROM
+  std::string source_;  // what follows FROM
+  std::string number_name_;
   std::string number_column_;    // as SQL
   std::string time_expression_;  // as SQL
   bool is_zoned_ = false;
@@ -72,8 +81,10 @@ class TableReader {
   std::optional<database::Time> open_time_;  // timestamp mode: of the last row; more rows may have the same
   std::string stored_offset_ = "{}";         // of the last batch that had one
 
-  std::optional<int64_t> highest_;   // of the last mark()
-  bool has_gaps_ = false;            // between the position and `highest_`
+  std::optional<int64_t> highest_;  // of the last mark()
+  std::optional<int64_t>
+      table_end_;          // the highest number at the last check_history(), if it was below the position
+  bool has_gaps_ = false;  // between the position and `highest_`
   std::optional<Mark> pending_;      // the oldest mark that the horizon has not passed
   std::optional<int64_t> complete_;  // no row up to this number can still appear
   int64_t lag_ = 0;

@@ -153,6 +153,13 @@ database::TableName TargetTables::table_name(std::string_view text) const {
   return name;
 }
 
+database::TableName TargetTables::offsets_table() const {
+  if (settings_.offsets_table == kNoOffsetsTable) return {};
+  database::TableName name = table_name(settings_.offsets_table);
+  name.name = connection_.folded(name.name);
+  return name;
+}
+
 Status TargetTables::describe(const database::TableName& name, Table& table) {
   TRY_ASSIGN(table.columns, connection_.describe(name));
   table.generation = generation_;

@@ -53,6 +53,8 @@ class TargetTables {
   /// No transaction may be open. Null for a delete from a table that is still to be created. Errors: invalid_record
   /// (a column is missing), invalid_config (the table is), and those of the connection.
   Result<std::unique_ptr<Layout>> lay_out(const Change& change);
+  /// The table of the setting offsets.table; it has no name if that is `none`.
+  database::TableName offsets_table() const;
   /// A table that lacks a column is described again, but only once between two of these calls.
   void expire(int64_t wall_ms) {
     ++generation_;

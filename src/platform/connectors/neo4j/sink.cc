@@ -163,5 +163,6 @@ millrace::connect::ConnectorPlugin millrace::connectors::neo4j_sink() {
                               "neo4j.cypher.topic.people=MERGE (p:Person {id: event.id}) SET p += event\n"},
           .make_sink = neo4j::make_sink,
           .check = neo4j::check,
-          .test_connection = neo4j::test_connection};
+          .test_connection = neo4j::test_connection,
+          .overwrites_without_fence = [](const service::Options&) { return true; }};
 }

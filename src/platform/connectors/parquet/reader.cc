@@ -86,7 +86,7 @@ struct Leaf {
   bool optional = false;
 };
 
-Result<Leaf> find_leaf(std::span<const ThriftValue> schema, const WantedColumn& wanted) {
+Result<std::optional<Leaf>> find_leaf(std::span<const ThriftValue> schema, const WantedColumn& wanted) {
   size_t index = 0;
   uint64_t nested = 0;  // the elements that still belong to a group
   for (const ThriftValue& element : schema.subspan(schema.empty() ? 0 : 1)) {
@@ -97,15 +97,23 @@ Result<Leaf> find_leaf(std::span<const ThriftValue> schema, const WantedColumn& 
       const int64_t type = element[1].number, converted = element[6].number;
       const ThriftValue& unit = element[10][element[10][7].id != 0 ? 7 : 8][2];
       const bool other_unit = converted == 7 || converted == 9 || (unit.id != 0 && unit[2].id == 0);
-      if (children > 0 || element[3].number > 1 || type < 0 || type > 7 || (type >= 3 && type <= 5) ||
-          other_unit)
+      if (children > 0 || element[3].number > 1 || type < 0 || type > 7 || type == 3 || other_unit)
         return unreadable(fmt::format("its column {} has a type that is not supported", wanted.name));
-      return Leaf{index, static_cast<Physical>(type), size_of(element[2]), element[3].number == 1};
+      return std::optional(
+          Leaf{index, static_cast<Physical>(type), size_of(element[2]), element[3].number == 1});
     }
     nested += children;
     if (children == 0) ++index;
   }
+  if (wanted.may_be_missing) return std::optional<Leaf>();
   return unreadable(fmt::format("it has no column {}", wanted.name));
+}
+
+Value number_of(Physical physical, uint64_t bits) {
+  if (physical == Physical::float32) return Value::real(std::bit_cast<float>(static_cast<uint32_t>(bits)));
+  if (physical == Physical::float64) return Value::real(std::bit_cast<double>(bits));
+  return Value::integer(physical == Physical::int32 ? static_cast<int32_t>(bits)
+                                                    : static_cast<int64_t>(bits));
 }
 
 /// The values of one column of a row group.
@@ -219,9 +227,9 @@ class ColumnCursor {
       }
     } else if (encoding == kPlain) {
       unpack(input,
-             physical == Physical::boolean ? 1
-             : physical == Physical::int32 ? 32
-                                           : 64,
+             physical == Physical::boolean                                  ? 1
+             : physical == Physical::int32 || physical == Physical::float32 ? 32
+                                                                            : 64,
              count, numbers);
     } else if (encoding == kRle && physical == Physical::boolean) {
       numbers = read_hybrid({input.take(input.little_endian(4))}, 1, count);
@@ -233,9 +241,7 @@ class ColumnCursor {
     } else {
       return unreadable(fmt::format("its encoding {} is not supported", encoding));
     }
-    for (const uint64_t bits : numbers)
-      values_.push_back(Value::integer(physical == Physical::int32 ? static_cast<int32_t>(bits)
-                                                                   : static_cast<int64_t>(bits)));
+    for (const uint64_t bits : numbers) values_.push_back(number_of(physical, bits));
     return input.failed || values_.size() != count ? unreadable("a page is damaged") : Status();
   }
 
@@ -293,20 +299,27 @@ Status read_columns(const ReadRange& read, uint64_t file_bytes, std::span<const 
   const ThriftValue footer = ThriftValue::read(input);
   if (input.failed) return unreadable("its footer is damaged or too large");
 
-  std::vector<Leaf> leaves;
+  std::vector<std::optional<Leaf>> leaves;
   for (const WantedColumn& column : columns) {
     TRY_ASSIGN(leaves.emplace_back(), find_leaf(footer[2].items, column));
   }
   record::Codecs codecs;
   std::vector<Value> row(columns.size());
   for (const ThriftValue& group : footer[4].items) {
-    std::deque<ColumnCursor> cursors;
-    for (const Leaf& leaf : leaves) {
-      if (leaf.index >= group[1].items.size()) return unreadable("a row group lacks a column");
-      cursors.emplace_back(read_exactly, leaf, group[1].items[leaf.index][3], codecs);
+    std::deque<std::optional<ColumnCursor>> cursors;
+    for (const std::optional<Leaf>& leaf : leaves) {
+      cursors.emplace_back();
+      if (!leaf) continue;
+      if (leaf->index >= group[1].items.size()) return unreadable("a row group lacks a column");
+      cursors.back().emplace(read_exactly, *leaf, group[1].items[leaf->index][3], codecs);
     }
+    // Without a column to read, nothing else would limit the number of rows that the footer claims.
+    if (std::ranges::none_of(leaves, [](const auto& leaf) { return leaf.has_value(); }))
+      return unreadable("it has none of the table's columns");
     for (int64_t left = group[3].number; left > 0; --left) {
-      for (size_t i = 0; i < row.size(); ++i) TRY(cursors[i].next(row[i]));
+      for (size_t i = 0; i < row.size(); ++i) {
+        if (cursors[i]) TRY(cursors[i]->next(row[i]));
+      }
       visit(row);
     }
   }

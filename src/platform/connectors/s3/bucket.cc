@@ -184,6 +184,15 @@ Status Bucket::probe() {
   return status.code() == ErrorCode::permission_denied ? Status() : status;
 }
 
+Result<bool> Bucket::exists(const std::string& object) {
+  // A listing needs no key for an encrypted object, and is allowed to more logins than reading is.
+  const Result<http::Response> listing =
+      send("GET", "", {{"list-type", "2"}, {"max-keys", "1"}, {"prefix", object}});
+  if (listing.code() == ErrorCode::permission_denied) return false;
+  TRY(listing);
+  return !element_of(listing->body, "Key").empty();  // no other object's name begins with this one
+}
+
 Status Bucket::add_part(Upload& upload, std::string bytes) {
   if (upload.id.empty()) {
     TRY_ASSIGN(const http::Response begun,

@@ -47,6 +47,7 @@ class Bucket final : public Store {
   Bucket(BucketConfig config, connect::Context& context);
 
   Status probe() override;
+  Result<bool> exists(const std::string& object) override;
   Status add_part(Upload& upload, std::string bytes) override;
   Status complete(Upload& upload, std::string rest) override;
   Status tag(const std::string& object, const http::Fields& tags) override;

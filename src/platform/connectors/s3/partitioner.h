@@ -20,6 +20,7 @@ class Partitioner {
   Status prefix_of(const connect::Record& record, int64_t wall_ms, std::string& out);
   /// A prefix and this make a name without its extension.
   std::string suffix_of(const client::TopicPartition& where, int64_t offset) const;
+  const std::string& file_delimiter() const { return file_delimiter_; }
   /// An offset in a name, with the delimiter before it.
   std::string offset_text(int64_t offset) const;
 

@@ -20,6 +20,10 @@
 // So the group's generation is the fence, and the store only has to replace an object atomically. No object is deleted,
 // and none that a reader has seen loses a record that is still in the topic. A user who sets the offsets removes the plan.
 //
+// Offsets start again in a recreated topic, so its objects have the topic's id in their names. A connector cannot know
+// the topics from before its own time. So unless a user has set its offsets, its first round in a partition replaces
+// no object.
+//
 // The argument needs the same folder for a record that is read twice: the settings must not change between a kill and
 // the repetition, and no transform may put the present time into the folder.
 #include <map>
@@ -81,6 +85,8 @@ struct Round {
 
 struct Partition {
   client::TopicPartition where;
+  std::string topic_suffix;  // see TopicHistory::suffix()
+  bool may_replace = false;  // an existing object is known to have records of this topic
   Round round{};
   std::optional<Plan> repeated{};  // while the round is a repetition
   int64_t rounds_stored = 0;
@@ -108,9 +114,8 @@ class Sink final : public connect::SinkTask {
     }
     Partition* partition = nullptr;
     for (const Record& record : records) {
-      if (partition == nullptr || partition->where != *record.origin.where) {
-        TRY_ASSIGN(partition, partition_of(*record.origin.where));
-      }
+      if (partition == nullptr || partition->where != *record.origin.where)
+        partition = &partition_of(record.origin);
       TRY(put(*partition, record));
       if (held_bytes_ > leased_bytes_ + kMemoryStepBytes) TRY(keep_budget());
     }
@@ -125,6 +130,26 @@ class Sink final : public connect::SinkTask {
     return found->second.round.first_offset;
   }
 
+  /// Nothing can repeat these rounds, so they need no plan. An object that exists is from a repetition or from a
+  /// later owner, and has these records, too.
+  Status drain(const client::Partitions& gone) override {
+    for (const client::TopicPartition& where : gone) {
+      const auto found = partitions_.find(where);
+      if (found == partitions_.end()) continue;
+      Partition& partition = found->second;
+      name_objects(partition);
+      for (const std::unique_ptr<Group>& group : partition.round.groups) {
+        for (Object& object : group->objects) {
+          TRY_ASSIGN(const bool is_done, object.file ? config_.store->exists(object.upload.object) : true);
+          if (!is_done) TRY(store(*group, object));
+        }
+      }
+      discard(partition.round);
+      partition.repeated.reset();
+    }
+    return {};
+  }
+
   void close(const client::Partitions& lost) override {
     for (const client::TopicPartition& where : lost) {
       if (auto node = partitions_.extract(where)) discard(node.mapped().round);
@@ -132,11 +157,14 @@ class Sink final : public connect::SinkTask {
   }
 
  private:
-  Result<Partition*> partition_of(const client::TopicPartition& where) {
-    if (const auto found = partitions_.find(where); found != partitions_.end()) return &found->second;
-    TRY_ASSIGN(const std::string note, context_.committed_note(where));
-    return &partitions_.emplace(where, Partition{.where = where, .repeated = Plan::parse(note)})
-                .first->second;
+  Partition& partition_of(const connect::Origin& origin) {
+    const client::TopicPartition& where = *origin.where;
+    if (const auto found = partitions_.find(where); found != partitions_.end()) return found->second;
+    const std::optional<Plan> plan = Plan::parse(context_.note(where));
+    return partitions_[where] = {.where = where,
+                                 .topic_suffix = origin.history->suffix(config_.partitioner.file_delimiter()),
+                                 .may_replace = plan || origin.history->offsets_were_set,
+                                 .repeated = plan};
   }
 
   /// Why the clock ends the partition's round; empty if it does not.
@@ -266,7 +294,8 @@ class Sink final : public connect::SinkTask {
     group.start = {crc32c(as_bytes(prefix_)), record.origin.fetched->offset};
     if (partition.repeated)
       group.start.offset = partition.repeated->take_start(group.start.checksum).value_or(group.start.offset);
-    group.name = prefix_ + config_.partitioner.suffix_of(partition.where, group.start.offset);
+    group.name =
+        prefix_ + partition.topic_suffix + config_.partitioner.suffix_of(partition.where, group.start.offset);
     if (record.value.schema != nullptr && !warned_of_field_) {
       for (const serde::Field& field : record.value.schema->non_null().fields) {
         if (!config_.partitioner.hides_field(field.name)) continue;
@@ -350,19 +379,52 @@ class Sink final : public connect::SinkTask {
     return {};
   }
 
+  static int64_t end_of_round(const Partition& partition) {
+    return partition.repeated ? partition.repeated->end : partition.round.end;
+  }
+
+  /// Completes the names of the round's objects.
+  void name_objects(Partition& partition) {
+    if (!config_.names_have_end) return;
+    // Not the offset of the object's last record, which compaction may remove before a repetition.
+    const std::string last = config_.partitioner.offset_text(end_of_round(partition) - 1);
+    for (const std::unique_ptr<Group>& group : partition.round.groups) {
+      for (Object& object : group->objects) {
+        if (object.file) object.upload.object.insert(group->name.size(), last);
+      }
+    }
+  }
+
+  Status check_names_are_free(const Round& round) {
+    for (const std::unique_ptr<Group>& group : round.groups) {
+      for (const Object& object : group->objects) {
+        TRY_ASSIGN(const bool is_taken, object.file ? config_.store->exists(object.upload.object) : false);
+        if (!is_taken) continue;
+        return Error(
+            ErrorCode::already_exists,
+            fmt::format(
+                "{0} already exists, and may have the records of an earlier topic or another cluster. "
+                "Choose another topics.dir. If the objects may be replaced, run `millrace connect "
+                "stop {1}`, `millrace connect offsets {1} --reset` and `millrace connect resume {1}`",
+                object.upload.object, context_.connector()));
+      }
+    }
+    return {};
+  }
+
   /// Steps 1 to 3.
   Status store(Partition& partition, std::string_view reason) {
     Round& round = partition.round;
     if (round.records > 0) {
-      Plan plan{round.first_offset, partition.repeated ? partition.repeated->end : round.end, round.wall_ms};
+      name_objects(partition);
+      if (!partition.may_replace) TRY(check_names_are_free(round));
+      partition.may_replace = true;
+      Plan plan{round.first_offset, end_of_round(partition), round.wall_ms};
       for (const std::unique_ptr<Group>& group : round.groups) plan.starts.push_back(group->start);
       TRY(context_.commit_note(partition.where, round.first_offset, plan.to_text()));
       for (const std::unique_ptr<Group>& group : round.groups) {
         for (Object& object : group->objects) {
           if (!object.file) continue;
-          // Not the offset of the object's last record, which compaction may remove before a repetition.
-          if (config_.names_have_end)
-            object.upload.object.insert(group->name.size(), config_.partitioner.offset_text(plan.end - 1));
           TRY(store(*group, object));
           // A killed task can have left uploads for the round of its last plan and for the next one.
           if (partition.rounds_stored < 2) config_.store->abort_others(object.upload.object);

@@ -25,6 +25,8 @@ class Store {
 
   /// Whether the store answers and accepts the login.
   virtual Status probe() = 0;
+  /// False also if the login may only write.
+  virtual Result<bool> exists(const std::string& object) = 0;
   /// Gets the upload with its first name, and sends nothing. A store that needs no id yet leaves it to add_part().
   virtual void begin(Upload& /*upload*/) {}
   virtual Status add_part(Upload& upload, std::string bytes) = 0;

@@ -256,5 +256,6 @@ millrace::connect::ConnectorPlugin millrace::connectors::salesforce_source() {
     TRY(web::RowPosition::parse(position.offset));
     return {};
   };
+  plugin.needs_fencing = [](const service::Options&) { return true; };
   return plugin;
 }

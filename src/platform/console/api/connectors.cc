@@ -131,6 +131,13 @@ Answer get_connector(const Call& call) {
   out.update({{"trace", trace_of(member(status, "connector"))},
               {"topics", topics_of(call, call.name())},
               {"config", Json::object()}});
+  // The keys that differ are data of the tables, which not every visitor may see.
+  if (const Result<Json> report = from_connect(call, path + "/verification"); report.ok())
+    out["verification"] = {{"state", member(*report, "state")},
+                           {"time_ms", member(*report, "updated_ms")},
+                           {"equal", member(member(*report, "keys"), "equal")},
+                           {"different", member(member(*report, "keys"), "different")},
+                           {"error", secrets.cleaned(serde::string_member(*report, "error").value_or(""))}};
   for (const auto& setting : settings.items())
     out["config"][setting.key()] =
         secrets.shown(setting.key(), serde::string_member(settings, setting.key()).value_or(""));

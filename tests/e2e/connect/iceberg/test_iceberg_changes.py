@@ -42,6 +42,26 @@ def test_upserts_and_tombstones_across_partitions_and_restarts(sink, table, cach
     assert int(totals["total-records"]) - int(totals["total-position-deletes"]) == len(expected), "no row is deleted twice"
 
 
+def test_verify_finds_and_repairs_rows_that_a_rollback_has_changed(sink, table):
+    def verify(**options):
+        sink.connect.expect((202,), "POST", "/connectors/sink/verification", options)
+        report = sink.connect.wait(
+            "sink", lambda: (r := sink.connect.get("/connectors/sink/verification")[1])["state"] != "RUNNING" and r
+        )
+        assert report["state"] != "FAILED", report
+        return report["keys"]["equal"], {(d["key"], d["problem"], *d.get("columns", ())) for d in report["differences"]}
+
+    sink.create(table.settings, UPSERTS)
+    apply(sink, [{"id": n, "real": n / 3, "text": "ü", "flag": True, "list": [n]} for n in range(4)])
+    first = table.head()
+    apply(sink, [{"id": 0, "real": 0.5, "text": "ü", "flag": True}, None, {"id": 4, "text": "new"}], ["0", "1", "4"])
+    assert verify() == (4, set())
+    expected = table.rows()
+    table.set_reference("main", first)
+    assert verify() == (2, {("id=0", "different", "real"), ("id=1", "extra"), ("id=4", "missing")})
+    assert verify(repair=True) == (4, set()) and table.rows() == expected
+
+
 def test_change_events_and_those_that_cannot_be_applied(sink, table):
     def event(op, before=None, after=None):
         return {"op": op, "source": {}, "before": before, "after": after}

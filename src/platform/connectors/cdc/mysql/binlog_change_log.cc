@@ -169,6 +169,10 @@ class BinlogChangeLog final : public ChangeLog {
     return {};
   }
   bool has_reached_mark() const override { return !(position_ < mark_); }
+  bool is_past_mark(const serde::Json& offset) const override {
+    return !(Position{serde::string_member(offset, "file").value_or(""), offset_number(offset, "pos")} <
+             mark_);
+  }
 
   Result<Backlog> backlog() override {
     TRY_ASSIGN(const std::vector<Position> ends, server_->files());

@@ -151,6 +151,10 @@ class WriteAheadLog final : public ChangeLog {
     return {};
   }
   bool has_reached_mark() const override { return stream_->position().complete >= mark_; }
+  bool is_past_mark(const serde::Json& offset) const override {
+    const Result<Position> position = Position::of_offset(offset);
+    return position.ok() && position->complete >= mark_;
+  }
 
   std::string caveat() const override {
     if (obstacles_.size() < 2) return obstacles_.empty() ? "" : obstacles_.front();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "platform/connectors/cdc/options.h"
+#include "platform/connectors/placeholder.h"
 
 namespace millrace::connectors::cdc::postgres {
 
@@ -57,7 +58,7 @@ inline constexpr Option kOwnOptions[] = {
   {.name = "include.unknown.datatypes", .type = OptionType::flag, .default_value = "false",
    .doc = "For types without a schema of their own, such as composite ones. `true` gives the server's text as bytes, and `false` "
           "leaves the column out. If the key is not set at all, the text is given as a string."},
-  {.name = "unavailable.value.placeholder", .default_value = "__debezium_unavailable_value", .older_name = "toasted.value.placeholder",
+  {.name = "unavailable.value.placeholder", .default_value = kDefaultPlaceholder, .older_name = "toasted.value.placeholder",
    .doc = "Stands for a large value that an update has not changed, and that the log does not repeat. `hex:` may precede bytes."},
   {.name = "message.prefix.include.list", .doc = "Regular expressions for the prefixes of `pg_logical_emit_message()` that give records. By default all."},
   {.name = "message.prefix.exclude.list", .doc = "The same for prefixes that give no record."},

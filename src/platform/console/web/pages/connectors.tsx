@@ -9,7 +9,14 @@ import { Facts, Failure, JsonText, Nothing, Notice, Page, Search, State, Tabs } 
 import { RowLink, Table } from "../parts/table";
 
 type Config = Record<string, string>;
-type Described = Connector & { config: Config; trace: string };
+interface Verification {
+  state: "RUNNING" | "EQUAL" | "DIFFERENT" | "INCONCLUSIVE" | "FAILED";
+  time_ms: number;
+  equal: number | null;
+  different: number | null;
+  error: string;
+}
+type Described = Connector & { config: Config; trace: string; verification?: Verification };
 interface Plugin {
   class: string;
   type: string;
@@ -30,6 +37,14 @@ interface Key {
 }
 
 const shortName = (plugin: string | null) => plugin?.split(".").at(-1) ?? unknown;
+const verificationText = (v: Verification) =>
+  ({
+    RUNNING: "is running",
+    EQUAL: `${v.equal} keys are equal, and none differs`,
+    DIFFERENT: `${v.different} keys differ`,
+    INCONCLUSIVE: "no key could be checked",
+    FAILED: `has failed: ${v.error}`,
+  })[v.state] + ` (${new Date(v.time_ms).toLocaleString()})`;
 const topicLinks = (names: string[]) =>
   names.map((name) => (
     <a class="tag" href={link("topics", name)}>
@@ -297,11 +312,18 @@ export function ConnectorPage({ name }: { name: string }) {
                       <pre tabIndex={0}>{trace}</pre>
                     </Notice>
                   ))}
+                {c.verification?.state === "DIFFERENT" && (
+                  <Notice tone="bad">
+                    The tables and the topics differ. <code>millrace connect verify --last</code> lists the keys, and{" "}
+                    <code>--repair</code> sends them again.
+                  </Notice>
+                )}
                 <Facts
                   of={{
                     Topics: c.topics.length ? topicLinks(c.topics) : "none used yet",
                     Group: group && <a href={link("groups", group)}>{group}</a>,
                     "Dead letters": c.dead_letters && topicLinks([c.dead_letters]),
+                    Verification: c.verification && verificationText(c.verification),
                   }}
                 />
                 <Table

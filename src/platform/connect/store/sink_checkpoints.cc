@@ -1,0 +1,176 @@
+#include "platform/connect/store/sink_checkpoints.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/text.h"
+#include "platform/serde/json_document.h"
+
+namespace millrace::connect {
+namespace {
+
+constexpr std::string_view kTopicIdPrefix = "topic-id=";
+constexpr std::string_view kCheckpointKind = "group", kRedeliveryKind = "redeliver";
+
+/// Null for text that is no JSON.
+serde::Json stored_json(const std::optional<std::string>& text) {
+  Result<serde::Json> json = serde::parse_json(text.value_or("null"));
+  return json.ok() ? std::move(*json) : serde::Json();
+}
+
+Uuid uuid_or_zero(std::string_view text) {
+  const Result<Uuid> id = Uuid::parse(text);
+  return id.ok() ? *id : Uuid();
+}
+
+bool are_different_topics(Uuid a, Uuid b) {
+  return !a.is_zero() && !b.is_zero() && a != b;
+}
+
+std::string history_key(const std::string& topic) {
+  return serde::dump_json({{"topic", topic}});
+}
+
+TopicHistory history_of(const serde::Json& json) {
+  constexpr int64_t kGenerationMax = INT16_MAX - 1;
+  return {uuid_or_zero(serde::string_member(json, "topic_id").value_or("")),
+          static_cast<int32_t>(
+              std::clamp<int64_t>(serde::integer_member(json, "generation").value_or(0), 0, kGenerationMax)),
+          serde::boolean_member(json, "offsets_were_set").value_or(false)};
+}
+
+std::string history_text(const TopicHistory& history) {
+  return serde::dump_json({{"topic_id", history.id.to_string()},
+                           {"generation", history.generation},
+                           {"offsets_were_set", history.offsets_were_set}});
+}
+
+}  // namespace
+
+Result<TopicHistory> SinkCheckpoints::history(const std::string& topic, Uuid id) {
+  TopicHistory history = known_history(topic);
+  if (history.id == id) return history;
+  if (are_different_topics(history.id, id)) history = {.generation = history.generation + 1};
+  history.id = id;
+  TRY(write({{history_key(topic), history_text(history)}}));
+  return history;
+}
+
+TopicHistory SinkCheckpoints::known_history(const std::string& topic) const {
+  return history_of(stored_json(store_.find(owner_, history_key(topic))));
+}
+
+std::optional<SinkCheckpoint> SinkCheckpoints::find(const client::TopicPartition& where) const {
+  return read(kCheckpointKind, where);
+}
+
+Status SinkCheckpoints::store(const ByPartition& checkpoints) {
+  return write(kCheckpointKind, checkpoints);
+}
+
+Status SinkCheckpoints::forget(const std::optional<client::Partitions>& partitions) {
+  TRY_ASSIGN(const SourceOffsets stored, store_.read(owner_));
+  ConnectorOffsets::Changes changes;
+  std::set<std::string> topics;
+  for (const client::TopicPartition& where : partitions.value_or(client::Partitions())) {
+    topics.insert(where.topic);
+    for (const std::string_view kind : {kCheckpointKind, kRedeliveryKind}) {
+      if (stored.contains(key_of(kind, where))) changes[key_of(kind, where)] = std::nullopt;
+    }
+  }
+  for (const auto& [key, value] : partitions ? SourceOffsets() : stored) {
+    if (const auto topic = serde::string_member(stored_json(key), "topic")) topics.insert(*topic);
+    changes[key] = std::nullopt;
+  }
+  // The history stays, because it decides how the records of a topic are named in the target.
+  for (const std::string& topic : topics) {
+    TopicHistory history = known_history(topic);
+    history.offsets_were_set = true;
+    changes[history_key(topic)] = history_text(history);
+  }
+  return write(changes);
+}
+
+Status SinkCheckpoints::request_redelivery(const ByPartition& from) {
+  ByPartition earlier = from;
+  std::erase_if(earlier, [this](const auto& entry) {
+    const std::optional<SinkCheckpoint> open = redelivery(entry.first);
+    return open && open->topic_id == entry.second.topic_id && open->offset <= entry.second.offset;
+  });
+  return write(kRedeliveryKind, earlier);
+}
+
+std::optional<SinkCheckpoint> SinkCheckpoints::redelivery(const client::TopicPartition& where) const {
+  return read(kRedeliveryKind, where);
+}
+
+Status SinkCheckpoints::end_redelivery(const client::TopicPartition& where) {
+  return write({{key_of(kRedeliveryKind, where), std::nullopt}});
+}
+
+std::string SinkCheckpoints::key_of(std::string_view kind, const client::TopicPartition& where) const {
+  const std::map<std::string, serde::Json> sorted{
+      {std::string(kind), group_}, {"partition", where.partition}, {"topic", where.topic}};
+  return serde::dump_json(sorted);
+}
+
+std::optional<SinkCheckpoint> SinkCheckpoints::read(std::string_view kind,
+                                                    const client::TopicPartition& where) const {
+  const serde::Json json = stored_json(store_.find(owner_, key_of(kind, where)));
+  const std::optional<int64_t> offset = serde::integer_member(json, "offset");
+  if (!offset || *offset < 0) return std::nullopt;
+  const auto text = [&](std::string_view key) { return serde::string_member(json, key).value_or(""); };
+  return SinkCheckpoint{uuid_or_zero(text("topic_id")), *offset, text("note"),
+                        serde::boolean_member(json, "paused").value_or(false), text("refusal")};
+}
+
+Status SinkCheckpoints::write(std::string_view kind, const ByPartition& checkpoints) {
+  ConnectorOffsets::Changes changes;
+  for (const auto& [where, checkpoint] : checkpoints) {
+    if (read(kind, where) == checkpoint) continue;
+    serde::Json json{{"topic_id", checkpoint.topic_id.to_string()}, {"offset", checkpoint.offset}};
+    if (!checkpoint.note.empty()) json["note"] = checkpoint.note;
+    if (checkpoint.paused) json["paused"] = true;
+    if (!checkpoint.refusal.empty()) json["refusal"] = checkpoint.refusal;
+    changes[key_of(kind, where)] = serde::dump_json(json);
+  }
+  return write(changes);
+}
+
+Status SinkCheckpoints::write(const ConnectorOffsets::Changes& changes) {
+  return ConnectorOffsets(owner_, store_, nullptr).write(changes);
+}
+
+std::string commit_metadata(Uuid topic_id, std::string_view note) {
+  return fmt::format("{}{} {}", kTopicIdPrefix, topic_id.to_string(), note);
+}
+
+Result<SinkStart> choose_start(const client::TopicPartition& where, const TopicHistory& history,
+                               const client::CommittedOffset& committed,
+                               const std::optional<SinkCheckpoint>& checkpoint, bool accepts_loss) {
+  std::string_view note = committed.metadata;
+  const Uuid committed_id = take_prefix(note, kTopicIdPrefix) ? uuid_or_zero(take_until(note, ' ')) : Uuid();
+  const bool is_stale = are_different_topics(committed_id, history.id);
+  const bool has_commit = committed.offset >= 0 && !is_stale;
+  const bool has_checkpoint = checkpoint && !are_different_topics(checkpoint->topic_id, history.id);
+
+  // An offset that differs from the refused one was set by a user.
+  if (has_checkpoint && !checkpoint->refusal.empty() &&
+      (!has_commit || committed.offset == checkpoint->offset))
+    return Error(ErrorCode::offset_out_of_range, checkpoint->refusal);
+  if (has_commit) return SinkStart{committed.offset, std::string(note), true};
+  if (has_checkpoint && checkpoint->paused) return SinkStart{checkpoint->offset, checkpoint->note};
+  if (has_checkpoint) {
+    const std::string loss = fmt::format(
+        "the consumer group no longer has an offset for {}, although this sink had reached at least offset "
+        "{}. The offsets have expired, or the group was deleted",
+        to_string(where), checkpoint->offset);
+    if (checkpoint->offset > 0 && !accepts_loss) return Error(ErrorCode::offset_out_of_range, loss);
+    return SinkStart{.offset = checkpoint->offset, .warning = checkpoint->offset > 0 ? loss : ""};
+  }
+  if (!is_stale && (history.generation == 0 || history.offsets_were_set)) return SinkStart();
+  return SinkStart{.offset = 0,
+                   .warning = fmt::format("the topic of {} was created again; reading it from the start",
+                                          to_string(where))};
+}
+
+}  // namespace millrace::connect

@@ -1,0 +1,16 @@
+// The form in which a value that the sink writes can be compared with what the database then returns. Pure.
+#pragma once
+
+#include "platform/connectors/database/connection.h"
+
+namespace millrace::connectors::jdbc {
+
+/// False for arrays, intervals and unknown types, which a database prints in its own way.
+bool is_comparable(const database::Column& column);
+
+/// `given` is a Parameter's or a Cell's. Applies what the column does to a value: its scale and precision, and the
+/// padding of CHAR. MariaDB cuts the fraction of a second, and the others round it. A text that does not fit the
+/// column's type stays as it is.
+std::string comparable_text(std::string_view given, const database::Column& column, bool rounds_times);
+
+}  // namespace millrace::connectors::jdbc

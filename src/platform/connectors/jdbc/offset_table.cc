@@ -1,0 +1,184 @@
+#include "platform/connectors/jdbc/offset_table.h"
+
+#include "base/crc32c.h"
+#include "base/text.h"
+#include "io/posix_random.h"
+
+namespace millrace::connectors::jdbc {
+namespace {
+
+constexpr std::string_view kOffsetNotePrefix = "jdbc-1 ";
+
+std::string offset_note(int64_t next) {
+  return fmt::format("{}{}", kOffsetNotePrefix, next);
+}
+
+/// At most 191 characters, which every product can index, and none that needs quoting in SQL.
+std::string offset_row_id(std::string_view connector, const connect::Origin& origin) {
+  const std::string names = fmt::format("{}/{}", connector, origin.where->topic);
+  std::string readable = names.substr(0, 140);
+  std::ranges::replace_if(
+      readable, [](unsigned char c) { return std::isalnum(c) == 0 && c != '/' && c != '.' && c != '-'; },
+      '_');
+  return fmt::format("{}/{}/{}/{:08x}", readable, origin.where->partition, origin.history->id.to_string(),
+                     crc32c(as_bytes(names)));
+}
+
+database::Parameter text_parameter(std::string_view text) {
+  return {database::Parameter::Kind::text, text};
+}
+
+}  // namespace
+
+OffsetTable::OffsetTable(database::TableName name, database::Connection& connection,
+                         connect::SinkContext& context)
+    : name_(std::move(name)),
+      connection_(connection),
+      context_(context),
+      token_(io::PosixRandom().uuid().to_string()) {}
+
+Status OffsetTable::prepare() {
+  using database::SqlType;
+  const database::Column wanted[] = {{connection_.folded("id"), SqlType::text},
+                                     {connection_.folded("task_token"), SqlType::text},
+                                     {connection_.folded("next_offset"), SqlType::int64}};
+  std::string sql = fmt::format("CREATE TABLE {} (", connection_.quoted(name_));
+  for (const database::Column& column : wanted)
+    sql +=
+        fmt::format("{} {} NOT NULL, ", connection_.quoted(column.name), connection_.type_name(column, true));
+  sql += fmt::format("PRIMARY KEY ({}))", connection_.quoted(wanted[0].name));
+
+  TRY_ASSIGN(std::vector<database::Column> found, connection_.describe(name_));
+  Status created;
+  if (found.empty()) {
+    created = connection_.execute(sql);
+    if (!created.ok() && connect::may_pass(created.error())) return created;
+    TRY_ASSIGN(found, connection_.describe(name_));  // another task may have been faster
+  }
+  for (const database::Column& column : wanted) {
+    const database::Column* existing = find_column(found, column.name);
+    if (existing == nullptr)
+      return connect::wrong_setting(
+          "offsets.table",
+          fmt::format(
+              "the sink needs this table to reject the writes of a replaced task, but {}. Run `{}` and grant "
+              "SELECT, INSERT and UPDATE on it. With offsets.table=none the sink works without it, and "
+              "repeats records after a crash",
+              created.ok() ? "it has no column " + column.name
+                           : "cannot create it: " + created.error().message,
+              sql));
+    columns_.push_back(*existing);
+  }
+  return {};
+}
+
+Status OffsetTable::claim(std::span<const connect::Record> records) {
+  const client::TopicPartition* previous = nullptr;
+  for (const connect::Record& record : name_.name.empty() ? records.first(0) : records) {
+    if (std::exchange(previous, record.origin.where) == record.origin.where) continue;
+    if (claims_.contains(*record.origin.where)) continue;
+    if (columns_.empty()) TRY(prepare());
+    if (const Status claimed = claim(record.origin); !claimed.ok())
+      return Error(claimed.code(), fmt::format("table {}: {}", name_.text(), claimed.error().message));
+  }
+  return {};
+}
+
+Status OffsetTable::claim(const connect::Origin& origin) {
+  const client::TopicPartition& where = *origin.where;
+  Claim claim{offset_row_id(context_.connector(), origin)};
+  TRY(write_owner(claim.id));
+  const std::string note = context_.note(where);
+  TRY(context_.commit_note(where, origin.fetched->offset, note));
+
+  std::string_view rest = note;
+  const std::optional<int64_t> noted =
+      take_prefix(rest, kOffsetNotePrefix) ? parse_integer(rest, 0) : std::nullopt;
+  if (!noted) {
+    TRY(connection_.begin());
+    TRY(write_next(where, claim));
+    TRY(connection_.commit());
+    TRY(context_.commit_note(where, origin.fetched->offset, offset_note(0)));
+  } else {
+    TRY_ASSIGN(const database::Rows rows,
+               connection_.query(
+                   fmt::format("SELECT {} FROM {} WHERE {} = '{}'", connection_.quoted(columns_[2].name),
+                               connection_.quoted(name_), connection_.quoted(columns_[0].name), claim.id),
+                   1));
+    claim.next = rows.empty() ? 0 : parse_integer(rows[0][0], 0).value_or(0);
+    if (claim.next < *noted)
+      return Error(
+          ErrorCode::offset_out_of_range,
+          fmt::format(
+              "the database has the records of {0} before offset {1}, but the sink had stored all "
+              "before offset {2}. The database was restored or replaced. To store the missing records "
+              "again, run `millrace connect stop {3}`, set the offset to {1} with `millrace connect "
+              "offsets {3} --alter`, and resume the connector",
+              to_string(where), claim.next, *noted, context_.connector()));
+  }
+  claims_[where] = std::move(claim);
+  return {};
+}
+
+Status OffsetTable::write_owner(const std::string& id) {
+  using database::Operation;
+  const database::Parameter values[] = {
+      text_parameter(id), text_parameter(token_), {database::Parameter::Kind::number, "0"}};
+  const database::Parameter* const rows[] = {values};
+  TRY(connection_.begin());
+  TRY_ASSIGN(const size_t found,
+             connection_.write({Operation::update, name_, std::span(columns_).first(2), 1, rows}));
+  if (found == 0) {
+    const Result<size_t> inserted = connection_.write({Operation::insert, name_, columns_, 1, rows});
+    if (inserted.code() == ErrorCode::invalid_record) return connect::unavailable(inserted.error().message);
+    TRY(inserted);
+  }
+  return connection_.commit();
+}
+
+Status OffsetTable::write_next(const client::TopicPartition& where, const Claim& claim) {
+  const std::string next = std::to_string(claim.next);
+  const database::Parameter values[] = {
+      text_parameter(claim.id), text_parameter(token_), {database::Parameter::Kind::number, next}};
+  const database::Parameter* const rows[] = {values};
+  const Result<size_t> found = connection_.write({database::Operation::update, name_, columns_, 2, rows});
+  // No record is at fault for this statement.
+  if (found.code() == ErrorCode::invalid_record)
+    return Error(ErrorCode::invalid_config, found.error().message);
+  TRY(found);
+  if (*found > 0) return {};
+  return connect::unavailable(
+      fmt::format("another task has claimed {} in {}", to_string(where), name_.text()));
+}
+
+void OffsetTable::release(const client::Partitions& partitions) {
+  for (const client::TopicPartition& where : partitions) claims_.erase(where);
+}
+
+bool OffsetTable::has_stored(const connect::Record& record) const {
+  const auto claim = claims_.find(*record.origin.where);
+  return claim != claims_.end() && record.origin.fetched->offset < claim->second.next;
+}
+
+void OffsetTable::add(const connect::Record& record) {
+  if (name_.name.empty()) return;
+  if (added_.empty() || added_.back().first != record.origin.where)
+    added_.emplace_back(record.origin.where, 0);
+  added_.back().second = record.origin.fetched->offset + 1;
+}
+
+Status OffsetTable::commit() {
+  std::map<client::TopicPartition, Claim> changed;
+  for (const auto& [where, next] : std::exchange(added_, {})) changed[*where] = {claims_.at(*where).id, next};
+  // The rejected records before these offsets are not delivered again.
+  TRY(context_.await_dead_letters());
+  for (const auto& [where, claim] : changed) TRY(write_next(where, claim));
+  TRY(connection_.commit());
+  for (auto& [where, claim] : changed) {
+    context_.set_note(where, offset_note(claim.next));
+    claims_[where] = std::move(claim);
+  }
+  return {};
+}
+
+}  // namespace millrace::connectors::jdbc

@@ -1,0 +1,167 @@
+#include "platform/connectors/jdbc/sink_verifier.h"
+
+#include <fmt/ranges.h>
+
+#include "base/json_string.h"
+#include "base/text.h"
+#include "platform/connectors/jdbc/comparable.h"
+#include "platform/connectors/jdbc/target_tables.h"
+
+namespace millrace::connectors::jdbc {
+namespace {
+
+class JdbcSinkVerifier final : public connect::SinkVerifier {
+ public:
+  JdbcSinkVerifier(SinkSettings settings, std::unique_ptr<database::Connection> connection, bool rounds_times,
+                   connect::SinkContext& context)
+      : settings_(std::move(settings)),
+        connection_(std::move(connection)),
+        rounds_times_(rounds_times),
+        context_(context),
+        tables_(settings_, *connection_, context.trace()),
+        encoder_(settings_.login.zone) {}
+
+  Status describe(const connect::Record& record, const connect::VisitRow& visit) override {
+    using Kind = connect::ComparableRow::Kind;
+    TRY(change_.read(record, settings_));
+    if (change_.kind == Change::Kind::none) return {};
+    TRY(find_layout());
+    if (layout_ == nullptr) return {};
+    row_.start(change_.kind == Change::Kind::write    ? Kind::row
+               : change_.kind == Change::Kind::remove ? Kind::deletion
+                                                      : Kind::truncation,
+               *table_name_);
+    arena_.reset();
+    for (size_t i = 0; i < change_.fields.size(); ++i) {
+      const database::Column& column = layout_->columns[i];
+      TRY_ASSIGN(const database::Parameter value,
+                 encoder_.encode(change_.fields[i].datum, layout_->fields[i].type, column, arena_));
+      add(column, i < layout_->key_count,
+          value.kind == database::Parameter::Kind::null ? database::Cell() : value.data);
+    }
+    return visit(row_);
+  }
+
+  Status scan(const connect::VisitRow& visit) override {
+    for (const auto& [name, table] : compared_) {
+      if (table.columns.empty()) continue;
+      std::vector<std::string> names;
+      for (const database::Column& column : table.columns) names.push_back(connection_->quoted(column.name));
+      TRY(connection_->start(
+          fmt::format("SELECT {} FROM {}", fmt::join(names, ", "), connection_->quoted(table.name))));
+      while (true) {
+        TRY_ASSIGN(const bool has_row, connection_->next());
+        if (!has_row) break;
+        const std::span<const database::Cell> cells = connection_->row();
+        row_.start(connect::ComparableRow::Kind::row, name);
+        for (size_t i = 0; i < std::min(cells.size(), table.columns.size()); ++i)
+          add(table.columns[i], i < table.key_count, cells[i]);
+        TRY(visit(row_));
+      }
+    }
+    return {};
+  }
+
+  Status repair(std::span<const connect::Record> records) override {
+    SinkSettings settings = settings_;
+    settings.operation = database::Operation::upsert;
+    settings.offsets_table = kNoOffsetsTable;  // the connector's own task keeps its claim
+    TRY_ASSIGN(const auto task, make_sink_task(std::move(settings), context_));
+    return task->put(records);
+  }
+
+ private:
+  struct ComparedTable {
+    database::TableName name;
+    size_t key_count = 0;
+    std::vector<database::Column> columns{};  // all that records have written, the key first
+  };
+
+  Status find_layout() {
+    constexpr size_t kLayoutsMax = 64;
+    if (layout_ != nullptr && layout_->fits(change_)) return {};
+    layout_ = nullptr;
+    auto known = std::ranges::find_if(layouts_, [&](const auto& layout) { return layout->fits(change_); });
+    if (known == layouts_.end()) {
+      TRY_ASSIGN(std::unique_ptr<Layout> layout, tables_.lay_out(change_));
+      if (layout == nullptr) return {};
+      TRY(note_columns(*layout));
+      if (layouts_.size() == kLayoutsMax) layouts_.clear();
+      known = layouts_.insert(layouts_.end(), std::move(layout));
+    }
+    layout_ = known->get();
+    table_name_ = &compared_.find(layout_->table.text())->first;
+    return {};
+  }
+
+  Status note_columns(const Layout& layout) {
+    ComparedTable& table =
+        compared_.try_emplace(layout.table.text(), ComparedTable{layout.table}).first->second;
+    if (layout.key_count == 0) return {};  // a truncation
+    if (table.columns.empty()) table.key_count = layout.key_count;
+    for (size_t i = 0; const database::Column& column : layout.columns) {
+      if (find_column(table.columns, column.name) == nullptr) table.columns.push_back(column);
+      if (table.key_count != layout.key_count ||
+          (i < table.key_count && table.columns[i].name != column.name))
+        return Error(ErrorCode::invalid_config,
+                     fmt::format("the records for {} have different key fields; name them in pk.fields",
+                                 layout.table.text()));
+      if (i++ >= layout.key_count && !is_comparable(column))
+        notes.insert(fmt::format("The column {} of {} was not compared, because of its type.", column.name,
+                                 layout.table.text()));
+    }
+    return {};
+  }
+
+  void add(const database::Column& column, bool is_key, database::Cell value) {
+    if (!is_key && !is_comparable(column)) return;
+    const std::string text = value ? comparable_text(*value, column, rounds_times_) : "";
+    if (!is_key) return row_.add(column.name, value ? database::Cell(text) : std::nullopt);
+    row_.key.append(row_.key.empty() ? "" : ", ").append(column.name) += '=';
+    if (column.type == database::SqlType::binary) {
+      row_.key += fmt::format("0x{:02x}", fmt::join(as_bytes(text), ""));
+    } else {
+      row_.key += value && column.type == database::SqlType::text ? json_quoted(text) : value ? text : "NULL";
+    }
+  }
+
+  const SinkSettings settings_;
+  std::unique_ptr<database::Connection> connection_;
+  const bool rounds_times_;
+  connect::SinkContext& context_;
+  TargetTables tables_;
+  FieldEncoder encoder_;
+  Change change_;
+  std::vector<std::unique_ptr<Layout>> layouts_;
+  const Layout* layout_ = nullptr;           // of the last record
+  const std::string* table_name_ = nullptr;  // likewise
+  std::map<std::string, ComparedTable> compared_;
+  connect::ComparableRow row_;
+  serde::Arena arena_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<connect::SinkVerifier>> make_sink_verifier(SinkSettings settings,
+                                                                  connect::SinkContext& context) {
+  if (settings.key_mode == KeyMode::none)
+    return Error(ErrorCode::invalid_config, "the sink writes rows without a key, so they cannot be compared");
+  if (settings.operation == database::Operation::update)
+    return Error(ErrorCode::invalid_config,
+                 "with insert.mode=update the table need not have the rows of the topic");
+  settings.creates = settings.evolves = false;
+  TRY_ASSIGN(auto connection, database::Connection::open(settings.login.address, context));
+  bool rounds_times = true;
+  if (settings.login.address.product == database::Product::mysql) {
+    TRY_ASSIGN(const database::Rows modes, connection->query("SELECT VERSION(), @@sql_mode", 2));
+    for (const auto& row : modes) {
+      const auto has = [&](size_t i, const char* word) { return row[i].find(word) != std::string::npos; };
+      rounds_times =
+          has(0, "MariaDB") ? has(1, "TIME_ROUND_FRACTIONAL") : !has(1, "TIME_TRUNCATE_FRACTIONAL");
+    }
+  }
+  return {
+      std::make_unique<JdbcSinkVerifier>(std::move(settings), std::move(connection), rounds_times, context)};
+}
+
+}  // namespace millrace::connectors::jdbc

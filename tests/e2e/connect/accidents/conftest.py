@@ -1,0 +1,108 @@
+"""Databases, and a group of two workers whose connections can be held."""
+
+import contextlib
+import select
+import signal
+import socket
+import socketserver
+import threading
+
+import pytest
+
+from lib.connect import Worker
+from lib.databases import USER, BinlogMariadb, LogicalPostgres, Mysql8
+from lib.harness import Broker, eventually, free_ports
+from lib.postgres_capture import clear
+
+SERVERS = {"postgres": LogicalPostgres, "mariadb": BinlogMariadb, "mysql": Mysql8}
+
+
+@pytest.fixture(scope="module")
+def server(request, tmp_path_factory):
+    with SERVERS[request.param](tmp_path_factory.mktemp(request.param)) as started:
+        yield started
+
+
+@pytest.fixture
+def db(server):
+    """`server` without tables."""
+    if server.product == "postgresql":
+        clear(server.start())
+    else:
+        server.start().run(f"DROP DATABASE demo; CREATE DATABASE demo; USE demo; GRANT ALL ON demo.* TO {USER}")
+    return server
+
+
+class Relay(socketserver.ThreadingTCPServer):
+    """Forwards TCP to `target_port`. hold() keeps back what the present connections send, as a short partition does."""
+
+    daemon_threads = True
+
+    def __init__(self, target_port=None):
+        super().__init__(("127.0.0.1", 0), None)
+        self.port, self.target_port, self.gates, self.held = self.server_address[1], target_port, [], b""
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, client, _):
+        self.gates.append(gate := threading.Event())
+        gate.set()
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target_port)) as target:
+            for side in client, target:
+                side.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := (ready := select.select([client, target], [], [])[0][0]).recv(1 << 20):
+                if ready is client and not gate.is_set():
+                    self.held += data
+                    gate.wait()
+                (target if ready is client else client).sendall(data)
+
+    def hold(self):
+        for gate in self.gates:
+            gate.clear()
+
+    def release(self):
+        for gate in self.gates:
+            gate.set()
+
+    def __exit__(self, *_):
+        self.release()
+        self.shutdown()
+        self.server_close()
+
+
+class Takeover:
+    """`first` runs the tasks. The workers reach the broker through `to_broker`; `to_target` is for the test's use."""
+
+    def __init__(self, stack, folder):
+        self.to_broker, self.to_target = stack.enter_context(Relay()), stack.enter_context(Relay())
+        broker = Broker(folder, settings=["group.min.session.timeout.ms=1000", "group.initial.rebalance.delay.ms=0"])
+        self.bootstrap = f"127.0.0.1:{broker.port}"
+        (inner,) = free_ports(1)
+        broker.settings += [
+            f"listeners=PLAINTEXT://127.0.0.1:{broker.port},RELAYED://127.0.0.1:{inner}",
+            f"advertised.listeners=PLAINTEXT://127.0.0.1:{broker.port},RELAYED://127.0.0.1:{self.to_broker.port}",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,RELAYED:PLAINTEXT",
+        ]
+        self.to_broker.target_port = inner
+        stack.enter_context(broker.start())
+        own = ["session.timeout.ms=3000", "consumer.session.timeout.ms=3000", "heartbeat.interval.ms=300"]
+        own += ["offset.storage.partitions=1", "status.storage.partitions=1", "offset.flush.interval.ms=100"]
+        self.first, self.second = (Worker(folder, f"127.0.0.1:{self.to_broker.port}", own, name) for name in ("first", "second"))
+        stack.callback(lambda: [worker.kill() for worker in (self.first, self.second) if worker.process])
+        self.first.start()
+
+    def replace_first(self, relay):
+        """Freezes the first worker once `relay` holds some of its bytes, and starts the second."""
+        assert eventually(lambda: relay.held, 30)
+        self.first.process.send_signal(signal.SIGSTOP)
+        self.second.start()
+
+    def wake_first(self):
+        self.to_broker.release()
+        self.to_target.release()
+        self.first.process.send_signal(signal.SIGCONT)
+
+
+@pytest.fixture
+def takeover(folder):
+    with contextlib.ExitStack() as stack:
+        yield Takeover(stack, folder)

@@ -1,0 +1,187 @@
+"""`millrace connect verify` on pipelines that are correct, and on those that were changed behind their back."""
+
+import contextlib
+import json
+import random
+import threading
+
+import pytest
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
+
+from lib.connect import PLAIN_JSON, produce
+from lib.harness import eventually
+from lib.services import millrace
+
+pytestmark = pytest.mark.databases
+on_both = pytest.mark.parametrize("server", ["postgres", "mariadb"], indirect=True)
+on_all = pytest.mark.parametrize(
+    "server", ["postgres", "mariadb", pytest.param("mysql", marks=pytest.mark.cdc_servers)], indirect=True
+)
+SCHEMAS = {"key.converter": "JsonConverter", "value.converter": "JsonConverter"}
+UNWRAP = {"transforms": "u", "transforms.u.type": "ExtractNewRecordState", "transforms.u.add.fields": "op,source.ts_ms"}
+
+
+def verify(platform, name, *options):
+    """The report, with its differences as a set of (key, problem, columns...)."""
+    code, said = millrace(platform, "connect", "verify", name, "--url", platform.worker.url, "--json", *options)
+    assert said.startswith("{"), said
+    report = json.JSONDecoder().raw_decode(said)[0]
+    assert (code == 0) == (report["state"] == "EQUAL"), said
+    report["differences"] = {(d["key"], d["problem"], *d.get("columns", ())) for d in report.get("differences", ())}
+    return report
+
+
+def assert_equal(platform, name, count, *options):
+    report = verify(platform, name, *options)
+    assert (report["state"], report["keys"]["equal"]) == ("EQUAL", count), report
+
+
+def start_pipeline(platform, db, source=SCHEMAS):
+    """Copies the table t to the table copy_t."""
+    worker = platform.worker
+    worker.create("in", {**db.capture(), "topic.prefix": "p", "table.include.list": r"\w+\.t", **source})
+    sink = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", **db.login(), "topics.regex": r"p\.\w+\.t"}
+    sink |= {"insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": True}
+    converters = {key: value for key, value in source.items() if "converter" in key}
+    worker.create("out", sink | converters | {"schema.evolution": "basic", "collection.name.format": "copy_t"})
+    worker.await_task("in", says="streaming changes")
+
+
+@on_all
+@pytest.mark.parametrize("form", ["events", "unwrapped", "avro"])
+def test_many_types_are_equal_on_both_sides(platform, db, form):
+    columns = {
+        "boolean": "true",
+        "bigint": "-9223372036854775807",
+        "real": "1.1",
+        "double precision": "0.1e300",
+        "decimal(30,4)": "-12345678901234567890.1200",
+        "char(5)": "'ab'",
+        "text": f"'it''s ü {random.randbytes(5000).hex()}'",
+        "date": "'1969-07-20'",
+        "time(3)": "'23:59:58.120'",
+        "json": """'{"b": [1.0, 2], "a": null}'""",
+    }
+    if db.product == "postgresql":
+        columns |= {"bytea": r"'\x00ff'", "uuid": "gen_random_uuid()", "timestamptz": "now()", "timestamp(0)": "now()"}
+        columns |= {"numeric": "1.50", "int[]": "'{1,NULL}'"}
+    else:
+        columns |= {"blob": "x'00ff'", "datetime(6)": "now(6)", "enum('a','b')": "'b'", "timestamp(3) null": "now(3)"}
+    db.run(f"CREATE TABLE t (id int PRIMARY KEY, n int, {', '.join(f'c{i} {kind}' for i, kind in enumerate(columns))})")
+    insert = f"INSERT INTO t VALUES (%d, 0, {', '.join(columns.values())})"
+    db.run(f"{insert % 1}; INSERT INTO t (id) VALUES (2), (3)")
+    avro = {f"{part}.converter": "AvroConverter" for part in ("key", "value")}
+    start_pipeline(platform, db, {"events": SCHEMAS, "unwrapped": SCHEMAS | UNWRAP, "avro": avro}[form])
+    db.run(f"{insert % 4}; UPDATE t SET n = 1; DELETE FROM t WHERE id = 3; UPDATE t SET id = 5 WHERE id = 2")
+    db.run("ALTER TABLE t ADD later int; INSERT INTO t (id, later) VALUES (6, 6)")
+    assert_equal(platform, "in", 4)
+    assert_equal(platform, "out", 4)
+
+
+@on_both
+def test_changes_behind_the_back_of_a_pipeline_are_found_and_repaired(platform, db):
+    db.run("CREATE TABLE t (id int PRIMARY KEY, a int, b varchar(9))")
+    db.run("INSERT INTO t VALUES " + ", ".join(f"({n}, {n}, 'x')" for n in range(2000)))
+    start_pipeline(platform, db)
+    db.run("DELETE FROM t WHERE id = 9")
+    assert_equal(platform, "in", 1999)
+    assert_equal(platform, "out", 1999)
+
+    db.run("UPDATE copy_t SET b = 'X' WHERE id = 1; DELETE FROM copy_t WHERE id = 2; INSERT INTO copy_t VALUES (9, 9, 'x')")
+    expected = {("id=1", "different", "b"), ("id=2", "missing"), ("id=9", "extra")}
+    assert verify(platform, "out")["differences"] == expected
+    assert 'verify_different_keys{connector="out"} 3' in platform.get("/metrics")[1]
+    code, said = millrace(platform, "connect", "verify", "out", "--last", "--url", platform.worker.url)
+    assert code != 0 and "Different keys: 3" in said and "--repair" in said, said
+    assert_equal(platform, "out", 1999, "--repair")
+    assert db.rows("SELECT * FROM copy_t ORDER BY id") == db.rows("SELECT * FROM t ORDER BY id")
+
+    # Changes that the connector is told to skip leave a gap, as those do that it never sees.
+    settings = platform.worker.get("/connectors/in/config")[1]
+    platform.worker.create("in", settings | {"skipped.operations": "c,u,d"})
+    assert eventually(lambda: platform.log().count("starting task in-0") == 2, 30)
+    db.run("UPDATE t SET a = NULL WHERE id = 1; DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (9, 0, 'new')")
+    expected = {('{"id":1}', "different", "a"), ('{"id":2}', "extra"), ('{"id":9}', "missing")}
+    assert verify(platform, "in")["differences"] == expected
+    assert_equal(platform, "in", 1999, "--repair")
+    assert_equal(platform, "out", 1999)
+    assert db.rows("SELECT * FROM copy_t ORDER BY id") == db.rows("SELECT * FROM t ORDER BY id")
+
+
+@contextlib.contextmanager
+def under_load(db, statement):
+    def work():
+        with db.session() as session:
+            while not done.wait(0.002):
+                session.run(statement())
+
+    done = threading.Event()
+    (thread := threading.Thread(target=work)).start()
+    try:
+        yield
+        assert thread.is_alive(), "the load has run to the end"
+    finally:
+        done.set()
+        thread.join()
+
+
+@on_all
+def test_a_correct_pipeline_under_load_has_no_differences(platform, db, seed):
+    def statement():
+        key = random.randrange(3000)
+        delete = f"DELETE FROM t WHERE id = {key}"
+        return random.choice([f"UPDATE t SET v = v + 1 WHERE id = {key}", delete, f"{delete}; INSERT INTO t VALUES ({key}, 0)"])
+
+    db.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES " + ", ".join(f"({n}, 0)" for n in range(3000)))
+    start_pipeline(platform, db)
+    with under_load(db, statement):
+        reports = [verify(platform, name, "--rate", rate) for rate in (0, 4000, 0) for name in ("in", "out")]
+    assert [(r["state"], r["keys"]["equal"] > 500) for r in reports] == [("EQUAL", True)] * 6, reports
+    assert sum(r["keys"]["changing"] for r in reports) > 0, "changes have met the comparison"
+
+
+@on_both
+@pytest.mark.parametrize("mode", ["incrementing", "timestamp+incrementing"])
+def test_the_jdbc_source(platform, db, mode):
+    db.run("CREATE TABLE t (id serial PRIMARY KEY, v int, at timestamp(3) NOT NULL DEFAULT current_timestamp(3))")
+    db.run("INSERT INTO t (v) VALUES (1), (2), (3)")
+    config = {"connector.class": "JdbcSourceConnector", "mode": mode, "timestamp.column.name": "at", "poll.interval.ms": 50}
+    keyed = {"transforms": "k", "transforms.k.type": "ValueToKey", "transforms.k.fields": "id", "key.converter": "JsonConverter"}
+    platform.worker.create("in", config | PLAIN_JSON | db.login() | (keyed if mode == "incrementing" else {}))
+    with under_load(db, lambda: "INSERT INTO t (v) VALUES (0)"):
+        assert verify(platform, "in")["state"] == "EQUAL"
+    db.run("UPDATE t SET v = 9 WHERE id = 2; DELETE FROM t WHERE id = 3")  # this source sees neither
+    assert {problem[1:] for problem in verify(platform, "in")["differences"]} == {("different", "v"), ("extra",)}
+    report = verify(platform, "in", "--repair")
+    assert report["differences"] == (set() if mode == "incrementing" else {("id=3", "extra")}), "a tombstone needs a key"
+
+
+@pytest.mark.parametrize("server", ["postgres"], indirect=True)
+def test_what_cannot_be_checked_is_not_called_equal(platform, db):
+    worker = platform.worker
+    db.run("CREATE TABLE t (id int PRIMARY KEY, v decimal(5, 1), at timestamp(0))")
+    sink = {"connector.class": "JdbcSinkConnector", "topics": "t", **PLAIN_JSON, **db.login()}
+    row = {"v": 1.25, "at": "2026-01-01T00:00:00.6"}
+    produce(platform.bootstrap, "t", [{"value": json.dumps({"id": n, **row}), "partition": 0} for n in range(200)])
+    worker.create("out", sink)
+    assert "without a key" in verify(platform, "out")["error"]
+    worker.create("out", sink | {"insert.mode": "upsert", "pk.mode": "record_value", "pk.fields": "id"})
+    assert_equal(platform, "out", 200)
+
+    worker.expect((202,), "POST", worker.path("out", "/verification"), {"rows_per_second": 1})
+    worker.expect((409,), "POST", worker.path("out", "/verification"))
+    assert millrace(platform, "connect", "verify", "out", "--cancel", "--url", worker.url)[0] == 0
+    assert eventually(lambda: "has ended: the verification was cancelled" in platform.log(), 30)
+
+    admin = AdminClient({"bootstrap.servers": platform.bootstrap})
+    (deletion,) = admin.delete_records([TopicPartition("t", 0, 150)]).values()
+    deletion.result(30)
+    assert verify(platform, "out")["keys"].items() >= {"equal": 50, "expired": 150, "different": 0}.items()
+
+    worker.create("in", {**db.capture(), "topic.prefix": "p"})
+    worker.await_task("in", says="streaming changes")
+    worker.set_state("in", "pause")
+    worker.await_task("in", "PAUSED")
+    db.run("DELETE FROM t")
+    assert "has not caught up" in verify(platform, "in", "--wait", 1)["error"]

@@ -1,0 +1,35 @@
+#include "platform/connectors/jdbc/comparable.h"
+
+#include "support/catch.h"
+
+namespace millrace::connectors::jdbc {
+namespace {
+
+TEST_CASE("a written value is compared as the column stores it") {
+  using enum database::SqlType;
+  const auto as = [](std::string_view value, database::Column column, bool rounds = true) {
+    return comparable_text(value, column, rounds);
+  };
+  const database::Column money{.type = decimal, .precision = 9, .scale = 2};
+  CHECK(as("99.995", money) == "100");
+  CHECK(as("-0.004", money) == "0");
+  CHECK(as("-1.2e-1", money) == "-0.12");
+  CHECK(as("100.00", money) == as("1e2", money));
+  CHECK(as("0.123456789", {.type = decimal}) == "0.123456789");
+  CHECK(as("NaN", money) == "NaN");
+  CHECK(as("007", {.type = int32}) == "7");
+  CHECK(as("t", {.type = boolean}) == as("1", {.type = boolean}));
+  CHECK(as("f", {.type = boolean}) != as("1", {.type = boolean}));
+  CHECK(as("1e+16", {.type = float64}) == as("10000000000000000", {.type = float64}));
+  CHECK(as("a ", {.type = text}) != as("a", {.type = text}));
+  CHECK(as("a ", {.type = text, .is_padded = true}) == "a");
+  CHECK(as(R"({"b":1.0,"a":[1,2]})", {.type = json}) == as(R"({"a": [1, 2], "b": 1})", {.type = json}));
+  CHECK(as("[1,2]", {.type = json}) != as("[2,1]", {.type = json}));
+  CHECK(as("2026-12-31T23:59:59.6", {.type = timestamp}) == "2027-01-01 00:00:00");
+  CHECK(as("2026-12-31T23:59:59.6", {.type = timestamp}, false) == "2026-12-31 23:59:59");
+  CHECK(as("2026-01-01 01:00:00+01", {.type = zoned_timestamp}) ==
+        as("2026-01-01T00:00:00Z", {.type = zoned_timestamp}));
+}
+
+}  // namespace
+}  // namespace millrace::connectors::jdbc
