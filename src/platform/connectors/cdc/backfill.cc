@@ -62,6 +62,7 @@ KnownTables KnownTables::load(const connect::SourceContext& context, const std::
       stored.ok()) {
     if (stored->contains("complete")) known.complete = names_in(*stored, "complete");
     known.missed = names_in(*stored, "missed");
+    known.stale = names_in(*stored, "stale");
     known.gaps = std::min(serde::integer_member(*stored, "gaps").value_or(0), INT64_MAX / 2);
   }
   return known;
@@ -71,6 +72,7 @@ connect::SourceOffset KnownTables::to_offset() const {
   Json offset = Json::object();
   if (complete) offset["complete"] = serde::dump_json(*complete);
   if (!missed.empty()) offset["missed"] = serde::dump_json(missed);
+  if (!stale.empty()) offset["stale"] = serde::dump_json(stale);
   if (gaps != 0) offset["gaps"] = gaps;
   return {partition, serde::dump_json(offset)};
 }
@@ -386,6 +388,7 @@ void Backfill::finish_table() {
   if (!is_whole(read)) return;
   if (known_.complete) known_.complete->insert(read.name.text());
   known_.missed.erase(read.name.text());
+  if (read.is_signalled) known_.stale.erase(read.name.text());
   known_.has_changed = true;
 }
 

@@ -16,6 +16,8 @@ struct KnownTables {
   std::string partition;
   std::optional<std::set<std::string>> complete{};  ///< nothing after Debezium, which keeps no such list
   std::set<std::string> missed{};
+  /// The tables whose topics may have rows that no longer exist. See Events::lost_rows().
+  std::set<std::string> stale{};
   /// How often a table was missed. A key that was stored with a lower count may lie after a gap.
   int64_t gaps = 0;
   bool has_changed = false;

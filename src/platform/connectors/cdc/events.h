@@ -94,6 +94,9 @@ class Events {
   /// Like missed(), for a table that was not captured under this name, as after a rename. It is read only if
   /// snapshot.mode and snapshot.include.collection.list say so.
   virtual Status joined(const TableName& table) = 0;
+  /// Rows may have left the table without a logged delete, so its topic may still have them. This is stored at once.
+  /// The status reports it until a signal has had the table read again. It starts no snapshot.
+  virtual Status lost_rows(const TableName& table) = 0;
 
   // For records of other kinds: schema changes and PostgreSQL's messages.
   virtual const std::string& prefix() const = 0;

@@ -14,6 +14,7 @@ class Recorder final : public Events {
     std::function<void(const TableName&)> on_created;
     std::function<Status(const TableName&)> on_missed;
     std::function<Status(const TableName&)> on_joined;
+    std::function<Status(const TableName&)> on_lost_rows;
   };
 
   /// `context` and `product` must outlive the result. Error: connect::wrong_setting().
@@ -51,6 +52,7 @@ class Recorder final : public Events {
   void created(const TableName& table) override { listener.on_created(table); }
   Status missed(const TableName& table) override { return listener.on_missed(table); }
   Status joined(const TableName& table) override { return listener.on_joined(table); }
+  Status lost_rows(const TableName& table) override { return listener.on_lost_rows(table); }
   const std::string& prefix() const override { return rules_.prefix(); }
   std::string topic(std::string_view last_part) const override { return rules_.topic({prefix(), last_part}); }
   std::string schema_name(std::string_view name) const override { return rules_.schema_name(name); }

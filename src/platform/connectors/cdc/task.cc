@@ -3,7 +3,10 @@
 // The position of the log is stored before the first row is read. A snapshot that is interrupted goes on at its last key
 // and sees the tables as they are then. The stream still starts at the stored position, so it repeats changes that
 // such rows already show, and ends with the right state. No delete is lost, as it would be with a new position.
+#include <fmt/ranges.h>
+
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "base/text.h"
 #include "platform/connectors/cdc/backfill.h"
@@ -32,6 +35,11 @@ class CaptureTask final : public connect::SourceTask {
     if (filled.code() != ErrorCode::offset_out_of_range || mode_ != "when_needed") return filled;
     context_.trace().warn("takes a new snapshot, which cannot show what was deleted meanwhile: {}",
                           filled.error().message);
+    if (known_.complete) known_.stale.insert(known_.complete->begin(), known_.complete->end());
+    known_.stale.insert(known_.missed.begin(), known_.missed.end());
+    KnownTables stored = KnownTables::load(context_, recorder_->prefix());
+    stored.stale = known_.stale;
+    TRY(context_.store({{stored.to_offset()}}));
     TRY(context_.store({{{partition_, ""}}}));
     return connect::unavailable(filled.error().message);
   }
@@ -66,7 +74,18 @@ class CaptureTask final : public connect::SourceTask {
         .on_joined =
             [this](const TableName& table) {
               return scope_.includes(table) ? note_missed(table) : Status();
-            }};
+            },
+        .on_lost_rows = [this](const TableName& table) { return note_lost_rows(table); }};
+  }
+
+  Status note_lost_rows(const TableName& table) {
+    constexpr size_t kStaleTablesMax = 5'000;  // they must fit into one record
+    context_.trace().warn("rows may have left {} without a record", table.text());
+    if (known_.stale.size() >= kStaleTablesMax || !known_.stale.insert(table.text()).second) return {};
+    known_.has_changed = true;
+    KnownTables stored = KnownTables::load(context_, recorder_->prefix());
+    stored.stale.insert(table.text());
+    return context_.store({{stored.to_offset()}});
   }
 
   Status note_missed(const TableName& table) {
@@ -140,7 +159,7 @@ class CaptureTask final : public connect::SourceTask {
       TRY_ASSIGN(reader, log_->open_reader());
     }
     if (!stored) {
-      known_ = {.partition = known_.partition, .complete = std::set<std::string>()};
+      known_ = {.partition = known_.partition, .complete = std::set<std::string>(), .stale = known_.stale};
       TRY(context_.store({{known_.to_offset()}}));
       TRY(log_->start_at_end(readers));
       TRY(context_.store({{{partition_, serde::dump_json(snapshot_offset())}}}));
@@ -237,7 +256,18 @@ class CaptureTask final : public connect::SourceTask {
       words +=
           ", but no table is captured: check table.include.list (SCHEMA.TABLE) and the user's right SELECT";
     const std::string besides = backfill_->activity();
-    return besides.empty() ? words : backfill_->blocks() ? besides : words + "; " + besides;
+    if (!besides.empty()) words = backfill_->blocks() ? besides : words + "; " + besides;
+    return known_.stale.empty() ? words : words + "; " + stale_warning();
+  }
+
+  std::string stale_warning() const {
+    constexpr size_t kNamedMax = 5;
+    const size_t count = known_.stale.size();
+    return fmt::format(
+        "rows may have gone from {}{} without a record, so a copy may still have them: empty the copy, "
+        "then send the signal execute-snapshot",
+        fmt::join(known_.stale | std::views::take(kNamedMax), ", "),
+        count > kNamedMax ? fmt::format(" and {} more tables", count - kNamedMax) : "");
   }
 
   connect::SourceContext& context_;
