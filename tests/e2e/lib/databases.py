@@ -229,6 +229,30 @@ class Postgres(Server):
             "options=--client_min_messages=error",
         ]
 
+    def back_up(self):
+        """Stops the server for a plain copy of its data directory, which has the replication slots, too."""
+        self.stop()
+        shutil.rmtree(self.home / "backup", ignore_errors=True)
+        subprocess.run(["cp", "-a", self.data, self.home / "backup"], check=True)
+        self.start()
+
+    @contextlib.contextmanager
+    def restored(self, promote=False):
+        """Goes back to the copy, on a new timeline if `promote`. Inside the block, no connector can reach the server."""
+        self.stop()
+        shutil.rmtree(self.data)
+        subprocess.run(["cp", "-a", self.home / "backup", self.data], check=True)
+        if promote:
+            (self.data / "standby.signal").touch()
+        port, self.port = self.port, free_ports(1)[0]
+        self.start()
+        if promote:
+            self.run("SELECT pg_promote()")
+        yield
+        self.stop()
+        self.port = port
+        self.start()
+
     def create_user(self):
         with Session(self.client_command(None)) as session:
             session.run(f"CREATE USER {USER} PASSWORD '{PASSWORD}'; CREATE DATABASE {NAME} OWNER {USER}")

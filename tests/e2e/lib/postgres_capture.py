@@ -57,6 +57,9 @@ class Capture:
     def failure(self):
         return self.node.worker.await_task(self.name, "FAILED")["trace"]
 
+    def activity(self):
+        return "".join(task.get("activity", "") for task in self.node.worker.tasks(self.name))
+
     def slot(self, expression):
         rows = self.rows(f"SELECT {expression} FROM pg_replication_slots WHERE NOT temporary")
         return rows[0][0] if rows else None

@@ -72,9 +72,7 @@ class CaptureTask final : public connect::SourceTask {
         .on_created = [this](const TableName& table) { note_complete(table); },
         .on_missed = [this](const TableName& table) { return note_missed(table); },
         .on_joined =
-            [this](const TableName& table) {
-              return scope_.includes(table) ? note_missed(table) : Status();
-            },
+            [this](const TableName& table) { return scope_.includes(table) ? note_missed(table) : Status(); },
         .on_lost_rows = [this](const TableName& table) { return note_lost_rows(table); }};
   }
 

@@ -164,7 +164,8 @@ class Postgres final : public ReplicationSession {
       row_[i].reset();
       if (pq_.getisnull(result_, 0, field) != 0) continue;
       row_[i].emplace(pq_.getvalue(result_, 0, field), static_cast<size_t>(pq_.getlength(result_, 0, field)));
-      if (columns_[i].type != SqlType::binary) continue;
+      // Version 13 declares the plain text of TIMELINE_HISTORY as bytea.
+      if (columns_[i].type != SqlType::binary || is_replication_) continue;
       const std::string_view hex = *row_[i];  // "\x00ff"
       const auto digit = [&](size_t at) { return (hex[at] & 15) + (hex[at] > '9' ? 9 : 0); };
       decoded_[i].clear();

@@ -33,6 +33,13 @@ def capture(worker_node, server):
         yield made
 
 
+@pytest.fixture
+def on_own_server(worker_node, server, folder):
+    """For a test that stops it: a process that a test starts ends with that test."""
+    with type(server)(folder) as own, Capture(worker_node, own) as capture:
+        yield capture
+
+
 def pytest_generate_tests(metafunc):
     """A test of a slow file runs in the group `cdc` on version 15, and in `cdc_servers` on version 18."""
     if metafunc.definition.path.name != "test_changes.py":

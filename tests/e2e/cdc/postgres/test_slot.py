@@ -12,13 +12,6 @@ from lib.postgres_capture import Capture
 TABLE = "CREATE TABLE t (id int PRIMARY KEY, body text)"
 
 
-@pytest.fixture
-def on_own_server(worker_node, server, folder):
-    """For a test that stops it: a process that a test starts ends with that test."""
-    with type(server)(folder) as own, Capture(worker_node, own) as capture:
-        yield capture
-
-
 def ids(capture, count=0):
     return [(op, row["id"]) for op, row in capture.changes("t", count)]
 

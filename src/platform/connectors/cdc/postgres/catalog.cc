@@ -61,27 +61,35 @@ Result<std::vector<std::string>> Catalog::row(const std::string& sql, size_t wid
 }
 
 Result<std::map<Oid, CatalogTable>> Catalog::tables() {
-  const std::string by_schema =
-      major_version_ < 15
-          ? ""
-          : "OR n.oid IN (SELECT pnnspid FROM pg_publication_namespace WHERE pnpubid = " + publication_ + ")";
+  const bool has_filters = major_version_ >= 15;
+  const std::string schemas =
+      has_filters ? "SELECT oid, pnnspid FROM pg_publication_namespace WHERE pnpubid = " + publication_
+                  : "SELECT 0::oid AS oid, 0::oid AS pnnspid";
   // Debezium never captures PostGIS's spatial_ref_sys.
-  TRY_ASSIGN(const Rows rows, session_->query(fmt::format(R"(
+  TRY_ASSIGN(
+      const Rows rows,
+      session_->query(fmt::format(R"(
       SELECT c.oid, nspname, relname, inhparent, relkind = 'p', relpersistence = 'p', relreplident,
         (SELECT i.relname FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = c.oid AND indisreplident),
         c.oid IN (SELECT indrelid FROM pg_index WHERE indisprimary AND indimmediate AND indisvalid),
         (SELECT string_agg(attgenerated::text, '') FROM pg_attrdef
            JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum WHERE adrelid = c.oid),
-        c.oid IN (SELECT prrelid FROM pg_publication_rel WHERE prpubid = {}) {}, pg_has_role(relowner, 'USAGE'),
+        least(m.oid, s.oid), pg_has_role(relowner, 'USAGE'),
         has_schema_privilege(n.oid, 'USAGE') AND has_any_column_privilege(c.oid, 'SELECT'),
         relrowsecurity AND row_security_active(c.oid), c.xmin,
-        h.xmin = (SELECT t.xmin FROM pg_type t WHERE t.oid = reltype)
+        h.xmin = (SELECT t.xmin FROM pg_type t WHERE t.oid = reltype), h.xmin, relfilenode <> c.oid,
+        CASE WHEN s.oid = least(m.oid, s.oid) THEN (SELECT d.xmin FROM pg_depend d WHERE classid = 'pg_class'::regclass
+          AND objid = c.oid AND refclassid = 'pg_namespace'::regclass LIMIT 1) END, {}
       FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
         LEFT JOIN pg_inherits h ON inhrelid = c.oid AND relispartition
+        LEFT JOIN pg_publication_rel m ON prrelid = c.oid AND prpubid = {}
+        LEFT JOIN ({}) s ON pnnspid = n.oid
       WHERE relkind IN ('r', 'p') AND nspname !~ '^pg_' AND nspname <> 'information_schema'
         AND relname <> 'spatial_ref_sys')",
-                                                          publication_, by_schema),
-                                              16));
+                                  has_filters ? "prqual IS NOT NULL AND s.oid IS NULL, prattrs IS NOT NULL"
+                                              : "false, false",
+                                  publication_, schemas),
+                      21));
   std::map<Oid, CatalogTable> listed;
   for (const auto& r : rows) {
     listed[unsigned_of(r[0])] = {.name = {.schema = r[1], .name = r[2]},
@@ -93,12 +101,18 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
                                  .has_primary_key = r[8] == "t",
                                  .has_stored_column = contains(r[9], 's'),
                                  .has_virtual_column = contains(r[9], 'v'),
-                                 .is_named = r[10] == "t",
+                                 .is_named = !r[10].empty(),
                                  .is_owned = r[11] == "t",
                                  .is_readable = r[12] == "t",
                                  .has_row_security = r[13] == "t",
                                  .altered_xid = unsigned_of(r[14]),
-                                 .is_partition_from_birth = r[15] == "t"};
+                                 .is_partition_from_birth = r[15] == "t",
+                                 .attached_xid = unsigned_of(r[16]),
+                                 .is_rewritten = r[17] == "t",
+                                 .member_row = unsigned_of(r[10]),
+                                 .moved_xid = unsigned_of(r[18]),
+                                 .has_row_filter = r[19] == "t",
+                                 .has_column_list = r[20] == "t"};
   }
   return listed;
 }
@@ -161,13 +175,16 @@ Result<std::vector<std::string>> Catalog::labels(Oid enumeration) {
 Result<std::optional<CatalogPublication>> Catalog::publication() {
   TRY_ASSIGN(const Rows rows,
              session_->query(fmt::format(R"(
-      SELECT puballtables, pubviaroot, {}, pubupdate OR pubdelete, pg_has_role(pubowner, 'USAGE')
+      SELECT puballtables, pubviaroot, {}, pubupdate OR pubdelete, pg_has_role(pubowner, 'USAGE'),
+        concat(CASE WHEN pubinsert THEN 'c' END, CASE WHEN pubupdate THEN 'u' END, CASE WHEN pubdelete THEN 'd' END,
+          CASE WHEN pubtruncate THEN 't' END), xmin
       FROM pg_publication WHERE oid = {})",
                                          major_version_ < 18 ? "false" : "pubgencols = 's'", publication_),
-                             5));
+                             7));
   if (rows.empty()) return std::optional<CatalogPublication>();
   const auto& r = rows.front();
-  return std::optional(CatalogPublication{r[0] == "t", r[1] == "t", r[2] == "t", r[3] == "t", r[4] == "t"});
+  return std::optional(CatalogPublication{r[0] == "t", r[1] == "t", r[2] == "t", r[3] == "t", r[4] == "t",
+                                          r[5], unsigned_of(r[6])});
 }
 
 Result<std::string> Catalog::row_filter(database::Connection& reader, Oid table) {
@@ -196,6 +213,11 @@ Result<Lsn> Catalog::end_of_log() {
                                  "pg_current_wal_flush_lsn() END",
                                  1));
   return parse_lsn(end[0]);
+}
+
+Result<bool> Catalog::is_standby() {
+  TRY_ASSIGN(const auto answer, row("SELECT pg_is_in_recovery()", 1));
+  return answer[0] == "t";
 }
 
 }  // namespace millrace::connectors::cdc::postgres

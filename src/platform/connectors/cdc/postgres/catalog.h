@@ -47,6 +47,13 @@ struct CatalogTable {
   bool has_row_security = false;
   uint32_t altered_xid = 0;  ///< has created it, or altered it last
   bool is_partition_from_birth = false;
+  uint32_t attached_xid = 0;  ///< has made it a partition
+  bool is_rewritten = false;  ///< it no longer has its first file
+  /// The row of the catalog that makes it `is_named`. Removing and adding the table gives another row.
+  Oid member_row = 0;
+  uint32_t moved_xid = 0;  ///< has put it into its schema, if only the schema is named
+  bool has_row_filter = false;
+  bool has_column_list = false;
 };
 
 struct CatalogPublication {
@@ -55,6 +62,8 @@ struct CatalogPublication {
   bool has_stored_columns = false;
   bool has_updates = true;  ///< or deletes, which need a replica identity
   bool is_owned = true;
+  std::string operations{};  ///< those that it publishes, as the letters of skipped.operations
+  uint32_t altered_xid = 0;  ///< has created it, or set its options last
 };
 
 struct CatalogSlot {
@@ -108,6 +117,7 @@ class Catalog {
   Result<std::optional<CatalogSlot>> slot(std::string_view name);
   /// How far the WAL can be decoded now.
   Result<Lsn> end_of_log();
+  Result<bool> is_standby();
 
  private:
   std::unique_ptr<database::Connection> session_;

@@ -77,6 +77,8 @@ Status check_server(const Settings& settings, Catalog& catalog, const Publicatio
   if (settings.streams)
     TRY(check_replication(settings, catalog,
                           is_first_start && !publication.exists() && settings.creates_publication, problems));
+  if (const Status published = publication.check_operations(); settings.streams && !published.ok())
+    problems.push_back(published.error().message);
   if (is_first_start && settings.streams)
     std::ranges::move(publication.obstacles(), std::back_inserter(problems));
   if (is_first_start && settings.reads_tables)

@@ -1,12 +1,13 @@
 // What the parts of one task share. It outlives them.
 #pragma once
 
-#include "platform/connectors/cdc/postgres/publication.h"
+#include "platform/connectors/cdc/postgres/followed_tables.h"
 
 namespace millrace::connectors::cdc::postgres {
 
 struct Environment {
-  Environment(Settings own_settings, Catalog own_catalog, Events& task_events, connect::Context& task_context)
+  Environment(Settings own_settings, Catalog own_catalog, Events& task_events,
+              connect::SourceContext& task_context)
       : settings(std::move(own_settings)),
         catalog(std::move(own_catalog)),
         events(task_events),
@@ -22,8 +23,9 @@ struct Environment {
   const Settings settings;
   Catalog catalog;
   Events& events;
-  connect::Context& context;
+  connect::SourceContext& context;
   Publication publication{settings, catalog, events};
+  FollowedTables followed{context, events, catalog, publication};
   std::set<std::string> warned;
 };
 

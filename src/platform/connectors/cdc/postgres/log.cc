@@ -27,17 +27,9 @@ Status import_snapshot(ChangeLog::Readers readers, std::string_view name) {
   return {};
 }
 
-Error changes_are_gone(std::string_view why) {
-  return Error(ErrorCode::offset_out_of_range,
-               fmt::format("{}, so the changes after the stored offset cannot be read. Stop the connector "
-                           "and delete its offsets "
-                           "for a new snapshot, or set snapshot.mode=when_needed",
-                           why));
-}
-
 class WriteAheadLog final : public ChangeLog {
  public:
-  WriteAheadLog(Settings settings, Catalog catalog, Events& events, connect::Context& context)
+  WriteAheadLog(Settings settings, Catalog catalog, Events& events, connect::SourceContext& context)
       : environment_(std::move(settings), std::move(catalog), events, context) {}
 
   ~WriteAheadLog() override {
@@ -70,11 +62,13 @@ class WriteAheadLog final : public ChangeLog {
       environment_.context.sleep(200);
       TRY(publication_.load());
     }
-    Position start{.unix_micros = environment_.context.wall_ms() * 1000};
+    TRY(environment_.followed.start_again());
+    TRY_ASSIGN(Position start, on_this_server({.unix_micros = environment_.context.wall_ms() * 1000}));
     TRY_ASSIGN(start.complete, starts_at_slot ? slot->confirmed : create_slot(slot.has_value(), readers));
     TRY_ASSIGN(const Visibility visibility, Visibility::of(catalog_.session()));
     start.xid = visibility.next_xid();
-    begin(start);
+    start.mark = {.lsn = start.complete};
+    begin(start, start.complete);
     return {};
   }
 
@@ -82,20 +76,21 @@ class WriteAheadLog final : public ChangeLog {
     TRY_ASSIGN(Position start, Position::of_offset(offset));
     TRY(publication_.load());
     if (!settings_.streams) {
-      begin(start);
+      begin(start, start.complete);
       return {};
     }
     TRY(check_server(settings_, catalog_, publication_, false));
+    TRY_ASSIGN(start, on_this_server(start));
     TRY_ASSIGN(const std::optional<CatalogSlot> slot, catalog_.slot(settings_.slot));
     TRY_ASSIGN(const Lsn end, catalog_.end_of_log());
     if (!slot) return changes_are_gone(fmt::format("slot {} does not exist", settings_.slot));
     if (slot->is_lost)
       return changes_are_gone(
           fmt::format("the server has invalidated slot {} (see max_slot_wal_keep_size)", settings_.slot));
-    if (start.complete > end)
+    if (const Lsn read = std::max(start.complete, start.mark.lsn + (start.mark.xid != 0 ? 1 : 0)); read > end)
       return changes_are_gone(
           fmt::format("the WAL ends at {}, before the offset {}; the server may have been restored",
-                      lsn_text(end), lsn_text(start.complete)));
+                      lsn_text(end), lsn_text(read)));
     TRY(check_publication());
     if (slot->confirmed > start.complete) {
       const std::string why = fmt::format("slot {} is at {}, after the offset {}", settings_.slot,
@@ -105,8 +100,10 @@ class WriteAheadLog final : public ChangeLog {
         return changes_are_gone(why + " (something else has read it)");
       environment_.context.trace().warn("{}, and the stream continues there", why);
       start.complete = slot->confirmed;
+      start.mark = {.lsn = start.complete};
     }
-    begin(start);
+    environment_.followed.resume(end);
+    begin(start, slot->confirmed);
     return stream_->stored(start.complete);
   }
 
@@ -138,6 +135,7 @@ class WriteAheadLog final : public ChangeLog {
   }
 
   Result<bool> begin_after_emitted(database::Connection& reader) override {
+    if (!stream_->has_reached(environment_.followed.settled())) return false;
     TRY(reader.execute(kBeginReading));
     TRY_ASSIGN(const Visibility visibility, Visibility::of(reader));
     if (stream_->is_visible_in(visibility)) return true;
@@ -150,11 +148,11 @@ class WriteAheadLog final : public ChangeLog {
     TRY_ASSIGN(mark_, catalog_.end_of_log());
     return {};
   }
-  bool has_reached_mark() const override { return stream_->position().complete >= mark_; }
   bool is_past_mark(const serde::Json& offset) const override {
     const Result<Position> position = Position::of_offset(offset);
     return position.ok() && position->complete >= mark_;
   }
+  bool has_reached_mark() const override { return stream_->has_reached(mark_); }
 
   std::string caveat() const override {
     if (obstacles_.size() < 2) return obstacles_.empty() ? "" : obstacles_.front();
@@ -179,10 +177,25 @@ class WriteAheadLog final : public ChangeLog {
   }
 
  private:
-  void begin(const Position& start) {
-    stream_.emplace(environment_, start);
+  void begin(const Position& start, Lsn confirmed) {
+    stream_.emplace(environment_, start, confirmed);
     start_xid_ = start.xid;
-    for (const auto& [oid, table] : publication_.tables()) seen_[oid] = table.name.text();
+  }
+
+  /// Checks the position's system identifier and timeline, and gives it those of the server.
+  Result<Position> on_this_server(const Position& stored) {
+    TRY_ASSIGN(const auto session,
+               database::ReplicationSession::connect_to(settings_.address, environment_.context));
+    TRY_ASSIGN(const ServerIdentity server, identify_server(*session));
+    database::Rows history;  // the file's name and its content
+    if (stored.server.timeline > 0 && server.timeline > stored.server.timeline) {
+      TRY_ASSIGN(history, session->query(fmt::format("TIMELINE_HISTORY {}", server.timeline), 2));
+    }
+    TRY_ASSIGN(Position moved, move_to_server(stored, server, history.empty() ? "" : history[0][1]));
+    // The stream from a standby continues on a new timeline without notice. Only the mark identifies its history.
+    TRY_ASSIGN(const bool is_standby, catalog_.is_standby());
+    if (is_standby) moved.server.timeline = 0;
+    return moved;
   }
 
   /// Version 18 streams on without a publication, and skips all changes.
@@ -205,7 +218,7 @@ class WriteAheadLog final : public ChangeLog {
     TRY_ASSIGN(const auto exported, catalog_.row("SELECT pg_export_snapshot()", 1));
     TRY_ASSIGN(const Lsn end, catalog_.end_of_log());
     TRY(import_snapshot(readers, exported[0]));
-    begin({.complete = end, .unix_micros = environment_.context.wall_ms() * 1000});
+    begin({.complete = end, .unix_micros = environment_.context.wall_ms() * 1000}, end);
     return catalog_.session().commit();
   }
 
@@ -234,22 +247,7 @@ class WriteAheadLog final : public ChangeLog {
 
   Status publish_new_tables() {
     TRY(check_publication());
-    std::map<Oid, std::string> seen;
-    std::set<std::string> given_up;  // by tables that were renamed
-    for (const auto& [oid, name] : seen_) {
-      const CatalogTable* table = publication_.find(oid);
-      if (table != nullptr && table->name.text() != name) given_up.insert(name);
-    }
-    for (const auto& [oid, table] : publication_.tables()) {
-      const std::string& name = seen[oid] = table.name.text();
-      const auto earlier = seen_.find(oid);
-      if (earlier == seen_.end() ? given_up.contains(name) : earlier->second != name) {
-        if (publication_.topic_table(oid) == oid) TRY(environment_.events.joined(table.name));
-      } else if (earlier == seen_.end() && !table.is_partitioned && table.is_logged &&
-                 publication_.topic_table(oid) == oid && publication_.is_published_from_birth(oid))
-        environment_.events.created(table.name);
-    }
-    seen_ = std::move(seen);
+    TRY(publication_.check_operations());
     // An old table that has joined the lists is read only if snapshot.mode says so. A new one always is: its rows are changes.
     std::map<Oid, bool> has_new_leaf;
     for (const Oid leaf : publication_.addable())
@@ -260,7 +258,11 @@ class WriteAheadLog final : public ChangeLog {
       TRY(is_new ? environment_.events.missed(name) : environment_.events.joined(name));
     }
     TRY(publication_.update(true));
+    TRY(environment_.followed.review());
     obstacles_ = publication_.obstacles();
+    std::ranges::move(publication_.restrictions(
+                          [&](const TableName& name) { return environment_.followed.has_followed(name); }),
+                      std::back_inserter(obstacles_));
     for (const auto& texts : {obstacles_, publication_.warnings()}) {
       for (const std::string& text : texts) environment_.warn_once(text);
     }
@@ -271,8 +273,7 @@ class WriteAheadLog final : public ChangeLog {
   const Settings& settings_ = environment_.settings;
   Catalog& catalog_ = environment_.catalog;
   Publication& publication_ = environment_.publication;
-  std::optional<Stream> stream_;     // from the start on
-  std::map<Oid, std::string> seen_;  // all tables of the database at the latest look
+  std::optional<Stream> stream_;  // from the start on
   std::vector<std::string> obstacles_;
   uint32_t start_xid_ = 0;
   Lsn mark_ = 0;

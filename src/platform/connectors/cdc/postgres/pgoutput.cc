@@ -92,7 +92,7 @@ void read_output(FieldReader& in, Message& message) {
   message.kind = static_cast<Message::Kind>(in.letter());
   switch (message.kind) {
     case begin:
-      in.bytes(8);  // the position of the commit
+      message.lsn = in.number<Lsn>();
       message.unix_micros = in.unix_micros();
       message.xid = in.number<uint32_t>();
       break;
@@ -152,7 +152,7 @@ Status decode_message(ByteView data, Message& message) {
   FieldReader in(data);
   const char frame = in.letter();
   message.kind = Message::Kind::keepalive;
-  message.lsn = in.number<Lsn>();
+  message.lsn = message.frame_lsn = in.number<Lsn>();
   in.bytes(frame == 'w' ? 16 : 8);  // the end of the WAL, and the server's clock
   if (frame == 'w')
     read_output(in, message);

@@ -62,7 +62,9 @@ struct Message {
   Kind kind = Kind::keepalive;
   /// Of a change: where its WAL record starts; the rows of one COPY share it. Of a commit or a logical message: where
   /// the record ends. Of a keepalive: how far the server has decoded. Of an origin: the commit on that server.
+  /// Of a begin: where the record of its commit starts.
   Lsn lsn = 0;
+  Lsn frame_lsn = 0;         ///< begin: where the transaction's first change is
   bool wants_reply = false;  ///< keepalive
   int64_t unix_micros = 0;   ///< begin, commit: the time of the commit
   uint32_t xid = 0;          ///< begin

@@ -5,7 +5,7 @@
 namespace millrace::connectors::cdc::postgres {
 namespace {
 
-/// The one member that Debezium does not have. It promises that all records of the event were stored with the offset,
+/// Debezium does not have this member. It promises that all records of the event were stored with the offset,
 /// and that the slot was never advanced beyond the offset.
 constexpr const char* kExact = "exact";
 
@@ -41,6 +41,13 @@ Result<Position> Position::of_offset(const serde::Json& offset) {
     if (event_kind == Message::Kind::update || event_kind == Message::Kind::remove)
       --position.partial->number;
   }
+  position.server = {serde::string_member(offset, "system_id").value_or(""), number("timeline")};
+  position.mark = {static_cast<Lsn>(number("mark_lsn")), static_cast<uint32_t>(number("mark_txId")),
+                   number("mark_usec")};
+  // A mark after the position is left over from before a user has moved the offset back.
+  if (position.mark.lsn == 0 ||
+      (position.mark.lsn >= position.complete && position.mark.xid != (position.partial ? position.xid : 0)))
+    position.mark = {.lsn = position.complete};
   return position;
 }
 
@@ -49,6 +56,10 @@ serde::Json Position::offset(bool in_snapshot) const {
   serde::Json json = {{"lsn", lsn}, {"ts_usec", unix_micros}};
   if (xid != 0) json["txId"] = xid;
   if (!is_debeziums) json[kExact] = true;
+  if (!server.system_id.empty()) json["system_id"] = server.system_id;
+  if (server.timeline != 0) json["timeline"] = server.timeline;
+  if (mark.lsn != 0) json["mark_lsn"] = mark.lsn;
+  if (mark.xid != 0) json.update({{"mark_txId", mark.xid}, {"mark_usec", mark.unix_micros}});
   if (in_snapshot) return json;
   json["lsn_proc"] = lsn;
   json["lsn_commit"] = complete;

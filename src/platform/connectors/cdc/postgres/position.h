@@ -6,6 +6,12 @@
 
 namespace millrace::connectors::cdc::postgres {
 
+/// The answer to IDENTIFY_SYSTEM.
+struct ServerIdentity {
+  std::string system_id{};  ///< empty if it is not known
+  int64_t timeline = 0;     ///< 0 if it is not known
+};
+
 struct Position {
   /// An event of a transaction. Their LSNs never decrease, and those with the same LSN are numbered from 1.
   struct Event {
@@ -13,6 +19,15 @@ struct Position {
     int64_t number = 0;
 
     auto operator<=>(const Event&) const = default;
+  };
+
+  /// The latest transaction that the stream has brought. Without an `xid`, there has been none since `lsn`.
+  struct Mark {
+    Lsn lsn = 0;  ///< where the record of its commit starts
+    uint32_t xid = 0;
+    int64_t unix_micros = 0;
+
+    bool operator==(const Mark&) const = default;
   };
 
   /// Error: invalid_config.
@@ -28,6 +43,9 @@ struct Position {
   int64_t unix_micros = 0;
   bool follows_commit = false;  ///< false at the start of the first snapshot
   bool is_debeziums = false;
+  // The history that the LSNs belong to (history.h). Debezium and our first release do not store it.
+  ServerIdentity server{};
+  Mark mark{};
 };
 
 }  // namespace millrace::connectors::cdc::postgres

@@ -1,5 +1,9 @@
 #include "platform/connectors/cdc/postgres/publication.h"
 
+#include <fmt/ranges.h>
+
+#include "base/contains.h"
+
 namespace millrace::connectors::cdc::postgres {
 namespace {
 
@@ -78,9 +82,84 @@ bool Publication::is_published(Oid table) const {
                           }));
 }
 
-bool Publication::is_published_from_birth(Oid table) const {
-  return publication_ && (publication_->has_all_tables || (tables_.at(table).is_partition_from_birth &&
-                                                           is_published(tables_.at(table).parent)));
+std::vector<Oid> Publication::path(Oid leaf) const {
+  std::vector<Oid> line = lineage(leaf);
+  const Oid topic = topic_table(leaf), member = oldest_member(leaf);
+  while (line.size() > 1 && line.back() != topic && line.back() != member) line.pop_back();
+  return line;
+}
+
+Oid Publication::oldest_member(Oid leaf) const {
+  Oid oldest = 0;
+  for (const Oid oid : lineage(leaf)) {
+    const CatalogTable& table = tables_.at(oid);
+    if (table.is_named && (oldest == 0 || table.member_row < tables_.at(oldest).member_row)) oldest = oid;
+  }
+  return oldest;
+}
+
+bool Publication::is_routed_from_birth(Oid leaf) const {
+  std::vector<Oid> attached = path(leaf);
+  attached.pop_back();
+  return (has_all_tables() || is_published(tables_.at(leaf).parent)) &&
+         std::ranges::all_of(attached, [&](Oid oid) { return tables_.at(oid).is_partition_from_birth; });
+}
+
+std::string Publication::route(Oid leaf) const {
+  if (!tables_.at(leaf).is_logged || !publication_) return "unlogged";
+  std::string text = std::to_string(publication_->altered_xid);
+  if (const CatalogTable* member = find(oldest_member(leaf)))
+    text += fmt::format("/{}.{}", member->member_row, member->moved_xid);
+  std::vector<Oid> attached = path(leaf);
+  attached.pop_back();
+  for (const Oid oid : attached) text += fmt::format("/{}", tables_.at(oid).attached_xid);
+  return text;
+}
+
+Status Publication::check_operations() const {
+  constexpr std::pair<char, std::string_view> kOperations[] = {
+      {'c', "insert"}, {'u', "update"}, {'d', "delete"}, {'t', "truncate"}};
+  if (!publication_) return {};
+  std::vector<std::string_view> withheld, needed;
+  std::vector<char> letters;
+  for (const auto& [letter, name] : kOperations) {
+    const bool is_sent = contains(publication_->operations, letter);
+    const bool is_skipped = contains(settings_.skipped_operations, letter);
+    if (!is_sent && !is_skipped) withheld.push_back(name);
+    if (is_sent || !is_skipped) needed.push_back(name);
+    if (!is_sent || is_skipped) letters.push_back(letter);
+  }
+  if (withheld.empty()) return {};
+  return Error(ErrorCode::invalid_config,
+               fmt::format("publication {} withholds these operations: {}. If that is intended, set "
+                           "skipped.operations={}. Otherwise run: ALTER PUBLICATION {} SET (publish = '{}');",
+                           settings_.publication, fmt::join(withheld, ", "), fmt::join(letters, ","),
+                           quoted_name(), fmt::join(needed, ", ")));
+}
+
+std::vector<std::string> Publication::restrictions(
+    const std::function<bool(const TableName&)>& was_followed) const {
+  std::vector<std::string> found;
+  for (const auto& [oid, table] : tables_) {
+    if (topic_table(oid) == 0) continue;
+    const std::string name = table.name.text();
+    if (table.has_row_filter)
+      found.push_back(
+          fmt::format("the publication has a row filter for {}, and withholds the other rows", name));
+    if (table.has_column_list)
+      found.push_back(
+          fmt::format("the publication has a column list for {}, and withholds the other columns", name));
+    if (!table.is_logged && !table.is_partitioned)
+      found.push_back(
+          fmt::format("table {} is unlogged, so only snapshots read it. Run: ALTER TABLE {} SET LOGGED;",
+                      name, quoted(oid)));
+    else if (!table.is_partitioned && !is_published(oid) && !settings_.adds_tables &&
+             (settings_.has_include_list || was_followed(tables_.at(topic_table(oid)).name)))
+      found.push_back(
+          fmt::format("table {} is not captured until you run: ALTER PUBLICATION {} ADD TABLE {};", name,
+                      quoted_name(), quoted(oid)));
+  }
+  return found;
 }
 
 std::set<Oid> Publication::streamed() const {
@@ -192,19 +271,11 @@ std::vector<std::string> Publication::warnings() const {
   std::vector<std::string> found;
   for (const auto& [oid, table] : tables_) {
     if (table.is_partitioned || topic_table(oid) == 0) continue;
-    if (!table.is_logged)
-      found.push_back(
-          fmt::format("table {} is unlogged, so only snapshots read it. Run: ALTER TABLE {} SET LOGGED;",
-                      table.name.text(), quoted(oid)));
-    else if (is_published(oid) && !has_usable_identity(oid))
+    if (table.is_logged && is_published(oid) && !has_usable_identity(oid))
       found.push_back(
           fmt::format("table {} is published and has no usable replica identity, so the server refuses its "
                       "UPDATEs and DELETEs",
                       table.name.text()));
-    else if (!is_published(oid) && !settings_.adds_tables && settings_.has_include_list)
-      found.push_back(
-          fmt::format("table {} is not captured until you run: ALTER PUBLICATION {} ADD TABLE {};",
-                      table.name.text(), quoted_name(), quoted(oid)));
   }
   return found;
 }

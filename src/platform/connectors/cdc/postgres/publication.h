@@ -31,6 +31,11 @@ class Publication {
 
   /// What keeps captured tables out of the stream, each with the statement that mends it.
   std::vector<std::string> obstacles() const;
+  /// Error: invalid_config, if the publication leaves out an operation that skipped.operations does not name.
+  Status check_operations() const;
+  /// For the status: the captured tables of which the stream has only some rows or columns, or none. Without
+  /// table.include.list, a table that a user's publication leaves out counts only if it `was_followed`.
+  std::vector<std::string> restrictions(const std::function<bool(const TableName&)>& was_followed) const;
   /// What is surprising about tables that are captured nevertheless.
   std::vector<std::string> warnings() const;
 
@@ -45,14 +50,23 @@ class Publication {
   /// The tables that hold the rows of `table`, which is the only one unless it is partitioned.
   std::vector<Oid> leaves(Oid table) const;
   bool is_published(Oid table) const;
-  /// For a table that is new. A partition of a published table may have had rows before it was attached.
-  bool is_published_from_birth(Oid table) const;
+  /// For a captured table that is new: whether the stream has brought its changes to its topic since the transaction that
+  /// created it. A partition may have had rows before it was attached.
+  bool is_routed_from_birth(Oid leaf) const;
+  /// Identifies the rows of the catalog that bring the changes of a captured table to its topic. If it is the same at two
+  /// times, the server has published all changes in between. Never empty, and without commas.
+  std::string route(Oid leaf) const;
+  bool has_all_tables() const { return publication_ && publication_->has_all_tables; }
   bool exists() const { return publication_.has_value(); }
   bool has_captured_partitioned_table() const;
 
  private:
   /// `table`, then its ancestors.
   std::vector<Oid> lineage(Oid table) const;
+  /// The table or ancestor that the publication has named for the longest time. 0 if it names none.
+  Oid oldest_member(Oid leaf) const;
+  /// The lineage, as far as it decides the table's topic or publishes the table.
+  std::vector<Oid> path(Oid leaf) const;
   /// The entry of replica.identity.autoset.values, if the table does not have that identity yet.
   const Settings::Identity* wanted_identity(Oid table) const;
   bool has_usable_identity(Oid table) const;

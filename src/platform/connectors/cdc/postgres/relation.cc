@@ -25,38 +25,43 @@ Status await_visible(Environment& environment, uint32_t xid) {
 }
 
 Result<std::unique_ptr<Relation>> Relation::make(Environment& environment, const RelationMessage& message,
-                                                 uint32_t xid) {
+                                                 const Position::Mark& transaction) {
   Publication& publication = environment.publication;
   TableName name{.schema = message.schema, .name = message.name};
-  const auto listed = [&] {
+  const auto is_listed = [&] {
     const CatalogTable* table = publication.find(message.oid);
-    return table != nullptr && table->name.schema == name.schema && table->name.name == name.name ? table
-                                                                                                  : nullptr;
+    return table != nullptr && table->name.schema == name.schema && table->name.name == name.name;
   };
-  // A table that is not captured may have been attached to one that is.
+  // A table that is not captured may have been attached to one that is, and a partition may have been detached.
   const bool is_foreign = publication.topic_table(message.oid) == 0 && !environment.events.captures(name);
-  if (is_foreign && !publication.has_captured_partitioned_table() && listed() != nullptr)
-    return std::unique_ptr<Relation>();
-  if (!publication.is_later_than(xid)) {
-    TRY(await_visible(environment, xid));
-    if (is_foreign || listed() == nullptr) TRY(publication.load());
+  const bool is_ignored = is_foreign && !publication.has_captured_partitioned_table() && is_listed();
+  if (!is_ignored && !publication.is_later_than(transaction.xid)) {
+    TRY(await_visible(environment, transaction.xid));
+    if (publication.topic_table(message.oid) != message.oid || !is_listed()) TRY(publication.load());
   }
 
-  std::unique_ptr<Relation> relation(new Relation(environment, message));
-  // A table that has been renamed or dropped since goes by the name that it had.
-  relation->topic_table_ = publication.topic_table(message.oid);
-  if (listed() == nullptr && (relation->topic_table_ == 0 || relation->topic_table_ == message.oid))
-    relation->topic_table_ = environment.events.captures(name) ? message.oid : 0;
-  if (relation->topic_table_ == 0) {
-    if (publication.find(message.oid) == nullptr && publication.has_captured_partitioned_table())
+  // A table that has been renamed or dropped since goes by the name that it had. One that had another name only for a
+  // while keeps its topic.
+  const CatalogTable* today = publication.find(message.oid);
+  Oid topic = publication.topic_table(message.oid);
+  if (topic != 0 &&
+      (topic != message.oid || environment.followed.is_behind(today->name, topic, transaction.lsn)))
+    name = publication.find(topic)->name;
+  else if (!is_listed())
+    topic = environment.events.captures(name) ? message.oid : 0;
+  TRY(environment.followed.note_route(message.oid, topic != 0 ? &name : nullptr, transaction.lsn));
+  if (topic == 0) {
+    if (today == nullptr && publication.has_captured_partitioned_table())
       environment.warn_once(
           fmt::format("skips the changes of the dropped table {}, which may have been a partition of a "
                       "captured table",
                       name.text()));
     return std::unique_ptr<Relation>();
   }
-  if (relation->topic_table_ != message.oid) name = publication.find(relation->topic_table_)->name;
-  relation->is_partitioned_ = listed() != nullptr && listed()->is_partitioned;
+
+  std::unique_ptr<Relation> relation(new Relation(environment, message));
+  relation->topic_table_ = topic;
+  relation->is_partitioned_ = today != nullptr && today->is_partitioned;
   TRY(relation->decoder_.prepare_stream(message, name, relation->topic_table_));
   for (const size_t i : relation->decoder_.table()->key_columns) {
     const RowDecoder::Column& column = relation->decoder_.columns()[i];

@@ -1,6 +1,7 @@
 // A table of the stream: makes the images of a change from pgoutput's tuples.
 #pragma once
 
+#include "platform/connectors/cdc/postgres/position.h"
 #include "platform/connectors/cdc/postgres/row_decoder.h"
 
 namespace millrace::connectors::cdc::postgres {
@@ -10,9 +11,9 @@ Status await_visible(Environment& environment, uint32_t xid);
 
 class Relation {
  public:
-  /// Null if the table is not captured. `xid` is the transaction in which the message has come.
+  /// Null if the table is not captured. `transaction` is the one that is about to change it.
   static Result<std::unique_ptr<Relation>> make(Environment& environment, const RelationMessage& message,
-                                                uint32_t xid);
+                                                const Position::Mark& transaction);
 
   /// Emits an insert, an update or a delete.
   Status emit(const Message& message, uint32_t xid, const Source& source, size_t bytes, bool is_replay);

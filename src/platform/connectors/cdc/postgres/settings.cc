@@ -107,6 +107,9 @@ Result<Settings> Settings::read(const service::Options& options, const connect::
                        : options.is_set("include.unknown.datatypes") ? Unknown::omitted
                                                                      : Unknown::text,
       .placeholder = options.text("unavailable.value.placeholder")};
+  for (const std::string& item : options.list("skipped.operations")) {
+    if (item.size() == 1) settings.skipped_operations += item;
+  }
   if (!is_plain_name(settings.slot))
     return wrong_setting("slot.name", "expected up to 63 lower-case letters, digits and underscores");
   if (settings.publication.empty() || settings.publication.size() > 63 ||

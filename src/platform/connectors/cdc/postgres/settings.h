@@ -27,6 +27,7 @@ struct Settings {
   std::string publication{};
   bool creates_publication = true;
   bool adds_tables = true;
+  std::string skipped_operations{};  ///< their letters
   bool via_partition_root = false;
   bool has_include_list = false;
   // By snapshot.mode. Without a stream there is neither a slot nor a publication.

@@ -35,10 +35,17 @@ std::vector<serde::Field> source_fields(const TypeModes& types) {
           {"origin_lsn", number}};
 }
 
-Stream::Stream(Environment& environment, Position start)
+Result<ServerIdentity> identify_server(database::ReplicationSession& session) {
+  TRY_ASSIGN(const database::Rows rows, session.query("IDENTIFY_SYSTEM", 2));
+  if (rows.empty()) return connect::unavailable("the server has not identified itself");
+  return ServerIdentity{rows[0][0], parse_integer(rows[0][1]).value_or(0)};
+}
+
+Stream::Stream(Environment& environment, const Position& start, Lsn confirmed)
     : environment_(environment),
       events_(environment.events),
       position_(start),
+      history_(start, confirmed),
       last_commit_(start.follows_commit ? start.complete : 0),
       content_form_(events_.types().binary()),
       message_topic_(events_.topic("message")) {
@@ -62,6 +69,10 @@ Stream::Stream(Environment& environment, Position start)
 Status Stream::connect() {
   const Settings& settings = environment_.settings;
   TRY_ASSIGN(auto session, database::ReplicationSession::connect_to(settings.address, environment_.context));
+  TRY_ASSIGN(const ServerIdentity server, identify_server(*session));
+  if (server.system_id != position_.server.system_id ||
+      (position_.server.timeline != 0 && server.timeline != position_.server.timeline))
+    return connect::unavailable("another server has answered at the database's address");
   TRY_ASSIGN(const database::Rows timeout,
              session->query("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'", 1));
   const int64_t timeout_ms = timeout.empty() ? 0 : parse_integer(timeout[0][0]).value_or(0);
@@ -69,20 +80,27 @@ Status Stream::connect() {
       timeout_ms > 0 ? std::min(settings.status_interval_ms, timeout_ms / 3) : settings.status_interval_ms);
   const Status started = session->start_stream(fmt::format(
       "START_REPLICATION SLOT \"{}\" LOGICAL {} (proto_version '1', publication_names '{}'{}{})",
-      settings.slot, lsn_text(position_.complete), session->quoted(settings.publication),
+      settings.slot, lsn_text(history_.start()), session->quoted(settings.publication),
       environment_.catalog.major_version() >= 14 ? ", messages 'true'" : "", settings.stream_parameters));
   if (database::has_sql_state(started,
                               "55006"))  // the server may not have noticed yet that an earlier task is gone
     return connect::unavailable(started.error().message + ". Each connector needs its own slot.name");
   TRY(started);
+  // The slot's former reader can have advanced it until now.
+  TRY_ASSIGN(const std::optional<CatalogSlot> slot, environment_.catalog.slot(settings.slot));
+  if (!slot || slot->confirmed > position_.complete)
+    return connect::unavailable(fmt::format("another reader has advanced slot {}", settings.slot));
+  history_ = HistoryCheck(position_, slot->confirmed);
   session_ = std::move(session);
   return {};
 }
 
 Status Stream::send_status(Lsn flushed) {
   status_due_ = Clock::now() + status_interval_;
-  return session_->send_message(
-      encode_status(position_.complete, flushed, environment_.context.wall_ms() * 1000));
+  const int64_t now_micros = environment_.context.wall_ms() * 1000;
+  // A slot that has advanced to the position would hide another history from the next start.
+  return session_->send_message(history_.has_passed() ? encode_status(position_.complete, flushed, now_micros)
+                                                      : encode_status(0, 0, now_micros));
 }
 
 Status Stream::keep_alive() {
@@ -130,6 +148,12 @@ Status Stream::read(int64_t wait_ms) {
 
 Status Stream::handle(size_t bytes) {
   using enum Message::Kind;
+  if (!history_.has_passed()) {
+    TRY_ASSIGN(const bool is_repeat, history_.is_repeat(message_));
+    if (history_.has_passed()) TRY(send_status(confirmed_));
+    if (is_repeat && message_.kind == relation) describe_table();  // the server does not send it again
+    if (is_repeat) return {};
+  }
   if (message_.kind == keepalive) {
     // The server has sent all transactions that end before this point. So the slot follows other tables' WAL, too.
     if (!transaction_) position_.complete = std::max(position_.complete, message_.lsn);
@@ -150,12 +174,9 @@ Status Stream::handle(size_t bytes) {
       transaction_->origin = message_.name;
       transaction_->origin_lsn = message_.lsn;
       return {};
-    case relation: {
-      TRY_ASSIGN(auto made, Relation::make(environment_, message_.relation, transaction_->xid));
-      if (auto earlier = std::exchange(relations_[message_.relation.oid], std::move(made)))
-        replaced_.push_back(std::move(earlier));
+    case relation:
+      describe_table();
       return {};
-    }
     case type:
       return {};  // the catalog says more
     case truncate:
@@ -172,14 +193,22 @@ Status Stream::handle(size_t bytes) {
   }
 }
 
+void Stream::describe_table() {
+  Described& described = relations_[message_.relation.oid];
+  described.message = message_.relation;
+  described.version.reset();
+}
+
 void Stream::begin() {
   if (position_.xid != message_.xid) position_.partial.reset();
-  transaction_ = {.xid = message_.xid, .replayed = position_.partial};
+  transaction_ = {.xid = message_.xid,
+                  .mark = {message_.lsn, message_.xid, message_.unix_micros},
+                  .replayed = position_.partial};
   position_.xid = message_.xid;
   position_.unix_micros = message_.unix_micros;
   if (recent_xids_.size() == kRecentXidsMax) recent_xids_.pop_front();
   recent_xids_.push_back(message_.xid);
-  events_.begin(events_.wants_transaction_ids() ? fmt::format("{}:{}", message_.xid, message_.lsn) : "",
+  events_.begin(events_.wants_transaction_ids() ? fmt::format("{}:{}", message_.xid, message_.frame_lsn) : "",
                 message_.unix_micros / 1000);
 }
 
@@ -187,6 +216,7 @@ void Stream::commit() {
   events_.set_replaying(false);
   events_.commit(events_.wants_transaction_ids() ? fmt::format("{}:{}", transaction_->xid, message_.lsn) : "",
                  message_.unix_micros / 1000);
+  position_.mark = transaction_->mark;
   transaction_.reset();
   position_.partial.reset();
   position_.is_debeziums = false;
@@ -201,6 +231,7 @@ bool Stream::count_event() {
   events_.set_replaying(is_replay);
   if (!is_replay) {
     position_.partial = latest;
+    position_.mark = transaction_->mark;
     position_.kind = message_.kind;
     position_.is_debeziums = false;
   }
@@ -211,7 +242,18 @@ Result<Relation*> Stream::relation_of(Oid table) {
   const auto found = relations_.find(table);
   // A new stream describes all tables again, also one that forget_dropped_tables() has removed too early.
   if (found == relations_.end()) return connect::unavailable(out_of_place(message_).message);
-  return found->second.get();
+  Described& described = found->second;
+  const uint64_t version = environment_.followed.version();
+  if (described.version == version) return described.relation.get();
+  // The server does not describe a partition again when the table above it is renamed.
+  const CatalogTable* today = environment_.publication.find(table);
+  if (!described.version || (today != nullptr && today->parent != 0)) {
+    TRY_ASSIGN(auto made, Relation::make(environment_, described.message, transaction_->mark));
+    if (auto earlier = std::exchange(described.relation, std::move(made)))
+      replaced_.push_back(std::move(earlier));
+  }
+  described.version = version;
+  return described.relation.get();
 }
 
 Status Stream::emit_truncations() {
@@ -226,8 +268,8 @@ Status Stream::emit_truncations() {
     if (table->topic_table() != oid && publication.find(table->topic_table()) != nullptr &&
         !std::ranges::all_of(publication.leaves(table->topic_table()),
                              [&](Oid leaf) { return truncated.contains(leaf); })) {
-      environment_.context.trace().warn("a partition of {} has been truncated, for which there is no record",
-                                        name.text());
+      // No record can say that only a partition is empty.
+      if (!contains(environment_.settings.skipped_operations, 't')) TRY(events_.lost_rows(name));
       continue;
     }
     TRY(events_.truncate(*table->decoder().table(), source_of(name, message_.lsn, transaction_->xid)));
@@ -293,7 +335,7 @@ bool Stream::is_visible_in(const Visibility& visibility) {
 void Stream::forget_dropped_tables() {
   for (auto entry = relations_.begin(); entry != relations_.end();) {
     const bool is_dropped = environment_.publication.find(entry->first) == nullptr;
-    if (is_dropped) replaced_.push_back(std::move(entry->second));
+    if (is_dropped) replaced_.push_back(std::move(entry->second.relation));
     entry = is_dropped ? relations_.erase(entry) : std::next(entry);
   }
 }

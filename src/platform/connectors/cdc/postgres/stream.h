@@ -5,7 +5,7 @@
 #include <deque>
 #include <unordered_map>
 
-#include "platform/connectors/cdc/postgres/position.h"
+#include "platform/connectors/cdc/postgres/history.h"
 #include "platform/connectors/cdc/postgres/relation.h"
 
 namespace millrace::connectors::cdc::postgres {
@@ -13,11 +13,13 @@ namespace millrace::connectors::cdc::postgres {
 /// The fields of `source` after `ts_ns`.
 std::vector<serde::Field> source_fields(const TypeModes& types);
 
+Result<ServerIdentity> identify_server(database::ReplicationSession& session);
+
 /// The functions are those of ChangeLog.
 class Stream {
  public:
-  /// Connects at the first read().
-  Stream(Environment& environment, Position start);
+  /// Connects at the first read(). `confirmed` is where the slot is.
+  Stream(Environment& environment, const Position& start, Lsn confirmed);
 
   Status read(int64_t wait_ms);
   Status keep_alive();
@@ -25,6 +27,8 @@ class Stream {
   Source snapshot_source(const TableName& table, bool is_incremental);
 
   const Position& position() const { return position_; }
+  /// Whether all before `lsn` has been emitted. False until the server has shown that it has the position's history.
+  bool has_reached(Lsn lsn) const { return history_.has_passed() && position_.complete >= lsn; }
   /// Whether `visibility` has all transactions that have been emitted.
   bool is_visible_in(const Visibility& visibility);
   /// Forgets tables that the publication's list no longer has. The stream must be later than that list.
@@ -35,6 +39,7 @@ class Stream {
 
   struct Transaction {
     uint32_t xid = 0;
+    Position::Mark mark{};
     Position::Event latest{};
     /// Up to here it was emitted before the task started.
     std::optional<Position::Event> replayed{};
@@ -42,9 +47,16 @@ class Stream {
     Lsn origin_lsn = 0;
   };
 
+  struct Described {
+    RelationMessage message;
+    std::unique_ptr<Relation> relation{};  ///< null if the table is not captured
+    std::optional<uint64_t> version{};     ///< of FollowedTables, when `relation` was made
+  };
+
   Status connect();
   Status send_status(Lsn flushed);
   Status handle(size_t bytes);
+  void describe_table();
   void begin();
   void commit();
   /// Advances the position over an event of the open transaction. True if it is one of the replay.
@@ -59,6 +71,7 @@ class Stream {
   Events& events_;
   std::unique_ptr<database::ReplicationSession> session_;
   Position position_;
+  HistoryCheck history_;
   Lsn last_commit_;  // for `source.sequence`; 0 if there was none
   Lsn confirmed_ = 0;
   Clock::duration status_interval_{};
@@ -67,7 +80,7 @@ class Stream {
   Message message_;
   std::optional<Transaction> transaction_;
   std::deque<uint32_t> recent_xids_;  // emitted, and not yet known to be visible
-  std::unordered_map<Oid, std::unique_ptr<Relation>> relations_;
+  std::unordered_map<Oid, Described> relations_;
   std::vector<std::unique_ptr<Relation>> replaced_;  // the records of the latest read() refer to them
   const Schema* message_key_schema_ = nullptr;
   const Schema* message_schema_ = nullptr;

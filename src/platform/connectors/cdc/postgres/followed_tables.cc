@@ -1,0 +1,194 @@
+#include "platform/connectors/cdc/postgres/followed_tables.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/text.h"
+
+namespace millrace::connectors::cdc::postgres {
+namespace {
+
+/// The `subject` in the partition of a table's offset.
+constexpr std::string_view kTableSubject = "table";
+
+}  // namespace
+
+connect::SourceOffset FollowedTables::to_offset(const std::string& name, const Followed* table) const {
+  const std::string partition =
+      serde::dump_json({{"server", events_.prefix()}, {"subject", kTableSubject}, {"table", name}});
+  if (table == nullptr) return {partition, ""};
+  std::string leaves;
+  for (const auto& [oid, route] : table->leaves)
+    leaves += fmt::format("{}{}:{}", leaves.empty() ? "" : ",", oid, route);
+  return {partition, serde::dump_json({{"oid", table->oid}, {"since", table->since}, {"leaves", leaves}})};
+}
+
+void FollowedTables::resume(Lsn end) {
+  for (const auto& [oid, table] : publication_.tables()) seen_.insert(oid);
+  for (const connect::SourceOffset& stored : context_.stored_offsets()) {
+    const Result<serde::Json> partition = serde::parse_json(stored.partition);
+    const Result<serde::Json> offset = serde::parse_json(stored.offset);
+    if (!partition.ok() || !offset.ok() || serde::string_member(*partition, "subject") != kTableSubject ||
+        serde::string_member(*partition, "server") != events_.prefix())
+      continue;
+    Followed& table = tables_[serde::string_member(*partition, "table").value_or("")];
+    table.oid = static_cast<Oid>(serde::integer_member(*offset, "oid").value_or(0));
+    table.since = std::min(static_cast<Lsn>(serde::integer_member(*offset, "since").value_or(0)), end);
+    settled_ = std::max(settled_, table.since);
+    const std::string leaves = serde::string_member(*offset, "leaves").value_or("");
+    for (std::string_view leaf : split_list(leaves)) {
+      const Oid oid = parse_integer<Oid>(take_until(leaf, ':')).value_or(0);
+      table.leaves[oid] = leaf;
+    }
+  }
+}
+
+Status FollowedTables::start_again() {
+  resume(0);
+  const std::map<std::string, Followed> earlier = std::exchange(tables_, {});
+  std::vector<connect::SourceOffset> changes;
+  for (const Oid oid : publication_.streamed()) {
+    const std::string name = publication_.find(oid)->name.text();
+    changes.push_back(to_offset(name, &(tables_[name] = describe(oid))));
+  }
+  for (const auto& [name, table] : earlier) {
+    if (!tables_.contains(name)) changes.push_back(to_offset(name, nullptr));
+  }
+  return changes.empty() ? Status() : context_.store(changes);
+}
+
+FollowedTables::Followed FollowedTables::describe(Oid table) const {
+  Followed described{.oid = table};
+  for (const Oid leaf : publication_.leaves(table)) described.leaves[leaf] = publication_.route(leaf);
+  return described;
+}
+
+Result<bool> FollowedTables::has_earlier_rows(Oid leaf, Oid topic) {
+  const CatalogTable& table = *publication_.find(leaf);
+  // SET LOGGED rewrites a table, and the log has none of the rows that it had by then.
+  const bool is_from_birth =
+      !table.is_rewritten && table.is_logged && publication_.is_routed_from_birth(leaf);
+  if (is_from_birth && leaf == topic && publication_.has_all_tables()) return false;
+  // One transaction can create, fill and attach a table. The catalog is then the same as after PARTITION OF.
+  const Result<database::Rows> rows = catalog_.session().query(
+      fmt::format("SELECT 1 FROM ONLY {} WHERE {} LIMIT 1", catalog_.session().quoted(table.name),
+                  is_from_birth ? fmt::format("xmin = '{}'", table.attached_xid) : "true"),
+      1);
+  if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
+  return !rows.ok() || !rows->empty();  // the user may have a right only on the parent
+}
+
+Status FollowedTables::report_created() {
+  std::set<Oid> seen;
+  for (const auto& [oid, table] : publication_.tables()) {
+    seen.insert(oid);
+    if (seen_.contains(oid) || table.is_partitioned || publication_.topic_table(oid) != oid ||
+        !publication_.is_routed_from_birth(oid))
+      continue;
+    const auto first = first_topics_.find(oid);
+    if (first != first_topics_.end() && first->second != table.name.text()) continue;
+    TRY_ASSIGN(const bool has_rows, has_earlier_rows(oid, oid));
+    if (has_rows)
+      TRY(events_.missed(table.name));
+    else
+      events_.created(table.name);
+  }
+  seen_ = std::move(seen);
+  first_topics_.clear();
+  return {};
+}
+
+Result<bool> FollowedTables::compare(const TableName& name, const Followed& earlier, const Followed& now) {
+  if (earlier.oid != now.oid) {
+    TRY(events_.lost_rows(name));
+    TRY(events_.joined(name));
+    return true;
+  }
+  bool has_lost_leaf = false, has_gap = false, has_new_rows = false;
+  for (const auto& [oid, route] : earlier.leaves) {
+    const auto found = now.leaves.find(oid);
+    has_lost_leaf |= found == now.leaves.end();
+    has_gap |= found != now.leaves.end() && found->second != route;
+  }
+  for (const auto& [oid, route] : now.leaves) {
+    if (has_gap || has_new_rows || earlier.leaves.contains(oid)) continue;
+    TRY_ASSIGN(has_new_rows, has_earlier_rows(oid, now.oid));
+  }
+  if (has_lost_leaf || has_gap) TRY(events_.lost_rows(name));
+  if (has_gap || has_new_rows) TRY(events_.missed(name));
+  return has_gap || has_new_rows;
+}
+
+Status FollowedTables::review() {
+  TRY(report_created());
+  TRY_ASSIGN(const Lsn end, catalog_.end_of_log());
+  std::set<Oid> topics = publication_.streamed();
+  for (const auto& [oid, table] : publication_.tables()) {
+    if (table.is_partitioned && has_followed(table.name) && publication_.leaves(oid).empty())
+      topics.insert(oid);
+  }
+  std::set<std::string> present;
+  std::vector<connect::SourceOffset> changes;
+  for (const Oid oid : topics) {
+    const TableName& name = publication_.find(oid)->name;
+    present.insert(name.text());
+    Followed now = describe(oid);
+    now.since = end;
+    if (const auto earlier = tables_.find(name.text()); earlier != tables_.end()) {
+      TRY_ASSIGN(const bool is_read_again, compare(name, earlier->second, now));
+      if (!is_read_again) now.since = earlier->second.since;
+      if (now == earlier->second) continue;
+    }
+    settled_ = std::max(settled_, now.since);
+    changes.push_back(to_offset(name.text(), &now));
+    tables_[name.text()] = std::move(now);
+  }
+  forget_vanished(present, changes);
+  if (changes.empty()) return {};
+  ++version_;
+  // Only now: the events have stored their consequences, so a crash at worst finds a difference twice.
+  return context_.store(changes);
+}
+
+void FollowedTables::forget_vanished(const std::set<std::string>& present,
+                                     std::vector<connect::SourceOffset>& changes) {
+  constexpr size_t kVanishedMax = 1'000;
+  if (tables_.size() <= present.size() + kVanishedMax) return;
+  std::multimap<Lsn, std::string> vanished;
+  for (const auto& [name, table] : tables_) {
+    if (!present.contains(name)) vanished.emplace(table.since, name);
+  }
+  for (; vanished.size() > kVanishedMax; vanished.erase(vanished.begin())) {
+    changes.push_back(to_offset(vanished.begin()->second, nullptr));
+    tables_.erase(vanished.begin()->second);
+  }
+}
+
+bool FollowedTables::is_behind(const TableName& name, Oid oid, Lsn commit) const {
+  const auto found = tables_.find(name.text());
+  return found != tables_.end() && found->second.oid == oid && found->second.since <= commit;
+}
+
+Status FollowedTables::note_route(Oid oid, const TableName* topic, Lsn commit) {
+  const std::string topic_name = topic != nullptr ? topic->text() : "";
+  if (!seen_.contains(oid) && first_topics_.emplace(oid, topic_name).first->second != topic_name)
+    seen_.insert(oid);  // so it does not count as created under its name
+  const CatalogTable* today = publication_.find(oid);
+  const Oid topic_today = publication_.topic_table(oid);
+  if (topic_today == oid && today->name.text() != topic_name) TRY(events_.joined(today->name));
+
+  // The catalog may be back in its old state at the next review, so the gap is written down now.
+  for (auto& [name, table] : tables_) {
+    const bool is_own = table.oid == oid || table.leaves.contains(oid);
+    const bool is_diverted = is_own && name != topic_name;
+    const bool is_intruder = !is_own && name == topic_name && topic_today != table.oid;
+    if (commit < table.since || (!is_diverted && !is_intruder)) continue;
+    bool has_changed = false;
+    for (auto& [leaf, route] : table.leaves) {
+      if (is_intruder || table.oid == oid || leaf == oid) has_changed |= !std::exchange(route, "").empty();
+    }
+    if (has_changed) TRY(context_.store({{to_offset(name, &table)}}));
+  }
+  return {};
+}
+
+}  // namespace millrace::connectors::cdc::postgres

@@ -1,0 +1,71 @@
+// Which table of the database is behind each topic, and whether the stream has had all of its changes.
+//
+// The log has no DDL. A migration can put another table under a captured name, attach a filled partition, or take a table
+// out of the publication for a while, also while the connector is stopped. Each of these leaves other oids or transaction
+// ids in the catalog. So they are stored, as one offset for each table, and compared with every reading of the catalog.
+#pragma once
+
+#include "platform/connectors/cdc/postgres/publication.h"
+
+namespace millrace::connectors::cdc::postgres {
+
+class FollowedTables {
+ public:
+  /// The arguments must outlive the object.
+  FollowedTables(connect::SourceContext& context, Events& events, Catalog& catalog,
+                 const Publication& publication)
+      : context_(context), events_(events), catalog_(catalog), publication_(publication) {}
+
+  // The start: one call of these two, when the publication is loaded.
+
+  /// For a new snapshot: takes the tables as the publication has them.
+  Status start_again();
+  /// `end` is the end of the log.
+  void resume(Lsn end);
+
+  /// Compares the tables with the publication's latest reading, and reports the differences to the events.
+  Status review();
+  /// Whether the table has been behind the name since before the transaction that commits at `commit`.
+  bool is_behind(const TableName& name, Oid oid, Lsn commit) const;
+  /// The stream sends the changes of `oid` to the topic of `topic` from this transaction on, or drops them if that is null.
+  Status note_route(Oid oid, const TableName* topic, Lsn commit);
+
+  /// A table must not be read before the stream is here: earlier changes may be those of the table that it has replaced.
+  Lsn settled() const { return settled_; }
+  /// Increases when review() finds a difference.
+  uint64_t version() const { return version_; }
+  bool has_followed(const TableName& name) const { return tables_.contains(name.text()); }
+
+ private:
+  struct Followed {
+    Oid oid = 0;
+    Lsn since = 0;  ///< the end of the log when the table was found, or last had to be read again
+    /// Publication::route() of each table that holds its rows. Empty if the stream has sent changes elsewhere.
+    std::map<Oid, std::string> leaves{};
+
+    bool operator==(const Followed&) const = default;
+  };
+
+  Followed describe(Oid table) const;
+  /// Reports the differences. True if the table has to be read again.
+  Result<bool> compare(const TableName& name, const Followed& earlier, const Followed& now);
+  /// Whether a table that is new can have rows that the stream does not bring to the topic of `topic`.
+  Result<bool> has_earlier_rows(Oid leaf, Oid topic);
+  Status report_created();
+  /// Adds the deletion of the oldest entries that are not `present`, if there are too many.
+  void forget_vanished(const std::set<std::string>& present, std::vector<connect::SourceOffset>& changes);
+  connect::SourceOffset to_offset(const std::string& name, const Followed* table) const;
+
+  connect::SourceContext& context_;
+  Events& events_;
+  Catalog& catalog_;
+  const Publication& publication_;
+  std::map<std::string, Followed>
+      tables_;          // by name; also those that have vanished, since the name may return
+  std::set<Oid> seen_;  // all tables of the database at the latest review
+  std::map<Oid, std::string> first_topics_;  // where the stream has sent the changes of newer tables
+  Lsn settled_ = 0;
+  uint64_t version_ = 0;
+};
+
+}  // namespace millrace::connectors::cdc::postgres

@@ -1,0 +1,141 @@
+"""A table is followed by its oid and by its place in the publication, also while the connector is stopped."""
+
+import pytest
+
+ALL_TABLES = "CREATE PUBLICATION dbz_publication FOR ALL TABLES"
+GONE = "rows may have gone from"
+PARTITIONED = """CREATE TABLE {t} (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);
+    CREATE TABLE {t}_low PARTITION OF {t} FOR VALUES FROM (0) TO (2);
+    CREATE TABLE {t}_high PARTITION OF {t} FOR VALUES FROM (2) TO (3)"""
+FILLED = "CREATE TABLE {t}_new (LIKE {t} INCLUDING ALL); INSERT INTO {t}_new VALUES (1, 'new'), (3, 'new')"
+EXTRA = "CREATE TABLE {t}_extra (LIKE {t} INCLUDING ALL); INSERT INTO {t}_extra VALUES (3, 'new')"
+ATTACH_EXTRA = "ALTER TABLE {t} ATTACH PARTITION {t}_extra FOR VALUES FROM (3) TO (4)"
+
+# Each table begins with the rows 1 and 2. The name of a case is that of its table. The list has the keys that stay in the topic
+# although their rows are gone; with None, the status must not warn.
+MIGRATIONS = {
+    "dropped": (f"{FILLED}; BEGIN; DROP TABLE {{t}}; ALTER TABLE {{t}}_new RENAME TO {{t}}; COMMIT", [2]),
+    "swapped": (f"{FILLED}; ALTER TABLE {{t}} RENAME TO {{t}}_old; ALTER TABLE {{t}}_new RENAME TO {{t}}", [2]),
+    "recreated": ("DROP TABLE {t}; CREATE TABLE {t} (id int PRIMARY KEY, v text); INSERT INTO {t} VALUES (1, 'new')", [2]),
+    "loaded": (
+        """BEGIN; DROP TABLE {t}; CREATE UNLOGGED TABLE {t} (id int PRIMARY KEY, v text); INSERT INTO {t} VALUES (1, 'new');
+        ALTER TABLE {t} SET LOGGED; COMMIT""",
+        [2],
+    ),
+    "away": (
+        """BEGIN; ALTER TABLE {t} RENAME TO {t}_away; UPDATE {t}_away SET v = 'new'; DELETE FROM {t}_away WHERE id = 2;
+        ALTER TABLE {t}_away RENAME TO {t}; COMMIT""",
+        None,
+    ),
+    "moved": (
+        "BEGIN; ALTER TABLE {t} SET SCHEMA admin; UPDATE admin.{t} SET v = 'new'; ALTER TABLE admin.{t} SET SCHEMA public; COMMIT",
+        None,
+    ),
+    "vacuumed": ("VACUUM FULL {t}; ALTER TABLE {t} ADD CHECK (id > 0); UPDATE {t} SET v = 'new'", None),
+    "p_attached": (f"{EXTRA}; {ATTACH_EXTRA}", None),
+    "p_attached_at_once": (f"BEGIN; {EXTRA}; {ATTACH_EXTRA}; COMMIT", None),
+    "p_detached": ("ALTER TABLE {t} DETACH PARTITION {t}_high; UPDATE {t}_high SET id = 1", [2]),
+    "p_dropped": ("DROP TABLE {t}_high", [2]),
+    "p_reattached": (
+        """BEGIN; ALTER TABLE {t} DETACH PARTITION {t}_high; UPDATE {t}_high SET v = 'new';
+        ALTER TABLE {t} ATTACH PARTITION {t}_high FOR VALUES FROM (2) TO (3); COMMIT""",
+        [],
+    ),
+}
+
+
+def rows_of(capture, table):
+    return {int(key): value for key, value in capture.rows(f"SELECT id, v FROM {table}")}
+
+
+def copy_of(capture, table):
+    return {row["id"]: row["v"] for row in capture.copy(table)}
+
+
+def stale_tables(capture):
+    return "".join(entry["offset"].get("stale", "") for entry in capture.node.worker.offsets(capture.name))
+
+
+def create(capture, table):
+    definition = PARTITIONED if table.startswith("p_") else "CREATE TABLE {t} (id int PRIMARY KEY, v text)"
+    capture.run(f"{definition}; INSERT INTO {{t}} VALUES (1, 'old'), (2, 'old')".format(t=table))
+
+
+@pytest.mark.parametrize("is_stopped", [False, True], ids=["running", "stopped"])
+@pytest.mark.parametrize("publication", ["SELECT 1", ALL_TABLES], ids=["own", "all_tables"])
+def test_migrations_that_bring_or_remove_rows(capture, publication, is_stopped):
+    for table in MIGRATIONS:
+        create(capture, table)
+    capture.run(publication)
+    capture.start({"table.include.list": ",".join(f"public.{table}" for table in MIGRATIONS)})
+    capture.catch_up()
+    if is_stopped:
+        capture.stop()
+    for table, (statements, _) in MIGRATIONS.items():
+        capture.run(statements.format(t=table))
+    capture.resume()
+    for table, (_, left) in MIGRATIONS.items():
+        expected = rows_of(capture, table) | dict.fromkeys(left or [], "old")
+        capture.wait(lambda table=table, expected=expected: copy_of(capture, table) == expected)
+    warned = {table for table, (_, left) in MIGRATIONS.items() if left is not None}
+    capture.wait(lambda: {table for table in MIGRATIONS if f'"public.{table}"' in stale_tables(capture)} == warned)
+    capture.node.worker.await_task(capture.name, says=GONE)
+
+
+@pytest.mark.parametrize(
+    ("members", "hide", "show"),
+    [
+        ("TABLE t", "ALTER PUBLICATION mine DROP TABLE t", "ALTER PUBLICATION mine ADD TABLE t"),
+        ("TABLE t", "ALTER PUBLICATION mine SET TABLE signals, t WHERE (id > 5)", "ALTER PUBLICATION mine SET TABLE signals, t"),
+        ("TABLE t", "ALTER PUBLICATION mine SET (publish = '')", "ALTER PUBLICATION mine SET (publish = 'insert,update,delete')"),
+        ("TABLES IN SCHEMA public", "ALTER TABLE t SET SCHEMA admin", "ALTER TABLE t SET SCHEMA public"),
+    ],
+    ids=["dropped", "filtered", "operations", "schema"],
+)
+def test_a_gap_in_the_publication_is_read_again(capture, members, hide, show):
+    create(capture, "t")
+    capture.run(f"CREATE PUBLICATION mine FOR {members}; CREATE TABLE signals (id text PRIMARY KEY, type text, data text)")
+    capture.run("ALTER PUBLICATION mine ADD TABLE signals")
+    settings = {"publication.name": "mine", "publication.autocreate.mode": "disabled", "snapshot.mode": "no_data"}
+    capture.start(settings | {"signal.data.collection": "public.signals"})
+    capture.stop()
+    capture.run(f"BEGIN; SET LOCAL search_path = public, admin; {hide}; UPDATE t SET v = 'new'; {show}; COMMIT")
+    capture.resume()
+    capture.wait(lambda: copy_of(capture, "t") == {1: "new", 2: "new"})
+    capture.stop()
+    capture.resume()
+    capture.node.worker.await_task(capture.name, says=GONE)
+    capture.run("""INSERT INTO signals VALUES ('1', 'execute-snapshot', '{"data-collections": [".*"]}')""")
+    capture.wait(lambda: capture.activity() == "streaming changes")
+
+
+def test_a_publication_that_withholds_operations_is_refused(capture):
+    create(capture, "t")
+    capture.run("CREATE PUBLICATION dbz_publication FOR TABLE t WITH (publish = 'insert')")
+    message = capture.node.worker.refusal(capture.config())
+    assert "withholds these operations: update, delete." in message and "skipped.operations=u,d,t" in message
+    capture.start({"skipped.operations": "u,d,t"})
+    capture.run("ALTER PUBLICATION dbz_publication SET (publish = 'update'); INSERT INTO t VALUES (3, 'new')")
+    capture.run(capture.failure().partition("run: ")[2].partition(";")[0])
+    capture.node.worker.expect((204,), "POST", f"/connectors/{capture.name}/tasks/0/restart")
+    capture.node.worker.await_task(capture.name)
+    capture.wait(lambda: copy_of(capture, "t") == rows_of(capture, "t"))
+
+
+@pytest.mark.parametrize(
+    ("change", "says"),
+    [
+        ("SET TABLE t WHERE (id < 5)", "row filter for public.t"),
+        ("SET TABLE t (id)", "column list for public.t"),
+        ("DROP TABLE t", "public.t is not captured until you run"),
+    ],
+    ids=["rows", "columns", "table"],
+)
+def test_the_status_says_what_the_publication_withholds(capture, change, says):
+    create(capture, "t")
+    capture.run("CREATE PUBLICATION dbz_publication FOR TABLE t")
+    capture.start({"publication.autocreate.mode": "disabled"})
+    capture.stop()
+    capture.run(f"ALTER PUBLICATION dbz_publication {change}")
+    capture.resume()
+    capture.node.worker.await_task(capture.name, says=says)
