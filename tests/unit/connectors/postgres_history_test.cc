@@ -46,7 +46,8 @@ TEST_CASE("postgres history: the stream must repeat the marked transaction, and 
 
 TEST_CASE("postgres history: a transaction that was emitted in part must come first") {
   using enum Message::Kind;
-  const Position position{.complete = 500, .partial = {{450, 1}}, .xid = 7, .mark = {600, 7, 1000}};
+  const Position position{
+      .complete = 500, .partial = {{450, 1}}, .kind = insert, .xid = 7, .mark = {600, 7, 1000}};
   const HistoryCheck check(*Position::of_offset(position.offset(false)), 500);
   CHECK(check.start() == 500);
   CHECK(verdicts(check, {wal_message(begin, 600, 7, 1000)}) == "e!");

@@ -32,6 +32,11 @@ MIGRATIONS = {
         None,
     ),
     "vacuumed": ("VACUUM FULL {t}; ALTER TABLE {t} ADD CHECK (id > 0); UPDATE {t} SET v = 'new'", None),
+    "p_unlogged": (
+        "BEGIN; ALTER TABLE {t}_high SET UNLOGGED; UPDATE {t}_high SET v = 'new'; ALTER TABLE {t}_high SET LOGGED; COMMIT",
+        [],
+    ),
+    "p_vacuumed": ("VACUUM FULL {t}", None),
     "p_attached": (f"{EXTRA}; {ATTACH_EXTRA}", None),
     "p_attached_at_once": (f"BEGIN; {EXTRA}; {ATTACH_EXTRA}; COMMIT", None),
     "p_detached": ("ALTER TABLE {t} DETACH PARTITION {t}_high; UPDATE {t}_high SET id = 1", [2]),

@@ -77,7 +77,7 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
         least(m.oid, s.oid), pg_has_role(relowner, 'USAGE'),
         has_schema_privilege(n.oid, 'USAGE') AND has_any_column_privilege(c.oid, 'SELECT'),
         relrowsecurity AND row_security_active(c.oid), c.xmin,
-        h.xmin = (SELECT t.xmin FROM pg_type t WHERE t.oid = reltype), h.xmin, relfilenode <> c.oid,
+        h.xmin = (SELECT t.xmin FROM pg_type t WHERE t.oid = reltype), h.xmin, relfilenode,
         CASE WHEN s.oid = least(m.oid, s.oid) THEN (SELECT d.xmin FROM pg_depend d WHERE classid = 'pg_class'::regclass
           AND objid = c.oid AND refclassid = 'pg_namespace'::regclass LIMIT 1) END, {}
       FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -108,7 +108,7 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
                                  .altered_xid = unsigned_of(r[14]),
                                  .is_partition_from_birth = r[15] == "t",
                                  .attached_xid = unsigned_of(r[16]),
-                                 .is_rewritten = r[17] == "t",
+                                 .file = unsigned_of(r[17]),
                                  .member_row = unsigned_of(r[10]),
                                  .moved_xid = unsigned_of(r[18]),
                                  .has_row_filter = r[19] == "t",

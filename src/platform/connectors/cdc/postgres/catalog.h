@@ -48,7 +48,7 @@ struct CatalogTable {
   uint32_t altered_xid = 0;  ///< has created it, or altered it last
   bool is_partition_from_birth = false;
   uint32_t attached_xid = 0;  ///< has made it a partition
-  bool is_rewritten = false;  ///< it no longer has its first file
+  Oid file = 0;               ///< pg_class.relfilenode: the oid, until the table is truncated or rewritten
   /// The row of the catalog that makes it `is_named`. Removing and adding the table gives another row.
   Oid member_row = 0;
   uint32_t moved_xid = 0;  ///< has put it into its schema, if only the schema is named

@@ -17,8 +17,8 @@ connect::SourceOffset FollowedTables::to_offset(const std::string& name, const F
       serde::dump_json({{"server", events_.prefix()}, {"subject", kTableSubject}, {"table", name}});
   if (table == nullptr) return {partition, ""};
   std::string leaves;
-  for (const auto& [oid, route] : table->leaves)
-    leaves += fmt::format("{}{}:{}", leaves.empty() ? "" : ",", oid, route);
+  for (const auto& [oid, leaf] : table->leaves)
+    leaves += fmt::format("{}{}:{}:{}", leaves.empty() ? "" : ",", oid, leaf.file, leaf.route);
   return {partition, serde::dump_json({{"oid", table->oid}, {"since", table->since}, {"leaves", leaves}})};
 }
 
@@ -37,7 +37,8 @@ void FollowedTables::resume(Lsn end) {
     const std::string leaves = serde::string_member(*offset, "leaves").value_or("");
     for (std::string_view leaf : split_list(leaves)) {
       const Oid oid = parse_integer<Oid>(take_until(leaf, ':')).value_or(0);
-      table.leaves[oid] = leaf;
+      const Oid file = parse_integer<Oid>(take_until(leaf, ':')).value_or(0);
+      table.leaves[oid] = {std::string(leaf), file};
     }
   }
 }
@@ -58,23 +59,35 @@ Status FollowedTables::start_again() {
 
 FollowedTables::Followed FollowedTables::describe(Oid table) const {
   Followed described{.oid = table};
-  for (const Oid leaf : publication_.leaves(table)) described.leaves[leaf] = publication_.route(leaf);
+  for (const Oid leaf : publication_.leaves(table))
+    described.leaves[leaf] = {publication_.route(leaf), publication_.find(leaf)->file};
   return described;
 }
 
 Result<bool> FollowedTables::has_earlier_rows(Oid leaf, Oid topic) {
   const CatalogTable& table = *publication_.find(leaf);
   // SET LOGGED rewrites a table, and the log has none of the rows that it had by then.
-  const bool is_from_birth =
-      !table.is_rewritten && table.is_logged && publication_.is_routed_from_birth(leaf);
+  const bool is_from_birth = table.file == leaf && table.is_logged && publication_.is_routed_from_birth(leaf);
   if (is_from_birth && leaf == topic && publication_.has_all_tables()) return false;
   // One transaction can create, fill and attach a table. The catalog is then the same as after PARTITION OF.
-  const Result<database::Rows> rows = catalog_.session().query(
-      fmt::format("SELECT 1 FROM ONLY {} WHERE {} LIMIT 1", catalog_.session().quoted(table.name),
-                  is_from_birth ? fmt::format("xmin = '{}'", table.attached_xid) : "true"),
-      1);
+  return finds_row(fmt::format("SELECT 1 FROM ONLY {} WHERE {}", catalog_.session().quoted(table.name),
+                               is_from_birth ? fmt::format("xmin = '{}'", table.attached_xid) : "true"));
+}
+
+Result<bool> FollowedTables::may_have_been_unlogged(Oid leaf) {
+  const CatalogTable& table = *publication_.find(leaf);
+  if (table.is_named && table.moved_xid == 0) return false;  // the server rejects SET UNLOGGED for it
+  // SET LOGGED writes all rows and indexes again, under its own transaction id. VACUUM FULL keeps the ids of the rows.
+  return finds_row(fmt::format(R"(
+      SELECT 1 FROM (SELECT xmin AS writer FROM ONLY {0} LIMIT 10000) first_rows JOIN pg_class c ON c.xmin = writer
+      WHERE c.oid = {1} OR c.oid IN (SELECT indexrelid FROM pg_index WHERE indrelid = {1}))",
+                               catalog_.session().quoted(table.name), leaf));
+}
+
+Result<bool> FollowedTables::finds_row(const std::string& query) {
+  const Result<database::Rows> rows = catalog_.session().query(query + " LIMIT 1", 1);
   if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
-  return !rows.ok() || !rows->empty();  // the user may have a right only on the parent
+  return !rows.ok() || !rows->empty();
 }
 
 Status FollowedTables::report_created() {
@@ -104,12 +117,13 @@ Result<bool> FollowedTables::compare(const TableName& name, const Followed& earl
     return true;
   }
   bool has_lost_leaf = false, has_gap = false, has_new_rows = false;
-  for (const auto& [oid, route] : earlier.leaves) {
+  for (const auto& [oid, leaf] : earlier.leaves) {
     const auto found = now.leaves.find(oid);
     has_lost_leaf |= found == now.leaves.end();
-    has_gap |= found != now.leaves.end() && found->second != route;
+    if (has_gap || found == now.leaves.end() || found->second == leaf) continue;
+    TRY_ASSIGN(has_gap, found->second.route != leaf.route ? Result<bool>(true) : may_have_been_unlogged(oid));
   }
-  for (const auto& [oid, route] : now.leaves) {
+  for (const auto& [oid, leaf] : now.leaves) {
     if (has_gap || has_new_rows || earlier.leaves.contains(oid)) continue;
     TRY_ASSIGN(has_new_rows, has_earlier_rows(oid, now.oid));
   }
@@ -183,8 +197,9 @@ Status FollowedTables::note_route(Oid oid, const TableName* topic, Lsn commit) {
     const bool is_intruder = !is_own && name == topic_name && topic_today != table.oid;
     if (commit < table.since || (!is_diverted && !is_intruder)) continue;
     bool has_changed = false;
-    for (auto& [leaf, route] : table.leaves) {
-      if (is_intruder || table.oid == oid || leaf == oid) has_changed |= !std::exchange(route, "").empty();
+    for (auto& [leaf_oid, leaf] : table.leaves) {
+      if (is_intruder || table.oid == oid || leaf_oid == oid)
+        has_changed |= !std::exchange(leaf.route, "").empty();
     }
     if (has_changed) TRY(context_.store({{to_offset(name, &table)}}));
   }

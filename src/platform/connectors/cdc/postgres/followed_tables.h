@@ -37,11 +37,16 @@ class FollowedTables {
   bool has_followed(const TableName& name) const { return tables_.contains(name.text()); }
 
  private:
+  struct Leaf {
+    std::string route{};  ///< Publication::route(); empty if the stream has sent changes elsewhere
+    Oid file = 0;
+
+    bool operator==(const Leaf&) const = default;
+  };
   struct Followed {
     Oid oid = 0;
     Lsn since = 0;  ///< the end of the log when the table was found, or last had to be read again
-    /// Publication::route() of each table that holds its rows. Empty if the stream has sent changes elsewhere.
-    std::map<Oid, std::string> leaves{};
+    std::map<Oid, Leaf> leaves{};  ///< the tables that hold its rows
 
     bool operator==(const Followed&) const = default;
   };
@@ -51,6 +56,10 @@ class FollowedTables {
   Result<bool> compare(const TableName& name, const Followed& earlier, const Followed& now);
   /// Whether a table that is new can have rows that the stream does not bring to the topic of `topic`.
   Result<bool> has_earlier_rows(Oid leaf, Oid topic);
+  /// For a table that has another file: whether it can have been unlogged in between.
+  Result<bool> may_have_been_unlogged(Oid leaf);
+  /// Also true if the user may not read the table, as with a right only on its parent.
+  Result<bool> finds_row(const std::string& query);
   Status report_created();
   /// Adds the deletion of the oldest entries that are not `present`, if there are too many.
   void forget_vanished(const std::set<std::string>& present, std::vector<connect::SourceOffset>& changes);
