@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
+#include <asio/posix/stream_descriptor.hpp>
 #include <asio/post.hpp>
 #include <chrono>
 
@@ -36,7 +37,11 @@ struct LoopThread::Work {
 LoopThread::LoopThread(LoopOptions options)
     : options_(std::move(options)),
       context_(std::make_unique<asio::io_context>(1)),
-      work_(std::make_unique<Work>(Work{asio::make_work_guard(*context_)})) {}
+      work_(std::make_unique<Work>(Work{asio::make_work_guard(*context_)})) {
+  // Asio opens its own descriptors for the first socket, and throws if it gets none. On the loop's thread, nothing could
+  // catch that.
+  const asio::posix::stream_descriptor first_socket(*context_);
+}
 
 LoopThread::~LoopThread() {
   stop();
@@ -45,11 +50,16 @@ LoopThread::~LoopThread() {
 void LoopThread::start() {
   ASSERT(!thread_.joinable() && !closed_);
   running_.store(true, std::memory_order_release);
-  thread_ = std::thread([this] {
-    home_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-    (void)::pthread_setname_np(::pthread_self(), options_.name.substr(0, 15).c_str());
-    run();
-  });
+  try {
+    thread_ = std::thread([this] {
+      home_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+      (void)::pthread_setname_np(::pthread_self(), options_.name.substr(0, 15).c_str());
+      run();
+    });
+  } catch (const std::system_error&) {
+    running_.store(false, std::memory_order_release);
+    throw;
+  }
 }
 
 void LoopThread::stop() {

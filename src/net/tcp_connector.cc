@@ -55,13 +55,17 @@ void Connector::start() {
     try_next();
     return;
   }
-  resolver_.async_resolve(endpoint_.host, std::to_string(endpoint_.port),
-                          asio::ip::resolver_base::numeric_service,
-                          [self = shared_from_this()](const asio::error_code& failed,
-                                                      const asio::ip::tcp::resolver::results_type& found) {
-                            self->loop_.woken();
-                            self->resolved(failed, found);
-                          });
+  try {
+    resolver_.async_resolve(endpoint_.host, std::to_string(endpoint_.port),
+                            asio::ip::resolver_base::numeric_service,
+                            [self = shared_from_this()](const asio::error_code& failed,
+                                                        const asio::ip::tcp::resolver::results_type& found) {
+                              self->loop_.woken();
+                              self->resolved(failed, found);
+                            });
+  } catch (const std::system_error& refused) {  // the loop's first lookup starts a thread
+    failed(Error(ErrorCode::closed, what() + ": no thread can look up the name: " + refused.what()));
+  }
 }
 
 void Connector::resolved(const asio::error_code& failed, const asio::ip::tcp::resolver::results_type& found) {

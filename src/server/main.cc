@@ -250,10 +250,29 @@ struct NoCommands final : millrace::cli::Commands {
   int run() override { return 0; }
 };
 
+// A process that cannot get its first threads or descriptors ends with the remedy instead of a core dump. The stack is
+// not unwound, because a node that has started only in part cannot be stopped.
+[[noreturn]] void explain_shortage() {
+  try {
+    if (std::current_exception()) throw;
+  } catch (const std::system_error& refused) {
+    const int number = refused.code().value();
+    if (number == EMFILE || number == ENFILE || number == EAGAIN) {
+      fmt::print(stderr, "millrace: {}; raise the limit of {}\n", refused.what(),
+                 number == EAGAIN ? "threads" : "open files");
+      std::_Exit(1);
+    }
+  } catch (...) {  // NOLINT(bugprone-empty-catch): the usual handler describes it
+  }
+  __gnu_cxx::__verbose_terminate_handler();
+  std::abort();
+}
+
 }  // namespace
 
 // NOLINTNEXTLINE(bugprone-exception-escape): CLI11 throws here only for a wrong table of options
 int main(int argc, char** argv) {
+  std::set_terminate(explain_shortage);
   CLI::App app{"Millrace: a log platform that speaks Kafka's protocol", "millrace"};
   app.set_version_flag("--version", std::string(millrace::kVersion));
   app.require_subcommand(1);

@@ -215,7 +215,7 @@ void ServerCall::offload(Handler handler) {
   const bool queued = front_.runtime().handlers([this, self = shared_from_this(), run = std::move(handler)] {
     if (!closed_) guarded([&] { respond(run(request_)); });
   });
-  if (!queued) refuse(503, "More than request.queue.capacity requests are waiting");
+  if (!queued) refuse(503, "More than request.queue.capacity requests are waiting, or no thread can start");
 }
 
 void ServerCall::post(std::function<void()> f) {

@@ -65,7 +65,13 @@ class TcpServer final : public Server {
   Offload offload_to(std::optional<io::WorkerPool>& pool, size_t threads) {
     return [this, &pool, threads](std::function<void()> work) {
       // A pool starts its threads when it is first needed. Only the loop calls this.
-      if (!pool) pool.emplace(threads, name_);
+      try {
+        if (!pool) pool.emplace(threads, name_);
+      } catch (const std::system_error& refused) {
+        if (!std::exchange(lacks_threads_, true))
+          trace_.warn("{}: requests are rejected while no thread can start: {}", name_, refused.what());
+        return false;
+      }
       if (pool->queued() >= config_.limits.queued_max) return false;
       pool->run([this, run = std::move(work)] {
         if (!abandoned_) run();
@@ -117,6 +123,7 @@ class TcpServer final : public Server {
   // Two pools, so that wrong passwords cannot delay the requests of users who have logged in.
   std::optional<io::WorkerPool> handlers_;
   std::optional<io::WorkerPool> logins_;
+  bool lacks_threads_ = false;          // it has been logged
   std::atomic<bool> abandoned_{false};  // queued work is skipped
   std::unique_ptr<Front> front_;
   std::vector<std::unique_ptr<io::Listener>> listeners_;

@@ -174,11 +174,22 @@ class SchemaFollower::Reader {
   bool changed_ = false;
 };
 
+/// Does nothing if `thread` runs already. False if the process can have no more threads.
+template <class Work>
+static bool try_to_start(std::thread& thread, Work work) {
+  try {
+    if (!thread.joinable()) thread = std::thread(std::move(work));
+    return true;
+  } catch (const std::system_error&) {
+    return false;
+  }
+}
+
 void SchemaFollower::prepare() {
   const std::lock_guard lock(mutex_);
-  if (snapshot_) return;
-  snapshot_ = std::make_shared<const SchemaSnapshot>();
-  if (!stopping_) thread_ = std::thread([this] { run(); });
+  if (!snapshot_) snapshot_ = std::make_shared<const SchemaSnapshot>();
+  // Without the thread no schema is known. Batches are then rejected, and the next check tries again.
+  if (!stopping_) try_to_start(thread_, [this] { run(); });
 }
 
 void SchemaFollower::stop() {
@@ -212,7 +223,7 @@ Status SchemaFollower::check(const broker::SchemaPolicy& policy, const record::O
 
 void SchemaFollower::check_off_loop(broker::BatchChecks checks, bool fresh, io::Loop& home,
                                     std::function<void()> done) {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (stopping_) return;
   Checker& checker = checkers_[&home];
   ASSERT(!checker.task);
@@ -221,8 +232,12 @@ void SchemaFollower::check_off_loop(broker::BatchChecks checks, bool fresh, io::
     check_all(batches, fresh, codecs);
     home.post(then);
   };
-  if (!checker.thread.joinable()) checker.thread = std::thread([this, &checker] { run_checker(checker); });
-  checker.changed.notify_one();
+  if (try_to_start(checker.thread, [this, &checker] { run_checker(checker); }))
+    return checker.changed.notify_one();
+  const auto task = std::exchange(checker.task, nullptr);
+  lock.unlock();
+  record::Codecs codecs;
+  task(codecs);
 }
 
 void SchemaFollower::run_checker(Checker& checker) {
@@ -260,6 +275,9 @@ void SchemaFollower::check_all(const broker::BatchChecks& checks, bool fresh, re
 
 void SchemaFollower::refresh(io::Loop& home, std::function<void(Status)> done) {
   const std::lock_guard lock(mutex_);
+  if (!stopping_ && !try_to_start(thread_, [this] { run(); }))
+    return home.post(
+        std::bind_front(std::move(done), Error(ErrorCode::limit_exceeded, "no thread can start")));
   waiters_.emplace_back(&home, std::move(done));
   changed_.notify_one();
 }
