@@ -60,7 +60,10 @@ DescriptorShares share_descriptors(const ServerConfig& config, io::Host& host, c
   DescriptorShares shares;
   uint64_t left = host.descriptor_limit() / around.nodes;
   if (!config.service_roles.empty()) {
-    shares.each_service = std::max<uint64_t>(left / 3 / config.service_roles.size(), 1);
+    // Connect's tasks get half of the services' third (connect/task/task_limits.cc).
+    const bool has_tasks = std::ranges::any_of(
+        config.service_roles, [](const ServiceRole* role) { return role->name == "connect"; });
+    shares.each_service = std::max<uint64_t>(left / (has_tasks ? 6 : 3) / config.service_roles.size(), 1);
     left -= left / 3;
   }
   // If the limit is hardly more than the reserve, clients still get a quarter.

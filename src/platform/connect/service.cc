@@ -29,8 +29,9 @@ class ConnectService final : public service::Service {
     http::Api api{.name = "connect", .routes = make_routes(std::bind_front(&ConnectService::serve, this))};
     api.metrics = &metrics_;
     service::add_health_route(api, [this] { return health(); }, [this] { return &worker_->parts().session; });
+    const bool is_beside_broker = environment.connections_max != SIZE_MAX;
     TRY_ASSIGN(server_, http::Server::start(config_.server, std::move(api), std::move(environment)));
-    worker_->start(worker_id());
+    worker_->start(worker_id(), is_beside_broker);
     started_ = true;
     if (!config_.access.folders().empty())
       trace.info("connectors may use files in {}",

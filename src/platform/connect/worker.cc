@@ -3,6 +3,7 @@
 #include "platform/blocking/without_exceptions.h"
 #include "platform/connect/config/connector_file.h"
 #include "platform/connect/task/pipeline.h"
+#include "platform/connect/task/task_limits.h"
 
 namespace millrace::connect {
 namespace {
@@ -69,7 +70,8 @@ Status Worker::load_connector_file(const std::string& path) {
   return {};
 }
 
-void Worker::start(std::string id) {
+void Worker::start(std::string id, bool is_beside_broker) {
+  is_beside_broker_ = is_beside_broker;
   id_ = std::move(id);
   thread_ = std::thread([this] { run(); });
 }
@@ -261,29 +263,80 @@ void Worker::apply_restarts() {
 bool Worker::adjust_tasks(const Connectors& connectors, const TaskSet& mine) {
   const std::lock_guard lock(mutex_);
   const size_t released = std::erase_if(slots_, [&](auto& entry) {
-    const Slot& slot = entry.second;
+    Slot& slot = slots_.at(entry.first);  // `entry` is constant
     const StoredConnector* connector =
         mine.contains(entry.first) ? &connectors.at(entry.first.connector) : nullptr;
     const bool fits = connector != nullptr && connector->version == slot.version && !slot.restarts &&
                       (connector->target == TargetState::started) == (slot.thread != nullptr);
     if (!slot.thread) return !fits;
+    if (fits && !slot.eviction.ok()) {
+      slot.thread->stop();
+      if (slot.thread->ended())
+        slot.thread = make_thread(entry.first, *connector, std::exchange(slot.eviction, {}));
+      return false;
+    }
     // A task that has failed stays, as its status does, until it is restarted.
     if (fits && !slot.thread->signals().stopping()) return false;
     slot.thread->stop();
     return slot.thread->ended();
   });
+  evict_if_memory_is_short();
+  std::vector<TaskId> due;
   for (const TaskId& id : mine) {
     if (slots_.contains(id)) continue;
     const StoredConnector& connector = connectors.at(id.connector);
-    Slot slot{nullptr, connector.version};
-    if (connector.target == TargetState::started) {
-      parts_.trace.info("starting task {}-{}", id.connector, id.task);
-      slot.thread = std::make_unique<TaskThread>(
-          parts_, id.task, connector, is_trusted(id.connector, connector), [this] { wakeup_->notify(); });
-    }
-    slots_.emplace(id, std::move(slot));
+    if (connector.target == TargetState::started)
+      due.push_back(id);
+    else
+      slots_.emplace(id, Slot{nullptr, connector.version});
   }
+  if (!due.empty()) start_tasks(connectors, std::move(due));
   return released > 0;
+}
+
+void Worker::start_tasks(const Connectors& connectors, std::vector<TaskId> ids) {
+  // Each connector's first task goes first, so that one with many tasks does not keep the others from starting.
+  std::ranges::stable_sort(ids, {}, &TaskId::task);
+  const auto is_running = [](const auto& entry) {
+    return entry.second.thread && !entry.second.thread->ended();
+  };
+  TaskAllowance allowance =
+      allow_tasks(std::ssize(ids), std::ranges::count_if(slots_, is_running), is_beside_broker_);
+  for (const TaskId& id : ids) {
+    const StoredConnector& connector = connectors.at(id.connector);
+    const Status admission = allowance.count-- > 0 ? Status() : allowance.refusal;
+    slots_.emplace(id, Slot{make_thread(id, connector, admission), connector.version});
+  }
+}
+
+std::unique_ptr<TaskThread> Worker::make_thread(const TaskId& id, const StoredConnector& connector,
+                                                const Status& admission) {
+  if (admission.ok())
+    parts_.trace.info("starting task {}-{}", id.connector, id.task);
+  else
+    parts_.trace.error("task {}-{} has failed: {}", id.connector, id.task, admission.error().message);
+  return std::make_unique<TaskThread>(
+      parts_, id.task, connector, is_trusted(id.connector, connector), [this] { wakeup_->notify(); },
+      admission);
+}
+
+// The allocator cannot tell whose memory it is. So a quarter of the tasks of the connector with the most tasks end, or
+// of the newest one among equals, and the next round measures again.
+void Worker::evict_if_memory_is_short() {
+  std::map<std::string_view, std::vector<Slot*>> running;
+  for (auto& [id, slot] : slots_) {
+    if (!slot.eviction.ok()) return;
+    if (slot.thread && !slot.thread->ended()) running[id.connector].push_back(&slot);
+  }
+  const Status memory = running.empty() ? Status() : check_memory();
+  if (memory.ok()) return;
+  const std::vector<Slot*>& largest = std::ranges::max_element(running, {}, [](const auto& entry) {
+                                        return std::pair(entry.second.size(), entry.second.front()->version);
+                                      })->second;
+  for (Slot* slot : std::span(largest).last((largest.size() + 3) / 4)) {
+    slot->eviction = memory;
+    slot->thread->stop();
+  }
 }
 
 // Removes the statuses of this worker's tasks from `stored`.

@@ -32,8 +32,8 @@ class Worker {
   static Result<std::unique_ptr<Worker>> open(std::shared_ptr<const WorkerConfig> config, Trace trace);
   ~Worker() { stop(); }
 
-  /// `id` is host:port.
-  void start(std::string id);
+  /// `id` is host:port. Beside a broker, tasks get a smaller share of the process's descriptors.
+  void start(std::string id, bool is_beside_broker);
   /// Stops the tasks, which store their offsets, and leaves the group. Calls to brokers fail from then on.
   /// False if a task is stuck in a driver or a plug-in: the worker must then never be destroyed.
   bool stop();
@@ -63,6 +63,7 @@ class Worker {
     int64_t version = -1;
     bool restarts = false;
     int64_t reported_ms = 0;
+    Status eviction{};  ///< why the task is being stopped, if it must fail afterwards
   };
 
   Worker(const WorkerConfig& config, Trace trace, std::unique_ptr<blocking::Session> session,
@@ -78,6 +79,13 @@ class Worker {
   void apply_restarts();
   /// True if a task has ended.
   bool adjust_tasks(const Connectors& connectors, const TaskSet& mine);
+  // These three need `mutex_`.
+  /// Those that the process cannot bear fail at once.
+  void start_tasks(const Connectors& connectors, std::vector<TaskId> ids);
+  std::unique_ptr<TaskThread> make_thread(const TaskId& id, const StoredConnector& connector,
+                                          const Status& admission);
+  void evict_if_memory_is_short();
+
   void report(const Connectors& connectors, const TaskSet& wanted, const WorkerGroup::View& view);
   void report_own_tasks(Statuses& stored, std::vector<Journal::Entry>& entries, int32_t generation);
   void write_statuses(const std::vector<Journal::Entry>& entries);
@@ -89,6 +97,7 @@ class Worker {
   const std::unique_ptr<blocking::Wakeup> wakeup_;
   std::string id_;                                    // set before the thread starts
   std::map<std::string, int64_t> versions_of_files_;  // of the connectors from connector.files; likewise
+  bool is_beside_broker_ = false;                     // likewise
   std::atomic<bool> stopping_{false};
   std::atomic<bool> stopped_{false};
   std::mutex change_mutex_;

@@ -14,28 +14,38 @@ std::string reason_of(const ConnectorConfig& config, const Error& error) {
 }  // namespace
 
 TaskThread::TaskThread(const WorkerParts& worker, int32_t task, StoredConnector connector, bool trusted,
-                       std::function<void()> changed)
+                       std::function<void()> changed, const Status& admission)
     : worker_(worker),
       task_(task),
       connector_(std::move(connector)),
       trusted_(trusted),
-      changed_(std::move(changed)),
-      thread_([this] {
-        const Status worked = blocking::without_exceptions([this] { return work(); });
-        if (!worked.ok() && !signals_.stopping())
-          signals_.set_state(State::failed, "", worked.error().message);
-        signals_.waiting = signals_.retrying = false;
-        std::unique_lock lock(mutex_);
-        std::unique_ptr<blocking::Session> session = std::move(session_);
-        lock.unlock();
-        session.reset();
-        ended_ = true;
-        changed_();
-      }) {}
+      changed_(std::move(changed)) {
+  std::string failure = admission.ok() ? "" : admission.error().message;
+  try {
+    if (admission.ok()) thread_ = std::thread([this] { run(); });
+  } catch (const std::system_error& refused) {
+    failure = fmt::format("the worker cannot start a thread for this task: {}", refused.what());
+  }
+  if (thread_.joinable()) return;
+  signals_.set_state(State::failed, "", failure);
+  ended_ = true;
+}
 
 TaskThread::~TaskThread() {
   for (stop(); !ended_; stop()) std::this_thread::sleep_for(std::chrono::milliseconds(5));
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
+}
+
+void TaskThread::run() {
+  const Status worked = blocking::without_exceptions([this] { return work(); });
+  if (!worked.ok() && !signals_.stopping()) signals_.set_state(State::failed, "", worked.error().message);
+  signals_.waiting = signals_.retrying = false;
+  std::unique_lock lock(mutex_);
+  std::unique_ptr<blocking::Session> session = std::move(session_);
+  lock.unlock();
+  session.reset();
+  ended_ = true;
+  changed_();
 }
 
 void TaskThread::stop() {

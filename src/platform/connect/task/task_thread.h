@@ -11,9 +11,10 @@ namespace millrace::connect {
 /// Thread-safe.
 class TaskThread {
  public:
-  /// `changed` is called on the task's thread when its state changes, and must not block. Throws std::system_error.
+  /// `changed` is called on the task's thread when its state changes, and must not block. If `admission` is an error,
+  /// or the system has no thread, the task has failed from the start.
   TaskThread(const WorkerParts& worker, int32_t task, StoredConnector connector, bool trusted,
-             std::function<void()> changed);
+             std::function<void()> changed, const Status& admission);
   /// Stops the task and waits for its thread.
   ~TaskThread();
 
@@ -24,6 +25,7 @@ class TaskThread {
   bool ended() const { return ended_; }
 
  private:
+  void run();
   Status work();
   /// Until the task must stop, an error does not pass in the same run, or its schemas are full.
   Status run_once(const ConnectorConfig& config, blocking::Session& session);

@@ -1,9 +1,8 @@
 #include "platform/streams/runtime/application.h"
 
-#include <pthread.h>
-
 #include <deque>
 
+#include "platform/blocking/headroom.h"
 #include "platform/blocking/session.h"
 #include "platform/streams/runtime/stream_thread.h"
 #include "platform/streams/state/task_state.h"
@@ -15,22 +14,6 @@ constexpr int64_t kLastCommitWaitMs = 5'000;
 constexpr std::chrono::seconds kReadWait{5};
 /// Left for RocksDB and for the requests with which a user can end an application.
 constexpr int64_t kSpareThreads = 8;
-
-/// Tries it, because limits of the user, the control group and the address space all apply.
-bool can_start_threads(int64_t count) {
-  const auto pass = [](void* mutex) -> void* {
-    const std::lock_guard passing(*static_cast<std::mutex*>(mutex));
-    return nullptr;
-  };
-  std::mutex gate;
-  std::vector<pthread_t> started;
-  std::unique_lock closed(gate);
-  for (pthread_t next{}; std::ssize(started) < count && ::pthread_create(&next, nullptr, pass, &gate) == 0;)
-    started.push_back(next);
-  closed.unlock();
-  for (const pthread_t thread : started) ::pthread_join(thread, nullptr);
-  return std::ssize(started) == count;
-}
 
 class ThreadedApplication final : public Application {
  public:
@@ -47,7 +30,8 @@ class ThreadedApplication final : public Application {
             options.paused} {}
 
   bool start_threads() {
-    if (!can_start_threads(instance_.options.threads + kSpareThreads)) return false;
+    const int64_t needed = instance_.options.threads + kSpareThreads;
+    if (blocking::startable_threads(needed) < needed) return false;
     try {
       for (int64_t number = 1; number <= instance_.options.threads; ++number)
         threads_.emplace_back(session_, instance_, number);
