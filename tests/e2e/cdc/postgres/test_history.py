@@ -118,7 +118,7 @@ def test_failover_to_a_standby_with_a_synchronized_slot(on_own_server, folder, l
         standby.start()
 
         def is_synchronized():
-            capture.run("INSERT INTO admin.noise VALUES (0); SELECT pg_log_standby_snapshot()")
+            capture.run("SELECT pg_log_standby_snapshot()")  # the slot must catch up with the standby's oldest transaction
             try:
                 standby.run("SELECT pg_sync_replication_slots()")
             except ConnectionError:  # the standby has not received the slot's position yet
