@@ -58,6 +58,46 @@ constexpr std::string_view kEveryValue =
     R"({"small":-128,"real":null,"price":"BNI=","day":-1,"time":1001,"at":-1,"raw":"AQ==","count":null,)"
     R"("by_id":[[1,"a"]],"by_name":{"b":2},"lines":[{"ok":true}]})";
 
+TEST_CASE_METHOD(ConverterRig, "Confluent's transforms drop parts and records, and choose the topic") {
+  const Datum order = object(R"({"to":"north","in":{"a b":"south"},"no":null,"list":[]})");
+  const Header headers[] = {{"to", {nullptr, Value::string("first")}},
+                            {"to", {nullptr, Value::string("last")}}};
+  const auto topic = [&](std::string_view name, Values settings, Datum value) -> std::string {
+    auto made = transform(name, std::move(settings));
+    if (!made) return "refused";
+    Record record{.topic = "t", .key = {nullptr, Value::string("key")}, .value = value, .headers = headers};
+    const Result<bool> kept = (*made)->apply(record, arena);
+    return !kept ? "invalid" : *kept ? std::string(record.topic) : "dropped";
+  };
+  CHECK(topic("ExtractTopic$Key", {}, order) == "key");
+  CHECK(topic("ExtractTopic$Header", {{"field", "to"}}, order) == "last");
+  CHECK(topic("ExtractTopic$Header", {}, order) == "refused");
+  CHECK(topic("ExtractTopic$Value", {{"field", "to"}}, order) == "north");
+  CHECK(topic("ExtractTopic$Value", {{"field", "no"}}, order) == "invalid");
+  CHECK(topic("ExtractTopic$Value", {{"field", "no"}, {"skip.missing.or.null", "true"}}, order) == "t");
+  CHECK(topic("ExtractTopic$Value", {{"field", "list"}, {"skip.missing.or.null", "true"}}, order) ==
+        "invalid");
+  for (const char* path : {"$.in['a b']", R"($["in"]["a b"])"})
+    CHECK(topic("ExtractTopic$Value", {{"field", path}, {"field.format", "JSON_PATH"}}, order) == "south");
+  CHECK(topic("ExtractTopic$Value", {{"field", "$..to"}, {"field.format", "JSON_PATH"}}, order) == "refused");
+
+  CHECK(topic("TombstoneHandler", {}, order) == "t");
+  CHECK(topic("TombstoneHandler", {}, {}) == "dropped");
+  CHECK(topic("TombstoneHandler", {{"behavior", "fail"}}, {}) == "invalid");
+
+  for (const char* condition : {"$.in[?(@['a b'] == 'south')]", "$.[?(@.to)]", "$.in['a b']"})
+    CHECK(topic("Filter$Value", {{"filter.condition", condition}, {"filter.type", "exclude"}}, order) ==
+          "dropped");
+
+  const Datum number = envelope(R"({"type":"int32"})", "1");
+  CHECK(after("Drop$Value", {}, number) == "(null)");
+  CHECK(topic("Drop$Value", {{"schema.behavior", "validate"}}, number) == "invalid");
+  Record record{.topic = "t", .key = number, .value = number};
+  REQUIRE(value_of(
+      value_of(transform("Drop$Key", {{"schema.behavior", "force_optional"}}))->apply(record, arena)));
+  CHECK((record.key.value.is_null() && record.key.schema->nullable() && record.value.value == number.value));
+}
+
 TEST_CASE_METHOD(ConverterRig, "a filter compares fields with constants, and refuses the rest of JsonPath") {
   const auto verdict = [&](std::string_view condition, Datum datum,
                            std::string missing = "fail") -> std::string {
@@ -72,13 +112,15 @@ TEST_CASE_METHOD(ConverterRig, "a filter compares fields with constants, and ref
   const Datum plan = object(R"({"n":9007199254740993,"r":0.1,"s":"a/b'","no":null,"in":{"a b":true}})");
   const std::pair<std::string, std::vector<std::string>> cases[] = {
       {"kept",
-       {"@.n > 9007199254740992", "@.r==0.1", "@.r <= 0.1", R"(@.s == 'a/b\'')", R"(@.s =~ /A\/.*/i)",
-        "@.no == null", "@.in['a b'] != false", "@.s", "@.r > 1 && @.r > 2 || @.s < \"b\""}},
+       {"@.r in [1,0.1]", "@.s nin ['a', 'b']", "@.n > 9007199254740992", "@.r==0.1", "@.r <= 0.1",
+        R"(@.s == 'a/b\'')", R"(@.s =~ /A\/.*/i)", "@.no == null", "@.in['a b'] != false", "@.s",
+        "@.r > 1 && @.r > 2 || @.s < \"b\""}},
       {"dropped",
-       {"@.r < 0.1", "@.s =~ /a/", "@.no", "@.no < 1", "@.s == null", "@.r > 1 && (@.r > 2 || @.s)"}},
+       {"@.r in [1, 2]", "@.r nin [1, 0.1]", "@.r < 0.1", "@.s =~ /a/", "@.no", "@.no < 1", "@.s == null",
+        "@.r > 1 && (@.r > 2 || @.s)"}},
       {"invalid", {"@.absent == 1", "@.s > 1", "@.n =~ /9.*/", "@.s.x"}},
       {"refused",
-       {"", "@", "@..s", "@.*", "@.s[0]", "@.s in ['a']", "@.n == @.r", "@.s == 'a", "@.s =~ /(/",
+       {"", "@", "@..s", "@.*", "@.s[0]", "@.s in []", "@.n == @.r", "@.s == 'a", "@.s =~ /(/",
         "@.s.length() > 1", std::string(50, '(') + "@.s" + std::string(50, ')')}}};
   for (const auto& [expected, conditions] : cases) {
     for (const std::string& condition : conditions) {

@@ -1,10 +1,12 @@
 // Confluent's Filter$Key and Filter$Value, with the part of JsonPath that compares fields with constants:
 //
-//   condition   "$[?(" any ")]"
+//   condition   "$" names [ "[?(" any ")]" ]
 //   any         all { "||" all }
 //   all         term { "&&" term }
-//   term        "(" any ")"  |  path [ ("==" | "!=" | "<" | "<=" | ">" | ">=") constant  |  "=~" "/" REGEX "/" ["i"] ]
-//   path        "@" { "." NAME  |  "['" NAME "']" }
+//   term        "(" any ")"  |  path [ ("==" | "!=" | "<" | "<=" | ">" | ">=") constant  |  "=~" "/" REGEX "/" ["i"]
+//                                    |  ("in" | "nin") "[" constant { "," constant } "]" ]
+//   path        "@" names
+//   names       { "." NAME  |  "['" NAME "']" }
 #include <re2/re2.h>
 
 #include <charconv>
@@ -91,6 +93,7 @@ struct Condition {
 struct ConditionParser {
   static constexpr int kDepthMax = 20;
   std::string_view rest;
+  std::vector<std::string> base{};  // the names before the filter
 
   bool take(std::string_view token) { return take_prefix(rest = trim(rest), token); }
   std::string_view take_word(std::string_view ends) {
@@ -119,11 +122,16 @@ struct ConditionParser {
     return true;
   }
 
-  bool term(int depth, Condition& out) {
-    if (take("(")) return depth < kDepthMax && list("||", depth + 1, out) && take(")");
-    if (!take("@")) return false;
-    while (rest.starts_with('.') || rest.starts_with("['")) {
-      std::string& name = out.path.emplace_back();
+  bool condition(Condition& out) {
+    if (!take("$") || !names(base)) return false;
+    if (take(".[?(") || take("[?(")) return list("||", 0, out) && take(")]") && rest.empty();
+    out.path = base;
+    return !base.empty() && rest.empty();
+  }
+
+  bool names(std::vector<std::string>& path) {
+    while ((rest.starts_with('.') && !rest.starts_with(".[?")) || rest.starts_with("['")) {
+      std::string& name = path.emplace_back();
       if (take_prefix(rest, ".")) {
         name = take_word(" .[]()*=!<>&|");
       } else if (!take("['") || !quoted('\'', name) || !take("]")) {
@@ -131,13 +139,32 @@ struct ConditionParser {
       }
       if (name.empty()) return false;
     }
-    if (out.path.empty()) return false;
+    return true;
+  }
+
+  bool term(int depth, Condition& out) {
+    if (take("(")) return depth < kDepthMax && list("||", depth + 1, out) && take(")");
+    out.path = base;
+    if (!take("@") || !names(out.path) || out.path.empty()) return false;
+    if (take("in")) return constants("||", "==", out);
+    if (take("nin")) return constants("&&", "!=", out);
     for (const std::string_view operation : {"==", "!=", "<=", ">=", "<", ">", "=~"}) {
       if (!take(operation)) continue;
       out.operation = operation;
       return operation == "=~" ? regex(out) : constant(out);
     }
     return true;
+  }
+
+  /// A list becomes one comparison for each of its constants.
+  bool constants(std::string_view joint, std::string_view comparison, Condition& out) {
+    out.operation = joint;
+    if (!take("[")) return false;
+    do {
+      if (!constant(out.parts.emplace_back(Condition{.operation = comparison, .path = out.path})))
+        return false;
+    } while (take(","));
+    return take("]");
   }
 
   bool regex(Condition& out) {
@@ -151,7 +178,7 @@ struct ConditionParser {
     out.kind = Kind::string;
     if (take("'")) return quoted('\'', out.text);
     if (take("\"")) return quoted('"', out.text);
-    const std::string_view word = take_word(" )&|");
+    const std::string_view word = take_word(" )&|,]");
     out.kind = word == "null" ? Kind::null : word == "true" || word == "false" ? Kind::boolean : Kind::real;
     out.number = number_in(word).value_or(word == "true" ? 1 : 0);
     return out.kind != Kind::real || number_in(word);
@@ -189,11 +216,10 @@ void add_content_filter(Plugins& plugins) {
            filter->if_missing = options.text("missing.or.null.behavior");
            const std::string text = options.text("filter.condition");
            ConditionParser parser{text};
-           if (!(parser.take("$.[?(") || parser.take("$[?(")) || !parser.list("||", 0, filter->condition) ||
-               !parser.take(")]") || !parser.rest.empty())
+           if (!parser.condition(filter->condition))
              return wrong_setting(
                  "filter.condition",
-                 fmt::format("expected $[?(@.FIELD == CONSTANT)], also with != < <= > >= =~ && ||; "
+                 fmt::format("expected $[?(@.FIELD == CONSTANT)], also with != < <= > >= =~ in nin && ||; "
                              "the mistake is before '{}'",
                              bounded_text(parser.rest)));
            return {std::move(filter)};

@@ -114,6 +114,7 @@ void add_field_transforms(Plugins& plugins);
 void add_shape_transforms(Plugins& plugins);
 void add_type_transforms(Plugins& plugins);
 void add_record_transforms(Plugins& plugins);
+void add_confluent_transforms(Plugins& plugins);
 void add_content_filter(Plugins& plugins);
 void add_change_event_transforms(Plugins& plugins);
 void add_outbox_router(Plugins& plugins);

@@ -9,6 +9,7 @@ void add_transforms(Plugins& plugins) {
   transforms::add_shape_transforms(plugins);
   transforms::add_type_transforms(plugins);
   transforms::add_record_transforms(plugins);
+  transforms::add_confluent_transforms(plugins);
   transforms::add_content_filter(plugins);
   transforms::add_change_event_transforms(plugins);
   transforms::add_outbox_router(plugins);
