@@ -18,18 +18,23 @@ Status append_plain_json(connect::Datum datum, std::string& out) {
 }
 
 std::string iso_text(serde::Logical logical, int64_t number) {
-  constexpr int64_t kDay = 86'400'000;
   if (logical == serde::Logical::date) {
     const cctz::civil_day day = cctz::civil_day() + number;
     const char* sign = day.year() < 0 ? "-" : day.year() > 9999 ? "+" : "";
     return fmt::format("{}{:04}-{:02}-{:02}", sign, std::abs(day.year()), day.month(), day.day());
   }
-  if (logical == serde::Logical::time_millis && number >= 0 && number < kDay)
-    return fmt::format("{:02}:{:02}:{:02}.{:03}", number / 3'600'000, number / 60'000 % 60,
-                       number / 1000 % 60, number % 1000);
-  if (logical != serde::Logical::timestamp_millis) return {};
-  return iso_text(serde::Logical::date, number / kDay - (number % kDay < 0 ? 1 : 0)) + 'T' +
-         iso_text(serde::Logical::time_millis, (number % kDay + kDay) % kDay) + 'Z';
+  const std::optional<connect::TimeType> time = connect::time_type_of(logical);
+  if (!time) return {};
+  const int64_t per_day = 86'400 * time->per_second;
+  const int64_t in_day = (number % per_day + per_day) % per_day, seconds = in_day / time->per_second;
+  std::string clock = fmt::format("{:02}:{:02}:{:02}.{:0{}}", seconds / 3600, seconds / 60 % 60, seconds % 60,
+                                  in_day % time->per_second,
+                                  time->per_second == 1000        ? 3
+                                  : time->per_second == 1'000'000 ? 6
+                                                                  : 9);
+  if (time->kind == connect::TimeType::Kind::time_of_day) return number == in_day ? clock : "";
+  return iso_text(serde::Logical::date, number / per_day - (number % per_day < 0 ? 1 : 0)) + 'T' + clock +
+         (time->kind == connect::TimeType::Kind::instant ? "Z" : "");
 }
 
 Status enter_part(connect::Datum& part, int depth, size_t bytes) {

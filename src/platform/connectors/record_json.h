@@ -2,6 +2,7 @@
 #pragma once
 
 #include "platform/connect/api/record.h"
+#include "platform/connect/api/schemas.h"
 
 namespace millrace::connectors {
 
@@ -9,7 +10,8 @@ namespace millrace::connectors {
 Status append_plain_json(connect::Datum datum, std::string& out);
 
 /// ISO 8601 in UTC, also before 1970, for a value of Connect's Date ("2024-05-17"), Time ("13:45:00.000") or Timestamp
-/// ("2024-05-17T13:45:00.000Z"). Empty for another logical type, and for a Time that is not within a day.
+/// ("2024-05-17T13:45:00.000Z"). A finer unit has more digits, and a local timestamp has no Z. Empty for another logical
+/// type, and for a Time that is not within a day.
 std::string iso_text(serde::Logical logical, int64_t number);
 
 /// For a writer that walks through a value, before each part. `bytes` is what it has written for this record.

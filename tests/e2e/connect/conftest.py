@@ -1,7 +1,10 @@
 """The fixture `platform`, a broker with a registry and a Connect worker; and those for the sinks of outside servers."""
 
+import importlib
+
 import pytest
 
+from lib import zoo
 from lib.connect import Connect
 from lib.harness import Broker
 from lib.object_stores import STORES
@@ -45,3 +48,21 @@ def store(request, tmp_path_factory):
 @pytest.fixture
 def bucket(store):
     return store.start().new_bucket()
+
+
+class ParquetReaders:
+    def __init__(self):
+        self.arrow, self.duckdb, self.polars = map(importlib.import_module, ["pyarrow.parquet", "duckdb", "polars"])
+
+    def read_by_all(self, path):
+        return {
+            "pyarrow": self.arrow.read_table(path).to_pylist(),
+            "DuckDB": self.duckdb.connect().sql(f"select * from '{path}'").to_arrow_table().to_pylist(),
+            "polars": self.polars.read_parquet(path).to_arrow().to_pylist(),
+        }
+
+
+@pytest.fixture
+def parquet_readers(monkeypatch):
+    monkeypatch.syspath_prepend(zoo.BUILD / "parquet-readers")
+    return ParquetReaders()

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from lib.harness import eventually, free_ports
-from lib.sinks import decimal_of, enveloped, field, logical, struct
+from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.cassandra import Cassandra
 
 pytestmark = [pytest.mark.cassandra, pytest.mark.clients("cassandra"), pytest.mark.timeout(400)]
@@ -188,3 +188,12 @@ def test_kills_of_worker_and_server(server, sink):
         server.start() if victim is server else sink.kill_and_start()
     sink.await_committed(18_000)
     assert dict(table.rows()) == {key: value["n"] for key, value in expected.items() if value}
+
+
+def test_avro_names_the_unit_of_its_times(server, sink):
+    table = Table(server, at="timestamp", clock="time")
+    sink.create(table.settings(), sink.produce_avro(MICROS, [MICROS_VALUE], keys=["k"]))
+    sink.await_committed(1)
+    assert [list(row) for row in table.rows("toUnixTimestamp(at), cast(clock AS text)")] == [
+        [1_700_000_000_123, "22:13:20.123456000"]
+    ]

@@ -16,6 +16,7 @@ from lib.connect import PLAIN_JSON, consume, produce
 from lib.databases import PASSWORD, USER, Mariadb, Postgres, Sqlite, odbc_environment
 from lib.harness import eventually
 from lib.services import await_services
+from lib.sinks import MICROS, MICROS_VALUE, avro_bytes
 from lib.targets.dialects import PRODUCTS, Translator
 
 SOURCE = {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "poll.interval.ms": "50", **PLAIN_JSON}
@@ -221,6 +222,19 @@ def test_types_both_ways(platform, db):
         assert db.rows("SELECT * FROM created ORDER BY id") == rows
     else:
         assert [record["payload"] for record in await_values(platform, "in", "created", 2)] == expected
+
+
+@on("postgres", slow=["mariadb"])
+def test_avro_keeps_its_microseconds(platform, db):
+    """Only an instant is converted to db.timezone."""
+    schema_id = platform.registry.post("/subjects/micros-value/versions", {"schema": json.dumps(MICROS)})[1]["id"]
+    produce(platform.bootstrap, "micros", [b"\0" + schema_id.to_bytes(4) + avro_bytes(MICROS, MICROS_VALUE)])
+    settings = {"connector.class": "JdbcSinkConnector", "key.converter": "StringConverter", "value.converter": "AvroConverter"}
+    platform.worker.create(
+        "out", {**settings, **db.access, "topics": "micros", "auto.create": "true", "db.timezone": "Africa/Nairobi"}
+    )
+    platform.worker.await_committed("out", 1)
+    assert db.rows("SELECT * FROM micros") == [("2023-11-15 01:13:20.123456", "2023-11-14 22:13:20.123456", "22:13:20.123456")]
 
 
 def create_orders(db):

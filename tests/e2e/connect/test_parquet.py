@@ -3,14 +3,11 @@
 import base64
 import datetime
 import decimal
-import importlib
 import math
 import random
-import types
 
 import pytest
 
-from lib import zoo
 from lib.harness import assert_becomes
 from lib.sinks import decimal_of, enveloped, field, logical, struct
 
@@ -21,10 +18,8 @@ EXACT = decimal.Context(prec=100)
 
 
 @pytest.fixture
-def readers(monkeypatch):
-    monkeypatch.syspath_prepend(zoo.BUILD / "parquet-readers")
-    modules = {"arrow": "pyarrow.parquet", "duckdb": "duckdb", "polars": "polars"}
-    return types.SimpleNamespace(**{name: importlib.import_module(module) for name, module in modules.items()})
+def readers(parquet_readers):
+    return parquet_readers
 
 
 def stored_file(sink, bucket, folder, schema, payloads, settings=None, invalid=0):
@@ -120,15 +115,6 @@ def same_form(value):
     return [same_form(item) for item in value] if isinstance(value, list) else value
 
 
-def read_by_all(readers, path):
-    duckdb = readers.duckdb.connect()
-    return {
-        "pyarrow": readers.arrow.read_table(path).to_pylist(),
-        "DuckDB": duckdb.sql(f"select * from '{path}'").to_arrow_table().to_pylist(),
-        "polars": readers.polars.read_parquet(path).to_arrow().to_pylist(),
-    }
-
-
 @pytest.mark.parametrize(
     "codec, infix", [("none", ""), ("snappy", ".snappy"), ("gzip", ".gz"), ("zstd", ".zstd"), ("lz4", ".lz4")]
 )
@@ -136,7 +122,7 @@ def test_all_types_in_all_readers(sink, bucket, folder, readers, seed, codec, in
     sent, expected = zip(*(ROW[1]() for _ in range(300)))
     path = stored_file(sink, bucket, folder, ROW[0], sent, {"parquet.codec": codec, "parquet.row.group.bytes": 30_000})
     assert path.endswith(f"t+0+0000000000{infix}.parquet")
-    for reader, rows in read_by_all(readers, path).items():
+    for reader, rows in readers.read_by_all(path).items():
         assert len(rows) == len(expected), reader
         for row, wanted in zip(rows, expected):
             assert same_form(row) == same_form(wanted), reader
@@ -159,7 +145,7 @@ def test_many_pages_and_filters_that_use_the_statistics(sink, bucket, folder, re
     rows = [{"n": n, "text": f"{n:04}" * 500, "flags": [True, None, n % 3 == 0] * (n % 400)} for n in range(700)]
     path = stored_file(sink, bucket, folder, schema, rows)
     assert readers.arrow.ParquetFile(path).num_row_groups == 1
-    for reader, found in read_by_all(readers, path).items():
+    for reader, found in readers.read_by_all(path).items():
         assert found == rows, reader
     # The largest text is too long for the statistics. A part of it would be too low a bound.
     last = rows[-1]["text"]

@@ -1,12 +1,15 @@
 """One sink connector on a worker that can be killed, and the records for it."""
 
+import io
 import json
 import pathlib
 
 import confluent_kafka
+import fastavro
 
 from lib.connect import PLAIN_JSON, Worker, consume
 from lib.harness import assert_becomes
+from lib.services import Service
 
 
 class Sink:
@@ -27,6 +30,7 @@ class Sink:
         self.worker = Worker(folder, self.bootstrap, [*own, "consumer.session.timeout.ms=3000", *settings], name)
         self.connect, self.log = self.worker.http, self.worker.log
         self.topic, self.config, self.topics = "t", None, set()
+        self.registry = None
         self.producer = confluent_kafka.Producer({"bootstrap.servers": self.bootstrap, "message.max.bytes": 3_000_000})
 
     def __enter__(self):
@@ -35,6 +39,8 @@ class Sink:
 
     def __exit__(self, *_):
         self.worker.kill()
+        if self.registry:
+            self.registry.kill()
 
     def second_worker(self):
         """Its connector is in the same consumer group."""
@@ -89,12 +95,47 @@ class Sink:
             self.producer.produce(topic, value, key, partition, timestamp=timestamp, headers=list(headers), **report)
         assert self.producer.flush(60) == 0 and not failures, failures
 
+    def produce_avro(self, schema, values, keys=None, topic=None):
+        """As an ordinary producer does, with a registry that is started at the first call. Returns the converter's settings."""
+        if not self.registry:
+            self.registry = Service(self.files, "registry", self.bootstrap, name="registry")
+            self.registry.start()
+        status, answer = self.registry.http.post(
+            f"/subjects/{topic or self.topic}-value/versions", {"schema": json.dumps(schema)}
+        )
+        assert status == 200, answer
+        self.produce([b"\0" + answer["id"].to_bytes(4) + avro_bytes(schema, value) for value in values], keys, topic=topic)
+        return {"value.converter": "AvroConverter", "value.converter.schema.registry.url": self.registry.http.url}
+
     def dead_offsets(self):
         return sorted(int(dict(message.headers())["__connect.errors.offset"]) for message in consume(self.bootstrap, "dead"))
 
 
 def lines_of(content):
     return [json.loads(line) for line in content.splitlines()]
+
+
+# --- Avro's schemas ---
+
+
+def avro_bytes(schema, value):
+    fastavro.schemaless_writer(out := io.BytesIO(), schema, value)
+    return out.getvalue()
+
+
+def avro_record(name, /, **types):
+    return {"type": "record", "name": name, "fields": [{"name": key, "type": kind} for key, kind in types.items()]}
+
+
+def avro_long(logical_type):
+    return {"type": "long", "logicalType": logical_type}
+
+
+# 2023-11-14 22:13:20.123456, and that time of day.
+MICROS = avro_record(
+    "Micros", at=avro_long("timestamp-micros"), wall=avro_long("local-timestamp-micros"), clock=avro_long("time-micros")
+)
+MICROS_VALUE = {"at": 1_700_000_000_123_456, "wall": 1_700_000_000_123_456, "clock": 80_000_123_456}
 
 
 # --- schemas as the JSON converter has them ---

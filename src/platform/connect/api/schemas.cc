@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_document.h"
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::string_view kVersionProperty = "connect.version";
 constexpr std::string_view kParametersProperty = "connect.parameters";
+constexpr std::string_view kAnnotationProperty = "connect.annotation";
 constexpr std::string_view kPrecisionParameter = "connect.decimal.precision";
 
 void set_property(serde::Schema& schema, std::string_view name, std::string json) {
@@ -39,8 +41,8 @@ void derive_logical_type(serde::Schema& schema) {
 
 /// Equal for equal schemas. The children are unique already, so their addresses stand for them.
 std::string identity_of(const serde::Schema& schema) {
-  std::string out =
-      fmt::format("{} {} {} ", static_cast<int>(schema.type), fmt::ptr(schema.key), fmt::ptr(schema.element));
+  std::string out = fmt::format("{} {} {} {} ", static_cast<int>(schema.type), schema.size,
+                                fmt::ptr(schema.key), fmt::ptr(schema.element));
   append_json_string(schema.name, out);
   if (schema.doc) append_json_string(*schema.doc, out.append("d"));
   if (schema.default_value) (void)serde::append_json(*schema.default_value, out.append("="));  // it fits
@@ -77,6 +79,40 @@ void set_parameters(serde::Schema& schema, const Parameters& parameters) {
   serde::Json object;
   for (const auto& [name, value] : parameters) object[name] = value;
   set_property(schema, kParametersProperty, parameters.empty() ? "" : serde::dump_json(object));
+}
+
+void set_annotation(serde::Schema& schema, serde::Logical logical) {
+  set_property(schema, kAnnotationProperty,
+               logical == serde::Logical::none ? "" : json_quoted(serde::avro::keyword_of(logical)));
+}
+
+serde::Logical logical_of(const serde::Schema& schema) {
+  const serde::Schema& type = schema.non_null();
+  if (type.logical != serde::Logical::none || type.properties.empty()) return type.logical;
+  const std::string* json = serde::find_property(type.properties, kAnnotationProperty);
+  if (json == nullptr) return serde::Logical::none;
+  // After a Cast the annotation does not fit the type, and then it has no meaning.
+  const bool is_fixed = type.type == serde::Type::bytes && type.size > 0;
+  return serde::avro::logical_named(std::string_view(*json).substr(1, json->size() - 2),
+                                    {.type = is_fixed ? serde::Type::fixed : type.type, .size = type.size});
+}
+
+std::optional<TimeType> time_type_of(serde::Logical logical) {
+  using enum TimeType::Kind;
+  using serde::Logical;
+  constexpr std::pair<Logical, TimeType> kTimeTypes[] = {
+      {Logical::time_millis, {time_of_day, 1000}},
+      {Logical::time_micros, {time_of_day, 1'000'000}},
+      {Logical::timestamp_millis, {instant, 1000}},
+      {Logical::timestamp_micros, {instant, 1'000'000}},
+      {Logical::timestamp_nanos, {instant, 1'000'000'000}},
+      {Logical::local_timestamp_millis, {local_timestamp, 1000}},
+      {Logical::local_timestamp_micros, {local_timestamp, 1'000'000}},
+      {Logical::local_timestamp_nanos, {local_timestamp, 1'000'000'000}}};
+  for (const auto& [known, type] : kTimeTypes) {
+    if (known == logical) return type;
+  }
+  return std::nullopt;
 }
 
 const serde::Schema* Schemas::add(serde::Schema schema) {

@@ -7,6 +7,9 @@
 //   version    the property connect.version
 //   parameters the property connect.parameters, a JSON object of strings. A decimal's `scale` is one of them, and
 //              Schema::scale and Schema::precision repeat `scale` and `connect.decimal.precision`
+//   annotation a logical type of Avro that Connect lacks, such as timestamp-micros. Converters treat the value as a plain
+//              one, as in Kafka Connect, and sinks find its meaning with logical_of()
+//   fixed      bytes with a Schema::size
 #pragma once
 
 #include <string>
@@ -31,6 +34,27 @@ Parameters parameters_of(const serde::Schema& schema);
 /// For a schema that is not optional, before Schemas::add().
 void set_version(serde::Schema& schema, std::optional<int32_t> version);
 void set_parameters(serde::Schema& schema, const Parameters& parameters);
+void set_annotation(serde::Schema& schema, serde::Logical logical);
+
+/// Schema::logical, or else the annotation. Looks through an optional schema.
+serde::Logical logical_of(const serde::Schema& schema);
+
+/// What an integer means that counts fractions of a second.
+struct TimeType {
+  enum class Kind : uint8_t { time_of_day, instant, local_timestamp };
+  Kind kind;
+  int64_t per_second;  ///< 1000, 1,000,000 or 1,000,000,000
+
+  /// Rounds down.
+  int64_t to_ms(int64_t count) const {
+    return count / (per_second / 1000) - (count % (per_second / 1000) < 0 ? 1 : 0);
+  }
+};
+/// Nothing for other types, also for a date.
+std::optional<TimeType> time_type_of(serde::Logical logical);
+inline std::optional<TimeType> time_type_of(const serde::Schema* schema) {
+  return schema == nullptr ? std::nullopt : time_type_of(logical_of(*schema));
+}
 
 /// The schemas of one task. Equal schemas have the same address, so a cache can use it as its key; the functions are
 /// too slow to be called for each record. Nothing is freed before the task ends: the worker restarts a task whose

@@ -197,7 +197,13 @@ class Mapping::Compiler {
 
   /// Takes the first free branch that fits: one with the same type and name, else with the same type, else any.
   Status add_branch(const Schema& from, const Schema& to, Mapping& out) {
-    const Type type = from.type == Type::int8 || from.type == Type::int16 ? Type::int32 : from.type;
+    Type type = from.type == Type::int8 || from.type == Type::int16 ? Type::int32 : from.type;
+    if (type == Type::bytes && from.size > 0) type = Type::fixed;
+    const auto is_its_enum = [&](const serde::Field& branch) {
+      return branch.schema->type == Type::enumeration && branch.schema->name.starts_with(from.name);
+    };
+    if (type == Type::string && !from.name.empty() && std::ranges::any_of(to.fields, is_its_enum))
+      type = Type::enumeration;
     for (const int strictness : {2, 1, 0}) {
       for (size_t i = 0; i < to.fields.size(); ++i) {
         const Schema& branch = *to.fields[i].schema;

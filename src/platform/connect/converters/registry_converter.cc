@@ -51,7 +51,7 @@ class RegistryConverter final : public Converter {
   RegistryConverter(RegistrySettings settings, Schemas& schemas)
       : settings_(std::move(settings)), schemas_(schemas), client_(settings_.client) {}
 
-  Result<Datum> read(std::string_view, record::OptionalBytes data, const record::HeaderRange& headers,
+  Result<Datum> read(std::string_view topic, record::OptionalBytes data, const record::HeaderRange& headers,
                      Arena& arena) override {
     if (!data) return Datum{};
     record::OptionalBytes tag_header;
@@ -62,12 +62,12 @@ class RegistryConverter final : public Converter {
     message_.clear();
     TRY_ASSIGN(const ByteView payload, frame.payload(settings_.format, message_));
     const auto is_named = [&](const Reader& reader) {
-      return reader.tag == frame.tag() && reader.message == message_;
+      return reader.tag == frame.tag() && reader.message == message_ && reader.topic == topic;
     };
     if (last_reader_ >= readers_.size() || !is_named(readers_[last_reader_])) {
       last_reader_ = static_cast<size_t>(std::ranges::find_if(readers_, is_named) - readers_.begin());
       if (last_reader_ == readers_.size()) {
-        TRY_ASSIGN(Reader reader, make_reader(frame.tag()));
+        TRY_ASSIGN(Reader reader, make_reader(topic, frame.tag()));
         if (last_reader_ == kCachedMax)
           readers_.erase(readers_.begin() + static_cast<ptrdiff_t>(--last_reader_));
         readers_.push_back(std::move(reader));
@@ -107,6 +107,7 @@ class RegistryConverter final : public Converter {
   struct Reader {
     serde::SchemaTag tag;
     std::vector<int32_t> message;
+    std::string topic;  // its subject has the version
     serde::ParsedSchemaPtr parsed;
     const Schema* model = nullptr;
     const Schema* schema = nullptr;
@@ -160,17 +161,36 @@ class RegistryConverter final : public Converter {
     return model ? model : bad_record("{}", model.error().message);
   }
 
-  Result<Reader> make_reader(const serde::SchemaTag& tag) {
+  /// Only schemas that Connect has written contain their version. The others get it from their subject, so that sinks
+  /// can tell the newer of two. It stays unknown if the subject does not have the schema, or may not be read.
+  Result<const Schema*> with_version(const Schema* schema, std::string_view topic,
+                                     const registry::RegisteredSchema& registered) {
+    if (version_of(*schema) || required(*schema).type != Type::record) return schema;
+    const std::string subject =
+        serde::subject_name(settings_.strategy, topic, settings_.part, registered.parsed->name());
+    const auto found = client_.look_up(subject, *registered.content);
+    if (!found) {
+      const Error error = from_registry(found.error(), "subject " + subject, true);
+      return may_pass(error) ? Result<const Schema*>(error) : schema;
+    }
+    if (found->version <= 0) return schema;
+    Schema versioned = required(*schema);
+    set_version(versioned, found->version);
+    return schemas_.optional(schemas_.add(std::move(versioned)), is_optional(*schema));
+  }
+
+  Result<Reader> make_reader(std::string_view topic, const serde::SchemaTag& tag) {
     const int32_t* id = std::get_if<int32_t>(&tag);
     const auto found = id != nullptr ? client_.by_id(*id) : client_.by_guid(std::get<Uuid>(tag));
     if (!found) return from_registry(found.error(), "schema " + serde::tag_text(tag), true);
-    Reader reader{tag, message_, found->parsed};
+    Reader reader{tag, message_, std::string(topic), found->parsed};
     TRY_ASSIGN(reader.model, model_of(*reader.parsed, message_));
     if ((reader.model->type == Type::map ? reader.model->element : reader.model)->type == Type::any) {
       reader.decoder = serde::schemaless_json_decoder();
       return reader;
     }
     TRY_ASSIGN(reader.schema, import_schema(settings_.format, *reader.model, settings_.schema, schemas_));
+    TRY_ASSIGN(reader.schema, with_version(reader.schema, topic, *found));
     if (settings_.format == serde::Format::json_schema) {
       TRY_ASSIGN(reader.json, JsonReader::make(*reader.model, *reader.schema, settings_.json.replace_null));
     } else {

@@ -17,8 +17,8 @@ struct SchemaStyle {
   bool wrapper_for_nullables = false;
   bool struct_for_unions = true;
   bool optional_for_nonrequired = false;
-  /// Has no key. Inside a namespace, not all of Avro's libraries find a type that has none, so it is defined again under
-  /// another name.
+  /// For files; it has no key. Annotations and fixed types are kept, and so are the enums in a union. Inside a
+  /// namespace, not all of Avro's libraries find a type that has none, so it is defined again under another name.
   bool for_any_reader = false;
 };
 

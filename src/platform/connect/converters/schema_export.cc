@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/registry_schemas.h"
+#include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 
@@ -54,17 +55,19 @@ class AvroExport {
  public:
   explicit AvroExport(const SchemaStyle& style) : style_(style) {}
 
-  std::string type_of(const Schema& schema) {
+  std::string type_of(const Schema& schema, bool is_branch = false) {
     const Schema& type = required(schema);
-    if (type.type == Type::record && type.name == kAvroUnionName) {
-      std::string branches = is_optional(schema) ? R"(["null")" : "[";
-      for (const serde::Field& field : type.fields) add_item(type_of(required(*field.schema)), branches);
-      return branches + "]";
+    if (is_union(type)) {
+      const bool null_is_last = is_optional(schema) && type.default_value;
+      std::string branches = is_optional(schema) && !null_is_last ? R"(["null")" : "[";
+      for (const serde::Field& field : type.fields)
+        add_item(type_of(required(*field.schema), true), branches);
+      return branches + (null_is_last ? R"(,"null"])" : "]");
     }
     // The default of a union belongs to its first branch.
     if (is_optional(schema))
       return type.default_value ? "[" + type_of(type) + R"(,"null"])" : R"(["null",)" + type_of(type) + "]";
-    const std::optional<std::string> name = name_of(type);
+    const std::optional<std::string> name = name_of(type, is_branch);
     const Use use = name ? use_of(*name, type) : Use();
     if (use.is_defined) return json_quoted(use.name);
     std::string out = "{";
@@ -77,36 +80,39 @@ class AvroExport {
       if (type.type == Type::int8 || type.type == Type::int16)
         add_member("connect.type", json_quoted(serde::type_name(type.type)), out);
     }
-    if (type.logical != Logical::none) {
-      add_member("logicalType",
-                 type.logical == Logical::decimal       ? R"("decimal")"
-                 : type.logical == Logical::date        ? R"("date")"
-                 : type.logical == Logical::time_millis ? R"("time-millis")"
-                                                        : R"("timestamp-millis")",
-                 out);
-    }
+    if (const Logical logical = style_.for_any_reader ? logical_of(type) : type.logical;
+        logical != Logical::none)
+      add_member("logicalType", json_quoted(serde::avro::keyword_of(logical)), out);
     return out + "}";
   }
 
  private:
+  static bool is_union(const Schema& type) {
+    return type.type == Type::record && type.name == kAvroUnionName;
+  }
   static bool has_string_keys(const Schema& map) { return map.key->type == Type::string; }
 
   std::string legal(std::string_view name) const {
     return style_.scrub_invalid_names ? scrubbed_name(name) : std::string(name);
   }
 
-  /// The full name of a record or an enum.
-  std::optional<std::string> name_of(const Schema& type) {
+  /// The full name of a record, an enum or a fixed type.
+  std::optional<std::string> name_of(const Schema& type, bool is_branch) {
     if (type.type == Type::record) return type.name.empty() ? numbered(type, kAvroDefaultName) : type.name;
-    return type.type == Type::string && style_.enhanced ? parameter_of(type, kAvroEnumParameter)
-                                                        : std::nullopt;
+    if (type.type == Type::bytes && type.size > 0 && style_.for_any_reader)
+      return type.logical == Logical::none && !type.name.empty() ? type.name
+                                                                 : "io.confluent.connect.avro.Fixed";
+    // A union can have only one branch that is a string.
+    const bool keeps_enum = style_.enhanced || (is_branch && style_.for_any_reader);
+    return type.type == Type::string && keeps_enum ? parameter_of(type, kAvroEnumParameter) : std::nullopt;
   }
 
   static bool has_same_parts(const Schema& a, const Schema& b) {
     const auto is_same = [](const serde::Field& x, const serde::Field& y) {
       return x.name == y.name && x.schema == y.schema;
     };
-    return a.type == b.type && a.key == b.key && a.element == b.element &&
+    return a.type == b.type && a.size == b.size && logical_of(a) == logical_of(b) && a.scale == b.scale &&
+           a.precision == b.precision && a.key == b.key && a.element == b.element &&
            std::ranges::equal(a.fields, b.fields, is_same) &&
            symbols_of(a, kAvroEnumParameter) == symbols_of(b, kAvroEnumParameter);
   }
@@ -118,7 +124,8 @@ class AvroExport {
 
   /// Avro allows one definition of a name; further uses refer to it. Another type of that name gets a number.
   Use use_of(const std::string& given, const Schema& type) {
-    const std::string base = style_.scrub_invalid_names ? scrubbed_full_name(given) : given;
+    std::string base = style_.scrub_invalid_names ? scrubbed_full_name(given) : given;
+    if (style_.for_any_reader && serde::avro::primitive_named(simple_name(base))) base += '_';
     const bool can_refer = !style_.for_any_reader || base.find('.') != base.npos || !in_namespace_;
     for (size_t number = 1;; ++number) {
       std::string name = number == 1 ? base : fmt::format("{}_{}", base, number);
@@ -183,6 +190,9 @@ class AvroExport {
       out += type_of(*type.element);
     } else if (type.type == Type::map) {
       out += R"("type":"array","items":)" + entry_of(type);
+    } else if (!name.empty() && type.type == Type::bytes) {
+      out += named("fixed", name);
+      add_member("size", std::to_string(type.size), out);
     } else if (!name.empty()) {
       std::string symbols = "[";
       for (const auto& symbol : symbols_of(type, kAvroEnumParameter))
@@ -193,20 +203,40 @@ class AvroExport {
       add_member("type", json_quoted(kPrimitives[static_cast<size_t>(std::min(type.type, Type::bytes))]),
                  out);
     }
-    if (type.logical == Logical::decimal)
-      out +=
-          fmt::format(R"(,"scale":{},"precision":{})", *type.scale, type.precision > 0 ? type.precision : 64);
+    if (type.logical != Logical::decimal) return;
+    const Schema digits = digits_of(type);
+    out += fmt::format(R"(,"scale":{},"precision":{})", *digits.scale, digits.precision);
+  }
+
+  /// The scale and the precision of a decimal. Avro demands 0 <= scale <= precision, and Confluent's converter ignores that.
+  Schema digits_of(const Schema& decimal) const {
+    constexpr int32_t kUnknownPrecision = 64, kWholeDigitsMin = 38;
+    const int16_t scale = *decimal.scale;
+    const int32_t precision = decimal.precision > 0 ? decimal.precision : kUnknownPrecision;
+    if (!style_.for_any_reader) return {.precision = precision, .scale = scale};
+    if (scale < 0) return {.precision = std::min(precision, INT32_MAX + scale) - scale, .scale = int16_t{0}};
+    return {.precision = std::max(precision, scale + (decimal.precision > 0 ? 0 : kWholeDigitsMin)),
+            .scale = scale};
   }
 
   std::string default_of(const Schema& schema, Value value) {
     const Schema& type = required(schema);
     const Kind kind = value.kind();
+    for (size_t i = 0; kind == Kind::record && is_union(type) && i < type.fields.size(); ++i) {
+      if (!value[i].is_null()) return default_of(*type.fields[i].schema, value[i]);
+    }
     std::string out;
     if (kind == Kind::bytes || kind == Kind::decimal) {
       Arena arena;
-      for (const uint8_t byte :
-           kind == Kind::bytes ? value.as_bytes() : serde::decimal_to_bytes(value, arena))
-        out += fmt::format("\\u{:04x}", byte);
+      if (kind == Kind::decimal) {
+        if (const Result<Value> scaled = serde::fit_decimal({.scale = digits_of(type).scale}, value, arena))
+          value = *scaled;
+      }
+      const ByteView bytes = kind == Kind::bytes ? value.as_bytes() : serde::decimal_to_bytes(value, arena);
+      for (size_t size = bytes.size(); kind == Kind::decimal && style_.for_any_reader && size < type.size;
+           ++size)
+        out += bytes[0] < 0x80 ? "\\u0000" : "\\u00ff";  // the sign fills a fixed type
+      for (const uint8_t byte : bytes) out += fmt::format("\\u{:04x}", byte);
       return '"' + out + '"';
     }
     if (kind != Kind::array && kind != Kind::map && kind != Kind::record) {

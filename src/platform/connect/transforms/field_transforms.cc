@@ -255,11 +255,22 @@ class MaskField final : public PartTransform {
     for (size_t i = 0; i < selection.schema->fields.size(); ++i) {
       if (contains(names_, selection.schema->fields[i].name)) selection.indexes.push_back(i);
     }
+    // A masked value is no UUID, and does not have the size of a fixed type.
+    Schema result = *selection.schema;
+    for (const size_t i : selection.indexes) {
+      const Schema*& field = result.fields[i].schema;
+      Schema type = required(*field);
+      if (type.kind() != Kind::string && type.kind() != Kind::bytes) continue;
+      set_annotation(type, Logical::none);
+      type.size = 0;
+      field = schemas().optional(schemas().add(std::move(type)), is_optional(*field));
+    }
+    selection.schema = schemas().optional(schemas().add(std::move(result)), is_optional(schema));
     // No error, since one connector often has tables with and without the field.
     for (const std::string& name : names_) {
-      if (!selection.schema->find(name))
+      if (!required(schema).find(name))
         context().trace().warn("MaskField: records of the schema '{}' have no field '{}' to mask",
-                               bounded_text(selection.schema->name), name);
+                               bounded_text(required(schema).name), name);
     }
     return selection;
   }
@@ -279,12 +290,12 @@ class MaskField final : public PartTransform {
     TRY_ASSIGN(const Selection* selection, plans_.find(datum.schema, [&] { return plan(*datum.schema); }));
     const std::span<Value> fields = fields_of(datum, arena);
     for (const size_t i : selection->indexes) {
-      const serde::Field& field = selection->schema->fields[i];
+      const serde::Field& field = required(*selection->schema).fields[i];
       const Result<Value> value = masked(&required(*field.schema), fields[i], arena);
       if (!value) return serde::in_field(field.name, value.error());
       fields[i] = *value;
     }
-    datum.value = Value::record(fields);
+    datum = {selection->schema, Value::record(fields)};
     return {};
   }
 

@@ -206,6 +206,8 @@ class OutboxRouter final : public Transform {
     if (time.value.kind() != Kind::integer || time.value.as_integer() < 0)
       return bad_record("the column {} of the outbox has no timestamp without a zone, and no milliseconds",
                         timestamp_);
+    if (const std::optional<TimeType> type = time_type_of(time.schema))
+      return type->to_ms(time.value.as_integer());
     return time.value.as_integer() / (name.ends_with("MicroTimestamp")  ? 1000
                                       : name.ends_with("NanoTimestamp") ? 1'000'000
                                                                         : 1);

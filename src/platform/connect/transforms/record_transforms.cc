@@ -82,8 +82,12 @@ class TimestampRouter : public Transform {
 
 /// Unix milliseconds. Nothing unless `field` is a Timestamp, a Date, or an integer without a meaning.
 std::optional<int64_t> instant_of(Datum field) {
-  const Logical logical = field.schema != nullptr ? required(*field.schema).logical : Logical::none;
-  if (field.value.kind() != Kind::integer || logical == Logical::time_millis) return std::nullopt;
+  if (field.value.kind() != Kind::integer) return std::nullopt;
+  const Logical logical = field.schema != nullptr ? logical_of(*field.schema) : Logical::none;
+  if (const std::optional<TimeType> time = time_type_of(logical)) {
+    if (time->kind == TimeType::Kind::time_of_day) return std::nullopt;
+    return time->to_ms(field.value.as_integer());
+  }
   return field.value.as_integer() * (logical == Logical::date ? kMsPerDay : 1);
 }
 

@@ -272,6 +272,8 @@ class TimestampConverter final : public TypeTransform {
     if (value.kind() == Kind::integer) {
       if (from != nullptr && from->logical != Logical::none)
         return value.as_integer() * (from->logical == Logical::date ? kMsPerDay : 1);
+      if (const std::optional<TimeType> time = time_type_of(from))
+        return in_unit(value.as_integer(), 1'000'000'000 / time->per_second, kMsNs);
       if (from == nullptr || from->type == Type::int64) return in_unit(value.as_integer(), unit_ns_, kMsNs);
     }
     return bad_record("a time must be a string, an int64, a Date, a Time or a Timestamp");

@@ -40,10 +40,17 @@ struct Names {
   }
 };
 
-const char* type_of(const serde::Schema& schema) {
+/// Null for other types, and for nanoseconds, which BigQuery would cut off.
+const char* temporal_type_of(const serde::Schema& schema) {
+  using enum connect::TimeType::Kind;
   if (schema.logical == Logical::date) return "DATE";
-  if (schema.logical == Logical::time_millis) return "TIME";
-  if (schema.logical == Logical::timestamp_millis) return "TIMESTAMP";
+  const std::optional<connect::TimeType> time = connect::time_type_of(&schema);
+  if (!time || time->per_second > 1'000'000) return nullptr;
+  return time->kind == time_of_day ? "TIME" : time->kind == instant ? "TIMESTAMP" : "DATETIME";
+}
+
+const char* type_of(const serde::Schema& schema) {
+  if (const char* temporal = temporal_type_of(schema)) return temporal;
   const int scale = schema.scale.value_or(0);
   switch (schema.kind()) {
     case Kind::boolean:
@@ -161,10 +168,10 @@ struct RowWriter {
   Status write_integer(connect::Datum datum) {
     constexpr int64_t kExactMax = int64_t{1} << 53;  // the service reads a JSON number as a double
     const int64_t number = datum.value.as_integer();
-    if (datum.schema == nullptr || datum.schema->logical == Logical::none)
+    if (datum.schema == nullptr || temporal_type_of(*datum.schema) == nullptr)
       return number > -kExactMax && number < kExactMax ? append_plain_json(datum, out)
                                                        : write_text(std::to_string(number));
-    const std::string text = iso_text(datum.schema->logical, number);
+    const std::string text = iso_text(connect::logical_of(*datum.schema), number);
     return text.empty() ? unfit("the time is not within a day") : write_text(text);
   }
 

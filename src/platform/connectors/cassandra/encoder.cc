@@ -73,6 +73,8 @@ bool can_encode(const Column& column) {
 }
 
 std::optional<int64_t> unit_ns_of(const serde::Schema* schema) {
+  if (const std::optional<connect::TimeType> time = connect::time_type_of(schema))
+    return database::kSecondNanos / time->per_second;
   std::string_view name = schema == nullptr ? std::string_view() : schema->non_null().name;
   if (!take_prefix(name, "org.apache.kafka.connect.data.") && !take_prefix(name, "io.debezium.time."))
     return std::nullopt;

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "platform/connectors/record_json.h"
+#include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 
 namespace millrace::connectors::elasticsearch {
@@ -21,8 +22,7 @@ constexpr size_t kFieldsMax = 20'000;
 constexpr int kLevelsMax = 50;
 
 bool is_time(const Schema& schema) {
-  return schema.logical == Logical::date || schema.logical == Logical::time_millis ||
-         schema.logical == Logical::timestamp_millis;
+  return schema.logical == Logical::date || connect::time_type_of(&schema);
 }
 
 bool is_object(const Schema& map, bool compact_maps) {
@@ -185,16 +185,26 @@ struct DocumentWriter {
   }
 
   Status write_time(const Schema& schema, int64_t number, TimeForms::Form form) {
-    const int64_t unix_ms = schema.logical == Logical::date ? number * 86'400'000 : number;
+    const Logical logical = connect::logical_of(schema);
+    const std::optional<connect::TimeType> time = connect::time_type_of(logical);
+    const int64_t unix_ms = time ? time->to_ms(number) : number * 86'400'000;
+    const int digits_below_ms = !time || time->per_second == 1000 ? 0 : time->per_second == 1'000'000 ? 3 : 6;
     switch (form) {
       case TimeForms::Form::text:
-        append_time(unix_ms, out);
+        // A time of day is one on 1970-01-01, because the servers have no type for it.
+        digits_below_ms == 0
+            ? append_time(unix_ms, out)
+            : append_json_string(
+                  iso_text(logical == Logical::time_micros ? Logical::timestamp_micros : logical, number),
+                  out);
         break;
       case TimeForms::Form::unchanged:
         out += std::to_string(number);
         break;
       case TimeForms::Form::milliseconds:
-        out += std::to_string(unix_ms);
+        out += digits_below_ms == 0 ? std::to_string(unix_ms)
+                                    : json_quoted(serde::decimal_to_text(
+                                          Value::decimal(number, static_cast<int16_t>(digits_below_ms))));
         break;
       case TimeForms::Form::seconds:
         out += std::to_string(unix_ms / 1000);

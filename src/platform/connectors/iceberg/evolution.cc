@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "platform/connect/api/schemas.h"
 
 namespace millrace::connectors::iceberg {
 namespace {
@@ -139,8 +140,14 @@ Meaning meaning_of(const serde::Schema* schema) {
   if (schema == nullptr) return {};
   const serde::Schema& type = schema->non_null();
   if (type.logical == serde::Logical::date) return {Type::date};
-  if (type.logical == serde::Logical::time_millis) return {Type::time};
-  if (type.logical == serde::Logical::timestamp_millis) return {Type::timestamptz};
+  if (const std::optional<connect::TimeType> time = connect::time_type_of(&type)) {
+    using enum connect::TimeType::Kind;
+    return {time->per_second > 1'000'000 ? Type::int64
+            : time->kind == time_of_day  ? Type::time
+            : time->kind == instant      ? Type::timestamptz
+                                         : Type::timestamp,
+            time->per_second};
+  }
   if (type.name == "io.debezium.data.VariableScaleDecimal")
     return {.type = Type::string, .has_own_scale = true};
   if (std::string_view name = type.name; take_prefix(name, "io.debezium.time.")) {

@@ -6,7 +6,7 @@
 
 namespace millrace::connectors::iceberg {
 
-/// What the name of a schema of Connect or Debezium says about its values.
+/// What a logical type of Connect, Avro or Debezium says about its values.
 struct Meaning {
   std::optional<Type> type{};
   int64_t per_second = 1000;   ///< of a number for a time or a timestamp

@@ -6,6 +6,7 @@
 
 #include "base/contains.h"
 #include "base/text.h"
+#include "platform/connect/api/schemas.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 #include "security/crypto.h"
@@ -47,8 +48,8 @@ SqlType plain_type(const serde::Schema& schema) {
   using serde::Type;
   if (schema.logical == Logical::decimal) return SqlType::decimal;
   if (schema.logical == Logical::date) return SqlType::date;
-  if (schema.logical == Logical::time_millis) return SqlType::time;
-  if (schema.logical == Logical::timestamp_millis) return SqlType::timestamp;
+  if (const std::optional<connect::TimeType> time = connect::time_type_of(&schema))
+    return time->kind == connect::TimeType::Kind::time_of_day ? SqlType::time : SqlType::timestamp;
   constexpr std::pair<Type, SqlType> kTypes[] = {
       {Type::boolean, SqlType::boolean}, {Type::int8, SqlType::int8},   {Type::int16, SqlType::int16},
       {Type::int32, SqlType::int32},     {Type::int64, SqlType::int64}, {Type::float32, SqlType::float32},
@@ -78,6 +79,10 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
     column.type = plain_type(*type);
     column.precision = type->precision;
     column.scale = type->scale.value_or(0);
+    if (const std::optional<connect::TimeType> time = connect::time_type_of(type)) {
+      result.per_second = time->per_second;
+      result.is_local = time->kind == connect::TimeType::Kind::local_timestamp;
+    }
     std::string_view logical = type->name;
     result.is_bits = logical == "io.debezium.data.Bits";
     for (const NamedType& known :

@@ -33,13 +33,16 @@ Status append_number(connect::Datum datum, std::string& out) {
     return Error(ErrorCode::invalid_record,
                  "Neo4j would round this number; use the transform Cast to choose string or float64");
   }
-  const Logical logical = datum.schema != nullptr ? datum.schema->logical : Logical::none;
+  const Logical logical = datum.schema != nullptr ? connect::logical_of(*datum.schema) : Logical::none;
   if (logical == Logical::none) return append_leaf("Integer", std::to_string(datum.value.as_integer()), out);
   text = iso_text(logical, datum.value.as_integer());
   if (text.empty()) return Error(ErrorCode::invalid_record, "the time is not within a day");
-  return append_leaf(logical == Logical::date          ? "Date"
-                     : logical == Logical::time_millis ? "LocalTime"
-                                                       : "OffsetDateTime",
+  using enum connect::TimeType::Kind;
+  const std::optional<connect::TimeType> time = connect::time_type_of(logical);
+  return append_leaf(!time                       ? "Date"
+                     : time->kind == time_of_day ? "LocalTime"
+                     : time->kind == instant     ? "OffsetDateTime"
+                                                 : "LocalDateTime",
                      text, out);
 }
 

@@ -98,7 +98,7 @@ void widen_numbers(Statistics& statistics, std::string_view values) {
   auto max = load_native<Number>(statistics.max ? statistics.max->data() : values.data());
   for (size_t at = 0; at < values.size(); at += sizeof(Number)) {
     const auto number = load_native<Number>(values.data() + at);
-    if (std::isnan(number)) statistics.has_nan = true;
+    if (std::isnan(number)) statistics.is_unordered = true;
     min = std::min(min, number);
     max = std::max(max, number);
   }
@@ -113,11 +113,14 @@ void widen_bytes(Statistics& statistics, const Column& column, std::string_view 
     if (a.empty() || b.empty() || a[0] == b[0]) return a < b;
     return (static_cast<uint8_t>(a[0]) ^ sign) < (static_cast<uint8_t>(b[0]) ^ sign);
   };
+  const bool is_uuid = column.type.logical == serde::Logical::uuid && column.fixed_bytes == 16;
   std::optional<std::string_view> min = statistics.min, max = statistics.max;
   for (const char* at = values.data(); at < values.data() + values.size();) {
     const std::string_view value = column.physical == Physical::fixed
                                        ? std::string_view(at, column.fixed_bytes)
                                        : std::string_view(at + 4, load_native<uint32_t>(at));
+    if (is_uuid && min && (((value[0] ^ (*min)[0]) | (value[8] ^ (*min)[8])) & 0x80) != 0)
+      statistics.is_unordered = true;
     if (!min || is_less(value, *min)) min = value;
     if (!max || is_less(*max, value)) max = value;
     at = value.data() + value.size();
@@ -163,7 +166,7 @@ void Statistics::add(const Column& column, const Statistics& other) {
   entries += other.entries;
   nulls += other.nulls;
   bytes += other.bytes;
-  has_nan = has_nan || other.has_nan;
+  is_unordered = is_unordered || other.is_unordered;
   if (!other.min) return;
   for (std::string bound : {*other.min, *other.max}) {
     if (column.physical == Physical::fixed) bound.resize(column.fixed_bytes);
@@ -186,7 +189,9 @@ bool Dictionary::append_indices(const Column& column, std::string_view values, b
                              : find_all<void>(width, values, indices);
   const auto bits = static_cast<size_t>(std::bit_width(std::max(size_, 2u) - 1));
   // A page has a quarter of a full dictionary's size. Of values that would just fill it, one in nine repeats in a page.
-  if (size_before == 0)
+  // fastparquet reads the strings of a list or a map as null unless they have a dictionary.
+  const bool is_needed = column.repetition_max > 0 && width == 0 && !values.empty();
+  if (size_before == 0 && !is_needed)
     useful =
         useful && values_.size() + (last ? indices.size() * bits / 8 : values.size() / 16) < values.size();
   if (useful) {

@@ -41,14 +41,15 @@ struct Statistics {
   int64_t entries = 0;  ///< with the nulls
   int64_t nulls = 0;
   int64_t bytes = 0;  ///< in the file
-  bool has_nan = false;
+  /// Readers disagree on the order of these values, and would skip rows. That is so for NaN, and for UUIDs with
+  /// different signs, because Iceberg's Java library compares their halves as signed numbers.
+  bool is_unordered = false;
   /// PLAIN. A byte array has no length, and is cut one byte after kBoundBytesMax.
   std::optional<std::string> min{};
   std::optional<std::string> max{};
 
-  /// Readers disagree on where NaN is in the order, and would skip rows that have it.
-  bool has_bounds() const { return min && !has_nan; }
-  /// Updates the bounds and `has_nan`.
+  bool has_bounds() const { return min && !is_unordered; }
+  /// Updates the bounds and `is_unordered`.
   void widen(const Column& column, std::string_view values);
   void add(const Column& column, const Statistics& other);
 };

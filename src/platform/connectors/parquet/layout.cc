@@ -5,6 +5,7 @@
 
 #include "base/endian.h"
 #include "base/utf8.h"
+#include "platform/connect/api/schemas.h"
 #include "platform/connectors/parquet/thrift.h"
 #include "platform/serde/codec.h"
 #include "platform/serde/decimal.h"
@@ -128,7 +129,7 @@ Status set_type(const serde::Schema& schema, Column& column) {
     set_decimal_type(schema, column);
     return {};
   }
-  column.type = {.type = schema.type, .logical = schema.logical};
+  column.type = {.type = schema.type, .logical = connect::logical_of(schema)};
   switch (schema.type) {
     case Type::boolean:
       column.physical = Physical::boolean;
@@ -183,6 +184,10 @@ int64_t largest_number(const serde::Schema& type) {
   return type.type == Type::int16 ? INT16_MAX : type.type == Type::int32 ? INT32_MAX : INT64_MAX;
 }
 
+bool is_time_of_day(Logical logical) {
+  return logical == Logical::time_millis || logical == Logical::time_micros;
+}
+
 bool is_ascii(ByteView text) {
   uint64_t bits = 0;
   if (text.size() < sizeof(bits)) {
@@ -196,6 +201,13 @@ bool is_ascii(ByteView text) {
 }
 
 }  // namespace
+
+Status check_time_of_day(Logical logical, int64_t number) {
+  if (!is_time_of_day(logical) ||
+      (number >= 0 && number < (logical == Logical::time_millis ? 86'400'000 : 86'400'000'000)))
+    return {};
+  return Error(ErrorCode::invalid_record, "the time is not within a day");
+}
 
 Result<Layout> Layout::of(const serde::Schema& schema) {
   ASSERT(schema.type == Type::record);
@@ -226,7 +238,9 @@ Result<Layout::Node> Layout::add(const serde::Schema& schema, bool optional, int
   if (group) {
     TRY(add_children(node, place));
   } else {
-    if (type != Type::fixed && place.type.kind() == node.schema->kind()) node.kind = place.type.kind();
+    if (type != Type::fixed && !is_time_of_day(place.type.logical) &&
+        place.type.kind() == node.schema->kind())
+      node.kind = place.type.kind();
     node.most = largest_number(place.type);
     place.field_id = field_id;
     columns_.push_back(std::move(place));
@@ -345,6 +359,8 @@ Status Layout::split(const Node& node, Value value, Cell at, serde::Arena& arena
     if (value.kind() == serde::Kind::decimal) {
       TRY_ASSIGN(at.value, stored_decimal(columns_[at.column], value, arena));
     }
+    if (value.kind() == serde::Kind::integer)
+      TRY(check_time_of_day(columns_[at.column].type.logical, value.as_integer()));
     // Readers refuse the whole file for one such string.
     if (value.kind() == serde::Kind::string && !is_utf8(value.as_bytes()))
       return Error(ErrorCode::invalid_record, "the text is not UTF-8");

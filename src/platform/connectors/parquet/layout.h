@@ -45,6 +45,9 @@ struct Cell {
       value{};  ///< null, or a boolean, an integer, a real, a string or bytes, as the physical type needs
 };
 
+/// Readers return another time for one that is not within a day, or fail. Other types pass. Error: invalid_record.
+Status check_time_of_day(serde::Logical logical, int64_t number);
+
 class Layout {
  public:
   /// `schema` is a record, and must outlive the result. Error: invalid_record, for what Parquet lacks (records without

@@ -1,6 +1,7 @@
 #include "platform/connectors/s3/format.h"
 
 #include "base/text.h"
+#include "base/utf8.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/connectors/avro_file.h"
 #include "platform/connectors/deflate.h"
@@ -108,13 +109,17 @@ std::string without_escapes(std::string_view text) {
 
 class LineFormat final : public Format {
  public:
-  LineFormat(const service::Options& options, const std::string& prefix, bool json)
-      : json_(json),
+  /// `name` is json, bytearray or string.
+  LineFormat(const service::Options& options, const std::string& prefix, std::string_view name)
+      : json_(name == "json"),
         gzip_(options.text(prefix + "compression.type") == "gzip"),
         base64_decimals_(options.text("json.decimal.format") == "BASE64"),
         level_(static_cast<int>(options.number(prefix + "compression.level"))),
-        extension_(json ? ".json" : options.text("format.bytearray.extension")),
-        separator_(json ? "\n" : without_escapes(options.text("format.bytearray.separator"))) {}
+        extension_(json_              ? ".json"
+                   : name == "string" ? ".txt"
+                                      : options.text("format.bytearray.extension")),
+        separator_(name != "bytearray" ? "\n" : without_escapes(options.text("format.bytearray.separator"))) {
+  }
 
   std::string extension() const override { return extension_ + (gzip_ ? ".gz" : ""); }
   bool has_schema() const override { return false; }
@@ -128,7 +133,7 @@ class LineFormat final : public Format {
       staged_ = datum.value.as_string();
     } else if (!datum.value.is_null()) {
       return Error(ErrorCode::invalid_record,
-                   "ByteArrayFormat needs the ByteArrayConverter or the StringConverter");
+                   "ByteArrayFormat and StringFormat need the ByteArrayConverter or the StringConverter");
     }
     staged_ += separator_;
     return {};
@@ -151,6 +156,31 @@ class LineFormat final : public Format {
 
 // --- Avro ---
 
+/// For one such value, readers refuse the whole file or round the number. Error: invalid_record.
+Status check_readable(const serde::Schema& outer, serde::Value value, serde::Arena& arena) {
+  using serde::Kind;
+  const Kind kind = value.kind();
+  if (kind == Kind::string)
+    return is_utf8(value.as_bytes()) ? Status() : converters::bad_record("the text is not UTF-8");
+  if (kind == Kind::variant)
+    return check_readable(*outer.fields[value.branch()].schema, value.content(), arena);
+  const serde::Schema& schema = outer.non_null();
+  if (kind == Kind::decimal && (value.is_wide_decimal() ||
+                                std::cmp_greater(fmt::format_int(value.unscaled()).size(), schema.precision)))
+    TRY(serde::fit_decimal(schema, value, arena));
+  if (kind == Kind::integer && schema.logical != serde::Logical::none)
+    return parquet::check_time_of_day(schema.logical, value.as_integer());
+  if (kind != Kind::record && kind != Kind::array && kind != Kind::map) return {};
+  for (size_t i = 0; i < value.items().size(); ++i) {
+    if (kind != Kind::record) {
+      TRY(check_readable(kind == Kind::map && i % 2 == 0 ? *schema.key : *schema.element, value[i], arena));
+    } else if (const Status status = check_readable(*schema.fields[i].schema, value[i], arena); !status) {
+      return serde::in_field(schema.fields[i].name, status.error());
+    }
+  }
+  return {};
+}
+
 class AvroFormat final : public Format {
  public:
   AvroFormat(const service::Options& options, const std::string& prefix)
@@ -169,7 +199,8 @@ class AvroFormat final : public Format {
     staged_.clear();
     arena_.reset();
     TRY_ASSIGN(const serde::Value value, encoding_->mapping.apply(datum.value, arena_));
-    return encoding_->encoder->encode(value, staged_);
+    TRY(encoding_->encoder->encode(value, staged_));  // this has checked the shape of the value
+    return check_readable(*encoding_->document.root, value, arena_);
   }
   std::unique_ptr<File> new_file() override { return std::make_unique<Container>(*this); }
 
@@ -300,8 +331,8 @@ Result<std::unique_ptr<Format>> make_format(const service::Options& options, con
                                             std::string_view key, std::string column) {
   const std::string name = short_class_name(options.text(key), "format");
   std::unique_ptr<Format> format;
-  if (name == "json" || (name == "bytearray" && column != "headers")) {
-    format = std::make_unique<LineFormat>(options, prefix, name == "json");
+  if (name == "json" || ((name == "bytearray" || name == "string") && column != "headers")) {
+    format = std::make_unique<LineFormat>(options, prefix, name);
   } else if (name == "avro") {
     format = std::make_unique<AvroFormat>(options, prefix);
   } else if (name == "parquet") {

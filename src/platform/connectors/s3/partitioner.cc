@@ -136,7 +136,10 @@ Result<int64_t> Partitioner::time_of(const connect::Record& record, int64_t wall
     const bool days = field.schema != nullptr && field.schema->non_null().logical == serde::Logical::date;
     time = field.value.kind() == serde::Kind::string ? serde::parse_iso_time(field.value.as_string())
                                                      : std::nullopt;
-    if (field.value.kind() == serde::Kind::integer) time = field.value.as_integer() * (days ? kDayMs : 1);
+    if (field.value.kind() == serde::Kind::integer) {
+      const std::optional<connect::TimeType> type = connect::time_type_of(field.schema);
+      time = type ? type->to_ms(field.value.as_integer()) : field.value.as_integer() * (days ? kDayMs : 1);
+    }
   }
   if (time && *time > -kYear10000Ms && *time < kYear10000Ms) return *time;
   return Error(ErrorCode::invalid_record,

@@ -6,7 +6,8 @@
 namespace millrace::connectors::s3 {
 
 /// Fields are matched by name. One that `from` lacks gets its default, or null; one that `to` lacks is left out. Numbers
-/// may become wider. Nothing if the value does not fit `to`, or would have a million fields.
+/// may become wider. Nothing if the value does not fit `to`, would have a million fields, or has a field that a
+/// newer version may have renamed.
 /// The result refers to `value`, `to` and `arena`.
 std::optional<serde::Value> project(const serde::Schema& from, const serde::Schema& to, serde::Value value,
                                     serde::Arena& arena);

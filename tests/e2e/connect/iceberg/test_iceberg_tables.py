@@ -3,11 +3,13 @@
 import base64
 import json
 import random
+import uuid
 
 import pytest
 
+from lib.avro_generator import generate, plain
 from lib.connect import produce
-from lib.sinks import decimal_of, enveloped, field, logical, struct
+from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.iceberg import INTERVAL, Table
 
 pytestmark = [pytest.mark.iceberg, pytest.mark.clients("iceberg", "object-stores")]
@@ -296,3 +298,44 @@ def test_the_store_of_a_new_table_is_checked_when_it_is_posted(sink, catalog):
     wrong = {"iceberg.catalog.warehouse": catalog.warehouse, "iceberg.catalog.s3.secret-access-key": "mistyped"}
     assert "SignatureDoesNotMatch" in sink.refusal(table.settings, wrong)
     assert catalog.rest("GET", table.path)[0] == 404
+
+
+def without_nulls(value):
+    """pyiceberg 0.12 turns a list of structs that is null into an empty one, after it has read the file."""
+    if isinstance(value, dict):
+        return {key: without_nulls(item) for key, item in value.items()}
+    return [without_nulls(item) for item in value] if isinstance(value, list) else [] if value is None else value
+
+
+def test_generated_records_in_three_readers(sink, catalog, readers, seed):
+    random.seed(seed)
+    generated = {f"generated{n}": generate(8) for n in range(8)}
+    for topic, (schema, records) in generated.items():
+        converter = sink.produce_avro(schema, [record.avro for record in records], topic=topic)
+    own = {"topics": ",".join(generated), "iceberg.tables.replace-null-with-default": "false"}
+    sink.create(Table(catalog, readers, "shop.${topic}").settings, converter, own)
+    sink.connect.await_committed("sink", 8 * 8)
+    for topic, (schema, records) in generated.items():
+        request = Table(catalog, readers, f"shop.{topic}").request()
+        expected = plain([record.table for record in records])
+        assert plain(readers.java.post("/read", request)[1]) == expected, schema
+        assert plain(readers.python("read", reader="DuckDB", **request)) == expected, schema
+        assert without_nulls(plain(readers.python("read", reader="pyiceberg", **request))) == without_nulls(expected), schema
+
+
+def test_avro_keeps_its_microseconds(sink, table):
+    table.create({"at": "timestamptz"})
+    sink.create(table.settings, sink.produce_avro(MICROS, [MICROS_VALUE]))
+    sink.await_committed(1)
+    assert table.columns() == {"at": "timestamptz", "wall": "timestamp", "clock": "time"}
+    assert table.rows() == [MICROS_VALUE]
+
+
+def test_java_finds_uuids_of_both_signs(sink, table):
+    keys = [str(uuid.UUID(int=first << 120 | second << 56)) for first in (0x10, 0x90) for second in (0x10, 0x90)]
+    table.create({"id": "int", "k": "uuid"})
+    sink.produce([{"id": n, "k": key} for n, key in enumerate(keys)])
+    sink.create(table.settings)
+    sink.await_committed(4)
+    for n, key in enumerate(keys):
+        assert table.readers.java.post("/read", table.request(("k", "=", key))) == (200, [{"id": n, "k": key}])

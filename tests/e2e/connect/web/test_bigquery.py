@@ -5,7 +5,7 @@ import json
 import pytest
 
 from lib.certificates import Identity
-from lib.sinks import decimal_of, enveloped, field, logical, struct
+from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.bigquery import BigQueryEmulator
 from lib.targets.scripted import verified_claims
 
@@ -195,3 +195,15 @@ def test_a_key_in_the_place_of_its_path_is_not_shown(sink, shop):
     refusal = sink.refusal(shop, key)
     assert "PRIVATE KEY" not in refusal and "keySource=JSON" in refusal
     sink.create(shop, key, {"keySource": "JSON"})
+
+
+def test_avro_keeps_its_microseconds(sink, emulator, shop):
+    own = {"endpoint": emulator.start().url, "topic2TableMap": "t:micros", "keySource": "NONE"}
+    sink.create(shop, sink.produce_avro(MICROS, [MICROS_VALUE]), own)
+    sink.await_committed(1)
+    columns = emulator.call("GET", "/datasets/shop/tables/micros")["schema"]["fields"]
+    assert [column["type"] for column in columns] == ["TIMESTAMP", "DATETIME", "TIME"]
+    query = (
+        "SELECT UNIX_MICROS(`at`), wall = DATETIME '2023-11-14 22:13:20.123456', clock = TIME '22:13:20.123456' FROM shop.micros"
+    )
+    assert emulator.rows(query) == [["1700000000123456", "true", "true"]]

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from lib.harness import assert_becomes, free_ports
-from lib.sinks import decimal_of, enveloped, field, logical, struct
+from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.neo4j import LOGIN, QUERY_PATH, Neo4j
 
 pytestmark = [pytest.mark.neo4j, pytest.mark.clients("neo4j"), pytest.mark.timeout(600)]
@@ -151,3 +151,10 @@ def test_the_http_sink_and_source_lose_nothing_under_kills(sink, source, server,
         source.create(shared, reading)
         load.kill_worker_and(server, lambda: source.create(shared, reading))
     assert_becomes(lambda: {n for [n] in source.values("copy")}, set(range(load.count)), "the copy")
+
+
+def test_avro_keeps_its_microseconds(sink, server, graph):
+    sink.create(graph, sink.produce_avro(MICROS, [MICROS_VALUE]), {NEW: "CREATE (n:Times) SET n = event"})
+    sink.await_committed(1)
+    query = "MATCH (n:Times) RETURN n.at = datetime('{0}T{1}Z'), n.wall = localdatetime('{0}T{1}'), n.clock = localtime('{1}')"
+    assert server.rows(query.format("2023-11-14", "22:13:20.123456")) == [[True] * 3]

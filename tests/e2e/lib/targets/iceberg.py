@@ -169,11 +169,13 @@ class Table:
         (fields,) = [schema["fields"] for schema in metadata["schemas"] if schema["schema-id"] == metadata["current-schema-id"]]
         return {f["name"]: (f["type"] if isinstance(f["type"], str) else f["type"]["type"]) + "!" * f["required"] for f in fields}
 
+    def request(self, where=None, snapshot=None):
+        """What a reader needs."""
+        return {"metadata": self.call("GET")["metadata-location"], "io": self.catalog.io, "where": where, "snapshot": snapshot}
+
     def rows(self, where=None, snapshot=None):
         """Sorted by `id`. `where` is (column, one of = < >, value)."""
-        return self.readers.read(
-            metadata=self.call("GET")["metadata-location"], io=self.catalog.io, where=where, snapshot=snapshot
-        )
+        return self.readers.read(**self.request(where, snapshot))
 
     def ids(self, *where, **how):
         return [row["id"] for row in self.rows(where or None, **how)]
