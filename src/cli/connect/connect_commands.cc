@@ -265,6 +265,8 @@ class ConnectTool {
         } while (!lines.empty());
       }
     }
+    for (const Json& key : connect_member(answer, "ignored_keys"))
+      complain(fmt::format("warning: the key {} has no effect", serde::dump_json(key)));
     TRY(show(json_of(table), table.size() == 0 ? "the settings are valid\n" : table.text()));
     return table.size() == 0 ? Status() : Error(ErrorCode::policy_violation, "the settings are not valid");
   }

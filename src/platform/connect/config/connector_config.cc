@@ -66,6 +66,18 @@ class ConnectorReader {
   void problem(std::string key, std::string message) {
     if (out_.problems.size() < kProblemsMax) out_.problems.push_back({std::move(key), std::move(message)});
   }
+  void ignore(std::string key) {
+    // A converter also has keys from the worker.
+    if (keys_.contains(key) && out_.ignored_keys.size() < kProblemsMax)
+      out_.ignored_keys.push_back(std::move(key));
+  }
+  /// Rules for new topics in a sink, and the tuning of a client without "override". Kafka Connect ignores both.
+  bool is_misplaced(std::string_view key) const {
+    if (key.starts_with("topic.creation.")) return out_.is_sink();
+    return (take_prefix(key, "producer.") || take_prefix(key, "consumer.")) &&
+           (key_in_list(kIgnoredClientKeys, key) ||
+            key_in_list("max.poll.*,session.timeout.ms,client.id", key));
+  }
   void add_all(const std::string& prefix, const std::vector<service::OptionProblem>& problems) {
     for (const service::OptionProblem& p : problems) problem(prefix + p.key, p.message);
   }
@@ -111,10 +123,14 @@ class ConnectorReader {
     for (const auto& [key, value] : keys) {
       const service::Option* row = row_of(info.options, key);
       if (row != nullptr && row->secret) out_.secrets.add(value);
-      if (row != nullptr || key_in_list(info.ignored, key) || key_in_list(ignored, key)) continue;
-      if (out_.problems.size() < kProblemsMax)
+      if (row != nullptr) continue;
+      if (key_in_list(info.ignored, key) || key_in_list(ignored, key) ||
+          (prefix.empty() && is_misplaced(key))) {
+        ignore(prefix + key);
+      } else if (out_.problems.size() < kProblemsMax) {
         problem(prefix + key, fmt::format("{} has no such setting{}", simple_name(info.class_name),
                                           nearest_hint(key, others)));
+      }
     }
     return service::Settings(std::move(keys));
   }

@@ -30,6 +30,8 @@ struct ConnectorConfig {
 
   /// With the keys as they were given, and without secrets. If there is any, only `connector.plugin` may be used.
   std::vector<service::OptionProblem> problems;
+  /// The keys that are accepted and have no effect. Validation and the log warn of them.
+  std::vector<std::string> ignored_keys;
   /// Adds a problem for the error of a plug-in whose keys have this prefix. See wrong_setting().
   void add_problem(const std::string& prefix, const Error& error);
   /// Adds a problem if the stored connector `other` uses what this one needs for itself (ConnectorPlugin::exclusive_use).

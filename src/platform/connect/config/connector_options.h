@@ -47,9 +47,14 @@ inline constexpr service::Option kConnectorOptions[] = {
     {.name = "producer.override.*", .doc = "Replace the worker's `producer.*`."},
     {.name = "consumer.override.*", .doc = "Replace the worker's `consumer.*`."},
 };
-/// A task waits without a limit for a system that is away, and has one login.
+/// A task waits without a limit for a system that is away, and has one login. There is no licence. JSON has no comments,
+/// so files use keys for them. The other keys belong to a worker or a converter, and Kafka Connect ignores them here, too.
 inline constexpr std::string_view kIgnoredConnectorKeys =
-    "errors.retry.timeout,tasks.max.enforce,config.action.reload,connector.plugin.version,admin.override.*";
+    "errors.retry.timeout,tasks.max.enforce,config.action.reload,connector.plugin.version,admin.override.*,"
+    "confluent.license*,confluent.topic*,reporter.*,_*,#*,//*,comment,description,"
+    "offset.flush.*,plugin.path,internal.key.converter*,internal.value.converter*,schemas.enable,schema."
+    "registry.url,"
+    "auto.register.schemas";
 
 inline constexpr service::Option kSinkOptions[] = {
     {.name = "topics", .doc = "The topics to read, separated by commas."},

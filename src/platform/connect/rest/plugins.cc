@@ -145,6 +145,7 @@ Answer validate_config(const Call& call) {
 
   serde::Json out{
       {"name", class_name}, {"error_count", config.problems.size()}, {"groups", {}}, {"configs", {}}};
+  if (!config.ignored_keys.empty()) out["ignored_keys"] = config.ignored_keys;
   std::set<std::string_view> listed;
   for (const auto& [group, table] :
        option_groups((*plugin)->info, (*plugin)->make_sink ? "sink" : "source")) {

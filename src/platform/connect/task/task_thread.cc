@@ -1,5 +1,6 @@
 #include "platform/connect/task/task_thread.h"
 
+#include "base/json_string.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/connect/task/run.h"
 
@@ -60,6 +61,9 @@ Status TaskThread::work() {
   ConnectorConfig config = ConnectorConfig::read(worker_.config, *connector_.properties, trusted_);
   TRY(try_plugins(worker_, config, false));
   TRY(config.status());
+  if (task_ == 0 && !config.ignored_keys.empty())
+    worker_.trace.warn("connector {}: these keys have no effect: {}", config.name,
+                       json_quoted(fmt::to_string(fmt::join(config.ignored_keys, ", "))));
   const std::string client_id =
       fmt::format("connector-{}-{}-{}", config.is_sink() ? "consumer" : "producer", config.name, task_);
   TRY_ASSIGN(std::unique_ptr<blocking::Session> opened, WorkerParts::connect_as(config, client_id));

@@ -40,8 +40,8 @@ constexpr service::Option kOwnOptions[] = {
      .doc = "The sink creates no tables in Hive. Define an external table on the topic's folder."},
     {.name = "format.class",
      .default_value = "AvroFormat",
-     .doc = "`io.confluent.connect.hdfs.avro.AvroFormat`, `…json.JsonFormat`, `…parquet.ParquetFormat` or "
-            "`ByteArrayFormat`. "
+     .doc = "`io.confluent.connect.hdfs.avro.AvroFormat`, `…json.JsonFormat`, `…parquet.ParquetFormat`, "
+            "`…string.StringFormat` or `ByteArrayFormat`. "
             "The last part is enough."},
     s3::renamed("hdfs.compression.type"),
     s3::renamed("hdfs.compression.level"),
@@ -250,7 +250,9 @@ millrace::connect::ConnectorPlugin millrace::connectors::hdfs_sink() {
        .options = hdfs::kOptions,
        .ignored =
            "storage.class,schema.generator.class,schemas.cache.config,schema.cache.size,retry.backoff.ms,"
-           "shutdown.timeout.ms,logs.dir,hadoop.home,confluent.license,confluent.topic*",
+           "shutdown.timeout.ms,logs.dir,hadoop.home,hadoop.conf.dir,hive.*,connect.hdfs.*,hdfs.namenode."
+           "principal,"
+           "kerberos.ticket.renew.period.ms",
        .guarantee = "exactly once",
        .tried = "tried against Hadoop 3.5.0; without TLS and high availability",
        .example = "topics=orders\nstore.url=http://localhost:9870\nhdfs.user=hadoop\nformat.class=json\n"

@@ -77,7 +77,7 @@ connect::ConnectorPlugin sink_plugin() {
       .info = {.class_name = "io.confluent.connect.mqtt.MqttSinkConnector",
                .summary = "Publishes the values of records at an MQTT server.",
                .options = kSinkOptions,
-               .ignored = "confluent.license,confluent.topic*,max.retry.time.ms,mqtt.clean.session.enabled",
+               .ignored = "max.retry.time.ms,mqtt.clean.session.enabled",
                .guarantee = "at least once",
                .tried = "tried against mosquitto 2.0.11",
                .example =

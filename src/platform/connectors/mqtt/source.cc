@@ -139,7 +139,7 @@ connect::ConnectorPlugin source_plugin() {
           {.class_name = "io.confluent.connect.mqtt.MqttSourceConnector",
            .summary = "Subscribes at an MQTT server and writes the messages to a topic.",
            .options = kSourceOptions,
-           .ignored = "confluent.license,confluent.topic*,max.retry.time.ms,records.buffer.queue.*",
+           .ignored = "max.retry.time.ms,records.buffer.queue.*",
            .guarantee = "at least once",
            .tried = "tried against mosquitto 2.0.11",
            .example =

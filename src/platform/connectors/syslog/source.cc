@@ -219,7 +219,7 @@ connect::ConnectorPlugin source_plugin() {
   return {.info = {.class_name = "io.confluent.connect.syslog.SyslogSourceConnector",
                    .summary = "Receives syslog messages over UDP, TCP or TLS.",
                    .options = kOptions,
-                   .ignored = "confluent.license,confluent.topic*,syslog.queue.*,syslog.write.timeout.millis,"
+                   .ignored = "syslog.queue.*,syslog.write.timeout.millis,"
                               "syslog.ssl.provider",
                    .guarantee = "at most once, because syslog has no acknowledgements",
                    .tried = "tried against rsyslog 8.2302 and logger 2.38",
