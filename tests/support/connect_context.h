@@ -36,6 +36,7 @@ struct TestContext final : SourceContext, SinkContext {
   Result<std::vector<Message>> read_topic(const std::string&, int64_t) override {
     return std::vector<Message>();
   }
+  Status report(const Report&) override { return {}; }
   Status reject(const Record&, Error why) override { return why; }
   void request_commit() override {}
   Status commit_note(const client::TopicPartition&, int64_t, std::string) override { return {}; }

@@ -1,7 +1,7 @@
 // What the connectors that call an HTTP server have in common.
 #pragma once
 
-#include "platform/connect/api/plugin.h"
+#include "platform/connect/api/proxy.h"
 
 namespace millrace::connectors {
 

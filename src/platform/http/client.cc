@@ -53,7 +53,12 @@ class Transfer {
     set_callback(CURLOPT_XFERINFOFUNCTION, CURLOPT_XFERINFODATA, &on_progress);
     set(CURLOPT_NOPROGRESS, 0L);
     const CURLcode outcome = libcurl().easy_perform(handle_);
+    if (!config_.proxy.url.empty() && response_.status == 407)
+      return Error(ErrorCode::permission_denied, "the proxy demands a login, or has refused it (HTTP 407)");
     if (outcome == CURLE_OK) return std::move(response_);
+    if (!config_.proxy.url.empty() && !connected_ && response_.status >= 300)
+      return Error(ErrorCode::closed,
+                   "the proxy has refused the tunnel with HTTP " + std::to_string(response_.status));
     if (too_large_) return Error(ErrorCode::limit_exceeded, "the response is too large");
     return Error(code_of(outcome), libcurl().easy_strerror(outcome));
   }
@@ -74,8 +79,15 @@ class Transfer {
     // Otherwise libcurl would resolve the segments "." and "..", which can be names here.
     set(CURLOPT_PATH_AS_IS, 1L);
     set(CURLOPT_PROTOCOLS_STR, "http,https");
-    // The empty string also overrides the proxy variables of the environment.
-    if (!config_.use_proxy) set(CURLOPT_PROXY, "");
+    // The empty strings also override the proxy variables of the environment.
+    if (!config_.use_proxy || !config_.proxy.url.empty()) {
+      set(CURLOPT_PROXY, config_.proxy.url.c_str());
+      set(CURLOPT_NOPROXY, "");
+    }
+    if (!config_.proxy.user.empty()) {
+      set(CURLOPT_PROXYUSERNAME, config_.proxy.user.c_str());
+      set(CURLOPT_PROXYPASSWORD, config_.proxy.password.c_str());
+    }
     set(CURLOPT_HTTP_VERSION,
         long{config_.http2 ? CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE : CURL_HTTP_VERSION_1_1});
     // libcurl 7.88 fails the second request on a connection with prior knowledge.

@@ -13,6 +13,13 @@
 
 namespace millrace::http {
 
+/// Requests for https go through a tunnel, so the proxy sees only their host.
+struct Proxy {
+  std::string url{};  ///< http://HOST:PORT or https://HOST:PORT; empty for none
+  std::string user{};
+  std::string password{};
+};
+
 struct ClientConfig {
   security::TlsConfig tls{};  // for https; without trusted certificates the system's are used
   /// Basic or bearer; for requests without an authorization header. A URL may contain user:password@ instead.
@@ -22,6 +29,7 @@ struct ClientConfig {
   size_t body_bytes_max = 64 << 20;  // of a response that is not streamed, after decompression
   bool http2 = false;                // also without TLS ("prior knowledge")
   bool use_proxy = false;            // that of the variables http_proxy and https_proxy
+  Proxy proxy{};                     // replaces that one
 };
 
 struct ClientRequest {

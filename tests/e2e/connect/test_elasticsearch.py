@@ -13,7 +13,8 @@ from lib.certificates import Authority
 from lib.disk_client import delete_topic
 from lib.harness import assert_becomes, free_ports
 from lib.search_servers import SERVERS, OpenSearch
-from lib.sinks import decimal_of, enveloped, field, logical, struct
+from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
+from lib.targets.scripted import Proxy
 
 pytestmark = [pytest.mark.search, pytest.mark.clients("opensearch", "elasticsearch")]
 WITH_SCHEMAS = {"value.converter.schemas.enable": "true"}
@@ -285,3 +286,16 @@ def test_a_recreated_topic_loses_no_document_and_no_change(sink, server, index, 
     sink.produce([{"n": 2}], keys=["a"])
     expected = [0, 1, 2] if ignores_keys else [2]
     assert_becomes(lambda: sorted(d["n"] for d in server.documents(index).values()), expected, "the documents", 30)
+
+
+def test_avro_keeps_its_microseconds_behind_a_proxy(sink, server, index):
+    with Proxy("me:secret") as proxy:
+        login = {"proxy.host": "127.0.0.1", "proxy.port": proxy.server_port, "proxy.username": "me", "proxy.password": "secret"}
+        sink.create(server.settings, sink.produce_avro(MICROS, [MICROS_VALUE], keys=["k"]), login)
+        times = {
+            "at": "2023-11-14T22:13:20.123456Z",
+            "wall": "2023-11-14T22:13:20.123456",
+            "clock": "1970-01-01T22:13:20.123456Z",
+        }
+        await_documents(server, index, {"k": times})
+        assert any("/_bulk" in target for target in proxy.targets)

@@ -74,6 +74,17 @@ class SinkContext : public virtual Context {
   /// For a record of the running put() that the target will never accept. Succeeds if errors.tolerance lets the task
   /// go on without it; the worker then logs it and sends it to the dead letter topic. Otherwise return the error.
   virtual Status reject(const Record& record, Error why) = 0;
+  struct Report {
+    std::string_view topic;
+    int32_t partitions;          ///< of the topic, if it has to be created
+    int16_t replication_factor;  ///< -1: the broker's default
+    record::OptionalBytes key{};
+    record::OptionalBytes value{};
+    std::span<const record::Header> headers{};
+  };
+  /// Writes a record about one of the running put(). It is in the log before that one's offset is committed. Errors:
+  /// invalid_record (it is too large), and the brokers'.
+  virtual Status report(const Report& report) = 0;
   /// Commits the offsets of all that is stored, without waiting for offset.flush.interval.ms, after the running call.
   virtual void request_commit() = 0;
 

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "base/text.h"
+#include "platform/connect/api/proxy.h"
 #include "platform/connect/converters/plugins.h"
 #include "platform/connect/converters/registry_options.h"
 #include "platform/connect/converters/registry_schemas.h"
@@ -276,6 +277,7 @@ Result<registry::ClientConfig> registry_client_config(const service::Options& op
   for (const std::string& key : settings.unread()) {
     if (key.starts_with("ssl.")) return wrong_setting("schema.registry." + key, "there is no such key");
   }
+  TRY_ASSIGN(config.http.proxy, proxy_of(options, {"proxy.host", "proxy.port"}));
   config.http.connect_timeout_ms = 3'000;
   config.http.timeout_ms = 10'000;
   return config;

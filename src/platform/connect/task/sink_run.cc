@@ -48,6 +48,7 @@ class SinkRun final : public Run {
     context_.on_commit_note = std::bind_front(&SinkRun::commit_note, this);
     context_.on_await_dead_letters = std::bind_front(&SinkRun::await_dead_letters, this);
     context_.on_retry = std::bind_front(&SinkRun::show_backlog, this);
+    context_.on_report = std::bind_front(&SinkRun::report, this);
   }
 
   Status step() override {
@@ -420,6 +421,24 @@ class SinkRun final : public Run {
     return {};
   }
 
+  /// Writes a dead letter or a report. The numbers are for a topic that does not exist yet.
+  Status write_beside(int32_t partitions, int16_t replicas, const client::RecordView& record) {
+    new_topic_ = {std::string(record.topic), partitions, replicas};
+    if (!dead_letters_)
+      dead_letters_ =
+          std::make_unique<LogWriter>(context_, session_, [this](const std::string&) { return new_topic_; });
+    has_dead_letters_ = true;
+    return dead_letters_->add(record);
+  }
+
+  Status report(const SinkContext::Report& report) {
+    if (std::ranges::count(topics_, report.topic) > 0)
+      return Error(ErrorCode::invalid_config,
+                   fmt::format("the connector reads {}, to which it writes its reports", report.topic));
+    return write_beside(report.partitions, report.replication_factor,
+                        {report.topic, std::nullopt, report.key, report.value, report.headers});
+  }
+
   Status skip(Stage stage, const Error& why, Origin origin) {
     const client::FetchedRecord& fetched = *origin.fetched;
     TRY(pipeline_.tolerate(
@@ -427,13 +446,6 @@ class SinkRun final : public Run {
         fetched.key, fetched.value));
     if (dead_letter_topic_.empty()) return {};
     const service::Options options = config_.kind_options();
-    if (!dead_letters_) {
-      const auto replicas =
-          static_cast<int16_t>(options.number("errors.deadletterqueue.topic.replication.factor"));
-      dead_letters_ = std::make_unique<LogWriter>(context_, session_, [replicas](const std::string& name) {
-        return client::NewTopic{name, 1, replicas};
-      });
-    }
     const std::string message = config_.secrets.remove_from(why.message);
     const std::pair<std::string_view, std::string> described[] = {
         {"__connect.errors.topic", origin.where->topic},
@@ -450,8 +462,10 @@ class SinkRun final : public Run {
     if (options.flag("errors.deadletterqueue.context.headers.enable")) {
       for (const auto& [name, text] : described) headers.push_back({as_bytes(name), as_bytes(text)});
     }
-    has_dead_letters_ = true;
-    const Status added = dead_letters_->add(
+    const auto replicas =
+        static_cast<int16_t>(options.number("errors.deadletterqueue.topic.replication.factor"));
+    const Status added = write_beside(
+        1, replicas,
         {dead_letter_topic_, std::nullopt, fetched.key, fetched.value, headers, fetched.timestamp_ms});
     if (added.code() != ErrorCode::invalid_record) return added;
     return Error(ErrorCode::invalid_config,
@@ -583,8 +597,9 @@ class SinkRun final : public Run {
   int64_t committed_ms_ = 0;
   int64_t look_ms_ = 0;
 
-  std::unique_ptr<LogWriter> dead_letters_;
-  bool has_dead_letters_ = false;  // that are not acknowledged
+  client::NewTopic new_topic_;
+  std::unique_ptr<LogWriter> dead_letters_;  // also writes the reports
+  bool has_dead_letters_ = false;            // that are not acknowledged
   serde::Arena arena_;
   std::vector<Record> records_;
   std::unique_ptr<SinkTask> task_;

@@ -93,6 +93,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
     return on_read_topic(topic, offset);
   }
   Status reject(const Record& record, Error why) override { return on_reject(record, std::move(why)); }
+  Status report(const Report& report) override { return on_report(report); }
   void request_commit() override { commit_requested = true; }
   Status commit_note(const client::TopicPartition& where, int64_t offset, std::string note) override {
     return on_commit_note(where, offset, std::move(note));
@@ -110,6 +111,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::map<client::TopicPartition, std::string> notes;
   std::function<Status(std::span<const SourceOffset>)> on_store;
   std::function<Result<std::vector<Message>>(const std::string&, int64_t)> on_read_topic;
+  std::function<Status(const Report&)> on_report;
   std::function<Status(const Record&, Error)> on_reject;
   std::function<Status(const client::TopicPartition&, int64_t, std::string)> on_commit_note;
   std::function<Status()> on_await_dead_letters;

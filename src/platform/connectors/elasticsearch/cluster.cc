@@ -65,6 +65,8 @@ Result<std::unique_ptr<Cluster>> Cluster::of(const service::Options& options, co
   };
   if (!patient) config.make_impatient();
   TRY_ASSIGN(config.client.tls, tls_of(options, "elastic.https.", context));
+  TRY_ASSIGN(config.client.proxy,
+             connect::proxy_of(options, {"proxy.host", "proxy.port", "proxy.username", "proxy.password"}));
   if (const std::string user = options.text("connection.username"); !user.empty())
     config.client.credentials = {http::Credentials::Kind::basic, user, options.text("connection.password")};
 

@@ -28,6 +28,8 @@ Result<HttpCaller::Config> call_config(const service::Options& options, connect:
                             .backoff_ms = options.number("retry.backoff.ms"),
                             .backoff_grows = options.text("retry.backoff.policy") != "CONSTANT_VALUE"};
   TRY_ASSIGN(config.client.tls, tls_of(options, "https.", context));
+  TRY_ASSIGN(config.client.proxy, connect::proxy_of(options, {"http.proxy.host", "http.proxy.port",
+                                                              "http.proxy.user", "http.proxy.password"}));
   TRY_ASSIGN(const Statuses repeated, Statuses::of(options, "retry.on.status.codes"));
   config.delay_of = [repeated](const http::Response& response) {
     return repeated.has(response.status) ? status_text(response) : "";

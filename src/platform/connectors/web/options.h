@@ -54,6 +54,13 @@ inline constexpr service::Option kCallOptions[] = {
      .default_value = "EXPONENTIAL_WITH_JITTER",
      .allowed = "EXPONENTIAL_WITH_JITTER,CONSTANT_VALUE",
      .doc = "Whether the pause doubles, up to 10 s. It has no random part."},
+    {.name = "http.proxy.host", .doc = "The host of an HTTP proxy for all requests."},
+    {.name = "http.proxy.port",
+     .type = service::OptionType::number,
+     .max = 65535,
+     .doc = "The port of that proxy."},
+    {.name = "http.proxy.user", .doc = "For a basic login at that proxy."},
+    {.name = "http.proxy.password", .secret = true, .doc = "The password of that user."},
     {.name = "https.ssl.keystore.password", .secret = true, .doc = "The password of the key store."},
     {.name = "https.ssl.keystore.key", .secret = true, .doc = "The private key, as PEM text."},
     {.name = "https.ssl.key.password", .secret = true, .doc = "The password of the private key."},
@@ -171,14 +178,65 @@ inline constexpr service::Option kSinkOptions[] = {
      .allowed = "fail,log,ignore",
      .doc = "For such a record. With `fail`, `errors.tolerance` decides. Otherwise it is skipped and counted "
             "in the status."},
-    {.name = "reporter.result.topic.name", .doc = "Must be empty: responses are not written to a topic."},
-    {.name = "reporter.error.topic.name", .doc = "Must be empty. Use `errors.deadletterqueue.topic.name`."},
+    {.name = "reporter.result.topic.name",
+     .doc = "Gets the response for each record that the server has accepted. The name can have "
+            "`${connector}`. With `reporter.bootstrap.servers` the default is `${connector}-success`."},
+    {.name = "reporter.result.topic.partitions",
+     .type = service::OptionType::number,
+     .default_value = "1",
+     .min = 1,
+     .doc = "Of a new topic."},
+    {.name = "reporter.result.topic.replication.factor",
+     .type = service::OptionType::number,
+     .default_value = "-1",
+     .min = -1,
+     .max = INT16_MAX,
+     .doc = "Of a new topic. -1: the broker's default."},
+    {.name = "reporter.result.topic.key.format",
+     .type = service::OptionType::choice,
+     .default_value = "json",
+     .allowed = "json,string",
+     .doc = "Whether the key is a JSON string or plain text."},
+    {.name = "reporter.result.topic.value.format",
+     .type = service::OptionType::choice,
+     .default_value = "json",
+     .allowed = "json,string",
+     .doc = "Whether the value is a JSON string or plain text."},
+    {.name = "reporter.error.topic.name",
+     .doc =
+         "The same for each record that the server has rejected; then the default is `${connector}-error`."},
+    {.name = "reporter.error.topic.partitions",
+     .type = service::OptionType::number,
+     .default_value = "1",
+     .min = 1,
+     .doc = "Of a new topic."},
+    {.name = "reporter.error.topic.replication.factor",
+     .type = service::OptionType::number,
+     .default_value = "-1",
+     .min = -1,
+     .max = INT16_MAX,
+     .doc = "Of a new topic. -1: the broker's default."},
+    {.name = "reporter.error.topic.key.format",
+     .type = service::OptionType::choice,
+     .default_value = "json",
+     .allowed = "json,string",
+     .doc = "Whether the key is a JSON string or plain text."},
+    {.name = "reporter.error.topic.value.format",
+     .type = service::OptionType::choice,
+     .default_value = "json",
+     .allowed = "json,string",
+     .doc = "Whether the value is a JSON string or plain text."},
+    {.name = "report.errors.as",
+     .type = service::OptionType::choice,
+     .default_value = "error_string",
+     .allowed = "error_string,http_response",
+     .doc = "Whether the value of an error's report is a message or the body of the response."},
 };
 
 inline constexpr auto kSourceTable = joined_options(kSourceOptions, kCallOptions);
 inline constexpr auto kSinkTable = joined_options(kSinkOptions, kCallOptions);
 
-inline constexpr std::string_view kIgnored =
-    "confluent.license,confluent.topic,confluent.topic.*,reporter.*,report.errors.as";
+/// The URL decides whether TLS is used.
+inline constexpr std::string_view kIgnored = "ssl.enabled";
 
 }  // namespace millrace::connectors::web

@@ -215,6 +215,8 @@ Result<OAuthGrant> salesforce_grant(const service::Options& options) {
 Result<Polling> polling_of_objects(const service::Options& options, connect::Context& context) {
   Polling polling{.call = {.client = {.timeout_ms = 150'000}, .retries = 5, .backoff_ms = 1000},
                   .interval_ms = options.number("poll.interval.ms")};
+  TRY_ASSIGN(polling.call.client.proxy,
+             connect::proxy_of(options, {"http.proxy", "", "http.proxy.user", "http.proxy.password"}));
   TRY_ASSIGN(polling.call.grant, salesforce_grant(options));
   const std::optional<int64_t> since_ms = serde::parse_iso_time(options.text("salesforce.since"));
   if (!since_ms) return connect::wrong_setting("salesforce.since", "expected a date like 2024-05-17");
@@ -241,7 +243,7 @@ millrace::connect::ConnectorPlugin millrace::connectors::salesforce_source() {
        .other_names = {"SalesforceSourceConnector"},
        .summary = "Polls objects of Salesforce for new, changed and deleted rows.",
        .options = web::kSalesforceOptions,
-       .ignored = "confluent.license,confluent.topic,confluent.topic.*,curl.logging,connection.timeout,"
+       .ignored = "curl.logging,connection.timeout,"
                   "connection.max.message.size,request.max.retries.time.ms,batch.enable",
        .guarantee = "the latest state of each row, at least once",
        .tried = "not tried against the real service; only against a script of its REST interface",

@@ -38,6 +38,13 @@ inline constexpr service::Option kSalesforceOptions[] = {
      .default_value = "300000",
      .doc =
          "The age at which a change is read. A change is missed if its transaction commits later than that."},
+    {.name = "http.proxy", .doc = "An HTTP proxy for all requests: `HOST:PORT`."},
+    {.name = "http.proxy.user", .doc = "For a basic login at that proxy."},
+    {.name = "http.proxy.password", .secret = true, .doc = "The password of that user."},
+    {.name = "http.proxy.auth.scheme",
+     .type = service::OptionType::choice,
+     .allowed = "NONE,BASIC",
+     .doc = "Has no effect: the login is sent if there is a user."},
     {.name = "poll.interval.ms",
      .type = service::OptionType::number,
      .default_value = "30000",

@@ -6,6 +6,7 @@
 #include "platform/connectors/record_json.h"
 #include "platform/connectors/web/call_settings.h"
 #include "platform/connectors/web/options.h"
+#include "platform/connectors/web/reporter.h"
 #include "platform/connectors/web/template.h"
 #include "platform/connectors/web/web.h"
 
@@ -49,15 +50,14 @@ struct SinkSettings {
   bool json = false;
   std::vector<Replacement> replacements;
   Statuses rejected;
+  Reporter results, errors;
+  bool reports_error_body = false;
 
   static Result<SinkSettings> of(const service::Options& options, connect::Context& context) {
-    for (const char* key : {"reporter.result.topic.name", "reporter.error.topic.name"}) {
-      if (!options.text(key).empty())
-        return connect::wrong_setting(key,
-                                      "responses are not written to topics; remove this key. A refused "
-                                      "record and its response go to errors.deadletterqueue.topic.name");
-    }
     SinkSettings s;
+    TRY_ASSIGN(s.results, Reporter::of(options, "result", context));
+    TRY_ASSIGN(s.errors, Reporter::of(options, "error", context));
+    s.reports_error_body = options.text("report.errors.as") == "http_response";
     TRY_ASSIGN(s.call, call_config(options, context));
     for (const char* key : {"headers", "sensitive.headers"})
       TRY(add_headers(options, key, options.text("header.separator"), s.call.headers));
@@ -155,11 +155,18 @@ class HttpSink final : public BatchSink {
         .content_type = settings_.json ? "application/json" : "text/plain; charset=UTF-8"};
     TRY_ASSIGN(const http::Response response, caller_.send(std::move(request)));
     // A DELETE that is repeated finds nothing.
-    if (response.status / 100 == 2 || (deletes && (response.status == 404 || response.status == 410)))
+    if (response.status / 100 == 2 || (deletes && (response.status == 404 || response.status == 410))) {
+      for (const Item& item : batch)
+        TRY(settings_.results.report(context_, *item.record, response.status, response.body));
       return {};
+    }
     std::string message = origin_of(settings_.url) + ": " + status_text(response);
-    if (settings_.rejected.has(response.status)) return Error(ErrorCode::invalid_record, std::move(message));
-    return status_error(response.status, std::move(message));
+    if (!settings_.rejected.has(response.status)) return status_error(response.status, std::move(message));
+    // A larger batch is sent again in halves.
+    if (batch.size() == 1)
+      TRY(settings_.errors.report(context_, *batch[0].record, response.status,
+                                  settings_.reports_error_body ? response.body : message));
+    return Error(ErrorCode::invalid_record, std::move(message));
   }
 
   const SinkSettings settings_;

@@ -1,14 +1,16 @@
 """The HTTP sink on a scripted server. test_neo4j.py has it on a real one, under kills."""
 
 import base64
+import json
 import ssl
 import threading
 
 import pytest
 
 from lib.certificates import Authority
+from lib.connect import consume
 from lib.harness import assert_becomes
-from lib.targets.scripted import Scripted
+from lib.targets.scripted import Proxy, Scripted
 
 pytestmark = pytest.mark.web
 HTTP = {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "retry.backoff.ms": 1}
@@ -133,7 +135,8 @@ def test_wrong_settings(sink, web):
         ("retry.on.status.codes", "500-400"),
         ("regex.patterns", "("),
         ("bearer.token", "without its type"),
-        ("reporter.result.topic.name", "results"),
+        ("reporter.result.topic.name", "no topic"),
+        ("http.proxy.host", "me:secret@proxy"),
     ]:
         assert key in sink.refusal(at(web), {key: value})
 
@@ -166,3 +169,53 @@ def test_a_handshake_that_breaks_off_is_repeated(sink, folder):
         sink.await_activity("no answer from")
         tls.sni_callback = None
         sink.await_committed(1)
+
+
+def test_the_reporter_writes_the_response_for_each_record(sink, web):
+    web.answer = lambda r: (
+        (422, b"too odd") if 2 in r.json() else (201, b"x" * 5_000_000 if 4 in r.json() else b'ok "' + r.body.encode())
+    )
+    sink.produce([0, 1, 2, 3, 4], keys=["a", None, "c", "d", "e"])
+    reporter = {"reporter.bootstrap.servers": "broker:9092", "reporter.error.topic.name": "${connector}-refused"}
+    reporter |= {"reporter.error.topic.value.format": "string", "report.errors.as": "http_response", "behavior.on.error": "log"}
+    sink.create(at(web), reporter, {"request.body.format": "json", "batch.max.size": 2})
+    sink.await_committed(5)
+
+    def reports(topic):
+        messages = [(dict(m.headers()), m) for m in consume(sink.bootstrap, topic)]
+        return [(int(h["input_record_offset"]), int(h["status_code"]), m.key(), m.value(), "omitted" in h) for h, m in messages]
+
+    both, single = (json.dumps(text).encode() for text in ('ok "[0,1]', 'ok "[3]'))
+    assert reports("sink-success") == [
+        (0, 201, b'"a"', both, False),
+        (1, 201, None, both, False),
+        (3, 201, b'"d"', single, False),
+        (4, 201, None, None, True),
+    ]
+    assert reports("sink-refused") == [(2, 422, b'"c"', b"too odd", False)]
+
+
+def test_a_sink_does_not_send_its_own_reports(sink, web):
+    sink.produce([0])
+    sink.create(at(web), {"reporter.result.topic.name": sink.topic})
+    assert "to which it writes its reports" in sink.await_failure()
+
+
+def test_a_proxy_with_a_login(sink, web):
+    with Proxy("me:secret") as proxy:
+        settings = {**at(web, "/a"), "http.proxy.host": "127.0.0.1", "http.proxy.port": proxy.server_port}
+        assert "HTTP 407" in sink.refusal(settings)
+        sink.produce([0])
+        sink.create(settings, {"http.proxy.user": "me", "http.proxy.password": "secret"})
+        sink.await_committed(1)
+        assert proxy.targets[-1] == web.url + "/a" and [request.body for request in web.requests] == ["0"]
+
+
+def test_harmless_keys_are_accepted_with_a_warning(sink, web):
+    harmless = ["_comment", "confluent.topic.bootstrap.servers", "consumer.max.poll.records", "producer.interceptor.classes"]
+    settings = sink.merged([at(web), dict.fromkeys(harmless, "1"), {"name": "sink"}])
+    answer = sink.connect.put("/connector-plugins/HttpSinkConnector/config/validate", settings)[1]
+    assert answer["error_count"] == 0 and answer["ignored_keys"] == harmless
+    sink.create(settings)
+    assert_becomes(lambda: f'these keys have no effect: "{", ".join(harmless)}' in sink.log(), True, "the warning")
+    assert "consumer.auto.offset.reset" in sink.refusal(settings, {"name": "refused", "consumer.auto.offset.reset": "latest"})

@@ -5,6 +5,8 @@ import contextlib
 import dataclasses
 import http.server
 import json
+import select
+import socket
 import threading
 import urllib.parse
 
@@ -76,6 +78,37 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class Proxy(Scripted):
+    """An HTTP proxy for loopback. `targets` has the URL of each request, or HOST:PORT for a tunnel."""
+
+    def __init__(self, login=None):
+        super().__init__()
+        self.RequestHandlerClass, self.targets = ProxyHandler, []
+        self.login = login and "Basic " + base64.b64encode(login.encode()).decode()
+
+
+class ProxyHandler(Handler):
+    rbufsize = 0  # the body stays in the socket
+
+    def serve(self):
+        if self.headers.get("Proxy-Authorization") != self.server.login:
+            return self.send_error(407)
+        self.server.targets.append(self.path)
+        target = urllib.parse.urlsplit("//" + self.path.removeprefix("http://"))
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", target.port)) as server:
+            if self.command == "CONNECT":
+                self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
+            else:
+                headers = "".join(f"{name}: {value}\r\n" for name, value in self.headers.items() if not name.startswith("Proxy-"))
+                path = target.path + ("?" + target.query if target.query else "")
+                server.sendall(f"{self.command} {path} HTTP/1.1\r\n{headers}Connection: close\r\n\r\n".encode())
+            other = {server: self.connection, self.connection: server}
+            while data := (ready := select.select(other, [], [])[0][0]).recv(1 << 16):
+                other[ready].sendall(data)
+
+    do_GET = do_POST = do_PUT = do_DELETE = do_HEAD = do_OPTIONS = do_CONNECT = serve
 
 
 def verified_claims(grant, key):
