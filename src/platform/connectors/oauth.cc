@@ -7,7 +7,7 @@
 
 #include "base/json_string.h"
 #include "base/text.h"
-#include "platform/connectors/http_target.h"
+#include "platform/connectors/http_caller.h"
 #include "platform/serde/json_document.h"
 #include "security/crypto.h"
 
@@ -80,6 +80,22 @@ OAuthGrant OAuthGrant::client_credentials(std::string token_url, const std::stri
     grant.form.emplace_back("client_id", id);
     grant.form.emplace_back("client_secret", secret);
   }
+  return grant;
+}
+
+Result<OAuthGrant> OAuthGrant::service_account(std::string_view key_json, std::string scope) {
+  const Result<serde::Json> key = serde::parse_json(key_json);
+  const auto member = [&](const char* name) {
+    return key ? serde::string_member(*key, name).value_or("") : "";
+  };
+  OAuthGrant grant{member("token_uri")};
+  if (member("type") != "service_account" || origin_of(grant.token_url).empty())
+    return Error(ErrorCode::invalid_config, "expected the JSON key of a service account");
+  grant.assertion = {
+      member("private_key"),
+      member("private_key_id"),
+      {{"iss", member("client_email")}, {"aud", grant.token_url}, {"scope", std::move(scope)}}};
+  TRY(grant.assertion->sign(0));
   return grant;
 }
 

@@ -27,6 +27,8 @@ struct OAuthGrant {
   static OAuthGrant client_credentials(std::string token_url, const std::string& id,
                                        const std::string& secret, const std::string& scope,
                                        bool as_basic_login = false);
+  /// From the JSON key of one of Google's service accounts. Error: invalid_config; it does not quote the key.
+  static Result<OAuthGrant> service_account(std::string_view key_json, std::string scope);
 };
 
 /// Keeps one token, and gets a new one before it expires.
@@ -40,6 +42,8 @@ class OAuthTokens {
   Result<http::Response> send(const http::Client& client, http::ClientRequest request);
   /// Errors: unavailable(), permission_denied (the endpoint has refused the grant, or TLS has failed), invalid_config.
   Result<std::string> token(const http::Client& client);
+  /// The next call gets a new token.
+  void forget() { token_.clear(); }
   /// A text member of the endpoint's latest answer, such as Salesforce's `instance_url`; empty if there is none.
   std::string granted(std::string_view member) const;
 

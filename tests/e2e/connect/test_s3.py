@@ -251,6 +251,7 @@ def test_wrong_settings_are_refused_with_their_key(sink, bucket):
         ("behavior.on.null.values", "write", {}),
         ("s3.ssl.truststore.location", "/etc/passwd", {}),
         ("s3.credentials.provider.class", "io.confluent.connect.s3.auth.AwsAssumeRoleCredentialsProvider", {}),
+        ("s3.credentials.provider.class", "org.example.VaultProvider", {}),
     ]:
         assert key in sink.refusal(bucket.settings, JSON, {"flush.size": 1, key: value}, more)
 
@@ -315,7 +316,7 @@ def test_the_sink_for_google_on_minio(sink, bucket):
     }
     own |= {"topics": "t", "store.url": bucket.store.url, "gcs.bucket.name": bucket.name, "flush.size": 2}
     settings = sink.connect.example("GcsSinkConnector") | own
-    assert "gcloud storage hmac create" in sink.refusal(settings, {"gcs.credentials.path": "/key.json"})
+    assert "exactly one" in sink.refusal(settings, {"gcs.credentials.json": "{}"})
     assert "gcs.bucket.name: HTTP 404" in sink.refusal(settings, {"gcs.bucket.name": "missing"})
     sink.produce([{"n": n} for n in range(3)])
     sink.create(settings, {"gcs.compression.type": "gzip", "rotate.interval.ms": -1})

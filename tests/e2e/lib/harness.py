@@ -22,8 +22,16 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 BINARY = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
 # What is set here for others must not configure the broker under test.
 OWN_ENVIRONMENT = {
-    k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_")) and k != "CLUSTER_ID"
+    k: v
+    for k, v in os.environ.items()
+    if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_", "AWS_")) and k != "CLUSTER_ID"
 } | {"MILLRACE_PROFILE": ""}  # not the cluster that the developer has chosen
+# A worker under test must not find the AWS credentials of the developer or of the machine.
+OWN_ENVIRONMENT |= {
+    "AWS_EC2_METADATA_DISABLED": "true",
+    "AWS_CONFIG_FILE": "/nonexistent",
+    "AWS_SHARED_CREDENTIALS_FILE": "/nonexistent",
+}
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA = 0, 1, 2, 3
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = range(8, 15)

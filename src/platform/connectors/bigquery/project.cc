@@ -18,21 +18,7 @@ Result<OAuthGrant> service_account(const service::Options& options, connect::Con
                    "the file cannot be read. If this is the key itself, set keySource=JSON");
     text = std::move(*content);
   }
-  // The parser's message is not shown: it could quote the key.
-  const Result<serde::Json> key = serde::parse_json(text);
-  const auto member = [&](const char* name) {
-    return key ? serde::string_member(*key, name).value_or("") : "";
-  };
-  OAuthGrant grant{member("token_uri")};
-  if (member("type") != "service_account" || origin_of(grant.token_url).empty())
-    return Error(ErrorCode::invalid_config, "expected the JSON key of a service account");
-  grant.assertion = {member("private_key"),
-                     member("private_key_id"),
-                     {{"iss", member("client_email")},
-                      {"aud", grant.token_url},
-                      {"scope", "https://www.googleapis.com/auth/bigquery"}}};
-  TRY(grant.assertion->sign(0));
-  return grant;
+  return OAuthGrant::service_account(text, "https://www.googleapis.com/auth/bigquery");
 }
 
 /// A rate limit has the status 403, as a missing permission has. Only the reason tells them apart.

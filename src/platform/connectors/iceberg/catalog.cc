@@ -8,7 +8,7 @@
 #include "base/json_string.h"
 #include "base/text.h"
 #include "platform/connectors/http_target.h"
-#include "platform/connectors/s3/bucket.h"
+#include "platform/connectors/iceberg/storage.h"
 
 namespace millrace::connectors::iceberg {
 namespace {
@@ -27,12 +27,13 @@ Status set_signing(const service::Options& options, CatalogConfig& config) {
   const std::string prefix = given.contains("rest.access-key-id") ? "rest." : "s3.";
   s3::AccessKey key{text_of(given, prefix + "access-key-id"), text_of(given, prefix + "secret-access-key"),
                     text_of(given, prefix + "session-token")};
-  if (key.id.empty() && endpoint.scheme == "https" &&
-      RE2::FullMatch(endpoint.host, R"((glue|s3tables)\.[a-z]{2}(-[a-z]+)+-\d\.amazonaws\.com(\.cn)?)"))
-    key = s3::worker_access_key();
-  if (key.id.empty() || key.secret.empty())
+  const bool is_workers =
+      key.id.empty() && !s3::proxy_could_read(endpoint, config.http) && endpoint.scheme == "https" &&
+      RE2::FullMatch(endpoint.host, R"((glue|s3tables)\.[a-z]{2}(-[a-z]+)+-\d\.amazonaws\.com(\.cn)?)");
+  if (!is_workers && (key.id.empty() || key.secret.empty()))
     return wrong_setting("iceberg.catalog.rest.access-key-id", "a signature needs this key and its secret");
-  config.signing_key = std::move(key);
+  config.signing = {.key = std::move(key), .region = endpoint.region, .proxy = config.http.proxy};
+  set_role(given, *config.signing);
   return {};
 }
 
@@ -78,6 +79,10 @@ Result<CatalogConfig> CatalogConfig::of(const service::Options& options, connect
     return wrong_setting("iceberg.catalog.uri",
                          "expected the http:// or https:// address of a REST catalog, without a login");
   TRY_ASSIGN(config.http.tls, tls_of(options, "iceberg.catalog.", context));
+  TRY_ASSIGN(config.http.proxy, connect::proxy_of(options, {"iceberg.catalog.rest.client.proxy.hostname",
+                                                            "iceberg.catalog.rest.client.proxy.port",
+                                                            "iceberg.catalog.rest.client.proxy.username",
+                                                            "iceberg.catalog.rest.client.proxy.password"}));
   for (const auto& [name, value] : options.settings().with_prefix("iceberg.catalog.header."))
     config.headers.emplace_back(lower_case(name), value);
 
@@ -108,6 +113,7 @@ Result<CatalogConfig> CatalogConfig::of(const service::Options& options, connect
 Catalog::Catalog(const CatalogConfig& config, connect::Context& context)
     : config_(config), context_(context), client_(config.http) {
   if (config.grant) tokens_.emplace(*config.grant, context);
+  if (config.signing) credentials_.emplace(*config.signing, context);
 }
 
 Result<Json> Catalog::call(const std::string& path, std::string body, const http::Fields& query) {
@@ -120,7 +126,10 @@ Result<Json> Catalog::call(const std::string& path, std::string body, const http
   request.url = fmt::format("{}://{}{}", at.scheme, at.host, at.path);
   for (char joint = '?'; const auto& [name, value] : query)
     request.url += fmt::format("{}{}={}", std::exchange(joint, '&'), name, http::percent_encode(value));
-  if (config_.signing_key) s3::sign(request, at, "", query, *config_.signing_key, context_.wall_ms());
+  if (credentials_) {
+    TRY_ASSIGN(const s3::AccessKey key, credentials_->key());
+    s3::sign(request, at, "", query, key, context_.wall_ms());
+  }
   const Result<http::Response> response = tokens_ ? tokens_->send(client_, request) : client_.send(request);
   if (!response) return transport_error(response.error(), "the catalog");
   return answer_of(*response, at.path);

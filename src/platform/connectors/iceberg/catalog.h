@@ -6,7 +6,7 @@
 
 #include "platform/connectors/iceberg/metadata.h"
 #include "platform/connectors/oauth.h"
-#include "platform/connectors/s3/signature.h"
+#include "platform/connectors/s3/credentials.h"
 
 namespace millrace::connectors::iceberg {
 
@@ -22,7 +22,7 @@ struct CatalogConfig {
   http::ClientConfig http{};
   http::Fields headers{};
   std::optional<OAuthGrant> grant{};
-  std::optional<s3::AccessKey> signing_key{};
+  std::optional<s3::CredentialsConfig> signing{};
 
   /// Error: wrong_setting().
   static Result<CatalogConfig> of(const service::Options& options, connect::Context& context);
@@ -58,6 +58,7 @@ class Catalog {
   connect::Context& context_;
   http::Client client_;
   std::optional<OAuthTokens> tokens_;
+  std::optional<s3::Credentials> credentials_;
   Properties offered_;  // the catalog's settings
   std::string namespaces_path_;
 };

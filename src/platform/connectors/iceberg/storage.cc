@@ -75,6 +75,13 @@ std::string canonical_location(std::string_view location) {
   return std::string(location);
 }
 
+void set_role(const Properties& properties, s3::CredentialsConfig& config) {
+  config.role = {text_of(properties, "client.assume-role.arn"),
+                 text_of(properties, "client.assume-role.session-name"),
+                 text_of(properties, "client.assume-role.external-id")};
+  config.region = text_of(properties, "client.assume-role.region", config.region);
+}
+
 void Storage::configure(Properties properties) {
   if (properties != properties_) buckets_.clear();
   properties_ = std::move(properties);
@@ -85,18 +92,25 @@ Result<s3::BucketConfig> Storage::config_of(const std::string& bucket) const {
     return s3::Address::Setting{key,
                                 text_of(properties_, key.substr(std::strlen("iceberg.catalog.")), otherwise)};
   };
+  const std::string proxy = text_of(properties_, "http-client.proxy-endpoint");
+  if (!proxy.empty() && !proxy.starts_with("http://") && !proxy.starts_with("https://"))
+    return connect::wrong_setting("iceberg.catalog.http-client.proxy-endpoint", "expected http://HOST:PORT");
   const bool is_aws = !properties_.contains("s3.endpoint");
   TRY_ASSIGN(
       s3::BucketConfig config,
       s3::BucketConfig::at(
           {setting("iceberg.catalog.s3.endpoint"),
-           setting("iceberg.catalog.client.region", text_of(properties_, "s3.region", "us-east-1")),
+           setting("iceberg.catalog.client.region",
+                   text_of(properties_, "s3.region",
+                           text_of(properties_, "client.assume-role.region", "us-east-1"))),
            {"iceberg.catalog.warehouse", bucket},
            setting("iceberg.catalog.s3.access-key-id"),
            setting("iceberg.catalog.s3.secret-access-key"),
            text_of(properties_, "s3.session-token"),
-           lower_case(text_of(properties_, "s3.path-style-access", is_aws ? "false" : "true")) == "true"}));
-  config.http.tls = tls_;
+           lower_case(text_of(properties_, "s3.path-style-access", is_aws ? "false" : "true")) == "true",
+           {proxy},
+           tls_}));
+  set_role(properties_, config.credentials);
   config.http.body_bytes_max = kReadBytesMax;
   config.retries = 3;
   config.backoff_ms = 200;

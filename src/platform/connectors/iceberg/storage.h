@@ -12,6 +12,9 @@ namespace millrace::connectors::iceberg {
 /// "s3://BUCKET/NAME" or "/PATH". Writers spell one location differently: Java turns file:///a into file:/a.
 std::string canonical_location(std::string_view location);
 
+/// Applies the keys `client.assume-role.*`.
+void set_role(const Properties& properties, s3::CredentialsConfig& config);
+
 class Storage {
  public:
   /// A file that is written in parts. Each but the last must have s3::kPartBytesMin.

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "platform/connectors/http_target.h"
+#include "platform/connectors/s3/xml.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::s3 {
@@ -15,28 +16,11 @@ using connect::wrong_setting;
 constexpr int64_t kRequestTimeoutMs = 300'000;
 constexpr int64_t kImpatientTimeoutMs = 3'000;
 
-std::string variable(const char* name) {
-  const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): nothing sets a variable
-  return value != nullptr ? value : "";
-}
-
 /// In base64. Empty if OpenSSL has MD5 disabled.
 std::string md5_of(ByteView bytes) {
   uint8_t digest[16];
   const bool made = EVP_Digest(bytes.data(), bytes.size(), digest, nullptr, EVP_md5(), nullptr) == 1;
   return made ? security::to_base64(digest) : "";
-}
-
-/// The content of the next element of this name, still escaped. Removes all up to its end from `xml`.
-std::string_view take_element(std::string_view& xml, std::string_view name) {
-  const size_t start = xml.find(fmt::format("<{}>", name));
-  const size_t end = xml.find(fmt::format("</{}>", name), start);
-  const std::string_view all = std::exchange(xml, end == std::string_view::npos ? "" : xml.substr(end));
-  return xml.empty() ? "" : all.substr(0, end).substr(start + name.size() + 2);
-}
-
-std::string element_of(std::string_view xml, std::string_view name) {
-  return std::string(take_element(xml, name));
 }
 
 Status status_of(const http::Response& response, std::string_view method, std::string_view name_key) {
@@ -70,11 +54,10 @@ Result<Endpoint> endpoint_of(const Address& address, const std::string& url) {
     return wrong_setting(
         address.bucket.key,
         "this is not the name of a bucket, which has no scheme and no slash; folders belong into topics.dir");
-  if (!RE2::FullMatch(endpoint.region, url.empty() ? "[a-z]+(-[a-z]+)+-[0-9]+" : "[A-Za-z0-9_-]+"))
+  if (url.empty() ? !is_aws_region(endpoint.region) : !RE2::FullMatch(endpoint.region, "[A-Za-z0-9_-]+"))
     return wrong_setting(address.region.key, "this is not the name of a region, such as eu-west-1");
   if (url.empty()) {
-    endpoint.host = fmt::format("s3.{}.amazonaws.com{}", endpoint.region,
-                                endpoint.region.starts_with("cn-") ? ".cn" : "");
+    endpoint.host = aws_host("s3", endpoint.region);
   } else if (!RE2::FullMatch(url, R"((https?)://([\w.:\[\]-]+)((?:/[\w.~-]+)*)/?)", &endpoint.scheme,
                              &endpoint.host, &endpoint.path)) {
     return wrong_setting(address.url.key, "expected http://HOST:PORT or https://HOST:PORT, without a login");
@@ -87,42 +70,83 @@ Result<Endpoint> endpoint_of(const Address& address, const std::string& url) {
   return endpoint;
 }
 
-}  // namespace
-
-AccessKey worker_access_key() {
-  return {variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN")};
+Status choose_provider(const service::Options& options, CredentialsConfig& config) {
+  using enum CredentialsConfig::Source;
+  // The classes of both of Java's SDKs begin with these words.
+  constexpr std::pair<std::string_view, CredentialsConfig::Source> kProviders[] = {
+      {"Default", any},
+      {"AwsAssumeRole", any},
+      {"EnvironmentVariable", environment},
+      {"WebIdentityToken", web_identity},
+      {"Profile", profile},
+      {"Container", container},
+      {"EC2Container", any},
+      {"InstanceProfile", instance}};
+  const std::string prefix = "s3.credentials.provider.", given = options.text(prefix + "class");
+  const std::string name = given.empty() ? "Default" : given.substr(given.rfind('.') + 1);
+  const auto* provider =
+      std::ranges::find_if(kProviders, [&](const auto& known) { return name.starts_with(known.first); });
+  if (provider == std::end(kProviders))
+    return wrong_setting(
+        prefix + "class",
+        "classes of your own do not run here; leave the key out to search as AWS's default chain does");
+  config.source = provider->second;
+  if (name.starts_with("EC2Container")) {
+    const bool is_container = !(worker_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") +
+                                worker_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
+                                   .empty();
+    config.source = is_container ? container : instance;
+  }
+  config.role = {options.text(prefix + "sts.role.arn"), options.text(prefix + "sts.role.session.name"),
+                 options.text(prefix + "sts.role.external.id")};
+  if (name.starts_with("AwsAssumeRole") == config.role.arn.empty())
+    return wrong_setting(
+        prefix + "sts.role.arn",
+        "set both this key and s3.credentials.provider.class=AwsAssumeRoleCredentialsProvider, or neither");
+  if (const std::string region = options.text(prefix + "sts.region"); !region.empty()) config.region = region;
+  return {};
 }
 
+}  // namespace
+
 Result<BucketConfig> BucketConfig::at(const Address& address) {
+  const AccessKey key{address.key_id.value, address.secret.value, address.session_token};
   BucketConfig config{.name_key = address.bucket.key,
-                      .key = {address.key_id.value, address.secret.value, address.session_token},
-                      .http = {.timeout_ms = kRequestTimeoutMs}};
-  const std::string own_url = variable("AWS_ENDPOINT_URL");
+                      .credentials = {.key = key, .region = address.region.value, .proxy = address.proxy},
+                      .grant = address.grant,
+                      .http = {.tls = address.tls, .timeout_ms = kRequestTimeoutMs, .proxy = address.proxy}};
+  const std::string own_url = worker_endpoint_url("S3");
   const std::string url = address.url.value.empty() ? own_url : address.url.value;
   TRY_ASSIGN(config.endpoint, endpoint_of(address, url));
+  if (address.grant || (!key.id.empty() && !key.secret.empty())) return config;
+  if (!key.id.empty() || !key.secret.empty())
+    return wrong_setting(key.id.empty() ? address.key_id.key : address.secret.key, "a value is required");
   // Outside AWS, BUCKET.HOST is a host that the settings have chosen.
-  const bool own_host = url.empty() || (url == own_url && address.path_style);
-  if (config.key.id.empty() && config.key.secret.empty() && own_host) config.key = worker_access_key();
-  if (config.key.id.empty() || config.key.secret.empty()) {
+  if (!url.empty() && (url != own_url || !address.path_style))
+    return wrong_setting(address.key_id.key,
+                         fmt::format("a value is required. The worker's credentials apply only if {} is not "
+                                     "set or equals its AWS_ENDPOINT_URL",
+                                     address.url.key));
+  if (proxy_could_read(config.endpoint, config.http))
     return wrong_setting(
-        config.key.id.empty() ? address.key_id.key : address.secret.key,
-        fmt::format(
-            "a value is required. The worker's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY apply only "
-            "if {} is not set or equals its AWS_ENDPOINT_URL",
-            address.url.key));
-  }
+        address.key_id.key,
+        "a value is required. The proxy could read the worker's credentials, unless the store has "
+        "https and the connector has no ssl.* keys");
   return config;
 }
 
 Result<BucketConfig> BucketConfig::of(const service::Options& options, connect::Context& context) {
   const auto setting = [&](std::string_view key) { return Address::Setting{key, options.text(key)}; };
-  TRY_ASSIGN(BucketConfig config,
-             at({setting("store.url"), setting("s3.region"), setting("s3.bucket.name"),
-                 setting("aws.access.key.id"), setting("aws.secret.access.key"),
-                 options.text("aws.session.token"), options.flag("s3.path.style.access.enabled")}));
+  TRY_ASSIGN(const http::Proxy proxy,
+             connect::proxy_of(options, {"s3.proxy.url", "", "s3.proxy.user", "s3.proxy.password"}));
+  TRY_ASSIGN(const security::TlsConfig tls, tls_of(options, "s3.", context));
+  TRY_ASSIGN(BucketConfig config, at({setting("store.url"), setting("s3.region"), setting("s3.bucket.name"),
+                                      setting("aws.access.key.id"), setting("aws.secret.access.key"),
+                                      options.text("aws.session.token"),
+                                      options.flag("s3.path.style.access.enabled"), proxy, tls}));
+  TRY(choose_provider(options, config.credentials));
   config.retries = options.number("s3.part.retries");
   config.backoff_ms = options.number("s3.retry.backoff.ms");
-  TRY_ASSIGN(config.http.tls, tls_of(options, "s3.", context));
 
   if (const std::string text = options.text("s3.sse.customer.key"); !text.empty()) {
     const std::optional<Bytes> key = security::from_base64(text);
@@ -146,23 +170,52 @@ Result<BucketConfig> BucketConfig::of(const service::Options& options, connect::
 Bucket::Bucket(BucketConfig config, connect::Context& context)
     : config_(std::move(config)),
       context_(context),
+      credentials_(config_.credentials, context),
       client_(config_.http),
-      impatient_client_({.tls = config_.http.tls, .timeout_ms = kImpatientTimeoutMs}) {}
+      impatient_client_(
+          {.tls = config_.http.tls, .timeout_ms = kImpatientTimeoutMs, .proxy = config_.http.proxy}) {
+  if (config_.grant) tokens_.emplace(*config_.grant, context);
+}
+
+Result<http::Response> Bucket::send_as_user(const http::Client& client, http::ClientRequest& request,
+                                            std::string_view object, const http::Fields& query) {
+  const http::Fields headers = request.headers;
+  for (bool is_first = true;; is_first = false) {
+    if (tokens_) {
+      TRY_ASSIGN(const std::string token, tokens_->token(client));
+      request.url = url_of(config_.endpoint, object, query);
+      request.headers.emplace_back("authorization", "Bearer " + token);
+    } else {
+      TRY_ASSIGN(const AccessKey key, credentials_.key());
+      sign(request, config_.endpoint, object, query, key, context_.wall_ms());
+    }
+    Result<http::Response> response = client.send(request);
+    request.headers = headers;
+    if (!response) return transport_error(response.error(), config_.endpoint.host);
+    // AWS answers 400 for an expired token. A missing right is no reason for a new key.
+    const bool is_refused =
+        response->status == 401 ||
+        ((response->status == 400 || response->status == 403) &&
+         RE2::PartialMatch(element_of(response->body, "Code"), "Token|InvalidAccessKeyId"));
+    if (!is_first || !is_refused) return response;
+    tokens_ ? tokens_->forget() : credentials_.forget();
+  }
+}
 
 Result<http::Response> Bucket::send(std::string_view method, std::string_view object,
                                     const http::Fields& query, std::string body, http::Fields headers) {
   // The one checksum that all stores verify.
   if (std::string md5 = body.empty() ? "" : md5_of(as_bytes(body)); !md5.empty())
     headers.emplace_back("content-md5", std::move(md5));
-  http::ClientRequest request{
-      .method = std::string(method), .body = std::move(body), .cancelled = &context_.stopping()};
+  http::ClientRequest request{.method = std::string(method),
+                              .body = std::move(body),
+                              .headers = std::move(headers),
+                              .cancelled = &context_.stopping()};
   request.content_type = query.empty() ? "application/octet-stream" : "application/xml";
   for (int64_t attempt = 0;; ++attempt) {
-    request.headers = headers;
-    sign(request, config_.endpoint, object, query, config_.key, context_.wall_ms());
-    Result<http::Response> response = client_.send(request);
+    Result<http::Response> response = send_as_user(client_, request, object, query);
     const Status status =
-        response ? status_of(*response, method, config_.name_key) : Status(transport_error(response.error()));
+        response ? status_of(*response, method, config_.name_key) : Status(response.error());
     if (status) return response;
     Error error = status.error();
     error.message +=
@@ -175,11 +228,9 @@ Result<http::Response> Bucket::send(std::string_view method, std::string_view ob
 
 Status Bucket::probe() {
   http::ClientRequest request;
-  sign(request, config_.endpoint, "", {{"list-type", "2"}, {"max-keys", "1"}}, config_.key,
-       context_.wall_ms());
-  const Result<http::Response> response = impatient_client_.send(request);
-  if (!response) return transport_error(response.error(), config_.endpoint.host);
-  const Status status = status_of(*response, request.method, config_.name_key);
+  TRY_ASSIGN(const http::Response response,
+             send_as_user(impatient_client_, request, "", {{"list-type", "2"}, {"max-keys", "1"}}));
+  const Status status = status_of(response, request.method, config_.name_key);
   // A user who may only write cannot list.
   return status.code() == ErrorCode::permission_denied ? Status() : status;
 }
@@ -246,8 +297,7 @@ Status Bucket::remove(const std::string& object) {
 void Bucket::abort(const Upload& upload) {
   if (upload.id.empty() || !aborts_work_) return;
   http::ClientRequest request{.method = "DELETE"};
-  sign(request, config_.endpoint, upload.object, {{"uploadId", upload.id}}, config_.key, context_.wall_ms());
-  aborts_work_ = impatient_client_.send(request).ok();
+  aborts_work_ = send_as_user(impatient_client_, request, upload.object, {{"uploadId", upload.id}}).ok();
 }
 
 void Bucket::abort_others(const std::string& object) {

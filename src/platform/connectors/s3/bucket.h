@@ -2,15 +2,11 @@
 // depends on the order of a listing, because SeaweedFS has its own.
 #pragma once
 
-#include "platform/connect/api/plugin.h"
-#include "platform/connectors/s3/signature.h"
+#include "platform/connectors/oauth.h"
+#include "platform/connectors/s3/credentials.h"
 #include "platform/connectors/s3/store.h"
 
 namespace millrace::connectors::s3 {
-
-/// The variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN. A request shows the id and the token to
-/// the server, and the server can replay it. So they must go to no host that a connector's settings have chosen.
-AccessKey worker_access_key();
 
 /// Where a bucket is, as a connector's settings have it.
 struct Address {
@@ -21,23 +17,27 @@ struct Address {
   Setting url;  ///< empty for the worker's AWS_ENDPOINT_URL, or else AWS
   Setting region;
   Setting bucket;
-  Setting key_id;  ///< empty for worker_access_key(), if the worker has chosen the host
+  Setting key_id;  ///< empty for the worker's credentials, if the worker has chosen the host
   Setting secret;
   std::string session_token;
   bool path_style;
+  http::Proxy proxy{};
+  security::TlsConfig tls{};
+  std::optional<OAuthGrant> grant{};  ///< instead of a key
 };
 
 struct BucketConfig {
   std::string_view name_key{};  ///< the setting with the name of the bucket
   Endpoint endpoint{};
-  AccessKey key{};
+  CredentialsConfig credentials{};
+  std::optional<OAuthGrant> grant{};  ///< replaces the credentials
   http::ClientConfig http{};
   http::Fields object_headers{};  ///< for a new object: its encryption and its ACL
   http::Fields part_headers{};    ///< for each part: the customer's key
   int64_t retries = 0;
   int64_t backoff_ms = 0;
 
-  /// Without TLS settings, headers and retries. Error of both: wrong_setting().
+  /// Without headers and retries. Error of both: wrong_setting().
   static Result<BucketConfig> at(const Address& address);
   static Result<BucketConfig> of(const service::Options& options, connect::Context& context);
 };
@@ -62,8 +62,14 @@ class Bucket final : public Store {
   Result<http::Response> send(std::string_view method, std::string_view object, const http::Fields& query,
                               std::string body = {}, http::Fields headers = {});
 
+  /// Sets the URL and the login of `request`, and sends it. After a refusal it may do so again with a new login.
+  Result<http::Response> send_as_user(const http::Client& client, http::ClientRequest& request,
+                                      std::string_view object, const http::Fields& query);
+
   const BucketConfig config_;
   connect::Context& context_;
+  Credentials credentials_;
+  std::optional<OAuthTokens> tokens_;
   http::Client client_;
   http::Client impatient_client_;
   bool aborts_work_ = true;

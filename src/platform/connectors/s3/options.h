@@ -17,13 +17,26 @@ inline constexpr service::Option kBucketOptions[] = {
      .default_value = "true",
      .doc = "Whether the bucket is named in the path, and not in the host name."},
     {.name = "aws.access.key.id",
-     .doc = "By default the worker's `AWS_ACCESS_KEY_ID`, but only for AWS and for the worker's own "
+     .doc = "By default the worker's [credentials](../guides/connect/s3.md#credentials), but only for AWS "
+            "and for the worker's own "
             "`AWS_ENDPOINT_URL`."},
     {.name = "aws.secret.access.key", .secret = true, .doc = "The secret of that key."},
     {.name = "aws.session.token", .secret = true, .doc = "For temporary credentials."},
     {.name = "s3.credentials.provider.class",
-     .doc = "Only AWS's default chain and its provider for environment variables are accepted. Both mean the "
-            "keys above."},
+     .doc = "`AwsAssumeRoleCredentialsProvider`, or one of AWS's classes that limits where the worker's "
+            "credentials are searched, such as `InstanceProfileCredentialsProvider`."},
+    {.name = "s3.credentials.provider.sts.role.arn",
+     .doc = "The role for `AwsAssumeRoleCredentialsProvider`."},
+    {.name = "s3.credentials.provider.sts.role.session.name",
+     .default_value = "millrace",
+     .doc = "The name of its session."},
+    {.name = "s3.credentials.provider.sts.role.external.id",
+     .doc = "The external id, if the role demands one."},
+    {.name = "s3.credentials.provider.sts.region",
+     .doc = "Where the role is assumed. By default `s3.region`."},
+    {.name = "s3.proxy.url", .doc = "An HTTP proxy for all requests: `http://HOST:PORT`."},
+    {.name = "s3.proxy.user", .doc = "For a basic login at that proxy."},
+    {.name = "s3.proxy.password", .secret = true, .doc = "The password of that user."},
     {.name = "format.class",
      .required = true,
      .doc = "`io.confluent.connect.s3.format.json.JsonFormat`, `…avro.AvroFormat`, `…parquet.ParquetFormat` "
@@ -212,6 +225,6 @@ inline constexpr std::string_view kIgnored =
     "shutdown.timeout.ms,s3.http.send.expect.continue,s3.elastic.buffer.*,s3.wan.mode,"
     "enable.conditional.writes,max.files.scan.limit,max.write.duration.ms,"
     "max.open.files.per.partition,report.null.values.to.dlq,"
-    "s3.send.digest,rotate.file.on.partition.change";
+    "partitioner.max.open.files,s3.send.digest,rotate.file.on.partition.change";
 
 }  // namespace millrace::connectors::s3

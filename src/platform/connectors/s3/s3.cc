@@ -8,10 +8,6 @@ namespace millrace::connectors::s3 {
 namespace {
 
 Result<SinkConfig> read_config(const service::Options& options, connect::Context& context) {
-  const std::string provider = short_class_name(options.text("s3.credentials.provider.class"), "chain");
-  if (!provider.empty() && !provider.starts_with("default") && !provider.starts_with("environmentvariable"))
-    return connect::wrong_setting("s3.credentials.provider.class",
-                                  "roles and profiles are not supported; set aws.access.key.id");
   TRY_ASSIGN(SinkConfig config, SinkConfig::of(options, "s3."));
   TRY_ASSIGN(BucketConfig bucket, BucketConfig::of(options, context));
   config.store = std::make_unique<Bucket>(std::move(bucket), context);

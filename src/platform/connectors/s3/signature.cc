@@ -21,9 +21,8 @@ std::string sha256_of(std::string_view text) {
 
 }  // namespace
 
-void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_view object, http::Fields query,
-          const AccessKey& key, int64_t wall_ms) {
-  // The URL and the signature have the same bytes. Stores refuse a raw `+` or `=`, and object names have both.
+std::string url_of(const Endpoint& endpoint, std::string_view object, http::Fields query) {
+  // Stores refuse a raw `+` or `=`, and object names have both.
   std::string path = endpoint.path;
   while (!object.empty()) path += "/" + http::percent_encode(take_until(object, '/'));
   if (path.empty()) path = "/";
@@ -31,8 +30,17 @@ void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_vi
   std::string parameters;
   for (const auto& [name, value] : query)
     parameters += fmt::format("{}{}={}", parameters.empty() ? "" : "&", name, http::percent_encode(value));
-  request.url = fmt::format("{}://{}{}{}{}", endpoint.scheme, endpoint.host, path, query.empty() ? "" : "?",
-                            parameters);
+  return fmt::format("{}://{}{}{}{}", endpoint.scheme, endpoint.host, path, query.empty() ? "" : "?",
+                     parameters);
+}
+
+void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_view object, http::Fields query,
+          const AccessKey& key, int64_t wall_ms) {
+  // The URL and the signature have the same bytes.
+  request.url = url_of(endpoint, object, std::move(query));
+  std::string_view parameters =
+      std::string_view(request.url).substr(endpoint.scheme.size() + 3 + endpoint.host.size());
+  std::string path(take_until(parameters, '?'));
 
   std::string time = serde::iso_time(wall_ms).substr(0, 19) + "Z";
   std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
@@ -54,6 +62,7 @@ void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_vi
     const std::string once = std::exchange(path, "");
     for (std::string_view rest = std::string_view(once).substr(1); !rest.empty();)
       path += "/" + http::percent_encode(take_until(rest, '/'));
+    if (path.empty()) path = "/";
   }
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path, parameters, lines, names, body_hash);

@@ -19,6 +19,9 @@ struct Endpoint {
   std::string service = "s3";
 };
 
+/// `object` and `query` are as for sign().
+std::string url_of(const Endpoint& endpoint, std::string_view object, http::Fields query);
+
 /// Sets the URL of `request` and adds the headers of the signature, which covers its method, headers and body. The
 /// names of the headers must be in lower case. `object` and `query` are not encoded; an empty `object` means the bucket.
 void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_view object, http::Fields query,

@@ -1,0 +1,65 @@
+// AWS credentials: those of a connector's settings, or else the worker's own, which are found where AWS's SDKs look for
+// them. Source: "AWS SDKs and Tools Reference Guide", standardized credential providers.
+//
+// A request shows the id and the token to its server, and that server can replay it. So the worker's credentials, and
+// those of a role that was assumed with them, must go to no host that a connector's settings have chosen.
+#pragma once
+
+#include "platform/connect/api/plugin.h"
+#include "platform/connectors/s3/signature.h"
+
+namespace millrace::connectors::s3 {
+
+/// A variable of the worker's environment; empty if it is not set.
+std::string worker_variable(const char* name);
+/// AWS_ENDPOINT_URL_`service`, or else AWS_ENDPOINT_URL. Empty means AWS.
+std::string worker_endpoint_url(std::string_view service);
+/// Whether `region` can be a part of a host name of AWS without changing the domain.
+bool is_aws_region(const std::string& region);
+/// "SERVICE.REGION.amazonaws.com".
+std::string aws_host(std::string_view service, std::string_view region);
+
+/// True if there is a proxy, unless it only carries a tunnel whose TLS the settings have not changed.
+inline bool proxy_could_read(const Endpoint& endpoint, const http::ClientConfig& client) {
+  return !client.proxy.url.empty() && (endpoint.scheme != "https" || client.tls != security::TlsConfig());
+}
+
+struct Role {
+  std::string arn{};  ///< empty for none
+  std::string session_name{};
+  std::string external_id{};
+};
+
+struct CredentialsConfig {
+  /// In the order in which they are tried.
+  enum class Source : uint8_t { any, environment, web_identity, profile, container, instance };
+
+  AccessKey key{};              ///< empty for the worker's credentials
+  Source source = Source::any;  ///< of the worker's credentials
+  Role role{};                  ///< is assumed with those credentials
+  std::string region{};         ///< of STS
+  http::Proxy proxy{};          ///< for STS, if that has TLS
+};
+
+/// Keeps one key, and gets a new one before it expires. For one thread.
+class Credentials {
+ public:
+  /// Does not connect.
+  Credentials(CredentialsConfig config, connect::Context& context)
+      : config_(std::move(config)), context_(context) {}
+
+  /// While a renewal fails, the old key is used until it expires. Errors: unavailable(), invalid_config, and those of TLS.
+  Result<AccessKey> key();
+  /// For a key that a server has refused: it can be revoked, or expire early by the server's clock. The next call of
+  /// key() gets a new one.
+  void forget() { renew_at_ms_ = expires_ms_ = 0; }
+
+ private:
+  const CredentialsConfig config_;
+  connect::Context& context_;
+  AccessKey key_;
+  int64_t renew_at_ms_ = 0;
+  int64_t expires_ms_ = 0;
+};
+
+}  // namespace millrace::connectors::s3
