@@ -246,11 +246,11 @@ class CaptureTask final : public connect::SourceTask {
       return "the snapshot is complete, and snapshot.mode=initial_only streams nothing";
     std::string words = "streaming changes";
     if (backlog_.delay_ms >= 1000) words += fmt::format(", {} s behind", *backlog_.delay_ms / 1000);
-    if (const std::string caveat = log_->caveat(); !caveat.empty())
-      words += ", but " + caveat;
-    else if (!recorder_->caveat().empty())
-      words += ", but " + recorder_->caveat();
-    else if (backfill_->finds_no_table())
+    const std::string caveat = log_->caveat();
+    if (!caveat.empty()) words += ", but " + caveat;
+    if (!recorder_->caveat().empty())
+      words += (caveat.empty() ? ", but " : "; ") + recorder_->caveat();
+    else if (caveat.empty() && backfill_->finds_no_table())
       words +=
           ", but no table is captured: check table.include.list (SCHEMA.TABLE) and the user's right SELECT";
     const std::string besides = backfill_->activity();
