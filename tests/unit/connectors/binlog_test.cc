@@ -1,4 +1,7 @@
 // What a healthy server does not write into its binary log, or only after gigabytes. tests/e2e/cdc/mysql has the rest.
+#include <nlohmann/json.hpp>
+
+#include "platform/connectors/cdc/mysql/lineage.h"
 #include "support/binlog_events.h"
 #include "support/catch.h"
 
@@ -71,6 +74,38 @@ TEST_CASE("sets of GTIDs merge their intervals, and keep their tags") {
   CHECK(domains.text() == "0-2-9,1-5-4");
   for (const std::string& wrong : {uuid + ":0", uuid + ":5-3", uuid + ":1,0-1-2", std::string("0-1-2'")})
     CHECK_FALSE(GtidSet::parse(wrong).ok());
+}
+
+TEST_CASE("sets of GTIDs show what a server lacks, and what was before a transaction") {
+  const std::string uuid = "0a0b0c0d-1111-2222-3333-444455556666";
+  const auto missing = [](const std::string& ours, const std::string& theirs) {
+    return GtidSet::parse(ours)
+        ->missing_in(*GtidSet::parse(theirs), [](std::string_view id) { return id != "9-1"; })
+        .text();
+  };
+  CHECK(missing(uuid + ":1-9:tag:1", uuid + ":1-3:5:9-20") == uuid + ":4-4:6-8:tag:1-1");
+  CHECK(missing(uuid + ":2-9", uuid + ":1-9").empty());
+  CHECK(missing("0-1-7,1-1-3,2-1-4,9-1-1", "0-2-9,1-1-2") == "1-1-3,2-1-4");
+
+  CHECK(GtidSet::parse(uuid + ":1-9")->without(Gtid::parse(uuid + ":5"), {}).text() == uuid + ":1-4:6-9");
+  CHECK(GtidSet::parse("0-1-7,1-1-3")->without(Gtid::parse("0-1-7"), Gtid::parse("0-2-6")).text() ==
+        "0-2-6,1-1-3");
+  CHECK(GtidSet::parse("0-1-1")->without(Gtid::parse("0-1-1"), {}).empty());
+  for (const std::string& wrong :
+       {uuid + ":1-2", uuid + ":0", std::string("0-1-2,1-1-1"), std::string("0-1'-2")})
+    CHECK(Gtid::parse(wrong).empty());
+}
+
+TEST_CASE("the lineage of an offset in the binary log holds only for its file") {
+  const Lineage lineage{
+      "1", 1'700'000'000,
+      TransactionMark{{"bin.000001", 400}, Gtid::parse("0-1-7"), Gtid::parse("0-2-6"), 5, UINT32_MAX}};
+  serde::Json offset{{"file", "bin.000002"}, {"pos", 4}};
+  CHECK(Lineage::of_offset(offset) == Lineage());
+  lineage.add_to(offset);
+  CHECK(Lineage::of_offset(offset) == lineage);
+  offset["file"] = "bin.000003";
+  CHECK(Lineage::of_offset(offset) == Lineage());
 }
 
 }  // namespace

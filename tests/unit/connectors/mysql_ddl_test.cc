@@ -1,8 +1,11 @@
 // The parser of MySQL's DDL and the stored versions of definitions. tests/e2e/cdc/test_mysql_ddl.py compares the parser
 // with real servers.
+#include "platform/connectors/cdc/mysql/tables/cascades.h"
 #include "platform/connectors/cdc/mysql/tables/definition_history.h"
+#include "platform/connectors/cdc/mysql/tables/drift.h"
 #include "platform/connectors/cdc/mysql/tables/key_scan.h"
 #include "platform/connectors/cdc/mysql/tables/table_map.h"
+#include "platform/connectors/cdc/mysql/tables/vacated_names.h"
 #include "support/catch.h"
 #include "support/connect_context.h"
 
@@ -13,6 +16,7 @@ constexpr DdlDialect kMariadbDialect{{true, 101119}}, kMysqlDialect{{false, 9060
 
 DdlEnvironment environment_of(DdlDialect dialect) {
   return {.dialect = dialect,
+          .table = "t",
           .database_charset = [] { return Result<std::string>("utf8mb4"); },
           .to_utf8 = [](std::string_view,
                         std::string_view bytes) { return Result<std::string>(std::string(bytes)); }};
@@ -56,6 +60,11 @@ TEST_CASE("MySQL DDL: the clauses of one ALTER name the old columns") {
   CHECK(text_after({"create table t (a int)", "alter table t drop b"}) == "there is no column `b`");
   CHECK(text_after({"create table t (a int)", "alter table t shuffle columns"}) ==
         "expected a known clause at columns");
+}
+
+TEST_CASE("MySQL DDL: names of columns have no case") {
+  CHECK(same_name("ŁÓDŹ_ČĀЁ", "łódź_čāё"));
+  CHECK_FALSE(same_name("ł", "ń"));
 }
 
 TEST_CASE("MySQL DDL: comments, quotes and modes") {
@@ -105,6 +114,108 @@ TEST_CASE("MySQL DDL: the tables that a statement writes") {
   CHECK(names_in("set statement max_statement_time=1 for truncate e.1t", truncate) == "e.1t");
   CHECK(names_in("rename table t to old, e.ghost to t", rename_tables) == "d.t d.old e.ghost d.t");
   CHECK(names_in("create user view identified by 'x'", other).empty());
+}
+
+TEST_CASE("MySQL DDL: a statement with an unknown first word is not taken for a harmless one") {
+  using enum DdlStatement::Kind;
+  CHECK(names_in("merge into t using u on true", unknown).empty());
+  CHECK(names_in("analyze format=json delete from t", dml) == "d.t");
+  for (const char* sql : {"analyze table t", "grant all on *.* to u", "# a comment", "rename user a to b"})
+    CHECK(names_in(sql, other).empty());
+}
+
+TEST_CASE("MySQL DDL: statements that bring or remove rows") {
+  const auto parsed = [](const std::string& sql) { return parse_ddl(sql, "d", kMariadbDialect); };
+  for (const char* sql : {"alter ignore table t add unique (v)", "alter table t drop partition p, q",
+                          "alter table t import tablespace", "alter table t engine = blackhole",
+                          "alter table t reorganize partition p into (partition q values in (1))"})
+    CHECK(parsed(sql).moves_rows);
+  for (const char* sql : {"alter online table t add unique (v)", "alter table t engine InnoDB",
+                          "alter table t reorganize partition p into (partition q values less than (1))"})
+    CHECK_FALSE(parsed(sql).moves_rows);
+  CHECK(parsed("alter table p exchange partition x with table e.t").exchanged == QualifiedName{"e", "t"});
+
+  const DdlStatement strange = parsed("alter table a shuffle columns, rename column x to y, rename to b");
+  CHECK((!strange.understood.ok() && strange.moves_rows));
+  CHECK(strange.names == std::vector<QualifiedName>{{"d", "a"}, {"d", "b"}});
+}
+
+TEST_CASE("MySQL DDL: defaults that are expressions, and the longest VARCHAR") {
+  for (const std::string value :
+       {"case a when 1 then case when b then 2 end end", "@@global.version", "@v", "{d '1'}"})
+    CHECK(text_after({"create table t (a int default " + value + " not null)"}) ==
+          "a int NOT NULL DEFAULT (?)");
+  const std::string_view sql = "create table t (a varbinary(65532), b varbinary(65533))";
+  CHECK(text_after({sql}) == "a varbinary(65532), b blob");
+  CHECK(text_after({sql}, kMysqlDialect) == "a varbinary(65532), b varbinary(65533)");
+}
+
+TEST_CASE("MySQL DDL: only MySQL's generated key stays in front") {
+  const auto first_column = [](const std::string& visibility, DdlDialect dialect) {
+    return table_after({"create table t (my_row_id bigint unsigned auto_increment primary key " + visibility +
+                            ", v int)",
+                        "alter table t add a int first"},
+                       dialect)
+        ->columns[0]
+        .name;
+  };
+  CHECK(first_column("invisible", kMysqlDialect) == "my_row_id");
+  CHECK(first_column("", kMysqlDialect) == "a");
+  CHECK(first_column("invisible", kMariadbDialect) == "a");
+}
+
+TEST_CASE("MySQL DDL: foreign keys get the server's names") {
+  const TableDefinition table =
+      *table_after({"create table t (a int references p (x) on delete cascade, foreign key (a) references "
+                    "e.q (y) on update set null "
+                    "on delete no action, constraint c foreign key (a) references p (x))",
+                    "alter table t drop foreign key t_ibfk_1, drop constraint c, add foreign key (a) "
+                    "references p (x) on delete set null"});
+  CHECK(table.foreign_keys == std::vector<ForeignKey>{{"t_ibfk_2", {"e", "q"}, {"y"}, false, true},
+                                                      {"t_ibfk_3", {"", "p"}, {"x"}, true, false}});
+}
+
+TEST_CASE("MySQL tables: cascades reach a captured table through others, also in a cycle") {
+  const QualifiedName child{"d", "child"}, middle{"d", "middle"}, top{"e", "top"}, plain{"d", "plain"};
+  Cascades cascades;
+  cascades.set(child, {{"a", middle, {"id"}, true, false}, {"b", plain, {"id"}, false, false}}, true);
+  cascades.set(middle, {{"c", top, {"k"}, false, true}}, false);
+  cascades.set(top, {{"d", middle, {"id"}, true, false}}, false);
+  CHECK(cascades.parents() ==
+        std::map<QualifiedName, Cascades::Reach>{{middle, {{child}, {}, {}}}, {top, {{}, {child}, {"k"}}}});
+  CHECK(cascades.children_of(plain) == std::vector{child});
+  cascades.set(child, {}, true);
+  CHECK(cascades.parents().empty());
+}
+
+TEST_CASE("MySQL tables: how the server's definition differs from the followed one") {
+  using enum Drift::Kind;
+  const auto drift = [](const std::string& columns) {
+    return Drift::between(*table_after({"create table t (id int primary key, a boolean, s enum('x','😀'))"}),
+                          *table_after({"create table t (" + columns + ")"}));
+  };
+  CHECK(drift("id int(11) primary key, a tinyint(1), s enum('x','?'), key (a)").kind == none);
+  CHECK(drift("id int primary key references p (i), a tinyint(1), s enum('x','?')").kind == foreign_keys);
+  CHECK(drift("id int primary key, b tinyint(1), s enum('x','?')").kind == values);
+  CHECK(drift("id int primary key, a tinyint unsigned, s enum('x','?')").kind == values);
+  CHECK(drift("id int primary key, a tinyint(1), s enum('?','x')").kind == values);
+  CHECK(drift("a tinyint(1), id int primary key, s enum('x','?')").kind == key);
+  const Drift longer = drift("id int primary key, a tinyint(1), s enum('x','?','z')");
+  CHECK(longer.kind == compatible);
+  CHECK(longer.definition ==
+        *table_after({"create table t (id int primary key, a boolean, s enum('x','😀','z'))"}));
+}
+
+TEST_CASE("MySQL tables: a vacated name survives a restart, and does not count before its version") {
+  connect::TestContext context;
+  VacatedNames first(context, "p");
+  first.add("d.t", 5);
+  REQUIRE(first.save().ok());
+  VacatedNames second(context, "p");
+  CHECK_FALSE(second.take("d.t", 4));
+  CHECK(second.take("d.t", 5));
+  REQUIRE(second.save().ok());
+  CHECK(context.offsets.empty());
 }
 
 TEST_CASE("MySQL tables: a map is checked against the definition, and full metadata replaces it") {

@@ -1,11 +1,14 @@
 #include "platform/connectors/cdc/mysql/binlog_change_log.h"
 
+#include <deque>
 #include <nlohmann/json.hpp>
 
 #include "base/crc32c.h"
 #include "base/text.h"
+#include "platform/connectors/cdc/mysql/lineage.h"
 #include "platform/connectors/cdc/mysql/prepared_transactions.h"
 #include "platform/connectors/cdc/mysql/snapshot_start.h"
+#include "platform/connectors/cdc/mysql/validation.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {
@@ -27,14 +30,13 @@ class BinlogChangeLog final : public ChangeLog {
         catalog_(std::move(catalog)),
         context_(server_->context()),
         events_(events),
-        settings_{
-            .is_mariadb = server_->is_mariadb(),
-            .keeps_queries = options.flag("include.query"),
-            .kept_bytes_max = kKeptBytesMax,
-            .captures =
-                [this](std::string_view database, std::string_view table) {
-                  return events_.captures({.catalog = std::string(database), .name = std::string(table)});
-                }},
+        settings_{.is_mariadb = server_->is_mariadb(),
+                  .keeps_queries = options.flag("include.query"),
+                  .kept_bytes_max = kKeptBytesMax,
+                  .captures =
+                      [this](std::string_view database, std::string_view table) {
+                        return catalog_->needs_rows({std::string(database), std::string(table)});
+                      }},
         sources_(std::move(sources)),
         filters_rows_(options.flag("gtid.source.filter.dml.events") &&
                       !(sources_.included.empty() && sources_.excluded.empty())),
@@ -44,10 +46,12 @@ class BinlogChangeLog final : public ChangeLog {
                              1U << 30),
         table_wait_seconds_(
             std::clamp<int64_t>(options.number("snapshot.lock.timeout.ms") / 1000, 1, 86'400)),
+        fails_at_cascades_(options.text("cascade.handling.mode") == "fail"),
         parser_(settings_),
         prepared_(*server_, settings_),
         emitter_(*server_, *catalog_, events, settings_,
-                 options.text("event.processing.failure.handling.mode") != "fail") {
+                 {.incomplete_changes = options.text("event.processing.failure.handling.mode") != "fail",
+                  .cascades = !fails_at_cascades_}) {
     if (options.text("snapshot.locking.mode") != "none")
       lock_wait_ms_ = options.number("snapshot.lock.timeout.ms");
   }
@@ -59,7 +63,8 @@ class BinlogChangeLog final : public ChangeLog {
     starts_by_gtid_ = gtids_ && !gtids_->empty();
     unix_micros_ = context_.wall_ms() * 1000;
     if (!start.is_exact && starts_by_gtid_) TRY(locate_start());
-    return load_catalog(std::nullopt);
+    TRY(identify_start());
+    return load_catalog(std::nullopt, true);
   }
 
   Status start_at(const serde::Json& offset) override {
@@ -80,11 +85,20 @@ class BinlogChangeLog final : public ChangeLog {
     const bool counts_alike = version || starts_by_gtid_ || !server_->is_mariadb();
     if (Progress() < done && counts_alike) interrupted_ = {position_, done};
 
+    lineage_ = Lineage::of_offset(offset);
+    const bool is_of_earlier_release = version && lineage_.file_created == 0;
+    TRY_ASSIGN(const bool has_same_files,
+               check_lineage(*server_, lineage_, position_, starts_by_gtid_ ? &*gtids_ : nullptr, sources_));
+    if (!has_same_files) {
+      interrupted_.reset();
+      if (lineage_.last) lineage_.last->start = {};
+    }
     TRY(locate_start());
+    TRY(identify_start());
     if (!gtids_ && server_->is_mariadb()) {
       TRY_ASSIGN(gtids_, server_->gtids_at(position_));
     }
-    return load_catalog(version);
+    return load_catalog(version, !is_of_earlier_release);
   }
 
   Result<std::unique_ptr<database::Connection>> open_reader() override {
@@ -122,7 +136,9 @@ class BinlogChangeLog final : public ChangeLog {
       starts_by_gtid_ = true;
       streamed = {};
     }
-    return streamed.ok() ? catalog_->save() : explained(streamed.error());
+    if (!streamed.ok()) return explained(streamed.error());
+    TRY(watch_end());
+    return catalog_->save();
   }
 
   serde::Json offset(bool in_snapshot) const override {
@@ -136,6 +152,7 @@ class BinlogChangeLog final : public ChangeLog {
     if (done.events > 0) offset["event"] = done.events;
     if (done.queries > 0) offset["queries"] = done.queries;
     offset[std::string(Catalog::kVersionMember)] = version_;
+    lineage_.add_to(offset);
     return offset;
   }
 
@@ -186,12 +203,18 @@ class BinlogChangeLog final : public ChangeLog {
         .delay_ms = is_current ? 0 : std::max<int64_t>(0, context_.wall_ms() - unix_micros_ / 1000),
         .unread_bytes = static_cast<int64_t>(unread)};
   }
+  std::string caveat() const override { return fails_at_cascades_ ? catalog_->cascade_warning() : ""; }
 
  private:
   /// A transaction in which the stored offset lies, until the stream has reached it.
   struct Interrupted {
     Position position;
     Progress done;
+  };
+
+  struct SeenEnd {
+    Position position;
+    int64_t unix_ms;
   };
 
   Dump::Request request(uint32_t server_id) const {
@@ -229,11 +252,56 @@ class BinlogChangeLog final : public ChangeLog {
     return {};
   }
 
-  Status load_catalog(std::optional<int64_t> version) {
-    TRY(catalog_->load({position_.file, position_.offset}, version));
+  Status identify_start() {
+    // Debezium's offset can be in a file that is gone, with GTIDs that are still good.
+    if (interrupted_ && interrupted_->position.file != position_.file) interrupted_.reset();
+    const Result<uint32_t> created = creation_of(*server_, position_.file);
+    if (!created.ok()) return explained(created.error());
+    lineage_.server = server_->identity();
+    lineage_.file_created = *created;
+    return note_end();
+  }
+
+  Status note_end() {
+    constexpr size_t kSeenEndsMax = 3;
+    TRY_ASSIGN(Position end, server_->end_of_log());
+    seen_ends_.push_back({std::move(end), context_.wall_ms()});
+    if (seen_ends_.size() > kSeenEndsMax) seen_ends_.pop_front();
+    return {};
+  }
+
+  /// Once a second, compares definitions with the server's if the stream keeps up with the log.
+  Status watch_end() {
+    if (std::abs(context_.wall_ms() - seen_ends_.back().unix_ms) < 1000) return {};
+    if (!is_emitting_ && !parser_.is_inside() && !interrupted_ && !(position_ < seen_ends_.back().position)) {
+      TRY(catalog_->compare_with_server({position_.file, position_.offset}));
+      follow_catalog();
+    }
+    return note_end();
+  }
+
+  /// Whether the transaction at `position_` was logged in the last seconds. The log's own times can be any.
+  bool is_fresh() const {
+    constexpr int64_t kFreshMs = 5000;
+    const int64_t now_ms = context_.wall_ms();
+    return std::ranges::any_of(seen_ends_, [&](const SeenEnd& end) {
+      return !(position_ < end.position) && std::abs(now_ms - end.unix_ms) <= kFreshMs;
+    });
+  }
+
+  /// A foreign key can make the rows of a further table matter.
+  void follow_catalog() {
+    if (std::exchange(version_, catalog_->version()) == catalog_->version()) return;
+    parser_.forget_tables();
+    emitter_.retire_decoders();
+  }
+
+  Status load_catalog(std::optional<int64_t> version, bool has_foreign_keys) {
+    TRY(catalog_->load({position_.file, position_.offset}, version, has_foreign_keys));
     TRY(catalog_->save());
     version_ = catalog_->version();
-    return {};
+    TRY_ASSIGN(const std::vector<TableName> tables, catalog_->tables());
+    return validate_logging(*server_, events_, tables);
   }
 
   Error explained(const Error& error) const {
@@ -268,8 +336,9 @@ class BinlogChangeLog final : public ChangeLog {
       TRY_ASSIGN(const bool has_ended, parser_.add(*event, dump_->position().file));
       if (has_ended) {
         TRY(end_transaction());
-      } else if (!parser_.is_inside() && position_ < dump_->position()) {
+      } else if (!parser_.is_inside() && position_ < dump_->position() && dump_->file_created() != 0) {
         position_ = dump_->position();
+        lineage_.file_created = dump_->file_created();
         interrupted_.reset();  // no transaction begins there
         if (event->type == EventType::previous_gtids && !gtids_ && server_->has_gtids()) {
           TRY_ASSIGN(gtids_, GtidSet::decode(event->body));
@@ -294,6 +363,8 @@ class BinlogChangeLog final : public ChangeLog {
     origin_id_ = ended.server_id;
     unix_micros_ = ended.end_unix_micros;
     if (ended.head.gtid.empty()) gtids_.reset();
+    lineage_.file_created = dump_->file_created();
+    lineage_.mark(ended, gtids_ ? &*gtids_ : nullptr);
 
     const Transaction* committed = ended.outcome == commit ? &ended : nullptr;
     if (ended.outcome == xa_prepare) prepared_.add(ended);
@@ -314,7 +385,8 @@ class BinlogChangeLog final : public ChangeLog {
     }
     const Gtid& gtid = committed->head.gtid;
     emitter_.start(*committed, done,
-                   !filters_rows_ || gtid.empty() || sources_.admits(gtid.source.substr(0, kUuidTextSize)));
+                   !filters_rows_ || gtid.empty() || sources_.admits(gtid.source.substr(0, kUuidTextSize)),
+                   is_fresh());
     if (committed->has_begin) note_emitted(ended);
     return {};
   }
@@ -333,7 +405,7 @@ class BinlogChangeLog final : public ChangeLog {
     const Transaction& ended = parser_.transaction();
     is_emitting_ = false;
     position_.offset = ended.end_offset;
-    version_ = catalog_->version();
+    follow_catalog();
     if (gtids_) gtids_->add(ended.head.gtid);
   }
 
@@ -346,12 +418,14 @@ class BinlogChangeLog final : public ChangeLog {
   const bool filters_rows_;
   const uint32_t server_id_;
   const int64_t table_wait_seconds_;
+  const bool fails_at_cascades_;
   std::optional<int64_t> lock_wait_ms_;
 
   // Where a restart would begin. `position_` is in the log of this server, and never inside a transaction.
   Position position_;
   std::optional<GtidSet> gtids_;  // nothing if they are not known, or transactions have none
   int64_t version_ = 0;
+  Lineage lineage_;
   std::optional<Interrupted> interrupted_;
   bool starts_by_gtid_ = false;
   uint32_t origin_id_ = 0;
@@ -364,7 +438,8 @@ class BinlogChangeLog final : public ChangeLog {
   Transaction committed_xa_;
   Emitter emitter_;
   bool is_emitting_ = false;
-  int64_t drained_ms_ = 0;  // when a read last found no event
+  int64_t drained_ms_ = 0;         // when a read last found no event
+  std::deque<SeenEnd> seen_ends_;  // the latest is the last
 
   // What a chunk of an incremental snapshot must see.
   Position emitted_end_;

@@ -31,6 +31,7 @@ class Dump {
   }
   /// After the latest event.
   const Position& position() const { return parser_.position(); }
+  uint32_t file_created() const { return parser_.file_created(); }
 
  private:
   std::unique_ptr<database::MysqlPackets> packets_;

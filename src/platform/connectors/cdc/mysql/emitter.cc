@@ -1,5 +1,6 @@
 #include "platform/connectors/cdc/mysql/emitter.h"
 
+#include "base/contains.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 
 namespace millrace::connectors::cdc::mysql {
@@ -56,11 +57,12 @@ Source Emitter::source(std::string_view database, std::string_view table) {
           .own = own_};
 }
 
-void Emitter::start(const Transaction& transaction, Progress done, bool wants_rows) {
+void Emitter::start(const Transaction& transaction, Progress done, bool wants_rows, bool is_fresh) {
   transaction_ = part_ = &transaction;
   next_ = 0;
   has_read_all_ = !transaction.is_too_large;
   wants_rows_ = wants_rows;
+  is_fresh_ = is_fresh;
   progress_ = {};
   done_ = done;
   maps_.clear();
@@ -77,6 +79,7 @@ void Emitter::start(const Transaction& transaction, Progress done, bool wants_ro
 
 void Emitter::begin_batch() {
   retired_.clear();
+  cascaded_.clear();
   for (const auto& [id, decoder] : maps_) retired_.push_back(decoder);  // `decoders_` may no longer have it
   file_value_ = query_value_ = {};
 }
@@ -147,7 +150,7 @@ Status Emitter::read_again() {
 }
 
 Status Emitter::lose(std::string_view why, std::string_view remedy) const {
-  if (!skips_losses_)
+  if (!tolerance_.incomplete_changes)
     return Error(
         ErrorCode::invalid_config,
         fmt::format("{}. {}. To go on without the change, set event.processing.failure.handling.mode=warn, "
@@ -161,39 +164,50 @@ Status Emitter::emit_statement(const Event& event) {
   using Kind = StatementEffect::Kind;
   TRY_ASSIGN(QueryEvent query, parse_query(event, settings_.is_mariadb, inflated_));
   query.statement.end = {transaction_->start.file, event.end};
+  constexpr uint16_t kThreadSpecific = 4;
+  query.statement.is_session_specific = (event.flags & kThreadSpecific) != 0 && !transaction_->has_begin;
   TRY_ASSIGN(const StatementEffect effect,
              catalog_.apply(query.statement, [this](std::string_view database, std::string_view table) {
                return source(database, table);
              }));
   if (effect.kind == Kind::ddl) retire_decoders();
+  if (effect.kind == Kind::unknown)
+    return lose("the binary log has a statement that this version does not understand",
+                "SHOW BINLOG EVENTS shows it; please report it");
   if (effect.kind != Kind::dml || !wants_rows_) return {};
   return lose(fmt::format("a statement that can change {} was logged without its rows", effect.table),
               "Its session must have binlog_format=ROW");
 }
 
 void Emitter::retire_decoders() {
-  for (auto& [content, decoder] : decoders_) retired_.push_back(std::move(decoder));
+  for (auto& [content, known] : decoders_) retired_.push_back(std::move(known.decoder));
   decoders_.clear();
 }
 
 Status Emitter::use_map(const Event& event) {
   TRY_ASSIGN(const MapEvent map, parse_map(event));
   auto known = decoders_.find(map_key_.assign(as_text(map.content)));
+  // DDL that the log lacks can leave the map as it is, but not the id.
+  if (known != decoders_.end() && known->second.table_id != map.table_id) {
+    retired_.push_back(std::move(known->second.decoder));
+    decoders_.erase(known);
+    known = decoders_.end();
+  }
   if (known == decoders_.end()) {
     if (decoders_.size() == kDecodersMax) retire_decoders();
     std::vector<MappedColumn> columns;
     TRY_ASSIGN(const TableMap described, parse_columns(map, columns));
     TRY_ASSIGN(std::shared_ptr<const PreparedTable> table,
-               catalog_.find(described, {transaction_->start.file, event.start}));
+               catalog_.find(described, {transaction_->start.file, event.start}, is_fresh_));
     std::shared_ptr<RowDecoder> decoder;
     if (table) {
       TRY_ASSIGN(RowDecoder made, RowDecoder::make(described, std::move(table)));
       decoder = std::make_shared<RowDecoder>(std::move(made));
     }
-    known = decoders_.emplace(map_key_, std::move(decoder)).first;
+    known = decoders_.emplace(map_key_, Known{map.table_id, std::move(decoder)}).first;
   }
   std::erase_if(maps_, [&](const auto& entry) { return entry.first == map.table_id; });
-  maps_.emplace_back(map.table_id, known->second);
+  maps_.emplace_back(map.table_id, known->second.decoder);
   return {};
 }
 
@@ -205,6 +219,7 @@ Status Emitter::open_rows(const Event& event) {
   decoder_ = map->second.get();
   // Events before the offset matter only for the numbers in the field `transaction`.
   if (decoder_ == nullptr || (progress_.events < done_.events && !events_.wants_transaction_ids())) return {};
+  if (!decoder_->table().table && rows.operation == Change::Operation::insert) return {};
   const Status fits = decoder_->check(rows);
   if (fits.code() == ErrorCode::not_found)
     return lose(fits.error().message, "All sessions must have binlog_row_image=FULL");
@@ -216,16 +231,39 @@ Status Emitter::open_rows(const Event& event) {
   return {};
 }
 
+Status Emitter::note_cascade(std::string_view change, const std::vector<QualifiedName>& children) {
+  if (children.empty() || !rows_.checks_foreign_keys) return {};
+  if (!tolerance_.cascades)
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format(
+            "{} in {} may have changed rows of {} through a foreign key with CASCADE or SET NULL, and "
+            "the server does not log such rows. Let the application change them, and make the action "
+            "RESTRICT; or use MySQL 9.6, which logs them. To continue without these changes, set "
+            "cascade.handling.mode=warn",
+            change, decoder_->table().name.text(), children.front().text()));
+  for (const QualifiedName& child : children) {
+    if (contains(cascaded_, child)) continue;
+    cascaded_.push_back(child);
+    TRY(events_.lost_rows({.catalog = child.database, .name = child.table}));
+  }
+  return {};
+}
+
 Status Emitter::emit_rows() {
   if (events_.is_full()) return {};
   Arena& arena = events_.arena();
   const PreparedTable& table = decoder_->table();
   const Source where = source(table.name.catalog, table.name.name);
-  Cursor rest(arena.bytes(rows_.rows).as_bytes());  // the values refer to the copy
+  // The values refer to the copy.
+  Cursor rest(table.table ? arena.bytes(rows_.rows).as_bytes() : rows_.rows);
   for (; !rest.at_end() && !events_.is_full(); ++progress_.rows) {
     const size_t bytes_before = rest.rest().size();
     TRY_ASSIGN(const RowDecoder::Decoded row, decoder_->decode(rows_, rest, arena));
     if (row.is_history) continue;
+    if (row.operation == Change::Operation::remove) TRY(note_cascade("a delete", table.cascades.by_delete));
+    if (row.changes_reference) TRY(note_cascade("a change of the key", table.cascades.by_update));
+    if (!table.table) continue;
     own_[kRowField] = Value::integer(static_cast<int64_t>(progress_.rows));
     events_.set_replaying(progress_ < done_);
     TRY(events_.change({row.operation, *table.table, row.before, row.after}, where,

@@ -25,17 +25,24 @@ struct Progress {
 
 class Emitter {
  public:
+  /// What the log may lack without failing the task.
+  struct Tolerance {
+    bool incomplete_changes = false;
+    bool cascades = false;
+  };
+
   /// All references must outlive it.
   Emitter(Server& server, Catalog& catalog, Events& events, TransactionParser::Settings settings,
-          bool skips_losses)
+          Tolerance tolerance)
       : server_(server),
         catalog_(catalog),
         events_(events),
         settings_(std::move(settings)),
-        skips_losses_(skips_losses) {}
+        tolerance_(tolerance) {}
 
   /// `transaction` must live until emit() has returned true. What precedes `done` gives no records.
-  void start(const Transaction& transaction, Progress done, bool wants_rows);
+  /// `is_fresh` is for Catalog::find().
+  void start(const Transaction& transaction, Progress done, bool wants_rows, bool is_fresh);
   /// Is called once for each batch, before emit(): the arena is a new one.
   void begin_batch();
   /// False if the batch is full before the transaction's end.
@@ -43,6 +50,8 @@ class Emitter {
   Progress progress() const { return std::max(progress_, done_); }
   /// For a change that the log does not have in full: an error that says how to go on, or else a warning.
   Status lose(std::string_view why, std::string_view remedy) const;
+  /// Is called between two transactions if the catalog's version has changed.
+  void retire_decoders();
 
  private:
   /// Null at the end of the transaction.
@@ -53,19 +62,24 @@ class Emitter {
   Status open_rows(const Event& event);
   /// Until the event's end, or until the batch is full.
   Status emit_rows();
+  /// The running change may have made foreign keys change rows of the `children`.
+  Status note_cascade(std::string_view change, const std::vector<QualifiedName>& children);
   /// For the running event. Both arguments are in the arena.
   Source source(std::string_view database, std::string_view table);
-  void retire_decoders();
 
   Server& server_;
   Catalog& catalog_;
   Events& events_;
   const TransactionParser::Settings settings_;
-  const bool skips_losses_;
+  const Tolerance tolerance_;
 
-  std::unordered_map<std::string, std::shared_ptr<RowDecoder>> decoders_;  // by MapEvent::content
-  std::vector<std::shared_ptr<RowDecoder>> retired_;                       // the batch refers to them
-  std::vector<std::pair<uint64_t, std::shared_ptr<RowDecoder>>> maps_;     // of the statement
+  struct Known {
+    uint64_t table_id;
+    std::shared_ptr<RowDecoder> decoder;
+  };
+  std::unordered_map<std::string, Known> decoders_;                     // by MapEvent::content
+  std::vector<std::shared_ptr<RowDecoder>> retired_;                    // the batch refers to them
+  std::vector<std::pair<uint64_t, std::shared_ptr<RowDecoder>>> maps_;  // of the statement
   std::string map_key_;
 
   const Transaction* transaction_ = nullptr;
@@ -75,6 +89,8 @@ class Emitter {
   std::optional<TransactionParser> parser_;
   bool has_read_all_ = false;
   bool wants_rows_ = true;
+  bool is_fresh_ = false;
+  std::vector<QualifiedName> cascaded_;  // the tables that this batch has reported
   Progress progress_, done_;
   std::string id_;
   std::string query_;

@@ -56,6 +56,10 @@ inline constexpr Option kOwnOptions[] = {
    .allowed = "fail,warn,skip,ignore", .older_name = "event.deserialization.failure.handling.mode",
    .doc = "Unless `fail`, a change that the binary log does not have in full is left out, with a warning: one that was logged as a "
           "statement or without all columns, an incident, or a purged XA transaction. An unknown event always fails the task."},
+  {.name = "cascade.handling.mode", .type = OptionType::choice, .default_value = "fail", .allowed = "fail,warn",
+   .doc = "Before MySQL 9.6, the binary log lacks the rows that the actions `CASCADE` and `SET NULL` of foreign keys change. A change "
+          "that can start such an action on a captured table fails the task. With `warn`, the status names the table instead. "
+          "Debezium has no such key, and ignores these rows."},
 };
 inline constexpr auto kOptions = joined_options(kSharedOptions, kOwnOptions);
 

@@ -46,16 +46,34 @@ Result<std::unique_ptr<Server>> Server::open(const service::Options& options, co
   std::unique_ptr<Server> server(new Server(context));
   TRY_ASSIGN(server->address_, read_address(options, context));
   server->initial_statements_ = initial_statements_of(options);
-  TRY_ASSIGN(server->session_, server->connect());
+  TRY_ASSIGN(server->session_, server->log_in());
   TRY_ASSIGN(const std::string version, server->value("SELECT VERSION()"));
   server->version_ = ServerVersion::parse(version);
   TRY_ASSIGN(const std::string mode,
              server->value(server->is_mariadb() ? "SELECT 'ON'" : "SELECT @@gtid_mode"));
   server->has_gtids_ = mode == "ON";
+  TRY_ASSIGN(server->instance_, server->instance_of(*server->session_));
+  server->identity_ = server->instance_[0];
   return server;
 }
 
+Result<std::vector<std::string>> Server::instance_of(database::Connection& session) const {
+  TRY_ASSIGN(const database::Rows rows, session.query(fmt::format("SELECT @@global.{}, @@hostname, @@port",
+                                                                  is_mariadb() ? "server_id" : "server_uuid"),
+                                                      3));
+  return rows.empty() ? std::vector<std::string>(3) : rows[0];
+}
+
+// Only the start of a task checks that the server has the history of the offset.
 Result<std::unique_ptr<database::Connection>> Server::connect() const {
+  TRY_ASSIGN(std::unique_ptr<database::Connection> session, log_in());
+  TRY_ASSIGN(const std::vector<std::string> instance, instance_of(*session));
+  if (instance != instance_) return connect::unavailable("database.hostname now leads to another server");
+  TRY(session_->execute("DO 1"));  // fails if the server has been restarted
+  return session;
+}
+
+Result<std::unique_ptr<database::Connection>> Server::log_in() const {
   TRY_ASSIGN(std::unique_ptr<database::Connection> session, database::Connection::open(address_, context_));
   for (const std::string& statement : initial_statements_) TRY(session->execute(statement));
   return session;

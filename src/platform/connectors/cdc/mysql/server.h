@@ -19,7 +19,10 @@ class Server {
   /// Whether a dump can start by GTID.
   bool has_gtids() const { return has_gtids_; }
 
-  /// A further session.
+  /// MySQL's server_uuid, or MariaDB's server_id. A copy of the server can have the same.
+  const std::string& identity() const { return identity_; }
+
+  /// A further session. Error: also unavailable(), if the address no longer leads to the process that session() is with.
   Result<std::unique_ptr<database::Connection>> connect() const;
   /// The one that the functions below use.
   database::Connection& session() const { return *session_; }
@@ -42,6 +45,8 @@ class Server {
 
  private:
   explicit Server(connect::Context& context) : context_(context) {}
+  Result<std::unique_ptr<database::Connection>> log_in() const;
+  Result<std::vector<std::string>> instance_of(database::Connection& session) const;
 
   connect::Context& context_;
   database::Address address_;
@@ -49,6 +54,8 @@ class Server {
   std::unique_ptr<database::Connection> session_;
   ServerVersion version_;
   bool has_gtids_ = false;
+  std::string identity_;
+  std::vector<std::string> instance_;  // the identity, the host's name and the port
 };
 
 /// Begins a read-only transaction. On MariaDB it returns the position in the log that the transaction sees.

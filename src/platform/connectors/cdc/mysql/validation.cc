@@ -22,14 +22,29 @@ class Validation {
                session().quoted(user.substr(std::min(at + 1, user.size())));
     TRY_ASSIGN(const bool has_log, check_variables());
     TRY(check_tables());
+    if (server_.is_mariadb()) TRY(check_versioning());
     if (has_log) TRY(check_log());
+    return result();
+  }
+
+  Status run_for_logging(const std::vector<TableName>& tables) {
+    TRY(check_variables());
+    problems_.clear();  // the stream notices these itself
+    for (const TableName& table : tables) databases_.insert(table.catalog);
+    TRY_ASSIGN(const std::vector<std::string> status, server_.log_status());
+    check_filters(split_list(status[2]), split_list(status[3]));
+    check_replica();
+    return result();
+  }
+
+ private:
+  Status result() const {
     if (problems_.empty()) return {};
     return Error(
         ErrorCode::invalid_config,
         fmt::format("the server is not ready for change data capture.\n{}", fmt::join(problems_, "\n")));
   }
 
- private:
   database::Connection& session() { return server_.session(); }
 
   /// Returns whether the server writes a binary log.
@@ -69,6 +84,27 @@ class Validation {
         grant("SELECT", session().quoted(name), "read " + name.text());
       else if (read.code() != ErrorCode::not_found)
         TRY(read);
+    }
+    return {};
+  }
+
+  Status check_versioning() {
+    TRY_ASSIGN(
+        const database::Rows tables,
+        session().query("SELECT table_schema, table_name FROM information_schema.tables WHERE table_type = "
+                        "'SYSTEM VERSIONED'",
+                        2));
+    for (const auto& table : tables) {
+      const TableName name{.catalog = table[0], .name = table[1]};
+      if (!events_.captures(name)) continue;
+      TRY_ASSIGN(const database::Rows ends,
+                 session().query(
+                     fmt::format("SELECT 1 FROM information_schema.columns WHERE table_schema = _utf8mb4 {} "
+                                 "AND table_name = _utf8mb4 {} AND generation_expression = 'ROW END' AND "
+                                 "data_type = 'bigint'",
+                                 hex_literal(name.catalog), hex_literal(name.name)),
+                     1));
+      if (!ends.empty()) problems_.push_back(versioned_by_transaction(name.text()).message);
     }
     return {};
   }
@@ -134,6 +170,10 @@ class Validation {
 };
 
 }  // namespace
+
+Status validate_logging(Server& server, const Events& events, const std::vector<TableName>& tables) {
+  return Validation(server, events).run_for_logging(tables);
+}
 
 Status validate_server(const service::Options& options, connect::Context& context, const Events& events) {
   TRY_ASSIGN(const std::unique_ptr<Server> server, Server::open(options, context));

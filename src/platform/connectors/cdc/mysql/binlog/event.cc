@@ -149,6 +149,7 @@ Status EventParser::feed(ByteView packet) {
   if (event_.type == format_description) {
     if (event_.body.size() < 2 + 50 + 4 + 1 + 1 + kChecksumBytes || event_.body[56] != kEventHeaderBytes)
       return malformed("the description of the format");
+    file_created_ = std::max<uint32_t>(event_.unix_seconds, 1);
     has_checksums_ = packet[packet.size() - kChecksumBytes - 1] == 1;
   } else if ((has_checksums_ || is_outside_file) && ends_with_checksum(packet)) {
     event_.body = event_.body.first(event_.body.size() - kChecksumBytes);
@@ -160,6 +161,7 @@ Status EventParser::feed(ByteView packet) {
     Cursor in(event_.body);
     position_.offset = in.number(8);
     position_.file = as_text(in.rest());
+    file_created_ = 0;
     if (position_.file.empty()) return malformed("a rotation");
   } else if (next != 0) {
     // A file exceeds 4 GiB if a transaction does.
@@ -253,7 +255,7 @@ Result<TableMap> parse_columns(const MapEvent& event, std::vector<MappedColumn>&
     return Error(
         ErrorCode::invalid_record,
         fmt::format("the table {}.{} has a type of column that is not known", event.database, event.table));
-  return TableMap{event.database, event.table, columns, in.rest()};
+  return TableMap{event.database, event.table, columns, in.rest(), event.table_id};
 }
 
 bool is_rows_event(EventType type) {
@@ -271,7 +273,10 @@ Result<RowsEvent> parse_rows(const Event& event) {
                          : event.type >= write_rows               ? write_rows
                                                                   : write_rows_v1;
   Cursor in(event.body);
-  RowsEvent rows{.table_id = in.number(6), .ends_statement = (in.number(2) & 1) != 0};
+  RowsEvent rows{.table_id = in.number(6)};
+  const uint64_t flags = in.number(2);
+  rows.ends_statement = (flags & 1) != 0;
+  rows.checks_foreign_keys = (flags & 2) == 0;
   rows.is_partial = event.type == partial_update_rows;
   rows.is_compressed = form >= compressed_write_rows_v1;
   rows.operation =

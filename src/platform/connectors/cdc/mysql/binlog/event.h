@@ -95,9 +95,12 @@ class EventParser {
   Result<const Event*> next();
   /// After the latest packet.
   const Position& position() const { return position_; }
+  /// When the server created the file of position(), in Unix seconds. 0 until its first event has come.
+  uint32_t file_created() const { return file_created_; }
 
  private:
   Position position_;
+  uint32_t file_created_ = 0;
   Event event_;
   bool has_checksums_ = false;
   bool has_event_ = false;
@@ -136,7 +139,8 @@ struct RowsEvent {
   Change::Operation operation{};
   uint64_t table_id = 0;
   bool ends_statement = false;
-  bool is_partial = false;  ///< a JSON value of the second image can be a list of changes
+  bool checks_foreign_keys = true;  ///< false with foreign_key_checks=0, which also suspends their actions
+  bool is_partial = false;          ///< a JSON value of the second image can be a list of changes
   bool is_compressed = false;
   uint64_t column_count = 0;
   ByteView present[2]{};  ///< a bit for each column of the first image, and of an update's second

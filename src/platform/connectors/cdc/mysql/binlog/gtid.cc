@@ -34,7 +34,27 @@ std::string_view tag_of(std::string_view source) {
   return source.substr(std::min(source.size(), kUuidTextSize + 1));
 }
 
+std::string_view domain_of(const Gtid& gtid) {
+  return std::string_view(gtid.source).substr(0, gtid.source.find('-'));
+}
+
 }  // namespace
+
+Gtid Gtid::parse(std::string_view text) {
+  const bool is_mariadb = text.find(':') == std::string_view::npos;
+  const size_t last = text.rfind(is_mariadb ? '-' : ':');
+  if (last == std::string_view::npos || text.find(',') != std::string_view::npos ||
+      !GtidSet::parse(text).ok())
+    return {};
+  const std::optional<uint64_t> number = parse_integer<uint64_t>(text.substr(last + 1));
+  return number ? Gtid{lower_case(text.substr(0, last)), *number, is_mariadb} : Gtid();
+}
+
+std::string Gtid::text() const {
+  std::string out;
+  if (!empty()) append_to(out);
+  return out;
+}
 
 void assign_uuid(ByteView uuid, std::string& out) {
   constexpr std::string_view kDigits = "0123456789abcdef";
@@ -138,7 +158,7 @@ Bytes GtidSet::encode() const {
 
 void GtidSet::add(const Gtid& gtid) {
   if (gtid.is_mariadb)
-    domains_[gtid.source.substr(0, gtid.source.find('-'))] = gtid;
+    domains_[std::string(domain_of(gtid))] = gtid;
   else if (!gtid.empty())
     add(gtid.source, {gtid.number, gtid.number});
 }
@@ -148,6 +168,46 @@ void GtidSet::add(const GtidSet& other, const std::function<bool(std::string_vie
     if (!wanted(std::string_view(source).substr(0, kUuidTextSize))) continue;
     for (const Interval& interval : intervals) add(source, interval);
   }
+}
+
+GtidSet GtidSet::missing_in(const GtidSet& other, const std::function<bool(std::string_view)>& wanted) const {
+  GtidSet missing;
+  missing.add(*this, wanted);
+  for (const auto& [source, intervals] : other.sources_) {
+    for (const Interval& interval : intervals) missing.remove(source, interval);
+  }
+  for (const auto& [domain, last] : domains_) {
+    if (wanted(last.source) && other.last_in_domain_of(last).number < last.number) missing.add(last);
+  }
+  return missing;
+}
+
+Gtid GtidSet::last_in_domain_of(const Gtid& gtid) const {
+  const auto found = gtid.is_mariadb ? domains_.find(domain_of(gtid)) : domains_.end();
+  return found != domains_.end() ? found->second : Gtid();
+}
+
+GtidSet GtidSet::without(const Gtid& gtid, const Gtid& previous) const {
+  GtidSet earlier = *this;
+  if (gtid.is_mariadb) {
+    earlier.domains_.erase(std::string(domain_of(gtid)));
+    if (previous.is_mariadb) earlier.add(previous);
+  } else {
+    earlier.remove(gtid.source, {gtid.number, gtid.number});
+  }
+  return earlier;
+}
+
+void GtidSet::remove(const std::string& source, Interval interval) {
+  const auto found = sources_.find(source);
+  if (found == sources_.end()) return;
+  std::vector<Interval> rest;
+  for (const Interval& known : found->second) {
+    if (known.first < interval.first) rest.push_back({known.first, std::min(known.last, interval.first - 1)});
+    if (known.last > interval.last) rest.push_back({std::max(known.first, interval.last + 1), known.last});
+  }
+  found->second = std::move(rest);
+  if (found->second.empty()) sources_.erase(found);
 }
 
 void GtidSet::add(const std::string& source, Interval interval) {

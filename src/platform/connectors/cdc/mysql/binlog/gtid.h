@@ -9,6 +9,10 @@
 namespace millrace::connectors::cdc::mysql {
 
 struct Gtid {
+  /// The result of text(). Empty if `text` is not one GTID.
+  static Gtid parse(std::string_view text);
+  std::string text() const;
+  bool operator==(const Gtid&) const = default;
   bool empty() const { return source.empty(); }
   void append_to(std::string& out) const {
     out.append(source).append(is_mariadb ? "-" : ":").append(fmt::format_int(number).c_str());
@@ -36,12 +40,20 @@ class GtidSet {
   void add(const Gtid& gtid);
   /// Adds MySQL's transactions of `other` whose UUID is `wanted`.
   void add(const GtidSet& other, const std::function<bool(std::string_view)>& wanted);
+  /// MySQL's transactions that `other` lacks; MariaDB's of the domains that it lacks or is behind in. `wanted` gets a
+  /// UUID or "DOMAIN-SERVER".
+  GtidSet missing_in(const GtidSet& other, const std::function<bool(std::string_view)>& wanted) const;
+  /// MariaDB: the last transaction of the domain of `gtid`. Empty if there is none, and for MySQL.
+  Gtid last_in_domain_of(const Gtid& gtid) const;
+  /// The set before add(gtid). `previous` is what last_in_domain_of() gave then.
+  GtidSet without(const Gtid& gtid, const Gtid& previous) const;
 
  private:
   struct Interval {
     uint64_t first, last;
   };
   void add(const std::string& source, Interval interval);
+  void remove(const std::string& source, Interval interval);
 
   std::map<std::string, std::vector<Interval>> sources_;  // sorted, with gaps between them
   std::map<std::string, Gtid, std::less<>> domains_;

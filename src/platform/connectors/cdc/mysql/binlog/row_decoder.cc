@@ -199,7 +199,7 @@ Result<RowDecoder::Decoded> RowDecoder::decode(const RowsEvent& event, Cursor& r
   TRY_ASSIGN(const Image second, decode_image(event, &first, rows, arena));
   if (first.is_history) return Decoded{insert, {}, second.values, second.is_history};
   if (second.is_history) return Decoded{remove, first.values, {}};
-  return Decoded{update, first.values, second.values};
+  return Decoded{update, first.values, second.values, false, second.changes_reference};
 }
 
 Result<RowDecoder::Image> RowDecoder::decode_image(const RowsEvent& event, const Image* first, Cursor& rows,
@@ -223,12 +223,18 @@ Result<RowDecoder::Image> RowDecoder::decode_image(const RowsEvent& event, const
     const ColumnFormat& format = table_->columns[i];
     const bool is_partial =
         has_partial_values && column.encoding == Encoding::json && has_bit(partial, json_index++);
+    if (format.is_referenced && first == nullptr) column.referenced.reset();
     if (!has_bit(present, i)) continue;
     const bool is_null = has_bit(nulls, null_index++);
     const ByteView data =
         is_null ? ByteView() : rows.bytes(column.has_length ? rows.number(column.size) : column.size);
     if (!rows.ok()) return malformed("a row of " + table_->name.text());
     if (table_->row_end == i) image.is_history = !is_open_row_end(data);
+    if (format.is_referenced && first == nullptr && !is_null) column.referenced = data;
+    // No child refers to a NULL.
+    if (format.is_referenced && first != nullptr)
+      image.changes_reference |= column.referenced ? is_null || !std::ranges::equal(*column.referenced, data)
+                                                   : !has_bit(event.present[0], i);
     if (!format.index) continue;
     if (first == nullptr) column.first_image = data;
     const Result<Value> value = is_null      ? Value()

@@ -13,7 +13,8 @@ class RowDecoder {
     Change::Operation operation{};
     Row before{};
     Row after{};
-    bool is_history = false;  ///< of a table with system versioning: its present rows have not changed
+    bool is_history = false;         ///< of a table with system versioning: its present rows have not changed
+    bool changes_reference = false;  ///< an update has changed a column with ColumnFormat::is_referenced
   };
 
   /// Error: invalid_record, if a column has a type that is not known or does not fit `table`.
@@ -49,12 +50,14 @@ class RowDecoder {
     bool has_length = false;
     uint16_t size = 0;  // of the value, or of its length
     uint8_t precision = 0;
-    uint8_t digits = 0;      // after the point
-    ByteView first_image{};  // of a JSON value, which a partial update changes
+    uint8_t digits = 0;                    // after the point
+    ByteView first_image{};                // of a JSON value, which a partial update changes
+    std::optional<ByteView> referenced{};  // in the first image; nothing if it is NULL or missing there
   };
   struct Image {
     std::span<Value> values{};
     bool is_history = false;
+    bool changes_reference = false;
   };
 
   static std::optional<Column> column_of(MappedColumn mapped, const ColumnFormat& format);

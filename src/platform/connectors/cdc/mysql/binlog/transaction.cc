@@ -1,5 +1,6 @@
 #include "platform/connectors/cdc/mysql/binlog/transaction.h"
 
+#include "base/crc32c.h"
 #include "base/text.h"
 
 namespace millrace::connectors::cdc::mysql {
@@ -113,6 +114,8 @@ void TransactionParser::open(const Event& event, const std::string& file) {
   current_.head.is_void = current_.has_begin = current_.is_too_large = false;
   current_.server_id = event.server_id;
   current_.thread.reset();
+  current_.origin_unix_micros = 0;
+  current_.checksum = 0;
   current_.xid.clear();
   current_.undone.clear();
   current_.drop_events();
@@ -124,7 +127,13 @@ bool TransactionParser::close(const Event& event, Transaction::Outcome outcome) 
   current_.end_offset = event.end;
   const int64_t exact = current_.head.commit_unix_micros;
   current_.end_unix_micros = exact != 0 ? exact : int64_t{event.unix_seconds} * 1'000'000;
+  if (exact != 0) current_.origin_unix_micros = exact;
   return true;
+}
+
+void TransactionParser::note_content(const Event& event, ByteView content) {
+  if (current_.origin_unix_micros == 0) current_.origin_unix_micros = int64_t{event.unix_seconds} * 1'000'000;
+  current_.checksum = crc32c(content, current_.checksum);
 }
 
 void TransactionParser::keep(const Event& event) {
@@ -162,6 +171,7 @@ Result<bool> TransactionParser::add_query(const Event& event) {
   } else if (const bool undoes = take_prefix(sql, "ROLLBACK TO "); undoes || take_prefix(sql, "SAVEPOINT ")) {
     TRY(add_savepoint(sql, undoes));
   } else {
+    note_content(event, as_bytes(sql));
     keep(event);
     return !current_.has_begin && close(event, Outcome::commit);
   }
@@ -206,6 +216,7 @@ Status TransactionParser::add_rows(const Event& event) {
   if (map == maps_.end() && !rows.rows.empty())
     return Error(ErrorCode::invalid_record,
                  "rows have no table map: the position may be inside a transaction");
+  note_content(event, rows.rows);
   if (map != maps_.end() && map->second) keep(event);
   if (rows.ends_statement) maps_.clear();
   return {};

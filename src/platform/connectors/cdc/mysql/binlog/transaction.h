@@ -39,6 +39,9 @@ struct Transaction {
   int64_t end_unix_micros = 0;
   Outcome outcome = Outcome::commit;
   std::string xid{};  ///< of XA, as the server prints it
+  /// A time that replicas log unchanged: MySQL's original commit, or else the second of the first change.
+  int64_t origin_unix_micros = 0;
+  uint32_t checksum = 0;  ///< CRC-32C of all its statements and rows, captured or not
 
   std::vector<Kept> kept{};
   Bytes bodies{};
@@ -64,11 +67,14 @@ class TransactionParser {
   bool is_inside() const { return is_inside_; }
   /// The caller may take or drop the events that it has so far.
   Transaction& transaction() { return current_; }
+  /// Is called when Settings::captures may give other results than before.
+  void forget_tables() { captured_.clear(); }
 
  private:
   void open(const Event& event, const std::string& file);
   bool close(const Event& event, Transaction::Outcome outcome);
   void keep(const Event& event);
+  void note_content(const Event& event, ByteView content);
   Result<bool> add_query(const Event& event);
   Status add_savepoint(std::string_view name, bool is_rollback);
   Status add_map(const Event& event);

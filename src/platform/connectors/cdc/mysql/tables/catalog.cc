@@ -2,20 +2,17 @@
 
 #include <fmt/format.h>
 
+#include "base/contains.h"
 #include "base/short_bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "platform/connectors/cdc/mysql/tables/definition_history.h"
+#include "platform/connectors/cdc/mysql/tables/followed_tables.h"
 #include "platform/connectors/cdc/mysql/tables/key_scan.h"
 #include "platform/connectors/cdc/mysql/tables/schema_changes.h"
-#include "platform/connectors/cdc/mysql/tables/server_definitions.h"
+#include "platform/connectors/cdc/mysql/tables/vacated_names.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {
-
-/// Tables that are not captured are followed, too, because a rename or a LIKE can make a captured table of one. Beyond
-/// these numbers, at the start and in all, such a table's definition comes from the server when it is needed.
-constexpr size_t kOtherTablesAtStartMax = 1000, kOtherTablesMax = 5000;
 
 class FollowingCatalog final : public Catalog {
  public:
@@ -24,43 +21,21 @@ class FollowingCatalog final : public Catalog {
       : context_(context),
         events_(events),
         server_(std::move(server)),
-        history_(context, events.prefix()),
+        tables_(context, events, *server_, options.text("snapshot.mode").ends_with("recovery")),
+        vacated_(context, events.prefix()),
         modes_{events, server_->charsets(), options.text("bigint.unsigned.handling.mode") == "precise"},
-        trusts_server_(options.text("snapshot.mode").ends_with("recovery")) {
+        skips_truncations_(contains(options.list("skipped.operations"), "t")) {
     if (options.flag("include.schema.changes")) changes_.emplace(options, events, context);
   }
 
-  Status load(LogPosition start, std::optional<int64_t> version) override {
-    history_.load(version);
-    for (const QualifiedName& name : history_.names()) {
-      if (captures(name) && !is_sequence(name)) captured_.insert(name);
-    }
-    TRY_ASSIGN(const std::vector<QualifiedName> present, server_->list());
-    std::set<std::string> databases;
-    for (const QualifiedName& name : present) {
-      if (captures(name)) databases.insert(name.database);
-    }
-    std::vector<QualifiedName> missing;
-    size_t others = 0;
-    for (const QualifiedName& name : present) {
-      const bool is_near = !version && (name.table.empty() ? events_.captures_group(name.database)
-                                                           : databases.contains(name.database));
-      if (history_.find(name).empty() && (captures(name) || (is_near && ++others <= kOtherTablesAtStartMax)))
-        missing.push_back(name);
-    }
-    // In parts, so that not all definitions are in memory at once.
-    for (std::span<const QualifiedName> rest = missing; !rest.empty();) {
-      const size_t count = std::min<size_t>(rest.size(), 200);
-      TRY(fetch(rest.first(count), start));
-      rest = rest.subspan(count);
-    }
-    return history_.save();
+  Status load(LogPosition start, std::optional<int64_t> version, bool has_foreign_keys) override {
+    return tables_.load(start, version, has_foreign_keys);
   }
-
   int64_t version() const override { return history_.version(); }
   Status save() override {
     truncated_.erase(truncated_.begin(), truncated_.begin() + static_cast<ptrdiff_t>(truncated_earlier_));
     truncated_earlier_ = truncated_.size();
+    TRY(vacated_.save());
     return history_.save();
   }
   Status prune(int64_t version) override {
@@ -79,7 +54,13 @@ class FollowingCatalog final : public Catalog {
                              logged.explicit_defaults_for_timestamp.value_or(true)};
     DdlStatement statement = parse_ddl(sql, logged.database, dialect);
     for (QualifiedName& name : statement.names) name = server_->folded(std::move(name));
+    if (statement.kind == Kind::unknown) return StatementEffect{StatementEffect::Kind::unknown};
     if (statement.kind == Kind::other || statement.is_temporary) return StatementEffect();
+    // A temporary table hides the table of the same name from its session.
+    if (logged.is_session_specific &&
+        (statement.kind == Kind::alter_table || statement.kind == Kind::truncate) &&
+        lower_case(sql).find("connection_id") == std::string::npos)
+      return StatementEffect();
     if (statement.kind == Kind::dml || statement.kind == Kind::call || statement.has_select) {
       TRY_ASSIGN(const std::string table, table_hit_by(statement));
       if (!table.empty()) return StatementEffect{StatementEffect::Kind::dml, table};
@@ -97,26 +78,51 @@ class FollowingCatalog final : public Catalog {
         : statement.kind == Kind::rename_tables ? rename_tables(running)
         : statement.kind == Kind::drop_tables   ? drop_tables(running)
                                                 : change_database(running));
+    TRY(tables_.fetch_parents(logged.end));
     return StatementEffect{StatementEffect::Kind::ddl};
   }
 
-  Result<std::shared_ptr<const PreparedTable>> find(const TableMap& map, LogPosition at) override {
+  bool needs_rows(const QualifiedName& name) override {
+    return events_.captures(table_name(name)) || tables_.parents().contains(server_->folded(name));
+  }
+
+  Result<std::shared_ptr<const PreparedTable>> find(const TableMap& map, LogPosition at,
+                                                    bool is_fresh) override {
     const QualifiedName name = server_->folded({std::string(map.database), std::string(map.table)});
-    if (!captures(name) || is_sequence(name)) return std::shared_ptr<const PreparedTable>();
+    if ((!tables_.captures(name) && !tables_.parents().contains(name)) || tables_.is_sequence(name))
+      return std::shared_ptr<const PreparedTable>();
     const Result<MappedTable> mapped = MappedTable::read(map, server_->version(), server_->charsets());
     if (!mapped.ok()) return Error(mapped.code(), fmt::format("{}: {}", name.text(), mapped.error().message));
-    TRY_ASSIGN(TableDefinition definition, definition_for(name, *mapped, at));
+    if (!tables_.captures(name)) {
+      const std::optional<TableDefinition> followed = tables_.known(name);
+      const TableDefinition* fitting = followed && !mapped->difference(*followed) ? &*followed : nullptr;
+      return with_cascades(prepare_parent(table_name(name), fitting, map.columns.size()), fitting);
+    }
+    TRY_ASSIGN(TableDefinition definition, tables_.definition_for(name, *mapped, map.table_id, at, is_fresh));
     if (definition.is_sequence) return std::shared_ptr<const PreparedTable>();
     mapped->correct(definition);
     TRY_ASSIGN(PreparedTable prepared, prepare_table(table_name(name), definition, modes_));
     while (prepared.columns.size() < map.columns.size()) prepared.columns.push_back({.name = "DB_ROW_HASH"});
-    return std::make_shared<const PreparedTable>(std::move(prepared));
+    return with_cascades(std::move(prepared), &definition);
+  }
+
+  Status compare_with_server(LogPosition at) override { return tables_.compare_with_server(at); }
+
+  std::string cascade_warning() override {
+    if (tables_.parents().empty()) return "";
+    const auto& [parent, reach] = *tables_.parents().begin();
+    const bool deletes = !reach.by_delete.empty();
+    return fmt::format(
+        "{} in {} will stop the task, because the binary log lacks the rows that a foreign key then changes "
+        "in {} (see cascade.handling.mode)",
+        deletes ? "a delete" : "a change of the key", parent.text(),
+        (deletes ? reach.by_delete : reach.by_update).front().text());
   }
 
   /// Those at the stream's position, so a new table is not listed before its CREATE TABLE has been read.
   Result<std::vector<TableName>> tables() override {
     std::vector<TableName> names;
-    for (const QualifiedName& name : captured_) names.push_back(table_name(name));
+    for (const QualifiedName& name : tables_.captured()) names.push_back(table_name(name));
     return names;
   }
 
@@ -155,80 +161,11 @@ class FollowingCatalog final : public Catalog {
     const SourceOf& source_of;
   };
 
-  static TableName table_name(const QualifiedName& name) {
-    return {.catalog = name.database, .name = name.table};
-  }
-
-  bool captures(const QualifiedName& name) const {
-    return !name.table.empty() && !is_system_database(name.database) && events_.captures(table_name(name));
-  }
-  bool is_sequence(const QualifiedName& name) const { return history_.find(name).ends_with(" SEQUENCE=1"); }
-
-  std::optional<TableDefinition> known(const QualifiedName& name) {
-    Result<TableDefinition> definition =
-        parse_definition("CREATE TABLE t " + history_.find(name), server_->environment());
-    return definition.ok() ? std::optional(std::move(*definition)) : std::nullopt;
-  }
-
-  /// Without a definition, the table exists only if that is in doubt.
-  void set(const QualifiedName& name, const std::optional<TableDefinition>& definition,
-           bool is_in_doubt = false) {
-    const bool is_captured = captures(name);
-    const bool is_followed =
-        is_captured || history_.size() < captured_.size() + kOtherTablesMax || !history_.find(name).empty();
-    if (is_followed && is_utf8(as_bytes(name.text())))
-      history_.set(name, !definition ? "" : name.table.empty() ? definition->charset : definition->text());
-    if (is_captured && (definition ? !definition->is_sequence : is_in_doubt)) {
-      captured_.insert(name);
-    } else {
-      captured_.erase(name);
-    }
-  }
-
-  Status fetch(std::span<const QualifiedName> names, LogPosition at) {
-    TRY_ASSIGN(const std::vector<ServerDefinitions::Shown> shown, server_->show_at(names, at));
-    for (size_t i = 0; i < names.size(); ++i) set(names[i], shown[i].definition, !shown[i].doubt.empty());
-    return {};
-  }
-  Status fetch_if_missing(const QualifiedName& name, LogPosition at) {
-    return history_.find(name).empty() ? fetch({&name, 1}, at) : Status();
-  }
-
-  Result<TableDefinition> definition_for(const QualifiedName& name, const MappedTable& mapped,
-                                         LogPosition at) {
-    const std::optional<TableDefinition> followed = known(name);
-    std::optional<std::string> difference = followed ? mapped.difference(*followed) : std::nullopt;
-    if (followed && !difference) return *followed;
-
-    TRY_ASSIGN(const std::vector<ServerDefinitions::Shown> then, server_->show_at({&name, 1}, at));
-    TRY_ASSIGN(const ServerDefinitions::Shown now, server_->show(name));
-    for (const auto* candidate : {&then[0].definition, trusts_server_ ? &now.definition : nullptr}) {
-      if (candidate == nullptr || !*candidate) continue;
-      if (const std::optional<std::string> other = mapped.difference(**candidate)) {
-        difference = other;
-        continue;
-      }
-      if (followed)
-        context_.trace().warn("takes the server's definition of {}: {}", name.text(),
-                              difference.value_or(""));
-      // One that is only trusted may be ahead of the stream, so no DDL may be applied to it.
-      set(name, candidate == &now.definition ? std::nullopt : *candidate, true);
-      return **candidate;
-    }
-    if (std::optional<TableDefinition> whole =
-            mapped.definition(now.definition ? *now.definition : followed.value_or(TableDefinition())))
-      return std::move(*whole);
-    return Error(
-        ErrorCode::invalid_config,
-        fmt::format("the definition that {} had at {}:{} is not certain: {}. If the server's present "
-                    "definition is the "
-                    "right one, set snapshot.mode=recovery for one start. Otherwise delete the connector's "
-                    "offsets for a "
-                    "new snapshot, or take the table off the list until the connector has passed its DDL. "
-                    "SET GLOBAL binlog_row_metadata = FULL prevents this for later changes",
-                    name.text(), at.file, at.position,
-                    difference.value_or(then[0].doubt.empty() ? "the server no longer has the table"
-                                                              : then[0].doubt)));
+  std::shared_ptr<const PreparedTable> with_cascades(PreparedTable table, const TableDefinition* definition) {
+    const auto& parents = tables_.parents();
+    if (const auto reach = parents.find({table.name.catalog, table.name.name}); reach != parents.end())
+      watch_cascades(table, definition, reach->second);
+    return std::make_shared<const PreparedTable>(std::move(table));
   }
 
   Result<std::optional<KeyScan>> new_scan(database::Connection& reader, const QualifiedName& name) {
@@ -236,8 +173,9 @@ class FollowingCatalog final : public Catalog {
     if (!shown.doubt.empty())
       return Error(ErrorCode::invalid_config, fmt::format("{}: {}", name.text(), shown.doubt));
     if (!shown.definition || shown.definition->is_sequence) return std::optional<KeyScan>();
+    if (shown.definition->is_versioned_by_transaction()) return versioned_by_transaction(name.text());
     // The stream's definition has what the server forgets, such as BOOLEAN.
-    const std::optional<TableDefinition> followed = known(name);
+    const std::optional<TableDefinition> followed = tables_.known(name);
     const bool is_same = followed && followed->essence() == shown.definition->essence();
     if (followed && !is_same)
       context_.trace().info("reads {} as {}; the stream is at {}", name.text(), shown.definition->text(),
@@ -254,17 +192,16 @@ class FollowingCatalog final : public Catalog {
     return std::optional(std::move(scan));
   }
 
-  /// The first captured table of a database.
-  const QualifiedName* captured_in(const std::string& database) const {
-    const auto next = captured_.lower_bound({database});
-    return next != captured_.end() && next->database == database ? &*next : nullptr;
-  }
-
   /// Empty if there is none. A function, a view and a trigger are taken to write the tables of their own database.
   Result<std::string> table_hit_by(const DdlStatement& statement) {
     for (const QualifiedName& name : statement.names) {
-      if (captured_.contains(name) || (statement.has_select && captures(name))) return name.text();
-      const QualifiedName* near = captured_in(name.database);
+      if (tables_.captured().contains(name) &&
+          tables_.known(name).value_or(TableDefinition()).is_versioned_by_transaction())
+        return versioned_by_transaction(name.text());
+      if (tables_.captured().contains(name) || (statement.has_select && tables_.captures(name)))
+        return name.text();
+      if (tables_.parents().contains(name)) return "a table with a foreign key to " + name.text();
+      const QualifiedName* near = tables_.captured_in(name.database);
       if (near == nullptr || statement.has_select) continue;
       TRY_ASSIGN(const bool leads_on,
                  statement.kind == DdlStatement::Kind::call ? true : server_->is_view_or_has_trigger(name));
@@ -275,10 +212,11 @@ class FollowingCatalog final : public Catalog {
 
   Status truncate(const Running& running) {
     const QualifiedName& name = running.statement.names[0];
-    if (!captured_.contains(name)) return {};
+    if (!tables_.captured().contains(name)) return {};
+    if (skips_truncations_) TRY(events_.lost_rows(table_name(name)));
     // The record has no row, but its schema has the columns.
     TRY_ASSIGN(const PreparedTable prepared,
-               prepare_table(table_name(name), known(name).value_or(TableDefinition()), modes_));
+               prepare_table(table_name(name), tables_.known(name).value_or(TableDefinition()), modes_));
     Arena& arena = events_.arena();
     truncated_.push_back(prepared.table);
     return events_.truncate(*prepared.table, running.source_of(arena.string(name.database).as_string(),
@@ -287,10 +225,17 @@ class FollowingCatalog final : public Catalog {
 
   void announce(const Running& running, SchemaChange change) {
     if (!changes_ || !changes_->admits(change.name)) return;
-    const std::optional<TableDefinition> definition = change.type.empty() ? std::nullopt : known(change.name);
+    const std::optional<TableDefinition> definition =
+        change.type.empty() ? std::nullopt : tables_.known(change.name);
     change.definition = definition ? &*definition : nullptr;
     if (change.ddl.empty()) change.ddl = running.sql;
     changes_->emit(change, running.source_of);
+  }
+
+  /// For CREATE TABLE. MariaDB marks each OR REPLACE that drops a table, so there only the server's own layout shows it.
+  static bool copies_temporary_table(const Running& running) {
+    return running.logged.is_session_specific &&
+           (!running.statement.is_replacing || running.sql.find("` (\n  `") != std::string_view::npos);
   }
 
   /// Nothing if the statement is not understood or does not fit.
@@ -298,8 +243,12 @@ class FollowingCatalog final : public Catalog {
     const QualifiedName& name = running.statement.names[0];
     DdlEnvironment environment = server_->environment();
     environment.dialect = running.dialect;
+    environment.table = name.table;
     environment.database_charset = [&]() -> Result<std::string> {
-      if (captures(name)) TRY(fetch_if_missing({name.database}, running.logged.end));
+      // MariaDB leaves the character set out of the statement that it writes for LIKE.
+      if (copies_temporary_table(running))
+        return Error(ErrorCode::parse_error, "the table may have the character set of a temporary one");
+      if (tables_.captures(name)) TRY(tables_.fetch_if_missing({name.database}, running.logged.end));
       if (std::string charset = history_.find({name.database}); !charset.empty()) return charset;
       return Error(ErrorCode::parse_error, "the database's character set is not known");
     };
@@ -318,7 +267,7 @@ class FollowingCatalog final : public Catalog {
                                          : running.statement.understood.error();
     if (result.ok()) return std::optional(std::move(*result));
     if (connect::may_pass(result.error())) return result.error();
-    if (captures(name))
+    if (tables_.captures(name))
       context_.trace().warn("cannot follow DDL for {} that ends at {}:{}, and asks the server: {}",
                             name.text(), running.logged.end.file, running.logged.end.position,
                             result.error().message);
@@ -327,38 +276,67 @@ class FollowingCatalog final : public Catalog {
 
   /// For a table that exists after the statement.
   Status complete(const Running& running, const QualifiedName& name) {
-    return captures(name) ? fetch_if_missing(name, running.logged.end) : Status();
+    return tables_.captures(name) ? tables_.fetch_if_missing(name, running.logged.end) : Status();
   }
 
-  /// The copy that gh-ost or pt-online-schema-change puts in a table's place has the same rows.
-  Status note_rename(const QualifiedName& from, const QualifiedName& to) {
-    const std::string stem = "_" + to.table;
-    const bool is_copy = from.database == to.database && from.table.starts_with('_') &&
-                         (from.table.ends_with(stem + "_gho") || from.table.ends_with(stem + "_new"));
-    return from == to || is_copy || !captures(to) ? Status() : events_.joined(table_name(to));
+  /// The table no longer has this name.
+  void vacate(const QualifiedName& name) {
+    if (tables_.captured().contains(name) && !tables_.is_sequence(name) && is_utf8(as_bytes(name.text())))
+      vacated_.add(name.text(), version());
+    tables_.set(name, std::nullopt);
+  }
+  /// Another table has the captured name now.
+  Status occupy(const QualifiedName& name) {
+    return vacated_.take(name.text(), version()) ? events_.lost_rows(table_name(name)) : Status();
+  }
+  /// A table with rows has got the name. Also the copy of gh-ost or pt-online-schema-change is read: nothing shows
+  /// that it has the same rows.
+  Status note_arrival(const QualifiedName& name) {
+    if (!tables_.captures(name)) return {};
+    TRY(occupy(name));
+    return events_.joined(table_name(name));
+  }
+  /// IF EXISTS is also logged if there is no such table. A rename to a name in use would have failed.
+  bool is_void_rename(const Running& running, const QualifiedName& from, const QualifiedName& to) const {
+    return running.statement.is_conditional && from != to &&
+           (tables_.captured().contains(to) || !history_.find(to).empty());
+  }
+
+  Status rename(const QualifiedName& from, const QualifiedName& to) {
+    if (from == to) return {};
+    std::optional<TableDefinition> definition = tables_.prepare_rename(from, to);
+    vacate(from);
+    tables_.set(to, std::move(definition));
+    return note_arrival(to);
   }
 
   Status create_table(const Running& running) {
     const DdlStatement& statement = running.statement;
     const QualifiedName& name = statement.names[0];
-    const bool is_new = !statement.is_conditional || !captured_.contains(name);
+    const bool is_new = !statement.is_conditional || !tables_.captured().contains(name);
     // MySQL also logs IF NOT EXISTS for a table that exists, with columns that it need not have. Far from the captured
     // tables, it is not known which exist.
     if (!is_new) TRY(complete(running, name));
+    if (statement.is_replacing) vacate(name);
     if (!statement.is_conditional ||
-        (history_.find(name).empty() && (captures(name) || captured_in(name.database) != nullptr))) {
+        (history_.find(name).empty() &&
+         (tables_.captures(name) || tables_.captured_in(name.database) != nullptr))) {
       std::optional<TableDefinition> definition;
       if (statement.like) {
         const QualifiedName model = server_->folded(*statement.like);
-        if (captures(name)) TRY(fetch_if_missing(model, running.logged.end));
-        definition = known(model);
+        if (tables_.captures(name)) TRY(tables_.fetch_if_missing(model, running.logged.end));
+        if (!copies_temporary_table(running)) definition = tables_.known(model);
+        if (definition) definition->foreign_keys.clear();
       } else {
         TRY_ASSIGN(definition, changed(running, {}));
       }
-      set(name, definition);
+      tables_.set(name, definition);
       TRY(complete(running, name));
     }
-    if (is_new && captures(name)) events_.created(table_name(name));
+    if (is_new && tables_.captures(name)) {
+      events_.created(table_name(name));
+      TRY(occupy(name));
+    }
     announce(running, {.name = name, .type = "CREATE"});
     return {};
   }
@@ -366,24 +344,31 @@ class FollowingCatalog final : public Catalog {
   Status alter_table(const Running& running) {
     const DdlStatement& statement = running.statement;
     const QualifiedName &name = statement.names[0], &new_name = statement.names.back();
-    std::optional<TableDefinition> definition = known(name);
-    const bool had_key = definition && definition->key() != nullptr;
-    if (definition) {
-      TRY_ASSIGN(definition, changed(running, *definition));
+    if (is_void_rename(running, name, new_name)) return {};
+    const std::optional<TableDefinition> old = tables_.known(name);
+    const bool had_key = old && old->key() != nullptr;
+    std::optional<TableDefinition> definition;
+    if (old) {
+      TRY_ASSIGN(definition, changed(running, *old));
     }
-    if (new_name != name) set(name, std::nullopt);
-    set(new_name, definition);
+    tables_.set(name, definition, tables_.captured().contains(name));
+    tables_.rename_referenced_columns(name, statement.changes);
+    TRY(rename(name, new_name));
     TRY(complete(running, new_name));
-    TRY(note_rename(name, new_name));
+    // Records under the former key are not replaced by later ones.
+    const std::optional<TableDefinition> now = tables_.known(new_name);
+    if (statement.moves_rows || (old && now && !old->has_keys_like(*now)))
+      TRY(tables_.note_other_rows(new_name));
+    else if (old && !definition &&
+             tables_.captures(new_name))  // earlier rows may have had a wrong definition
+      TRY(events_.joined(table_name(new_name)));
+    if (statement.exchanged) TRY(tables_.note_other_rows(server_->folded(*statement.exchanged)));
     if (statement.converted) {
       const QualifiedName other = server_->folded(*statement.converted);
-      set(other, std::nullopt);
+      vacate(other);
       TRY(complete(running, other));
+      if (tables_.captured().contains(other)) TRY(note_arrival(other));
     }
-    if (statement.moves_rows && captures(name))
-      context_.trace().warn(
-          "a partition or a tablespace of {} has come or gone; the binlog does not have its rows",
-          name.text());
     const bool keeps_key = statement.is_index && had_key == (definition && definition->key() != nullptr);
     announce(running, keeps_key ? SchemaChange{.name = {name.database}}
                                 : SchemaChange{.name = new_name, .type = "ALTER"});
@@ -396,10 +381,8 @@ class FollowingCatalog final : public Catalog {
     std::string all;
     for (size_t i = 1; i < names.size(); i += 2) all += (i > 1 ? "," : "") + names[i].table;
     for (size_t i = 0; i + 1 < names.size(); i += 2) {
-      const std::optional<TableDefinition> definition = known(names[i]);
-      set(names[i], std::nullopt);
-      set(names[i + 1], definition);
-      TRY(note_rename(names[i], names[i + 1]));
+      if (is_void_rename(running, names[i], names[i + 1])) continue;
+      TRY(rename(names[i], names[i + 1]));
       targets.erase(names[i]);
       targets.insert(names[i + 1]);
       announce(running,
@@ -411,7 +394,7 @@ class FollowingCatalog final : public Catalog {
 
   Status drop_tables(const Running& running) {
     for (const QualifiedName& name : running.statement.names) {
-      set(name, std::nullopt);
+      vacate(name);
       const std::string ddl =
           (running.statement.is_conditional ? "DROP TABLE IF EXISTS " : "DROP TABLE ") + name.quoted();
       announce(running, {ddl, name, "DROP"});
@@ -424,10 +407,10 @@ class FollowingCatalog final : public Catalog {
     const DdlStatement& statement = running.statement;
     const QualifiedName& name = statement.names[0];
     if (statement.kind == Kind::drop_database || statement.is_replacing) {
+      while (const QualifiedName* table = tables_.captured_in(name.database)) vacate(QualifiedName(*table));
       for (const QualifiedName& other : history_.names()) {
-        if (other.database == name.database) history_.set(other, "");
+        if (other.database == name.database) tables_.set(other, std::nullopt);
       }
-      std::erase_if(captured_, [&](const QualifiedName& other) { return other.database == name.database; });
     }
     const bool creates = statement.kind == Kind::create_database;
     if (creates && statement.is_conditional) {
@@ -435,16 +418,16 @@ class FollowingCatalog final : public Catalog {
         announce(running, {.name = name});
         return {};
       }
-      TRY(fetch_if_missing(name, running.logged.end));
+      TRY(tables_.fetch_if_missing(name, running.logged.end));
     }
     std::string charset = statement.changes.charset;
     if (charset == "default" || (creates && charset.empty()))
       charset = charset_of_collation(running.logged.server_collation);
     if (!statement.understood.ok()) {
-      set(name, std::nullopt);
+      tables_.set(name, std::nullopt);
     } else if (creates ? !statement.is_conditional || history_.find(name).empty()
                        : !statement.changes.charset.empty()) {
-      set(name, TableDefinition{.charset = charset});
+      tables_.set(name, TableDefinition{.charset = charset});
     }
     announce(running, {.name = name});
     return {};
@@ -453,18 +436,27 @@ class FollowingCatalog final : public Catalog {
   connect::SourceContext& context_;
   Events& events_;
   std::unique_ptr<ServerDefinitions> server_;
-  DefinitionHistory history_;
+  FollowedTables tables_;
+  DefinitionHistory& history_ = tables_.history();
+  VacatedNames vacated_;
   ColumnModes modes_;
-  bool trusts_server_;
+  bool skips_truncations_;
   std::optional<SchemaChanges> changes_;
-  std::set<QualifiedName> captured_;  // those that exist
-  std::string scanned_;               // what last_scan_ is for
+  std::string scanned_;  // what last_scan_ is for
   std::optional<KeyScan> last_scan_;
   std::vector<std::shared_ptr<const Table>> truncated_;  // records refer to them
   size_t truncated_earlier_ = 0;                         // before the latest save()
 };
 
 }  // namespace
+
+Error versioned_by_transaction(std::string_view table) {
+  return Error(
+      ErrorCode::invalid_config,
+      fmt::format("The table {} has system versioning by transaction ids, so MariaDB logs its changes as "
+                  "statements, without their rows. Exclude the table, or version it by timestamps.",
+                  table));
+}
 
 Result<std::unique_ptr<Catalog>> Catalog::open(const service::Options& options,
                                                connect::SourceContext& context, Events& events,

@@ -1,6 +1,7 @@
 // The definitions of the tables at the position that the stream has reached. They follow the DDL in the binlog and
 // are kept with the connector's offsets. A definition that is missing is taken from the server, if the binlog
-// between the position and its end shows that it is the right one.
+// between the position and its end shows that it is the right one. The others are compared with the server's: before
+// the rows of each new table id, and in turn while the stream is at the end of the log.
 //
 // Errors are those of database::Connection. After an error the object is only destroyed.
 #pragma once
@@ -31,6 +32,8 @@ struct LoggedStatement {
   std::optional<bool> explicit_defaults_for_timestamp{};
   std::string_view time_zone{};
   LogPosition end{};  ///< of the next event
+  /// The server has marked it as depending on its session, as for a temporary table. Not set inside a transaction.
+  bool is_session_specific = false;
 };
 
 struct StatementEffect {
@@ -39,10 +42,14 @@ struct StatementEffect {
     ddl,       ///< results of Catalog::find() are out of date
     truncate,  ///< has been emitted, if the table is captured
     dml,       ///< may have changed rows of the captured `table`, which the binlog does not have
+    unknown,   ///< may have changed anything
   };
   Kind kind = Kind::other;
   std::string table{};
 };
+
+/// invalid_config, for a table with TableDefinition::is_versioned_by_transaction().
+Error versioned_by_transaction(std::string_view table);
 
 class Catalog {
  public:
@@ -66,8 +73,9 @@ class Catalog {
   /// Is called once, before the other functions, and needs no lock on the server. The stream will start at `start`;
   /// after a start by GTID that is the position of the first transaction that the server sends, or any earlier one.
   /// `version` is that of the stored offset: nothing for a start at the end, and for an offset of Debezium.
-  virtual Status load(LogPosition start, std::optional<int64_t> version) = 0;
-  /// Grows with each DDL statement. An offset must have the value that it had at the position where reading would
+  /// `has_foreign_keys` is false if an earlier release, which left them out, may have stored the definitions.
+  virtual Status load(LogPosition start, std::optional<int64_t> version, bool has_foreign_keys) = 0;
+  /// Grows with each DDL statement, and with each definition that the server's replaces. An offset must have the value that it had at the position where reading would
   /// start again: in the middle of a transaction (CREATE TABLE ... SELECT), that of the transaction's start.
   virtual int64_t version() const = 0;
   /// Stores what has changed. Must be called before ChangeLog::read() returns. Cheap if nothing has.
@@ -76,13 +84,22 @@ class Catalog {
   virtual Status prune(int64_t version) = 0;
 
   /// For each query event except BEGIN, COMMIT, ROLLBACK and XA, also while replaying. Emits the schema change and
-  /// the truncation, and calls Events::created(). A statement that is not understood is no error: the tables that
-  /// it names lose their definitions.
+  /// the truncation, and tells Events of tables whose rows come or go. DDL that is not understood is no error: the
+  /// tables that it names lose their definitions, and are read again.
   virtual Result<StatementEffect> apply(const LoggedStatement& statement, const SourceOf& source_of) = 0;
-  /// The table of the rows after a map at `at`. Null if it is not captured, or is a sequence. Slow: keep the result
-  /// while the map's bytes are the same and version() is. Each type of the map fits the kind of its column. Error:
-  /// also invalid_config, with what to do, if the definition is not certain.
-  virtual Result<std::shared_ptr<const PreparedTable>> find(const TableMap& map, LogPosition at) = 0;
+  /// Whether the table is captured, or its foreign keys can change a captured one. Slow; can change with version().
+  virtual bool needs_rows(const QualifiedName& name) = 0;
+  /// The table of the rows after a map at `at`. Null if they are not needed, or it is a sequence. `is_fresh` says that
+  /// the map was logged in the last seconds. Slow: keep the result while the map's bytes are the same and version()
+  /// is. Each type of the map fits the kind of its column. Error: also invalid_config, with what to do, if the
+  /// definition is not certain.
+  virtual Result<std::shared_ptr<const PreparedTable>> find(const TableMap& map, LogPosition at,
+                                                            bool is_fresh) = 0;
+  /// Compares a few definitions with the server's, and replaces those that also differed at the previous call. The
+  /// stream is at `at`, between two transactions, and has passed the place where the log ended after that call.
+  virtual Status compare_with_server(LogPosition at) = 0;
+  /// For the status: a foreign key whose action would stop the task. Empty if there is none.
+  virtual std::string cascade_warning() = 0;
 
   // As in ChangeLog.
   virtual Result<std::vector<TableName>> tables() = 0;

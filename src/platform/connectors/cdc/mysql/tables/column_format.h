@@ -3,7 +3,7 @@
 #pragma once
 
 #include "platform/connectors/cdc/events.h"
-#include "platform/connectors/cdc/mysql/tables/definition.h"
+#include "platform/connectors/cdc/mysql/tables/cascades.h"
 
 namespace millrace::connectors::cdc::mysql {
 
@@ -60,11 +60,12 @@ struct ColumnFormat {
   std::shared_ptr<const Charset> charset{};  ///< null if the bytes are UTF-8
   std::vector<std::string> labels{};
   ValueForm form{};
+  bool is_referenced = false;  ///< by a foreign key of PreparedTable::cascades.by_update
 };
 
 struct PreparedTable {
   TableName name;
-  std::shared_ptr<const Table> table;
+  std::shared_ptr<const Table> table;  ///< null if the table is read only because of its `cascades`
   /// One for each column of a row image, in its order. MariaDB's hidden columns come last.
   std::vector<ColumnFormat> columns;
   size_t row_size = 0;  ///< the values of a Row
@@ -72,6 +73,7 @@ struct PreparedTable {
   /// in which it is not the type's greatest value is history. So an insert of such a row is no change, an update
   /// to such a row is a delete, and a delete of such a row is no change.
   std::optional<size_t> row_end{};
+  Cascades::Reach cascades{};
 };
 
 class Charsets;
@@ -85,6 +87,10 @@ struct ColumnModes {
 /// Has no hidden columns but those of system versioning. Errors: those of Events::prepare() and Charsets::find().
 Result<PreparedTable> prepare_table(const TableName& name, const TableDefinition& definition,
                                     const ColumnModes& modes);
+/// For a table that is not captured: no column has a value. `definition` is null if it is not known.
+PreparedTable prepare_parent(const TableName& name, const TableDefinition* definition, size_t column_count);
+/// Sets `cascades`, and marks the referenced columns: all of them if `definition` is null or lacks one.
+void watch_cascades(PreparedTable& table, const TableDefinition* definition, const Cascades::Reach& reach);
 /// As Debezium spells it: "INT UNSIGNED".
 std::string type_name_of(const ColumnDefinition& column);
 

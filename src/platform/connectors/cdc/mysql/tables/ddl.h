@@ -8,15 +8,6 @@
 
 namespace millrace::connectors::cdc::mysql {
 
-struct QualifiedName {
-  std::string database{};
-  std::string table{};  ///< empty for the database itself
-
-  std::string text() const { return database + "." + table; }
-  std::string quoted() const { return quoted_name(database) + "." + quoted_name(table); }
-  auto operator<=>(const QualifiedName&) const = default;
-};
-
 /// A column as it is written: the character set can be missing, and the default is any literal.
 struct ColumnClause {
   ColumnDefinition column{};
@@ -29,6 +20,7 @@ struct ColumnClause {
   bool is_primary = false;
   bool is_unique = false;
   bool is_versioned = false;
+  std::optional<ForeignKey> reference{};
 };
 
 struct IndexClause {
@@ -61,6 +53,8 @@ struct TableChanges {
   std::vector<IndexClause> indexes{};
   std::vector<DropClause> dropped_indexes{};
   std::vector<std::pair<std::string, std::string>> renamed_indexes{};
+  std::vector<ForeignKey> foreign_keys{};  ///< the names can be missing
+  std::vector<std::string> dropped_foreign_keys{};
   std::vector<std::string> period_columns{};  ///< become NOT NULL
   std::string charset{};                      ///< "default" is that of the database
   std::string converted_to{};                 ///< the same
@@ -79,8 +73,9 @@ struct DdlStatement {
     create_database,
     alter_database,
     drop_database,
-    dml,   ///< the names include all tables that it writes
-    call,  ///< of a stored function that writes; the name is the function's
+    dml,      ///< the names include all tables that it writes
+    call,     ///< of a stored function that writes; the name is the function's
+    unknown,  ///< its first word is not known, so it may have changed any table
   };
 
   Kind kind = Kind::other;
@@ -89,14 +84,15 @@ struct DdlStatement {
   std::optional<QualifiedName> like{};
   /// A table that MariaDB makes of a partition, or a partition of.
   std::optional<QualifiedName> converted{};
-  std::vector<std::string> renames{};  ///< each pair of RENAME TABLE as it is written
-  bool is_conditional = false;         ///< IF EXISTS, IF NOT EXISTS
-  bool is_replacing = false;           ///< OR REPLACE
+  std::optional<QualifiedName> exchanged{};  ///< with a partition
+  std::vector<std::string> renames{};        ///< each pair of RENAME TABLE as it is written
+  bool is_conditional = false;               ///< IF EXISTS, IF NOT EXISTS
+  bool is_replacing = false;                 ///< OR REPLACE
   bool is_temporary = false;
   bool is_index = false;
   bool has_select = false;  ///< CREATE TABLE ... SELECT, logged as a statement
-  bool moves_rows =
-      false;            ///< a partition or a tablespace comes or goes, and the binlog does not have its rows
+  /// Rows can come or go that the binlog does not have: with a partition or a tablespace, or by ALTER IGNORE.
+  bool moves_rows = false;
   Status understood{};  ///< if not, only `kind` and `names` hold
 };
 
@@ -106,12 +102,15 @@ DdlStatement parse_ddl(std::string_view sql, std::string_view database, const Dd
 // Parts of parse_ddl().
 ColumnClause parse_column(DdlTokens& tokens);
 ColumnDefault parse_default(DdlTokens& tokens);
+/// After REFERENCES. The result has no name.
+ForeignKey parse_reference(DdlTokens& tokens);
 /// Takes CHARACTER SET x or COLLATE x, if it comes next.
 bool parse_charset(DdlTokens& tokens, std::string& charset);
 
 /// The errors of its functions are passed on.
 struct DdlEnvironment {
   DdlDialect dialect{};
+  std::string table{};  ///< its name, after which the server names foreign keys
   std::function<Result<std::string>()> database_charset{};
   std::function<Result<std::string>(std::string_view charset, std::string_view bytes)> to_utf8{};
   /// With '?' for what the character set does not have. Not set for what the server prints.

@@ -6,6 +6,7 @@
 
 #include "base/contains.h"
 #include "base/short_bytes.h"
+#include "base/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
 
@@ -23,12 +24,13 @@ const ColumnType* large_type(bool is_text, int64_t bytes) {
 }
 
 /// Chooses the type of a string by its character set and length.
-void settle_string(ColumnDefinition& column) {
+void settle_string(ColumnDefinition& column, bool is_mariadb) {
+  const int64_t varchar_bytes_max = is_mariadb ? 65532 : 65535;
   if (column.charset == "binary") column.make_binary();
   const bool is_text = column.type->kind == ColumnKind::text;
   if (!is_text) column.charset.clear();
   const int64_t bytes = int64_t{column.length.value_or(0)} * character_bytes_max(column.charset);
-  if (column.length && (column.type->binlog_type == 252 || bytes > 65535)) {
+  if (column.length && (column.type->binlog_type == 252 || bytes > varchar_bytes_max)) {
     column.type = large_type(is_text, bytes);
     column.length.reset();
   }
@@ -45,6 +47,7 @@ class Alteration {
     TRY(choose_charset());
     TRY(keep_columns());
     TRY(place_columns());
+    keep_generated_key_first();
     for (const ColumnEdit& edit : changes_.edits) {
       if (contains(done_edits_, &edit)) continue;
       // Of a column that this statement adds or changes.
@@ -61,6 +64,7 @@ class Alteration {
     TRY(keep_indexes());
     for (const IndexClause& clause : changes_.indexes) TRY(add_index(clause));
     finish_indexes();
+    change_foreign_keys();
     return std::move(new_);
   }
 
@@ -90,7 +94,7 @@ class Alteration {
     } else {
       column.charset.clear();
     }
-    if (column.is_string()) settle_string(column);
+    if (column.is_string()) settle_string(column, is_mariadb());
     for (const size_t at : clause.encoded_labels) {
       TRY_ASSIGN(column.labels[at], environment_.to_utf8(column.charset, column.labels[at]));
     }
@@ -138,7 +142,7 @@ class Alteration {
     if (column.charset != converted_to_ && !stays_utf8 && !std::ranges::all_of(column.labels, is_ascii))
       return misfit("CONVERT TO changes the labels of", column.name);
     column.charset = converted_to_;
-    if (column.is_string()) settle_string(column);
+    if (column.is_string()) settle_string(column, is_mariadb());
     TRY_ASSIGN(column.default_value, stored_default(column, column.default_value, environment_));
     return {};
   }
@@ -192,6 +196,34 @@ class Alteration {
       new_.columns.insert(new_.columns.begin() + static_cast<ptrdiff_t>(place), std::move(column));
     }
     return {};
+  }
+
+  /// MySQL recognizes the key of sql_generate_invisible_primary_key by its form, also if a user has written it.
+  void keep_generated_key_first() {
+    if (is_mariadb() || old_.columns.empty()) return;
+    const ColumnDefinition& first = old_.columns[0];
+    const std::optional<size_t> at = new_.find("my_row_id");
+    if (!at || !same_name(first.name, "my_row_id") || !first.is("bigint") || !first.is_invisible ||
+        !first.is_auto_increment || !has_index(old_, "PRIMARY") ||
+        old_.key_columns() != std::vector{first.name})
+      return;
+    const auto moved = new_.columns.begin() + static_cast<ptrdiff_t>(*at);
+    std::rotate(new_.columns.begin(), moved, moved + 1);
+  }
+
+  void change_foreign_keys() {
+    const std::string stem = environment_.table + "_ibfk_";
+    uint32_t last_number = 0;
+    for (const ForeignKey& key : old_.foreign_keys) {
+      if (std::string_view name = key.name; take_prefix(name, stem))
+        last_number = std::max(last_number, parse_integer<uint32_t>(name).value_or(0));
+      const auto is_named = [&](const std::string& name) { return same_name(name, key.name); };
+      if (std::ranges::none_of(changes_.dropped_foreign_keys, is_named)) new_.foreign_keys.push_back(key);
+    }
+    for (ForeignKey key : changes_.foreign_keys) {
+      if (key.name.empty()) key.name = stem + std::to_string(++last_number);
+      new_.foreign_keys.push_back(std::move(key));
+    }
   }
 
   static bool has_index(const TableDefinition& table, std::string_view name) {

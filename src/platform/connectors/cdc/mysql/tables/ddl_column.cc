@@ -105,15 +105,21 @@ void parse_type_arguments(DdlTokens& tokens, ColumnClause& clause) {
   if (column.length > length_max || column.scale > 38) tokens.fail("a length that the type can have");
 }
 
-/// After REFERENCES. Its actions have words that are also attributes of a column.
-void skip_reference(DdlTokens& tokens) {
-  do tokens.name();
-  while (tokens.accept("."));
-  if (tokens.is("(")) tokens.skip();
-  if (tokens.accept("MATCH")) tokens.take();
-  while (!tokens.is("ON UPDATE CURRENT_TIMESTAMP") && tokens.accept_any({"ON DELETE", "ON UPDATE"})) {
-    tokens.accept_any({"SET", "NO"});
-    tokens.take();
+/// Skips a default that is neither a literal nor in parentheses, up to the arguments of a function.
+void skip_operand(DdlTokens& tokens) {
+  while (tokens.accept_any({"@", "!", "~", "BINARY"})) {
+  }
+  if (tokens.accept("CASE")) {
+    for (size_t depth = 1; depth > 0 && !tokens.at_end(); tokens.skip()) {
+      if (tokens.is("CASE")) ++depth;
+      if (tokens.is("END")) --depth;
+    }
+  } else if (tokens.accept("{")) {  // ODBC's {d '2026-01-02'}
+    while (!tokens.at_end() && !tokens.accept("}")) tokens.skip();
+  } else {
+    tokens.accept_any({"NEXT VALUE FOR", "PREVIOUS VALUE FOR"});
+    do tokens.skip();
+    while (tokens.accept("."));
   }
 }
 
@@ -163,7 +169,10 @@ bool parse_attribute(DdlTokens& tokens, ColumnClause& clause) {
     clause.is_compressed = true;
     if (tokens.accept("=")) tokens.take();
   } else if (tokens.accept("REFERENCES")) {
-    skip_reference(tokens);
+    ForeignKey key = parse_reference(tokens);
+    // Older servers accept this form and ignore it.
+    const ServerVersion& server = tokens.dialect().server;
+    if (server.number >= (server.is_mariadb ? 100500 : 90000)) clause.reference = std::move(key);
   } else if (tokens.accept("CONSTRAINT")) {
     if (!tokens.is("CHECK") && !tokens.is("REFERENCES")) tokens.name();
   } else if (tokens.accept("FIRST")) {
@@ -185,6 +194,26 @@ bool parse_attribute(DdlTokens& tokens, ColumnClause& clause) {
 }
 
 }  // namespace
+
+// The actions have words that are also attributes of a column.
+ForeignKey parse_reference(DdlTokens& tokens) {
+  ForeignKey key{.parent = {.table = tokens.name()}};
+  if (tokens.accept(".")) key.parent = {key.parent.table, tokens.name()};
+  if (tokens.accept("(")) {
+    do key.parent_columns.push_back(tokens.name());
+    while (tokens.accept(","));
+    tokens.expect(")");
+  }
+  if (tokens.accept("MATCH")) tokens.take();
+  while (!tokens.is("ON UPDATE CURRENT_TIMESTAMP") && (tokens.is("ON DELETE") || tokens.is("ON UPDATE"))) {
+    bool& acts = tokens.is("ON DELETE") ? key.acts_on_delete : key.acts_on_update;
+    tokens.accept_any({"ON DELETE", "ON UPDATE"});
+    acts = tokens.is("CASCADE") || tokens.is("SET NULL");
+    tokens.accept_any({"SET", "NO"});
+    tokens.take();
+  }
+  return key;
+}
 
 bool parse_charset(DdlTokens& tokens, std::string& charset) {
   const bool is_collation = tokens.accept("COLLATE");
@@ -233,9 +262,7 @@ ColumnDefault parse_default(DdlTokens& tokens) {
     if (tokens.accept_any({"CURRENT_TIMESTAMP", "NOW", "LOCALTIME", "LOCALTIMESTAMP"})) {
       result.kind = Kind::now;
     } else {
-      tokens.accept_any({"NEXT VALUE FOR", "PREVIOUS VALUE FOR"});
-      do tokens.skip();
-      while (tokens.accept("."));
+      skip_operand(tokens);
     }
     if (tokens.is("(")) tokens.skip();
   }

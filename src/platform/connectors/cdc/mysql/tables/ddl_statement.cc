@@ -27,16 +27,43 @@ class DdlParser {
       rename();
     } else if (in_.accept_any({"TRUNCATE TABLE", "TRUNCATE"})) {
       begin(Kind::truncate);
-    } else {
+    } else if (!is_harmless()) {
       dml();
     }
     out_.understood = in_.status();
     return std::move(out_);
   }
 
+  /// For an ALTER TABLE that is not understood: its later clauses may rename the table or exchange its rows.
+  void find_other_tables(DdlStatement& statement) && {
+    statement.moves_rows = true;
+    while (!in_.at_end()) {
+      if (in_.accept("RENAME")) {
+        alter_rename();
+        if (out_.names.size() > 1) statement.names = {statement.names[0], out_.names[1]};
+      } else if (in_.accept("WITH TABLE")) {
+        statement.exchanged = table_name();
+      } else {
+        in_.skip();
+      }
+    }
+  }
+
  private:
   using Kind = DdlStatement::Kind;
   static constexpr size_t kClausesMax = 20'000;  // a table has at most 4,096 columns and 128 indexes
+
+  /// Whether the statement changes neither a table's definition nor its rows.
+  bool is_harmless() {
+    // MariaDB's ANALYZE also runs the statement that follows it.
+    if (in_.accept("ANALYZE")) {
+      if (in_.accept("FORMAT =")) in_.take();
+      return !in_.is("UPDATE") && !in_.is("DELETE") && !in_.is("INSERT") && !in_.is("REPLACE");
+    }
+    return in_.at_end() || in_.accept_any({"GRANT", "REVOKE", "SET", "RENAME USER", "FLUSH", "OPTIMIZE",
+                                           "REPAIR", "CHECK", "INSTALL", "UNINSTALL", "BEGIN", "START",
+                                           "COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE", "XA"});
+  }
 
   QualifiedName table_name() {
     in_.accept(".");
@@ -131,7 +158,7 @@ class DdlParser {
   }
 
   void rename() {
-    in_.accept("IF EXISTS");
+    out_.is_conditional = in_.accept("IF EXISTS");
     do {
       const std::string_view pair = in_.peek().rest;
       begin(Kind::rename_tables);
@@ -152,7 +179,10 @@ class DdlParser {
       return;
     }
     const bool has_one_target = in_.accept_any({"INSERT", "REPLACE"});
-    if (!has_one_target && !in_.accept_any({"UPDATE", "DELETE"})) return;
+    if (!has_one_target && !in_.accept_any({"UPDATE", "DELETE"})) {
+      out_.kind = Kind::unknown;
+      return;
+    }
     while (in_.accept_any(
         {"LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "QUICK", "IGNORE", "INTO", "HISTORY", "FROM"})) {
     }
@@ -195,6 +225,7 @@ class DdlParser {
     if (clause.is_unique && !(clause.is_primary && in_.dialect().server.is_mariadb))
       changes_.indexes.push_back({{"", parts, true}, is_conditional});
     if (clause.is_versioned) changes_.is_versioned = true;
+    if (clause.reference) changes_.foreign_keys.push_back(*clause.reference);
     changes_.columns.push_back(std::move(clause));
   }
 
@@ -206,6 +237,11 @@ class DdlParser {
       clause.is_conditional = in_.accept("IF NOT EXISTS");
       if (!in_.is("PRIMARY") && !in_.is("UNIQUE") && !in_.is("FOREIGN") && !in_.is("CHECK"))
         index.name = in_.name();
+    }
+    std::string constraint_name = index.name;
+    if (in_.accept("REFERENCES")) {  // in TableDefinition::text()
+      changes_.foreign_keys.emplace_back(parse_reference(in_)).name = constraint_name;
+      return true;
     }
     if (in_.accept_any({"CHECK", "PERIOD FOR SYSTEM_TIME"})) {
       in_.skip_item();
@@ -233,7 +269,11 @@ class DdlParser {
     }
     if (is_primary) index.name = "PRIMARY";
     index_type(index);
+    if (in_.dialect().server.is_mariadb) constraint_name = index.name;
     index_parts(std::move(clause));
+    if (in_.accept("REFERENCES"))
+      changes_.foreign_keys.emplace_back(parse_reference(in_)).name = constraint_name;
+    in_.skip_item();
     return true;
   }
 
@@ -264,7 +304,7 @@ class DdlParser {
       clause.index.parts.push_back(std::move(part));
     } while (next_clause());
     in_.expect(")");
-    while (!in_.at_item_end()) {
+    while (!in_.at_item_end() && !in_.is("REFERENCES")) {
       if (!index_type(clause.index)) in_.skip();
     }
     changes_.indexes.push_back(std::move(clause));
@@ -288,10 +328,11 @@ class DdlParser {
 
   void alter() {
     if (in_.accept_any({"DATABASE", "SCHEMA"})) return database(Kind::alter_database);
-    while (in_.accept_any({"ONLINE", "OFFLINE", "IGNORE"})) {
-    }
+    // IGNORE deletes the rows that the new definition does not admit.
+    do out_.moves_rows |= in_.is("IGNORE");
+    while (in_.accept_any({"ONLINE", "OFFLINE", "IGNORE"}));
     if (!in_.accept("TABLE")) return;
-    in_.accept("IF EXISTS");
+    out_.is_conditional = in_.accept("IF EXISTS");
     begin(Kind::alter_table);
     do {
       if (partitioning()) return;
@@ -308,12 +349,20 @@ class DdlParser {
       out_.converted = table_name();
     } else if (in_.accept("CONVERT TABLE")) {
       out_.converted = table_name();
+    } else if (in_.accept("EXCHANGE PARTITION")) {
+      in_.name();
+      in_.expect("WITH TABLE");
+      out_.exchanged = table_name();
+    } else if (in_.accept("REORGANIZE")) {
+      // The server deletes the rows whose values the new lists lack.
+      for (; !in_.at_end(); in_.take()) out_.moves_rows |= in_.is("VALUES IN");
+      return true;
+    } else if (!in_.accept_any({"DROP PARTITION", "TRUNCATE PARTITION", "DISCARD", "IMPORT"})) {
+      return in_.accept_any({"PARTITION BY", "REMOVE PARTITIONING", "ADD PARTITION", "COALESCE", "ANALYZE",
+                             "CHECK PARTITION", "OPTIMIZE", "REBUILD", "REPAIR", "UPGRADE PARTITIONING"});
     }
-    out_.moves_rows = out_.converted || in_.accept_any({"DROP PARTITION", "TRUNCATE PARTITION",
-                                                        "EXCHANGE PARTITION", "DISCARD", "IMPORT"});
-    return out_.moves_rows || in_.accept_any({"PARTITION BY", "REMOVE PARTITIONING", "ADD PARTITION",
-                                              "COALESCE", "REORGANIZE", "ANALYZE", "CHECK PARTITION",
-                                              "OPTIMIZE", "REBUILD", "REPAIR", "UPGRADE PARTITIONING"});
+    out_.moves_rows = true;
+    return true;
   }
 
   void alter_clause() {
@@ -349,13 +398,16 @@ class DdlParser {
   void alter_drop() {
     if (in_.accept("SYSTEM VERSIONING")) {
       changes_.is_versioned = false;
-    } else if (in_.accept("PRIMARY KEY")) {
+    } else if (in_.accept_any({"PRIMARY KEY", "CONSTRAINT PRIMARY KEY"})) {
       changes_.dropped_indexes.push_back({"PRIMARY"});
     } else if (in_.accept_any({"INDEX", "KEY"})) {
       changes_.dropped_indexes.push_back(drop_clause());
     } else if (in_.accept("CONSTRAINT")) {
       changes_.dropped_indexes.push_back({drop_clause().name, true});
-    } else if (in_.accept_any({"FOREIGN KEY", "CHECK", "PERIOD FOR", "PERIOD IF EXISTS FOR"})) {
+      changes_.dropped_foreign_keys.push_back(changes_.dropped_indexes.back().name);
+    } else if (in_.accept("FOREIGN KEY")) {
+      changes_.dropped_foreign_keys.push_back(drop_clause().name);
+    } else if (in_.accept_any({"CHECK", "PERIOD FOR", "PERIOD IF EXISTS FOR"})) {
       drop_clause();
     } else {
       in_.accept("COLUMN");
@@ -402,6 +454,7 @@ class DdlParser {
           in_.accept_any({"DEFAULT", "FORCE", "ENABLE KEYS", "DISABLE KEYS", "WITH VALIDATION",
                           "WITHOUT VALIDATION", "SECONDARY_LOAD", "SECONDARY_UNLOAD"}))
         continue;
+      out_.moves_rows |= in_.is("ENGINE BLACKHOLE") || in_.is("ENGINE = BLACKHOLE") || in_.is("UNION");
       // NAME [=] VALUE. Without the sign, a value is a literal, unless the name is one of these.
       const bool takes_word =
           in_.accept_any({"ENGINE", "ALGORITHM", "LOCK", "ROW_FORMAT", "TABLESPACE", "STORAGE",
@@ -426,7 +479,10 @@ class DdlParser {
 }  // namespace
 
 DdlStatement parse_ddl(std::string_view sql, std::string_view database, const DdlDialect& dialect) {
-  return DdlParser(sql, database, dialect).parse();
+  DdlStatement statement = DdlParser(sql, database, dialect).parse();
+  if (statement.kind == DdlStatement::Kind::alter_table && !statement.understood.ok())
+    DdlParser(sql, database, dialect).find_other_tables(statement);
+  return statement;
 }
 
 bool TableChanges::only_adds_columns() const {
@@ -434,7 +490,8 @@ bool TableChanges::only_adds_columns() const {
                              [](const ColumnClause& c) { return c.replaces.empty() && !c.is_conditional; }) &&
          std::ranges::none_of(indexes, [](const IndexClause& c) { return c.index.is_unique; }) &&
          edits.empty() && dropped_columns.empty() && dropped_indexes.empty() && renamed_indexes.empty() &&
-         period_columns.empty() && charset.empty() && converted_to.empty() && !is_versioned && !is_sequence;
+         dropped_foreign_keys.empty() && period_columns.empty() && charset.empty() && converted_to.empty() &&
+         !is_versioned && !is_sequence;
 }
 
 }  // namespace millrace::connectors::cdc::mysql

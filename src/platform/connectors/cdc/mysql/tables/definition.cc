@@ -83,13 +83,17 @@ std::string column_text(const ColumnDefinition& column, std::string_view table_c
   return out;
 }
 
-/// Lowers the letters that column names commonly have: ASCII, Latin-1, Greek and Cyrillic.
+/// Lowers the letters that column names commonly have: ASCII, Latin-1, Latin Extended-A, Greek and Cyrillic.
 uint32_t take_folded(std::string_view& text) {
   uint32_t c = static_cast<uint8_t>(text[0]);
   const bool is_pair = (c & 0xe0) == 0xc0 && text.size() > 1;
   if (is_pair) c = (c & 0x1f) << 6 | (static_cast<uint8_t>(text[1]) & 0x3fu);
   text.remove_prefix(is_pair ? 2 : 1);
   if (!is_pair) return c >= 'A' && c <= 'Z' ? c + 32 : c < 0x80 ? c : c << 16;
+  // Latin Extended-A has pairs of a capital and a small letter, except for the Turkish I.
+  if (((c >= 0x100 && c <= 0x137) || (c >= 0x14a && c <= 0x177)) && c != 0x130) return c | 1;
+  if ((c >= 0x139 && c <= 0x148) || (c >= 0x179 && c <= 0x17e)) return c + c % 2;
+  if (c >= 0x400 && c <= 0x40f) return c + 0x50;
   const bool is_upper =
       (c >= 0xc0 && c <= 0xde && c != 0xd7) || (c >= 0x391 && c <= 0x3a9) || (c >= 0x410 && c <= 0x42f);
   return is_upper ? c + 32 : c;
@@ -103,6 +107,10 @@ ServerVersion ServerVersion::parse(std::string_view text) {
   for (int part = 0; part < 3; ++part)
     version.number = version.number * 100 + parse_integer<int32_t>(take_until(text, '.'), 0, 99).value_or(0);
   return version;
+}
+
+std::string QualifiedName::quoted() const {
+  return quoted_name(database) + "." + quoted_name(table);
 }
 
 const ColumnType* ColumnType::find(std::string_view name) {
@@ -160,6 +168,7 @@ bool TableDefinition::may_be_hashed(const IndexDefinition& index) const {
 
 TableDefinition TableDefinition::essence() const {
   TableDefinition plain = *this;
+  plain.foreign_keys.clear();
   for (ColumnDefinition& column : plain.columns) {
     column.synonym.clear();
     if (column.type->kind == ColumnKind::integer || column.type->kind == ColumnKind::year)
@@ -172,6 +181,27 @@ TableDefinition TableDefinition::essence() const {
   }
   std::ranges::sort(plain.indexes, {}, &IndexDefinition::name);
   return plain;
+}
+
+std::vector<std::string> TableDefinition::key_columns() const {
+  std::vector<std::string> names;
+  if (const IndexDefinition* index = key()) {
+    for (const IndexDefinition::Part& part : index->parts) names.push_back(part.column);
+  }
+  return names;
+}
+
+bool TableDefinition::has_keys_like(const TableDefinition& other) const {
+  const std::vector<std::string> names = key_columns();
+  return names == other.key_columns() && std::ranges::all_of(names, [&](const std::string& name) {
+           const ColumnDefinition &ours = columns[*find(name)], &theirs = other.columns[*other.find(name)];
+           return ours.type->kind == theirs.type->kind && ours.scale == theirs.scale;
+         });
+}
+
+bool TableDefinition::is_versioned_by_transaction() const {
+  return std::ranges::any_of(columns,
+                             [](const ColumnDefinition& c) { return c.is_row_end && c.is("bigint"); });
 }
 
 std::string TableDefinition::text() const {
@@ -188,6 +218,15 @@ std::string TableDefinition::text() const {
       if (part.is_descending) out += " DESC";
     }
     out += index.is_hash ? ") USING HASH" : ")";
+  }
+  // Without FOREIGN KEY, which would imply an index.
+  for (const ForeignKey& key : foreign_keys) {
+    out += fmt::format(", CONSTRAINT {} REFERENCES {}", quoted_name(key.name), key.parent.quoted());
+    for (const std::string& column : key.parent_columns)
+      out += (&column == key.parent_columns.data() ? " (" : ",") + quoted_name(column);
+    if (!key.parent_columns.empty()) out += ')';
+    if (key.acts_on_delete) out += " ON DELETE CASCADE";
+    if (key.acts_on_update) out += " ON UPDATE CASCADE";
   }
   return out + ") CHARSET=" + charset + (is_versioned ? " WITH SYSTEM VERSIONING" : "") +
          (is_sequence ? " SEQUENCE=1" : "");

@@ -18,6 +18,15 @@ struct ServerVersion {
   int32_t number = 0;  ///< as in versioned comments: 80402, 101119
 };
 
+struct QualifiedName {
+  std::string database{};
+  std::string table{};  ///< empty for the database itself
+
+  std::string text() const { return database + "." + table; }
+  std::string quoted() const;
+  auto operator<=>(const QualifiedName&) const = default;
+};
+
 enum class ColumnKind : uint8_t {
   integer,
   float32,
@@ -110,6 +119,17 @@ struct IndexDefinition {
   bool operator==(const IndexDefinition&) const = default;
 };
 
+struct ForeignKey {
+  std::string name{};
+  QualifiedName parent{};  ///< a statement can leave out the database, which is then that of the child
+  std::vector<std::string> parent_columns{};  ///< none stands for the primary key
+  // Whether the action changes the child's rows: CASCADE or SET NULL.
+  bool acts_on_delete = false;
+  bool acts_on_update = false;
+
+  bool operator==(const ForeignKey&) const = default;
+};
+
 struct TableDefinition {
   /// Names of columns have no case.
   std::optional<size_t> find(std::string_view column) const;
@@ -120,14 +140,21 @@ struct TableDefinition {
   /// Whether MariaDB may keep a hash of the index in a hidden column. It cannot sort by such an index.
   bool may_be_hashed(const IndexDefinition& index) const;
   /// Without what SHOW CREATE TABLE does not repeat (synonyms, display widths) or no record depends on (indexes that
-  /// are not unique, all about the order of indexes and in them).
+  /// are not unique, all about the order of indexes and in them, foreign keys).
   TableDefinition essence() const;
+  /// The names of the columns of key().
+  std::vector<std::string> key_columns() const;
+  /// Whether the keys of records have the same fields, with the same kinds of values.
+  bool has_keys_like(const TableDefinition& other) const;
+  /// Whether MariaDB versions the rows by transaction ids. It then logs their changes as statements.
+  bool is_versioned_by_transaction() const;
 
   std::vector<ColumnDefinition> columns{};
   std::vector<IndexDefinition> indexes{};
   std::string charset{};
   bool is_versioned = false;  ///< MariaDB's WITH SYSTEM VERSIONING
   bool is_sequence = false;
+  std::vector<ForeignKey> foreign_keys{};
 
   bool operator==(const TableDefinition&) const = default;
 };

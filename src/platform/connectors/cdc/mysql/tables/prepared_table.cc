@@ -172,4 +172,30 @@ Result<PreparedTable> prepare_table(const TableName& name, const TableDefinition
   return prepared;
 }
 
+PreparedTable prepare_parent(const TableName& name, const TableDefinition* definition, size_t column_count) {
+  PreparedTable prepared{.name = name, .table = {}, .columns = std::vector<ColumnFormat>(column_count)};
+  if (definition == nullptr) return prepared;
+  if (definition->is_versioned) prepared.row_end = definition->columns.size() + 1;  // unless it has a name
+  for (size_t i = 0; i < std::min(column_count, definition->columns.size()); ++i) {
+    const ColumnDefinition& column = definition->columns[i];
+    prepared.columns[i] = {.name = column.name, .digits = column.length.value_or(0)};
+    if (column.is_row_end) prepared.row_end = i;
+  }
+  return prepared;
+}
+
+void watch_cascades(PreparedTable& table, const TableDefinition* definition, const Cascades::Reach& reach) {
+  table.cascades = reach;
+  const auto mark = [&](const std::string& column) {
+    const std::optional<size_t> at = definition != nullptr ? definition->find(column) : std::nullopt;
+    for (size_t i = 0; i < table.columns.size(); ++i) table.columns[i].is_referenced |= !at || i == at;
+  };
+  for (const std::string& column : reach.columns) {
+    if (column.empty() && definition != nullptr)
+      std::ranges::for_each(definition->key_columns(), mark);
+    else
+      mark(column);
+  }
+}
+
 }  // namespace millrace::connectors::cdc::mysql

@@ -62,6 +62,10 @@ QualifiedName ServerDefinitions::folded(QualifiedName name) const {
   return folds_names_ ? QualifiedName{lower_case(name.database), lower_case(name.table)} : std::move(name);
 }
 
+QualifiedName ServerDefinitions::parent_of(const ForeignKey& key, const QualifiedName& child) const {
+  return folded({key.parent.database.empty() ? child.database : key.parent.database, key.parent.table});
+}
+
 Result<database::Rows> ServerDefinitions::query(const std::string& sql, size_t width) {
   if (connection_) {
     Result<database::Rows> rows = connection_->query(sql, width);
@@ -104,8 +108,21 @@ Result<bool> ServerDefinitions::is_view_or_has_trigger(const QualifiedName& name
   return !rows.empty();
 }
 
+Result<bool> ServerDefinitions::logs_cascades() {
+  TRY_ASSIGN(const database::Rows rows, query("SHOW GLOBAL VARIABLES LIKE 'innodb_native_foreign_keys'", 2));
+  return !rows.empty() && rows[0][1] == "OFF";
+}
+
 Result<ServerDefinitions::Shown> ServerDefinitions::show(const QualifiedName& name,
                                                          database::Connection* reader) {
+  TRY_ASSIGN(Shown shown, show_printed(name, reader));
+  if (!shown.definition) return shown;
+  for (ColumnDefinition& column : shown.definition->columns) TRY(recover_labels(name, column, reader));
+  return shown;
+}
+
+Result<ServerDefinitions::Shown> ServerDefinitions::show_printed(const QualifiedName& name,
+                                                                 database::Connection* reader) {
   const bool is_table = !name.table.empty();
   const std::string sql =
       is_table ? "SHOW CREATE TABLE " + name.quoted()
@@ -127,7 +144,7 @@ Result<ServerDefinitions::Shown> ServerDefinitions::show(const QualifiedName& na
     shown.doubt = "SHOW CREATE TABLE is not understood: " + definition.error().message;
     return shown;
   }
-  for (ColumnDefinition& column : definition->columns) TRY(recover_labels(name, column, reader));
+  for (ForeignKey& key : definition->foreign_keys) key.parent = parent_of(key, name);
   shown.definition = std::move(*definition);
   return shown;
 }

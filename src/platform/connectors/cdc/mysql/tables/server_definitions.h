@@ -28,6 +28,8 @@ class ServerDefinitions {
   DdlEnvironment environment();
   /// After lower_case_table_names.
   QualifiedName folded(QualifiedName name) const;
+  /// Folded, and with its database.
+  QualifiedName parent_of(const ForeignKey& key, const QualifiedName& child) const;
   /// Connects again if the server has closed the session, which is idle most of the time.
   Result<database::Rows> query(const std::string& sql, size_t width);
   Result<std::string> evaluate(const std::string& expression);
@@ -37,6 +39,10 @@ class ServerDefinitions {
   Result<bool> is_view_or_has_trigger(const QualifiedName& name);
   /// The present definition. `reader` is null for this object's session.
   Result<Shown> show(const QualifiedName& name, database::Connection* reader = nullptr);
+  /// Like show(), but it reads no rows, so a label can have '?' for a character beyond U+FFFF.
+  Result<Shown> show_printed(const QualifiedName& name, database::Connection* reader = nullptr);
+  /// Whether the binlog has the rows that foreign keys change, as it has since MySQL 9.6.
+  Result<bool> logs_cascades();
   /// The definitions at `position`, without their statements.
   Result<std::vector<Shown>> show_at(std::span<const QualifiedName> names, LogPosition position);
 

@@ -18,8 +18,9 @@ struct TableMap {
   std::string_view database{};
   std::string_view table{};
   std::span<const MappedColumn> columns{};
-  ByteView
-      optional_metadata{};  ///< the rest of the event after the bitmap of nullable columns, without the checksum
+  /// The rest of the event after the bitmap of nullable columns, without the checksum.
+  ByteView optional_metadata{};
+  uint64_t table_id = 0;  ///< changes when the server opens the table again, as it does after any DDL
 };
 
 /// As much of a definition as a map has. What binlog_row_metadata leaves out is empty: names, labels and the key, and

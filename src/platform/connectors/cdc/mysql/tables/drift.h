@@ -1,0 +1,27 @@
+// How the server's definition of a table differs from the one that the stream has followed. DDL can be missing from
+// the binlog (sql_log_bin=0), and can have had another effect than the parser expects.
+#pragma once
+
+#include "platform/connectors/cdc/mysql/tables/definition.h"
+
+namespace millrace::connectors::cdc::mysql {
+
+struct Drift {
+  enum class Kind : uint8_t {
+    none,
+    foreign_keys,  ///< nothing else differs
+    compatible,    ///< rows of the followed definition keep their values: other defaults, or further labels
+    values,        ///< the same bytes of a row have other names or values
+    key,           ///< records have other keys
+  };
+
+  /// `shown` is from the server.
+  static Drift between(const TableDefinition& followed, TableDefinition shown);
+
+  Kind kind = Kind::none;
+  std::string description{};
+  /// The server's, with what only the followed one has: synonyms, and the characters that are printed as '?'.
+  TableDefinition definition{};
+};
+
+}  // namespace millrace::connectors::cdc::mysql
