@@ -89,7 +89,8 @@ def test_records_are_equal(pair, folder, kind, zone, modes):
             "CREATE TABLE mark (id INT PRIMARY KEY, t TEXT); CREATE TABLE no_key (a INT NOT NULL, b INT, UNIQUE (b), UNIQUE (a))"
         )
         server.run(";".join([*(insert(dice, i) for i in range(15)), "INSERT INTO no_key VALUES (1, 2)"]))
-        with pair.capture(server.capture() | modes) as run:
+        # Unlike Debezium, we would read the table that is renamed into the place of another.
+        with pair.capture(server.capture() | modes | {"snapshot.new.tables": "off"}) as run:
             run.await_streaming()
             server.run(create_later)
             for _ in range(15):

@@ -2,11 +2,13 @@
 
 import itertools
 import json
+import shutil
+import subprocess
 
 import pytest
 
 from lib.connect import consume
-from lib.databases import NAME
+from lib.databases import NAME, PASSWORD, USER
 from lib.harness import eventually
 
 NUMBERS = itertools.count()
@@ -27,6 +29,33 @@ def numbers(count):
 def end_of_log(server):
     file, position, *_ = server.rows("SHOW MASTER STATUS" if server.product == "mariadb" else "SHOW BINARY LOG STATUS")[0]
     return file, int(position)
+
+
+def back_up(server):
+    """Stops the server to copy its files, and starts it again."""
+    server.stop()
+    shutil.rmtree(server.home / "backup", ignore_errors=True)
+    subprocess.run(["cp", "-a", server.data, server.home / "backup"], check=True)
+    server.start()
+
+
+def restore(server):
+    """Starts the server with the files of back_up()."""
+    server.kill()
+    shutil.rmtree(server.data)
+    subprocess.run(["cp", "-a", server.home / "backup", server.data], check=True)
+    server.start()
+
+
+def replicate(primary, replica):
+    """From now on, by GTID. Both servers must be new."""
+    if primary.product == "mariadb":
+        replica.run(f"RESET MASTER; SET GLOBAL gtid_slave_pos = '{primary.rows('SELECT @@gtid_binlog_pos')[0][0]}'")
+        follow = "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {}, MASTER_USER = '{}', MASTER_PASSWORD = '{}', MASTER_USE_GTID = slave_pos"
+    else:
+        replica.run(f"RESET BINARY LOGS AND GTIDS; SET GLOBAL gtid_purged = '{primary.rows('SELECT @@gtid_executed')[0][0]}'")
+        follow = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {}, SOURCE_USER = '{}', SOURCE_PASSWORD = '{}', SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 1"
+    replica.run(follow.format(primary.port, USER, PASSWORD) + "; START REPLICA")
 
 
 class Capture:
@@ -79,6 +108,10 @@ class Capture:
     def failure(self):
         return self.worker.await_task(self.name, "FAILED")["trace"]
 
+    def says(self, words):
+        """Waits until the status of the running task has the words."""
+        return self.worker.await_task(self.name, says=words)["activity"]
+
     def offset(self):
         stored = [entry["offset"] for entry in self.worker.offsets(self.name) if entry["partition"] == {"server": self.name}]
         return stored[0] if stored else {}
@@ -105,6 +138,11 @@ class Capture:
     def changes(self, table="t"):
         """(op, the values of `after`, or of a delete's `before`)."""
         return [(event["op"], *(event["after"] or event["before"] or {}).values()) for event in self.events(table)]
+
+    def latest(self, table="t"):
+        """The rows that the latest records of the keys have, so far: {the key's values: row}."""
+        rows = {tuple(key.values()): value and value["after"] for key, value in self.records(f"{NAME}.{table}") if key}
+        return {key: row for key, row in rows.items() if row}
 
     def ids(self, table="t"):
         return [change[1] for change in self.changes(table)]

@@ -33,5 +33,8 @@ def worker_node(tmp_path_factory):
 
 @pytest.fixture
 def capture(worker_node, server):
-    with Capture(worker_node, server) as made:
+    process = server.process if server.is_running() else None
+    with Capture(worker_node, server.start()) as made:
         yield made
+    if server.process is not process:  # a process that a test has started would be killed after it
+        server.stop()

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, Capture
+from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, Capture, replicate
 from lib.certificates import Authority
 from lib.databases import PASSWORD, USER, Mariadb
 from lib.harness import eventually
@@ -63,13 +63,7 @@ def test_failover_to_a_replica_by_gtid(worker_node, server_class, folder):
     (folder / "replica").mkdir()
     replica_settings = ["server-id=2", "log-bin=other", "log-slave-updates"]
     with server_class(folder) as primary, server_class(folder / "replica", replica_settings) as replica:
-        if primary.product == "mariadb":
-            replica.run(f"RESET MASTER; SET GLOBAL gtid_slave_pos = '{primary.rows('SELECT @@gtid_binlog_pos')[0][0]}'")
-            follow = "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {}, MASTER_USER = '{}', MASTER_PASSWORD = '{}', MASTER_USE_GTID = slave_pos"
-        else:
-            replica.run(f"RESET BINARY LOGS AND GTIDS; SET GLOBAL gtid_purged = '{primary.rows('SELECT @@gtid_executed')[0][0]}'")
-            follow = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = {}, SOURCE_USER = '{}', SOURCE_PASSWORD = '{}', SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 1"
-        replica.run(follow.format(primary.port, USER, PASSWORD) + "; START REPLICA")
+        replicate(primary, replica)
         with Capture(worker_node, primary) as capture:
             capture.run(f"{TABLE}; FLUSH BINARY LOGS; FLUSH BINARY LOGS")
             capture.start()

@@ -155,7 +155,7 @@ def test_statements_in_another_character_set(follower, server):
 def test_random_ddl_gives_the_servers_definitions(follower, server):
     """A snapshot of each table compares the definition that the connector has followed with SHOW CREATE TABLE."""
     follower.run("CREATE TABLE parent (id INT PRIMARY KEY); CREATE TABLE control (a INT)")
-    follower.start()
+    follower.start({"snapshot.new.tables": "off"})  # such a snapshot can be ahead of the stream
     follower.run(";".join(RARE_DDL["both"] + RARE_DDL[server.product]))
     ddl = RandomDdl(random.Random(1), server)
     statements = [sql for i in range(60) for sql in ddl.statements(f"t{i}", i % 12)]
