@@ -1,6 +1,7 @@
 """A server that has the offset's position or GTIDs, but other transactions: a restored copy, or a promoted replica."""
 
 import contextlib
+import re
 
 import pytest
 
@@ -94,6 +95,22 @@ def test_a_backup_that_has_the_offset_and_offsets_without_a_history_are_accepted
         capture.resume()
     assert capture.ids() == [1, 2, 3, 4]
     assert "last_crc" in capture.offset()
+
+
+@ON_MARIADB
+def test_the_definitions_of_an_earlier_release_get_their_foreign_keys(capture):
+    capture.run(f"{TABLE}; CREATE TABLE c (id int PRIMARY KEY REFERENCES t (id) ON DELETE CASCADE); INSERT INTO t VALUES (1)")
+    capture.start()
+    capture.stop()
+    (entry,) = (entry for entry in capture.worker.offsets(capture.name) if entry["partition"].get("table") == "c")
+    for version, text in entry["offset"].items():
+        entry["offset"][version], count = re.subn(", CONSTRAINT .* CASCADE", "", text)
+        assert count == 1
+    capture.worker.expect((200,), "PATCH", f"/connectors/{capture.name}/offsets", {"offsets": [entry]})
+    capture.set_offset(without_lineage(capture.offset()))
+    capture.run("DELETE FROM t")
+    capture.resume()
+    assert "through a foreign key" in capture.failure()
 
 
 @ON_MARIADB

@@ -167,4 +167,5 @@ def test_random_ddl_gives_the_servers_definitions(follower, server):
     follower.start({"snapshot.mode": "always"})
     follower.wait(lambda: follower.rows("zz", "r"))
     lines = [line for line in follower.log().splitlines() if re.search(FALLBACKS, line) and "changes the labels" not in line]
-    assert [line for line in lines if f"{NAME}.control" not in line] == [] and len(lines) == 1
+    # The snapshot, the stream, or both find that the control differs.
+    assert [line for line in lines if f"{NAME}.control" not in line] == [] and lines
