@@ -22,7 +22,8 @@ class CaptureVerifier final : public connect::SourceVerifier {
     const auto nothing = [](const TableName&) { return Status(); };
     recorder_->listener.on_change = [](const Table&, const Change*, bool) {};
     recorder_->listener.on_created = [](const TableName&) {};
-    recorder_->listener.on_missed = recorder_->listener.on_joined = nothing;
+    recorder_->listener.on_missed = recorder_->listener.on_joined = recorder_->listener.on_lost_rows =
+        nothing;
     recorder_->use(first_batch_);
     TRY_ASSIGN(log_, product.open(options, context_, *recorder_));
     std::vector<std::unique_ptr<database::Connection>> readers(1);
