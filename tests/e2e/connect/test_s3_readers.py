@@ -79,6 +79,15 @@ def test_avro_keeps_the_types_that_connect_lacks(sink, bucket):
     assert next(reader)["masked"] == ""
 
 
+def test_a_union_of_types_that_are_equal_in_connect(sink, bucket):
+    cost = {"type": "fixed", "size": 5, "logicalType": "decimal", "precision": 9, "scale": 2}
+    either = [{**cost, "name": "Net"}, {**cost, "name": "Gross"}, {"type": "enum", "name": "Free", "symbols": ["YES"]}, "string"]
+    values = [("Gross", decimal.Decimal("1.50")), ("Free", "YES"), ("string", "no")]
+    converter = sink.produce_avro(avro_record("Row", cost=either), [{"cost": value} for value in values])
+    (content,) = stored(sink, bucket, 3, converter).values()
+    assert [row["cost"] for row in fastavro.reader(io.BytesIO(content))] == [value for _, value in values]
+
+
 def test_avro_files_have_only_decimals_and_names_that_avro_allows(sink, bucket):
     """A NUMERIC without a scale has the scale 127, and Oracle has negative ones."""
     scales = {"wide": decimal_of(127), "round": decimal_of(-2, 5), "small": decimal_of(5, 2)}

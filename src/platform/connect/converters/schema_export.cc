@@ -99,9 +99,9 @@ class AvroExport {
   /// The full name of a record, an enum or a fixed type.
   std::optional<std::string> name_of(const Schema& type, bool is_branch) {
     if (type.type == Type::record) return type.name.empty() ? numbered(type, kAvroDefaultName) : type.name;
-    if (type.type == Type::bytes && type.size > 0 && style_.for_any_reader)
-      return type.logical == Logical::none && !type.name.empty() ? type.name
-                                                                 : "io.confluent.connect.avro.Fixed";
+    const std::string* fixed = serde::find_property(type.properties, kFixedNameProperty);
+    if (fixed != nullptr && type.type == Type::bytes && type.size > 0 && style_.for_any_reader)
+      return fixed->substr(1, fixed->size() - 2);  // a name of Avro has no escapes
     // A union can have only one branch that is a string.
     const bool keeps_enum = style_.enhanced || (is_branch && style_.for_any_reader);
     return type.type == Type::string && keeps_enum ? parameter_of(type, kAvroEnumParameter) : std::nullopt;

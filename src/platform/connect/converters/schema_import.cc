@@ -101,7 +101,10 @@ class SchemaImport {
     const bool is_logical = out.name.starts_with("org.apache.kafka.connect.data.");
     set_version(out, !version_of(type) && is_logical ? 1 : version_of(type));
     if (format_ == Format::avro && !is_logical) set_annotation(out, type.logical);
-    if (type.type == Type::fixed) out.size = type.size;
+    if (type.type == Type::fixed) {
+      out.size = type.size;
+      out.properties.push_back({std::string(kFixedNameProperty), json_quoted(type.name)});
+    }
     Parameters parameters = parameters_of(type);
     const auto set = [&](std::string name, std::string value) {
       if (parameters.size() < kParametersMax &&
