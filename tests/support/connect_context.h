@@ -42,6 +42,7 @@ struct TestContext final : SourceContext, SinkContext {
   Status commit_note(const client::TopicPartition&, int64_t, std::string) override { return {}; }
   void set_note(const client::TopicPartition&, std::string) override {}
   std::string note(const client::TopicPartition&) const override { return ""; }
+  Result<int64_t> end_offset(const client::TopicPartition&) override { return 0; }
   Status await_dead_letters() override { return {}; }
 
   std::string name = "test";

@@ -1,6 +1,7 @@
 """The cases of the argument in src/platform/connectors/s3/sink.cc. Garage ignores conditional writes."""
 
 import random
+import shutil
 import signal
 import time
 
@@ -8,6 +9,7 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 
+from lib.connect import produce
 from lib.harness import assert_becomes, eventually
 from lib.sinks import lines_of
 
@@ -160,3 +162,27 @@ def test_a_new_connector_replaces_no_object_unless_its_offsets_were_set(sink, bu
     sink.connect.expect((200,), "DELETE", "/connectors/other/offsets")
     sink.connect.set_state("other", "resume")
     assert_becomes(lambda: numbers(bucket.objects()), [3, 4, 5], "the stored records", 30)
+
+
+def test_restored_brokers_replace_no_object(sink, bucket, folder):
+    def restart(between):
+        sink.connect.remove("sink")
+        assert sink.worker.stop() == 0 and sink.broker.stop() == 0
+        between()
+        sink.broker.start()
+        sink.kill_and_start()
+
+    def restore():
+        shutil.rmtree(sink.broker.directory)
+        (folder / "backup").rename(sink.broker.directory)
+
+    sink.produce(values(0, 3))
+    sink.create(bucket.settings, {"format.class": "json", "flush.size": 3})
+    sink.await_committed(3)
+    restart(lambda: shutil.copytree(sink.broker.directory, folder / "backup"))
+    sink.produce(values(3, 6))
+    sink.await_committed(6)
+    restart(restore)
+    produce(sink.bootstrap, "t", [b'{"n": 100}'] * 3)
+    assert "already exists" in sink.await_failure()
+    assert numbers(bucket.objects()) == list(range(6))

@@ -72,6 +72,8 @@ TEST_CASE("a key is not judged if its latest record is recent, expired or withou
   record(RowKind::row, "recent", {0, 3, 11, true});
   record(RowKind::deletion, "moved", {0, 4, 13});
   record(RowKind::row, "moved", {1, 11, 12});
+  record(RowKind::deletion, "tied", {0, 5, 14});
+  record(RowKind::row, "tied", {1, 12, 14});
   comparison.set_expired("t");
   REQUIRE(comparison.add_table_row(comparable(RowKind::row, "expired")).ok());
   Found found;

@@ -24,6 +24,7 @@ TEST_CASE("a written value is compared as the column stores it") {
   CHECK(as("a ", {.type = text}) != as("a", {.type = text}));
   CHECK(as("a ", {.type = text, .is_padded = true}) == "a");
   CHECK(as(R"({"b":1.0,"a":[1,2]})", {.type = json}) == as(R"({"a": [1, 2], "b": 1})", {.type = json}));
+  CHECK(as("1234567890123456789", {.type = json}) != as("1234567890123456700", {.type = json}));
   CHECK(as("[1,2]", {.type = json}) != as("[2,1]", {.type = json}));
   CHECK(as("2026-12-31T23:59:59.6", {.type = timestamp}) == "2027-01-01 00:00:00");
   CHECK(as("2026-12-31T23:59:59.6", {.type = timestamp}, false) == "2026-12-31 23:59:59");

@@ -13,6 +13,10 @@ struct SourceOffset {
   std::string offset;
 };
 
+/// Its offset is {"reason": TEXT}: why a task has rejected the connector's other offsets. The source system may later
+/// look as if they were valid, for example once the log of a restored database has grown past them.
+inline constexpr std::string_view kRefusalPartition = R"({"millrace":"refusal"})";
+
 struct SourceBatch {
   serde::Arena arena;  ///< for the records; they may also refer to the task's memory until its next call
   std::vector<Record> records;
@@ -98,6 +102,8 @@ class SinkContext : public virtual Context {
   virtual void set_note(const client::TopicPartition& where, std::string note) = 0;
   /// The partition's latest note, also that of an earlier task; empty if there is none.
   virtual std::string note(const client::TopicPartition& where) const = 0;
+  /// The offset after the partition's last record. Errors: the brokers'.
+  virtual Result<int64_t> end_offset(const client::TopicPartition& where) = 0;
   /// Waits until the dead letter topic has all rejected records. For a task that stores offsets in its target.
   virtual Status await_dead_letters() = 0;
 };

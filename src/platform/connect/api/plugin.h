@@ -64,6 +64,8 @@ struct ConnectorPlugin {
   std::function<Status(const SourceOffset&)> check_offset{};
   /// Optional: whether a source that is restarted at an offset repeats nothing before it (KIP-618).
   std::function<bool(const service::Options&)> supports_exactly_once{};
+  /// Optional: whether a source's task starts in spite of a kRefusalPartition, which it must then delete.
+  std::function<bool(const service::Options&)> recovers_from_refusal{};
   /// Optional: whether a source's late record could replace a newer one of its key. Its tasks are then fenced by
   /// transactions, unless source.fencing is false.
   std::function<bool(const service::Options&)> needs_fencing{};

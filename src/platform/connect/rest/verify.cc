@@ -29,6 +29,12 @@ Answer start_verification(const Call& call) {
   if (const Status valid = config.status(); !valid.ok())
     return Error(ErrorCode::invalid_argument,
                  "Correct the settings of the connector first:\n" + valid.error().message);
+  const auto plans = call.worker.plans();
+  for (const auto& [name, topics] : call.worker.statuses().topics()) {
+    const ConnectorPlugin* plugin = plans.contains(name) ? plans.at(name).plugin : nullptr;
+    if (name != config.name && plugin != nullptr && plugin->make_source)
+      options.shared_topics.insert(topics.begin(), topics.end());
+  }
   TRY_ASSIGN(const serde::Json report, call.worker.verifications().start(std::move(config), options));
   return json_response(report, 202);
 }

@@ -10,10 +10,6 @@ namespace millrace::connect {
 /// The same text for JSON objects that differ only in the order of their members. Errors: those of parse_json().
 Result<std::string> canonical_partition(std::string_view json);
 
-/// Its offset is {"reason": TEXT}: why a task has rejected the connector's other offsets. The source system may later
-/// look as if they were valid, for example once the log of a restored database has grown past them.
-inline constexpr std::string_view kRefusalPartition = R"({"millrace":"refusal"})";
-
 /// Offsets by canonical partition.
 using SourceOffsets = std::map<std::string, std::string, std::less<>>;
 

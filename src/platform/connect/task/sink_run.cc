@@ -46,6 +46,9 @@ class SinkRun final : public Run {
       return skip({"TASK_PUT", &config_.connector.plugin->info}, why, record.origin);
     };
     context_.on_commit_note = std::bind_front(&SinkRun::commit_note, this);
+    context_.on_end_offset = [this](const client::TopicPartition& where) {
+      return client::log_offset(session_, where, client::kLatest);
+    };
     context_.on_await_dead_letters = std::bind_front(&SinkRun::await_dead_letters, this);
     context_.on_retry = std::bind_front(&SinkRun::show_backlog, this);
     context_.on_report = std::bind_front(&SinkRun::report, this);

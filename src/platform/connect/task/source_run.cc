@@ -86,7 +86,9 @@ class SourceRun final : public Run {
   Status start() {
     if (transactional_) TRY(become_only_writer());
     TRY_ASSIGN(context_.offsets, offsets_.read());
-    if (const auto refusal = context_.offsets.find(kRefusalPartition); refusal != context_.offsets.end()) {
+    const auto& recovers = config_.connector.plugin->recovers_from_refusal;
+    const auto refusal = context_.offsets.find(kRefusalPartition);
+    if (refusal != context_.offsets.end() && !(recovers && recovers(config_.connector.options()))) {
       TRY_ASSIGN(const serde::Json json, serde::parse_json(refusal->second));
       return Error(ErrorCode::offset_out_of_range, serde::string_member(json, "reason").value_or(""));
     }

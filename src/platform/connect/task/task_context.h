@@ -104,6 +104,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::string note(const client::TopicPartition& where) const override {
     return notes.contains(where) ? notes.at(where) : "";
   }
+  Result<int64_t> end_offset(const client::TopicPartition& where) override { return on_end_offset(where); }
   Status await_dead_letters() override { return on_await_dead_letters(); }
 
   // For the run that owns the plug-ins.
@@ -114,6 +115,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::function<Status(const Report&)> on_report;
   std::function<Status(const Record&, Error)> on_reject;
   std::function<Status(const client::TopicPartition&, int64_t, std::string)> on_commit_note;
+  std::function<Result<int64_t>(const client::TopicPartition&)> on_end_offset;
   std::function<Status()> on_await_dead_letters;
   std::function<void()> on_retry;  ///< may be empty
   bool commit_requested = false;

@@ -50,13 +50,41 @@ void apply_cells(std::string_view cells, Checksums& checksums) {
 }  // namespace
 
 struct Comparison::KeyState {
+  /// Records of different partitions are ordered by their timestamps.
+  void add_record(const RecordPlace& place, bool is_deletion, std::string_view cells) {
+    is_recent |= place.is_recent;
+    if (record && record->partition != place.partition) {
+      if (place.timestamp_ms < record->timestamp_ms) return;
+      is_tied = place.timestamp_ms == record->timestamp_ms;
+    }
+    record = place;
+    is_deleted = is_deletion;
+    if (is_deletion) in_topic.clear();
+    apply_cells(cells, in_topic);
+    writers.resize(in_topic.size());
+    while (!cells.empty()) writers[take_plain<StoredCell>(cells).column] = place;
+  }
+
+  std::vector<RecordPlace> earlier_records() const {
+    std::vector<RecordPlace> earlier;
+    for (size_t i = 0; i < in_topic.size(); ++i) {
+      const auto is_same = [&](const RecordPlace& other) {
+        return other.partition == writers[i].partition && other.offset == writers[i].offset;
+      };
+      if (in_topic[i] && !is_same(*record) && std::ranges::none_of(earlier, is_same))
+        earlier.push_back(writers[i]);
+    }
+    return earlier;
+  }
+
   int table_rows = 0;
   Checksums in_table;
   std::optional<RecordPlace> record;
   bool is_deleted = false;
   bool is_recent = false;
-  bool has_several_partitions = false;
+  bool is_tied = false;
   Checksums in_topic;
+  std::vector<RecordPlace> writers;  // of each column's latest value
 };
 
 Result<uint16_t> Comparison::table_index(std::string_view name) {
@@ -68,6 +96,10 @@ Result<uint16_t> Comparison::table_index(std::string_view name) {
 
 void Comparison::set_expired(std::string_view table) {
   if (const Result<uint16_t> index = table_index(table)) tables_[*index].is_expired = true;
+}
+
+void Comparison::set_shared(std::string_view table) {
+  if (const Result<uint16_t> index = table_index(table)) tables_[*index].is_shared = true;
 }
 
 Status Comparison::add_record(const ComparableRow& row, const RecordPlace& place) {
@@ -167,12 +199,7 @@ Result<ComparisonCounts> Comparison::finish(const std::function<Status(Differenc
             apply_cells(cells, state.in_table);
             continue;
           }
-          state.is_recent |= place.is_recent;
-          state.has_several_partitions |= state.record && state.record->partition != place.partition;
-          state.record = place;
-          state.is_deleted = header.is_deletion;
-          if (header.is_deletion) state.in_topic.clear();
-          apply_cells(cells, state.in_topic);
+          state.add_record(place, header.is_deletion, cells);
         }
       }));
       for (const auto& [key, state] : keys) {
@@ -187,7 +214,7 @@ std::optional<Difference> Comparison::judge(std::string_view table_and_key, cons
   using enum Difference::Kind;
   const Table& table = tables_[take_plain<uint16_t>(table_and_key)];
   bool is_in_topic = state.record && !state.is_deleted;
-  bool has_clear_order = !state.has_several_partitions;
+  bool has_clear_order = !state.is_tied;
   bool is_truncated = false;
   if (const std::optional<RecordPlace>& cut = table.truncation; cut && state.record) {
     const bool is_same_partition = cut->partition == state.record->partition;
@@ -208,7 +235,7 @@ std::optional<Difference> Comparison::judge(std::string_view table_and_key, cons
   if (!columns.empty()) kind = values;
   if (is_in_topic && state.table_rows > 1) kind = duplicate;
 
-  if (!kind) {
+  if (!kind || (kind == only_in_topic && table.is_shared)) {
     counts_.equal += state.table_rows > 0 ? 1 : 0;
   } else if (state.is_recent || !has_clear_order || (table.truncation && table.truncation->is_recent)) {
     ++counts_.changing;
@@ -216,8 +243,12 @@ std::optional<Difference> Comparison::judge(std::string_view table_and_key, cons
     ++counts_.expired;
   } else {
     ++counts_.different;
-    return Difference{*kind, table.name, std::string(table_and_key), std::move(columns),
-                      is_truncated ? std::nullopt : state.record};
+    return Difference{*kind,
+                      table.name,
+                      std::string(table_and_key),
+                      std::move(columns),
+                      is_truncated ? std::nullopt : state.record,
+                      state.earlier_records()};
   }
   return std::nullopt;
 }

@@ -27,6 +27,7 @@ struct Difference {
   std::string key;
   std::vector<std::string> columns{};   ///< for Kind::values
   std::optional<RecordPlace> record{};  ///< the key's latest
+  std::vector<RecordPlace> earlier{};   ///< the records with the values that the latest one leaves out
 };
 
 struct ComparisonCounts {
@@ -53,6 +54,9 @@ class Comparison {
   /// Retention has deleted records for this table, so a row without any record proves nothing.
   void set_expired(std::string_view table);
 
+  /// Other connectors write records for this table, too, so a record without a row proves nothing.
+  void set_shared(std::string_view table);
+
   /// `visit` gets each difference, and `go_on` is called between ranges. An error of either ends the comparison.
   Result<ComparisonCounts> finish(const std::function<Status(Difference)>& visit,
                                   const std::function<Status()>& go_on);
@@ -65,6 +69,7 @@ class Comparison {
     std::vector<std::string> columns{};
     std::optional<RecordPlace> truncation{};
     bool is_expired = false;
+    bool is_shared = false;
   };
   struct Range {
     std::string buffer;

@@ -53,7 +53,9 @@ class VerifyRun {
       fewest = std::min(fewest, result_.counts.different);
       if (!options_.repair || to_repair_.empty() || rounds == kRepairRoundsMax) break;
       TRY(spare_changed_keys());
+      const int64_t before = result_.repaired;
       TRY(repair());
+      if (rounds > 0) result_.repaired = before;  // a further attempt for the same keys
     }
     result_.notes.erase("");
     return std::move(result_);
@@ -96,12 +98,19 @@ class VerifyRun {
     }
   }
 
-  /// Polls `obstacle` until it is empty. Returns the last one if the time is over first.
-  Result<std::string> await(const std::function<Result<std::string>()>& obstacle) {
+  /// Polls `obstacle` until it is empty.
+  Status await(const std::function<Result<std::string>()>& obstacle) {
     begin("waiting for the connector to catch up");
     while (true) {
-      TRY_ASSIGN(std::string reason, obstacle());
-      if (reason.empty() || context_.mono_ms() - began_ms_ >= options_.wait_ms) return reason;
+      TRY_ASSIGN(const std::string reason, obstacle());
+      if (reason.empty()) return {};
+      if (context_.mono_ms() - began_ms_ >= options_.wait_ms)
+        return Error(
+            ErrorCode::timed_out,
+            fmt::format(
+                "the connector has not caught up within {} s: {}. See `millrace connect status {}`, or "
+                "raise --wait",
+                options_.wait_ms / 1000, reason, config_.name));
       TRY(advance(0));
       context_.sleep(100);
     }
@@ -203,12 +212,13 @@ class VerifyRun {
     return {};
   }
 
-  /// Visits the latest records of the keys in `to_repair_` that `is_wanted`.
+  /// Visits the latest records of the keys in `to_repair_` that `is_wanted`, and their Difference::earlier.
   Status read_latest_records(bool (*is_wanted)(const Difference&), const VisitRecord& visit) {
     std::set<std::pair<int32_t, int64_t>> places;
     for (const auto& [key, difference] : to_repair_) {
-      if (difference.record && is_wanted(difference))
-        places.emplace(difference.record->partition, difference.record->offset);
+      if (!difference.record || !is_wanted(difference)) continue;
+      places.emplace(difference.record->partition, difference.record->offset);
+      for (const RecordPlace& place : difference.earlier) places.emplace(place.partition, place.offset);
     }
     TopicOffsets from, to;
     for (const auto& [where, number] : numbers_) {
@@ -268,6 +278,8 @@ class VerifyRun {
       if (!options_.repair || !can_repair(difference) || bytes >= kRepairBytesMax) return Status();
       bytes += kDifferenceBytes + 2 * difference.key.size();
       difference.columns = {};
+      if (!config_.is_sink()) difference.earlier = {};
+      bytes += difference.earlier.size() * sizeof(RecordPlace);
       to_repair_.emplace(TableAndKey(difference.table, difference.key), difference);
       return Status();
     };
@@ -313,10 +325,13 @@ class SourceVerifyRun final : public VerifyRun {
       TRY_ASSIGN(stored.offsets, offsets.read());
       return verifier_->awaited(stored);
     };
-    TRY_ASSIGN(const std::string obstacle, await(find_obstacle));
-    if (!obstacle.empty())
-      return Error(ErrorCode::timed_out, fmt::format("the connector has not caught up within {} s: {}",
-                                                     options_.wait_ms / 1000, obstacle));
+    TRY(await(find_obstacle));
+    for (const std::string& topic : topics_) {
+      if (!options_.shared_topics.contains(topic)) continue;
+      comparison.set_shared(topic);
+      result_.notes.insert(
+          fmt::format("Another connector writes to {}, so extra keys were not looked for.", topic));
+    }
     next_.clear();
     TRY(add_remaining_records(comparison, settled));
     result_.notes.merge(verifier_->notes);
@@ -410,12 +425,7 @@ class SinkVerifyRun final : public VerifyRun {
       }
       return lag == 0 ? "" : fmt::format("it is {} records behind", lag);
     };
-    TRY_ASSIGN(const std::string obstacle, await(find_obstacle));
-    // Without the sink's progress, a repair that has overtaken a newer record could not be noticed.
-    if (!obstacle.empty() && options_.repair)
-      return Error(ErrorCode::timed_out, fmt::format("the connector has not caught up within {} s: {}",
-                                                     options_.wait_ms / 1000, obstacle));
-    if (!obstacle.empty()) result_.notes.insert("The connector has not caught up: " + obstacle + ".");
+    TRY(await(find_obstacle));
 
     verifier_.reset();
     TRY_ASSIGN(verifier_,
@@ -466,7 +476,6 @@ class SinkVerifyRun final : public VerifyRun {
     size_t bytes = 0;
     const auto send = [&] {
       Status sent = verifier_->repair(records);
-      result_.repaired += std::ssize(records);
       records.clear();
       origins.clear();
       arena_.reset();
@@ -489,6 +498,7 @@ class SinkVerifyRun final : public VerifyRun {
       return bytes >= kBatchBytesMax || !fetched.headers.empty() ? send() : Status();
     };
     TRY(read_latest_records([](const Difference&) { return true; }, collect));
+    result_.repaired += std::ssize(to_repair_);
     return send();
   }
 
@@ -499,6 +509,12 @@ class SinkVerifyRun final : public VerifyRun {
 }  // namespace
 
 Status check_verifiable(const ConnectorConfig& config) {
+  for (const TransformStep& step : config.transforms) {
+    if (step.transform.plugin->info.class_name.ends_with(".EventRouter"))
+      return Error(
+          ErrorCode::invalid_argument,
+          "The records of an outbox are events, and no copy of its table, so they cannot be verified.");
+  }
   const ConnectorPlugin& plugin = *config.connector.plugin;
   if (plugin.make_source_verifier || plugin.make_sink_verifier) return {};
   return Error(

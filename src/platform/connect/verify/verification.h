@@ -15,8 +15,9 @@ namespace millrace::connect {
 
 struct VerifyOptions {
   bool repair = false;
-  int64_t rows_per_second = 0;  ///< of rows and records together; 0 is unlimited
-  int64_t wait_ms = 60'000;     ///< for the connector's tasks to catch up
+  int64_t rows_per_second = 0;            ///< of rows and records together; 0 is unlimited
+  int64_t wait_ms = 60'000;               ///< for the connector's tasks to catch up
+  std::set<std::string> shared_topics{};  ///< those to which other sources write
 };
 
 struct VerifyProgress {

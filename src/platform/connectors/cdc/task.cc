@@ -41,6 +41,7 @@ class CaptureTask final : public connect::SourceTask {
     stored.stale = known_.stale;
     TRY(context_.store({{stored.to_offset()}}));
     TRY(context_.store({{{partition_, ""}}}));
+    TRY(context_.store({{{std::string(connect::kRefusalPartition), ""}}}));
     return connect::unavailable(filled.error().message);
   }
 
@@ -142,6 +143,8 @@ class CaptureTask final : public connect::SourceTask {
   }
 
   Status start() {
+    if (context_.offset(connect::kRefusalPartition))
+      return Error(ErrorCode::offset_out_of_range, "an earlier task has found that the offset is not valid");
     const std::optional<std::string> stored = context_.offset(partition_);
     TRY_ASSIGN(const serde::Json offset, serde::parse_json(stored.value_or("{}")));
     if (stored) TRY(log_->start_at(offset));
@@ -346,6 +349,8 @@ connect::ConnectorPlugin make_connector(connect::PluginInfo info, const Product&
           },
           .tasks_max = [](const service::Options&) { return 1; },
           .supports_exactly_once = [](const service::Options&) { return true; },
+          .recovers_from_refusal =
+              [](const service::Options& options) { return options.text("snapshot.mode") == "when_needed"; },
           .needs_fencing = [](const service::Options&) { return true; },
           .make_source_verifier =
               [product = std::make_shared<Product>(product), table](const service::Options& options,

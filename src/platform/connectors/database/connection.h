@@ -47,8 +47,9 @@ struct Column {
   bool nullable = true;
   bool has_default = false;
   bool auto_increment = false;
-  bool is_padded = false;     ///< CHAR, whose trailing spaces mean nothing
-  std::string native_type{};  ///< what the driver needs in order to write the column
+  bool is_padded = false;        ///< CHAR, whose trailing spaces mean nothing
+  bool rewrites_values = false;  ///< the server sorts, pads or rounds a value by rules of the type's own
+  std::string native_type{};     ///< what the driver needs in order to write the column
 };
 
 /// An exact match, or else one in another case. Null if there is none.

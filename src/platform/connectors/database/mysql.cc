@@ -277,6 +277,8 @@ class Mysql final : public Connection {
       const auto& r = (*rows)[i];
       described[i] = columns_[i];
       if (r[1].starts_with("bit(")) described[i].native_type = "bit";
+      for (const char* type : {"bit(", "set(", "inet", "binary(", "float(", "double("})
+        described[i].rewrites_values |= r[1].starts_with(type);
       described[i].is_padded = r[1].starts_with("char(");
       described[i].nullable = r[2] == "YES";
       described[i].auto_increment = r[5].find("auto_increment") != std::string::npos;

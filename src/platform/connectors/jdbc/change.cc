@@ -84,18 +84,38 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
         "the record is a delete or a tombstone: set delete.enabled=true, or filter such records out");
   if ((kind == Kind::remove && !settings.deletes) || (kind == Kind::truncate && !settings.truncates))
     kind = Kind::none;
-  // The change event before a tombstone has deleted the row, and only that event names the table.
-  if (record.value.value.is_null() && settings.table_format.find("${source.") != std::string::npos)
-    kind = Kind::none;
   if (kind == Kind::none) return {};
 
-  if (topic_.empty() || topic_ != record.topic) TRY(name_table(record.topic, source, settings));
+  is_table_guessed = false;
+  if (topic_.empty() || topic_ != record.topic) TRY(find_table(record, source, settings));
+  if (kind == Kind::none) return {};
   if (kind == Kind::truncate) return {};
   TRY(add_key(record, value, settings));
   return kind == Kind::write ? add_values(record.topic, value, settings) : Status();
 }
 
-Status Change::name_table(std::string_view topic, Datum source, const SinkSettings& settings) {
+// Only a change event names its table. But a tombstone can come without its event, after compaction or from a repair.
+Status Change::find_table(const connect::Record& record, Datum source, const SinkSettings& settings) {
+  constexpr size_t kKnownTopicsMax = 10'000;
+  const bool is_tombstone = record.value.value.is_null();
+  const auto known = tables_of_events_.find(record.topic);
+  if (is_tombstone && known != tables_of_events_.end()) {
+    topic_.clear();
+    table = known->second;
+    if (table.empty()) kind = Kind::none;
+    return {};
+  }
+  TRY(name_table(record.topic, is_tombstone ? nullptr : &source, settings));
+  if (!topic_.empty() || is_tombstone) return {};
+  if (known != tables_of_events_.end()) {
+    if (known->second != table) known->second.clear();
+  } else if (tables_of_events_.size() < kKnownTopicsMax) {
+    tables_of_events_.emplace(record.topic, table);
+  }
+  return {};
+}
+
+Status Change::name_table(std::string_view topic, const Datum* source, const SinkSettings& settings) {
   const auto mapped = settings.tables_of_topics.find(topic);
   std::string_view format =
       mapped == settings.tables_of_topics.end() ? settings.table_format : mapped->second;
@@ -111,7 +131,10 @@ Status Change::name_table(std::string_view topic, Datum source, const SinkSettin
     } else if (take_prefix(format, "${source.")) {
       topic_.clear();
       const std::string_view name = take_until(format, '}');
-      const std::string_view part = Members(source).text(name);
+      // Debezium's topics are named PREFIX.SCHEMA.TABLE.
+      std::string_view part = name == "table" ? topic : topic.substr(0, topic.rfind('.'));
+      part = source != nullptr ? Members(*source).text(name) : part.substr(part.rfind('.') + 1);
+      is_table_guessed = source == nullptr;
       if (part.empty())
         return bad_record(fmt::format("the name of the table needs source.{} of a change event", name));
       for (const char c : part) table += c == '.' ? '_' : c;  // a record does not choose the schema

@@ -24,14 +24,17 @@ struct Change {
   size_t key_count = 0;
   /// A field is left out, because PostgreSQL's log does not repeat a large value that has not changed.
   bool is_partial = false;
+  bool is_table_guessed = false;  ///< from the name of a tombstone's topic
 
  private:
-  Status name_table(std::string_view topic, connect::Datum source, const SinkSettings& settings);
+  Status find_table(const connect::Record& record, connect::Datum source, const SinkSettings& settings);
+  Status name_table(std::string_view topic, const connect::Datum* source, const SinkSettings& settings);
   Status add_key(const connect::Record& record, connect::Datum value, const SinkSettings& settings);
   Status add_values(std::string_view topic, connect::Datum value, const SinkSettings& settings);
 
   std::set<std::string> origin_topics_;  // for keys of KeyMode::kafka, which outlive the next read()
-  std::string topic_;                    // if not empty, `table` is the table of all its records
+  std::map<std::string, std::string, std::less<>> tables_of_events_;  // by topic; empty if it has several
+  std::string topic_;  // if not empty, `table` is the table of all its records
 };
 
 }  // namespace millrace::connectors::jdbc

@@ -52,7 +52,7 @@ database::Time in_precision(database::Time time, int digits, bool rounds) {
 
 /// A database may reorder the members of objects, and print numbers in another way.
 void append_sorted_json(const serde::Json& json, std::string& out) {
-  if (json.is_number()) {
+  if (json.is_number_float()) {
     out += fmt::format("{}", json.get<double>());
   } else if (!json.is_structured()) {
     out += serde::dump_json(json);
@@ -69,7 +69,7 @@ void append_sorted_json(const serde::Json& json, std::string& out) {
 
 bool is_comparable(const database::Column& column) {
   return !column.is_array && column.type != database::SqlType::interval &&
-         column.type != database::SqlType::other && column.native_type != "bit";
+         column.type != database::SqlType::other && !column.rewrites_values;
 }
 
 std::string comparable_text(std::string_view given, const database::Column& column, bool rounds_times) {

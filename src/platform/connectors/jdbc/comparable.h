@@ -5,7 +5,7 @@
 
 namespace millrace::connectors::jdbc {
 
-/// False for arrays, intervals and unknown types, which a database prints in its own way.
+/// False for arrays, intervals unknown types and the like, which a database prints in its own way.
 bool is_comparable(const database::Column& column);
 
 /// `given` is a Parameter's or a Cell's. Applies what the column does to a value: its scale and precision, and the

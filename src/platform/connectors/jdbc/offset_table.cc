@@ -7,10 +7,9 @@
 namespace millrace::connectors::jdbc {
 namespace {
 
-constexpr std::string_view kOffsetNotePrefix = "jdbc-1 ";
-
-std::string offset_note(int64_t next) {
-  return fmt::format("{}{}", kOffsetNotePrefix, next);
+uint32_t record_checksum(const client::FetchedRecord& record) {
+  const uint32_t of_key = crc32c(record.key.value_or(ByteView()), static_cast<uint32_t>(record.timestamp_ms));
+  return crc32c(record.value.value_or(ByteView()), of_key);
 }
 
 /// At most 191 characters, which every product can index, and none that needs quoting in SQL.
@@ -37,11 +36,27 @@ OffsetTable::OffsetTable(database::TableName name, database::Connection& connect
       context_(context),
       token_(io::PosixRandom().uuid().to_string()) {}
 
+std::string OffsetTable::note_prefix() const {
+  return fmt::format("jdbc-1 {:08x} ", crc32c(as_bytes(name_.text())));
+}
+
+Error OffsetTable::other_history(const client::TopicPartition& where, int64_t next) const {
+  return Error(
+      ErrorCode::offset_out_of_range,
+      fmt::format(
+          "the database has records of {0} up to offset {1} that the topic no longer has; the brokers "
+          "were probably restored. To store the topic's present records, run `millrace connect stop "
+          "{2}`, confirm or change the offsets with `millrace connect offsets {2} --alter`, and resume "
+          "the connector",
+          to_string(where), next - 1, context_.connector()));
+}
+
 Status OffsetTable::prepare() {
   using database::SqlType;
   const database::Column wanted[] = {{connection_.folded("id"), SqlType::text},
                                      {connection_.folded("task_token"), SqlType::text},
-                                     {connection_.folded("next_offset"), SqlType::int64}};
+                                     {connection_.folded("next_offset"), SqlType::int64},
+                                     {connection_.folded("last_checksum"), SqlType::int64}};
   std::string sql = fmt::format("CREATE TABLE {} (", connection_.quoted(name_));
   for (const database::Column& column : wanted)
     sql +=
@@ -93,19 +108,23 @@ Status OffsetTable::claim(const connect::Origin& origin) {
 
   std::string_view rest = note;
   const std::optional<int64_t> noted =
-      take_prefix(rest, kOffsetNotePrefix) ? parse_integer(rest, 0) : std::nullopt;
+      take_prefix(rest, note_prefix()) ? parse_integer(rest, 0) : std::nullopt;
   if (!noted) {
     TRY(connection_.begin());
     TRY(write_next(where, claim));
     TRY(connection_.commit());
-    TRY(context_.commit_note(where, origin.fetched->offset, offset_note(0)));
+    TRY(context_.commit_note(where, origin.fetched->offset, note_prefix() + "0"));
   } else {
     TRY_ASSIGN(const database::Rows rows,
                connection_.query(
-                   fmt::format("SELECT {} FROM {} WHERE {} = '{}'", connection_.quoted(columns_[2].name),
-                               connection_.quoted(name_), connection_.quoted(columns_[0].name), claim.id),
-                   1));
+                   fmt::format("SELECT {}, {} FROM {} WHERE {} = '{}'", connection_.quoted(columns_[2].name),
+                               connection_.quoted(columns_[3].name), connection_.quoted(name_),
+                               connection_.quoted(columns_[0].name), claim.id),
+                   2));
     claim.next = rows.empty() ? 0 : parse_integer(rows[0][0], 0).value_or(0);
+    claim.last_checksum = rows.empty() ? 0 : parse_integer<uint32_t>(rows[0][1]).value_or(0);
+    TRY_ASSIGN(const int64_t end, context_.end_offset(where));
+    if (claim.next > end) return other_history(where, claim.next);
     if (claim.next < *noted)
       return Error(
           ErrorCode::offset_out_of_range,
@@ -122,8 +141,10 @@ Status OffsetTable::claim(const connect::Origin& origin) {
 
 Status OffsetTable::write_owner(const std::string& id) {
   using database::Operation;
-  const database::Parameter values[] = {
-      text_parameter(id), text_parameter(token_), {database::Parameter::Kind::number, "0"}};
+  const database::Parameter values[] = {text_parameter(id),
+                                        text_parameter(token_),
+                                        {database::Parameter::Kind::number, "0"},
+                                        {database::Parameter::Kind::number, "0"}};
   const database::Parameter* const rows[] = {values};
   TRY(connection_.begin());
   TRY_ASSIGN(const size_t found,
@@ -137,9 +158,11 @@ Status OffsetTable::write_owner(const std::string& id) {
 }
 
 Status OffsetTable::write_next(const client::TopicPartition& where, const Claim& claim) {
-  const std::string next = std::to_string(claim.next);
-  const database::Parameter values[] = {
-      text_parameter(claim.id), text_parameter(token_), {database::Parameter::Kind::number, next}};
+  const std::string next = std::to_string(claim.next), checksum = std::to_string(claim.last_checksum);
+  const database::Parameter values[] = {text_parameter(claim.id),
+                                        text_parameter(token_),
+                                        {database::Parameter::Kind::number, next},
+                                        {database::Parameter::Kind::number, checksum}};
   const database::Parameter* const rows[] = {values};
   const Result<size_t> found = connection_.write({database::Operation::update, name_, columns_, 2, rows});
   // No record is at fault for this statement.
@@ -155,27 +178,44 @@ void OffsetTable::release(const client::Partitions& partitions) {
   for (const client::TopicPartition& where : partitions) claims_.erase(where);
 }
 
-bool OffsetTable::has_stored(const connect::Record& record) const {
-  const auto claim = claims_.find(*record.origin.where);
-  return claim != claims_.end() && record.origin.fetched->offset < claim->second.next;
+Result<bool> OffsetTable::has_stored(const connect::Record& record) {
+  const auto found = claims_.find(*record.origin.where);
+  if (found == claims_.end()) return false;
+  Claim& claim = found->second;
+  const client::FetchedRecord& fetched = *record.origin.fetched;
+  if (fetched.offset == claim.next - 1 && record_checksum(fetched) != claim.last_checksum)
+    return other_history(found->first, claim.next);
+  // Compaction may have removed the last record.
+  if (fetched.offset >= claim.next - 1) {
+    claim.first_unconfirmed.reset();
+  } else if (!claim.first_unconfirmed) {
+    claim.first_unconfirmed = fetched.offset;
+  }
+  return fetched.offset < claim.next;
+}
+
+std::optional<int64_t> OffsetTable::first_unconfirmed(const client::TopicPartition& where) const {
+  const auto found = claims_.find(where);
+  return found == claims_.end() ? std::nullopt : found->second.first_unconfirmed;
 }
 
 void OffsetTable::add(const connect::Record& record) {
   if (name_.name.empty()) return;
-  if (added_.empty() || added_.back().first != record.origin.where)
-    added_.emplace_back(record.origin.where, 0);
-  added_.back().second = record.origin.fetched->offset + 1;
+  if (added_.empty() || added_.back().where != record.origin.where) added_.emplace_back();
+  added_.back() = record.origin;
 }
 
 Status OffsetTable::commit() {
   std::map<client::TopicPartition, Claim> changed;
-  for (const auto& [where, next] : std::exchange(added_, {})) changed[*where] = {claims_.at(*where).id, next};
+  for (const connect::Origin& last : std::exchange(added_, {}))
+    changed[*last.where] = {claims_.at(*last.where).id, last.fetched->offset + 1,
+                            record_checksum(*last.fetched)};
   // The rejected records before these offsets are not delivered again.
   TRY(context_.await_dead_letters());
   for (const auto& [where, claim] : changed) TRY(write_next(where, claim));
   TRY(connection_.commit());
   for (auto& [where, claim] : changed) {
-    context_.set_note(where, offset_note(claim.next));
+    context_.set_note(where, note_prefix() + std::to_string(claim.next));
     claims_[where] = std::move(claim);
   }
   return {};

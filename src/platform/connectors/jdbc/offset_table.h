@@ -10,8 +10,9 @@
 //
 // A replaced task that gets as far as 1 never reaches 3. The rightful owner then fails in 3, and claims the row again.
 //
-// The note of the committed offset is "jdbc-1 NEXT", with an offset that the row has had. A user who sets the offsets
-// removes the note, and the row's offset is then ignored.
+// The note of the committed offset is "jdbc-1 TABLE NEXT": a checksum of this table's name, and an offset that the row has
+// had. A user who sets the offsets removes the note, and the row's offset is then ignored. The row also has a checksum
+// of the last record, because restored brokers give other records the offsets that the row counts as stored.
 #pragma once
 
 #include "platform/connectors/jdbc/sink_settings.h"
@@ -27,8 +28,11 @@ class OffsetTable {
   /// offset_out_of_range if the database has lost records, and invalid_config if the table cannot be created.
   Status claim(std::span<const connect::Record> records);
   void release(const client::Partitions& partitions);
-  /// Whether an earlier task has stored this record, and ended before it committed the offset.
-  bool has_stored(const connect::Record& record) const;
+  /// Whether an earlier task has stored this record, and ended before it committed the offset. Error:
+  /// offset_out_of_range, if it has stored other records with these offsets.
+  Result<bool> has_stored(const connect::Record& record);
+  /// The first record that was skipped for that reason, until the row's last record has confirmed it.
+  std::optional<int64_t> first_unconfirmed(const client::TopicPartition& where) const;
 
   /// Notes that the open transaction has this record. The records of a partition come in their order.
   void add(const connect::Record& record);
@@ -39,8 +43,12 @@ class OffsetTable {
   struct Claim {
     std::string id;
     int64_t next = 0;
+    uint32_t last_checksum = 0;
+    std::optional<int64_t> first_unconfirmed{};
   };
 
+  std::string note_prefix() const;
+  Error other_history(const client::TopicPartition& where, int64_t next) const;
   Status prepare();
   Status claim(const connect::Origin& origin);
   Status write_owner(const std::string& id);
@@ -50,9 +58,9 @@ class OffsetTable {
   database::Connection& connection_;
   connect::SinkContext& context_;
   const std::string token_;
-  std::vector<database::Column> columns_;  // id, task_token, next_offset
+  std::vector<database::Column> columns_;  // id, task_token, next_offset, last_checksum
   std::map<client::TopicPartition, Claim> claims_;
-  std::vector<std::pair<const client::TopicPartition*, int64_t>> added_;
+  std::vector<connect::Origin> added_;  // the last of each run of a partition
 };
 
 }  // namespace millrace::connectors::jdbc

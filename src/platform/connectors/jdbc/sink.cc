@@ -1,4 +1,4 @@
-// The task of the JDBC sink. put() returns when its records are committed, so nothing is ever pending.
+// The task of the JDBC sink. put() returns when its records are committed.
 #include <filesystem>
 
 #include "platform/connectors/jdbc/jdbc.h"
@@ -35,6 +35,9 @@ class JdbcSinkTask final : public connect::SinkTask {
     return {};
   }
 
+  std::optional<int64_t> first_pending(const client::TopicPartition& where) const override {
+    return offsets_.first_unconfirmed(where);
+  }
   void close(const client::Partitions& partitions) override { offsets_.release(partitions); }
 
  private:
@@ -45,7 +48,8 @@ class JdbcSinkTask final : public connect::SinkTask {
     tables_.expire(context_.wall_ms());
     TRY(offsets_.claim(records));
     for (const connect::Record& record : records) {
-      if (offsets_.has_stored(record)) continue;
+      TRY_ASSIGN(const bool is_stored, offsets_.has_stored(record));
+      if (is_stored) continue;
       if (layouts_.size() == kLayoutsMax) TRY(store());
       Status added = add(record);
       TRY(added.code() == ErrorCode::invalid_record ? context_.reject(record, std::move(added).error())

@@ -30,13 +30,13 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
     row_.start(change_.kind == Change::Kind::write    ? Kind::row
                : change_.kind == Change::Kind::remove ? Kind::deletion
                                                       : Kind::truncation,
-               *table_name_);
+               table_->first);
     arena_.reset();
     for (size_t i = 0; i < change_.fields.size(); ++i) {
       const database::Column& column = layout_->columns[i];
       TRY_ASSIGN(const database::Parameter value,
                  encoder_.encode(change_.fields[i].datum, layout_->fields[i].type, column, arena_));
-      add(column, i < layout_->key_count,
+      add(table_->second, column, i < layout_->key_count,
           value.kind == database::Parameter::Kind::null ? database::Cell() : value.data);
     }
     return visit(row_);
@@ -55,7 +55,7 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
         const std::span<const database::Cell> cells = connection_->row();
         row_.start(connect::ComparableRow::Kind::row, name);
         for (size_t i = 0; i < std::min(cells.size(), table.columns.size()); ++i)
-          add(table.columns[i], i < table.key_count, cells[i]);
+          add(table, table.columns[i], i < table.key_count, cells[i]);
         TRY(visit(row_));
       }
     }
@@ -74,6 +74,7 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   struct ComparedTable {
     database::TableName name;
     size_t key_count = 0;
+    bool ignores_case = false;                // in the texts of the key
     std::vector<database::Column> columns{};  // all that records have written, the key first
   };
 
@@ -90,7 +91,7 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
       known = layouts_.insert(layouts_.end(), std::move(layout));
     }
     layout_ = known->get();
-    table_name_ = &compared_.find(layout_->table.text())->first;
+    table_ = &*compared_.find(layout_->table.text());
     return {};
   }
 
@@ -99,6 +100,9 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
         compared_.try_emplace(layout.table.text(), ComparedTable{layout.table}).first->second;
     if (layout.key_count == 0) return {};  // a truncation
     if (table.columns.empty()) table.key_count = layout.key_count;
+    const database::Product product = settings_.login.address.product;
+    table.ignores_case = !layout.rules.has_exact_key &&
+                         (product == database::Product::mysql || product == database::Product::postgresql);
     for (size_t i = 0; const database::Column& column : layout.columns) {
       if (find_column(table.columns, column.name) == nullptr) table.columns.push_back(column);
       if (table.key_count != layout.key_count ||
@@ -113,10 +117,12 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
     return {};
   }
 
-  void add(const database::Column& column, bool is_key, database::Cell value) {
+  void add(const ComparedTable& table, const database::Column& column, bool is_key, database::Cell value) {
     if (!is_key && !is_comparable(column)) return;
-    const std::string text = value ? comparable_text(*value, column, rounds_times_) : "";
+    std::string text = value ? comparable_text(*value, column, rounds_times_) : "";
     if (!is_key) return row_.add(column.name, value ? database::Cell(text) : std::nullopt);
+    if (table.ignores_case && column.type != database::SqlType::binary)
+      text = lower_case(std::string_view(text).substr(0, text.find_last_not_of(' ') + 1));
     row_.key.append(row_.key.empty() ? "" : ", ").append(column.name) += '=';
     if (column.type == database::SqlType::binary) {
       row_.key += fmt::format("0x{:02x}", fmt::join(as_bytes(text), ""));
@@ -133,8 +139,8 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   FieldEncoder encoder_;
   Change change_;
   std::vector<std::unique_ptr<Layout>> layouts_;
-  const Layout* layout_ = nullptr;           // of the last record
-  const std::string* table_name_ = nullptr;  // likewise
+  const Layout* layout_ = nullptr;                                      // of the last record
+  const std::pair<const std::string, ComparedTable>* table_ = nullptr;  // likewise
   std::map<std::string, ComparedTable> compared_;
   connect::ComparableRow row_;
   serde::Arena arena_;

@@ -185,7 +185,9 @@ Status TableReader::check_history() {
 
   TRY_ASSIGN(const database::TableHistory history,
              connection_.history(table_, is_behind ? number_name_ : ""));
-  if (is_behind && history.last_number && history.last_number < position_.number)
+  // A counter below the table's own rows does not generate their numbers.
+  if (is_behind && history.last_number && history.last_number < position_.number &&
+      history.last_number >= end)
     return refusal(fmt::format("its counter is at {}, below the offset {}; it was emptied or restored",
                                *history.last_number, *position_.number));
   if (history.identity.empty()) return {};

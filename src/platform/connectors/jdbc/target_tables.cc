@@ -28,6 +28,7 @@ WriteRules WriteRules::of(const database::TableConstraints& constraints, databas
     return column != nullptr && column->auto_increment && find_column(written, name) == nullptr;
   };
   WriteRules rules;
+  rules.has_exact_key = key_is_in(constraints.exact_columns);
   bool key_is_unique = false;
   for (const std::vector<std::string>& unique : constraints.unique_keys) {
     if (key_count > 0 && key_is_in(unique)) {
@@ -40,8 +41,7 @@ WriteRules WriteRules::of(const database::TableConstraints& constraints, databas
   if (constraints.has_triggers || (!are_independent && operation != database::Operation::insert))
     return rules;
   // A delete can cascade back into this table only through a foreign key of its own.
-  const bool may_reorder =
-      are_independent && !constraints.has_foreign_keys && key_is_in(constraints.exact_columns);
+  const bool may_reorder = are_independent && !constraints.has_foreign_keys && rules.has_exact_key;
   rules.batching = may_reorder ? Batching::by_key : Batching::in_order;
   return rules;
 }
@@ -84,6 +84,11 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
     return table.columns.empty() || missing_field(*layout, table.columns) != nullptr;
   };
   if (table.generation != generation_ && is_lacking()) TRY(describe(layout->table, table));
+  if (table.columns.empty() && change.is_table_guessed) {
+    trace_.warn("a tombstone without a change event is skipped, because there is no table {}",
+                layout->table.text());
+    return std::unique_ptr<Layout>();
+  }
   if (table.columns.empty() && !settings_.creates)
     return Error(ErrorCode::invalid_config,
                  fmt::format("the table {} does not exist: create it, or set {}", layout->table.text(),

@@ -15,6 +15,7 @@ enum class Batching : uint8_t {
 
 struct WriteRules {
   Batching batching = Batching::one_by_one;
+  bool has_exact_key = false;   ///< see TableConstraints::exact_columns
   bool has_second_key = false;  ///< see database::Write
 
   /// `written`: the columns of the changes, the key first. `all`: those of the table.

@@ -21,8 +21,8 @@
 // and none that a reader has seen loses a record that is still in the topic. A user who sets the offsets removes the plan.
 //
 // Offsets start again in a recreated topic, so its objects have the topic's id in their names. A connector cannot know
-// the topics from before its own time. So unless a user has set its offsets, its first round in a partition replaces
-// no object.
+// the topics from before its own time, nor that the brokers were restored. So unless a user has set its offsets, the
+// first round of a task that is no repetition replaces no object.
 //
 // The argument needs the same folder for a record that is read twice: the settings must not change between a kill and
 // the repetition, and no transform may put the present time into the folder.
@@ -86,7 +86,7 @@ struct Round {
 struct Partition {
   client::TopicPartition where;
   std::string topic_suffix;  // see TopicHistory::suffix()
-  bool may_replace = false;  // an existing object is known to have records of this topic
+  bool may_replace = false;  // a user has set the offsets, or a new round has had free names
   Round round{};
   std::optional<Plan> repeated{};  // while the round is a repetition
   int64_t rounds_stored = 0;
@@ -163,7 +163,7 @@ class Sink final : public connect::SinkTask {
     const std::optional<Plan> plan = Plan::parse(context_.note(where));
     return partitions_[where] = {.where = where,
                                  .topic_suffix = origin.history->suffix(config_.partitioner.file_delimiter()),
-                                 .may_replace = plan || origin.history->offsets_were_set,
+                                 .may_replace = origin.history->offsets_were_set,
                                  .repeated = plan};
   }
 
@@ -402,11 +402,11 @@ class Sink final : public connect::SinkTask {
         if (!is_taken) continue;
         return Error(
             ErrorCode::already_exists,
-            fmt::format(
-                "{0} already exists, and may have the records of an earlier topic or another cluster. "
-                "Choose another topics.dir. If the objects may be replaced, run `millrace connect "
-                "stop {1}`, `millrace connect offsets {1} --reset` and `millrace connect resume {1}`",
-                object.upload.object, context_.connector()));
+            fmt::format("{0} already exists, and may have records of an earlier topic, of another cluster, "
+                        "or from before a restore. "
+                        "Choose another topics.dir. If the objects may be replaced, run `millrace connect "
+                        "stop {1}`, `millrace connect offsets {1} --reset` and `millrace connect resume {1}`",
+                        object.upload.object, context_.connector()));
       }
     }
     return {};
@@ -417,8 +417,8 @@ class Sink final : public connect::SinkTask {
     Round& round = partition.round;
     if (round.records > 0) {
       name_objects(partition);
-      if (!partition.may_replace) TRY(check_names_are_free(round));
-      partition.may_replace = true;
+      if (!partition.repeated && !std::exchange(partition.may_replace, true))
+        TRY(check_names_are_free(round));
       Plan plan{round.first_offset, end_of_round(partition), round.wall_ms};
       for (const std::unique_ptr<Group>& group : round.groups) plan.starts.push_back(group->start);
       TRY(context_.commit_note(partition.where, round.first_offset, plan.to_text()));

@@ -9,6 +9,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from lib.connect import PLAIN_JSON, STRINGS, consume, produce
 from lib.harness import assert_becomes, eventually
+from lib.services import await_services
 
 FILE_SINK = {"connector.class": "FileStreamSink", "file": "out.txt", "topics": "t", **STRINGS}
 on_both = pytest.mark.parametrize("server", ["postgres", "mariadb"], indirect=True)
@@ -106,6 +107,7 @@ def test_records_that_were_deleted_unread_stop_a_sink(platform, admin, folder):
 def test_a_metric_shows_a_deleted_topic_of_the_worker(platform, admin):
     platform.worker.create("out", FILE_SINK)
     platform.worker.wait("out", lambda: consume(platform.bootstrap, "connect-offsets"))
+    stop(platform, "out")  # a write at the moment of the deletion would create the topic again
     assert "millrace_connect_topics_missing 0" in metrics(platform)
     admin.delete_topics(["connect-offsets"])["connect-offsets"].result(30)
     assert eventually(lambda: "millrace_connect_topics_missing 1" in metrics(platform), 30)
@@ -210,6 +212,51 @@ def test_a_sink_notices_that_its_database_was_restored(platform, admin, db):
     fails_also_after_a_restart(platform, "out", "set the offset to 2")
     set_offset(platform, 2)
     assert_becomes(lambda: numbers_in(db), list(range(5)), "the rows", 30)
+
+
+@pytest.mark.databases
+@pytest.mark.settings("group.min.session.timeout.ms=1000")
+@pytest.mark.parametrize("server", ["postgres"], indirect=True)
+@pytest.mark.parametrize("new_records", [2, 9])
+def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, folder, new_records):
+    def restart(between):
+        platform.stop()
+        between()
+        platform.start()
+        await_services(platform)
+
+    def restore():
+        shutil.rmtree(platform.directory)
+        (folder / "backup").rename(platform.directory)
+
+    db.run("CREATE TABLE t (n int)")
+    send_numbers(platform, range(2))
+    platform.worker.create("out", jdbc_sink(db))
+    platform.worker.await_committed("out", 2)
+    platform.worker.set_state("out", "pause")
+    restart(lambda: shutil.copytree(platform.directory, folder / "backup"))
+    platform.worker.set_state("out", "resume")
+    send_numbers(platform, range(2, 7))
+    platform.worker.await_committed("out", 7)
+    restart(restore)
+    send_numbers(platform, later := range(100, 100 + new_records))
+    platform.worker.set_state("out", "resume")
+    fails_also_after_a_restart(platform, "out", "that the topic no longer has")
+    assert platform.worker.offsets("out")[0]["offset"] == {"kafka_offset": 2}
+    set_offset(platform, 2)
+    assert_becomes(lambda: numbers_in(db), [*range(7), *later], "the rows", 30)
+
+
+@pytest.mark.databases
+@pytest.mark.parametrize("server", ["postgres"], indirect=True)
+def test_another_table_of_offsets_is_no_restore(platform, admin, db):
+    db.run("CREATE TABLE t (n int)")
+    for n, table in enumerate(["first", "second"]):
+        platform.worker.create("out", jdbc_sink(db, **{"offsets.table": table}))
+        assert eventually(lambda: platform.log().count("starting task out-0") > n, 30)  # noqa: B023
+        send_numbers(platform, [n])
+        platform.worker.await_committed("out", n + 1)
+    assert numbers_in(db) == [0, 1]
 
 
 @pytest.mark.databases

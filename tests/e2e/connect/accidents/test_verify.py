@@ -7,7 +7,7 @@ import threading
 
 import pytest
 from confluent_kafka import TopicPartition
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 
 from lib.connect import PLAIN_JSON, produce
 from lib.harness import eventually
@@ -44,7 +44,15 @@ def start_pipeline(platform, db, source=SCHEMAS):
     sink = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", **db.login(), "topics.regex": r"p\.\w+\.t"}
     sink |= {"insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": True}
     converters = {key: value for key, value in source.items() if "converter" in key}
-    worker.create("out", sink | converters | {"schema.evolution": "basic", "collection.name.format": "copy_t"})
+    worker.create(
+        "out",
+        sink
+        | converters
+        | {
+            "schema.evolution": "basic",
+            "collection.name.format": "copy_${source.table}" if "transforms" not in source else "copy_t",
+        },
+    )
     worker.await_task("in", says="streaming changes")
 
 
@@ -185,3 +193,47 @@ def test_what_cannot_be_checked_is_not_called_equal(platform, db):
     worker.await_task("in", "PAUSED")
     db.run("DELETE FROM t")
     assert "has not caught up" in verify(platform, "in", "--wait", 1)["error"]
+
+
+@pytest.mark.parametrize("server", ["mariadb"], indirect=True)
+def test_a_repair_follows_collations_partial_records_and_new_partitions(platform, db):
+    def send(*changes, partition=0):
+        records = [{"key": key, "value": value and json.dumps(value), "partition": partition} for key, value in changes]
+        produce(platform.bootstrap, "t", records)
+        sent.extend(changes)
+        platform.worker.await_committed("out", len(sent))
+
+    sent, admin = [], AdminClient({"bootstrap.servers": platform.bootstrap})
+    admin.create_topics([NewTopic("t", 1)])["t"].result(30)
+    db.run("CREATE TABLE t (id varchar(9) PRIMARY KEY, a int, b int, s set('x', 'y'))")
+    sink = {"connector.class": "JdbcSinkConnector", "topics": "t", **PLAIN_JSON, **db.login(), "insert.mode": "upsert"}
+    platform.worker.create("out", sink | {"pk.mode": "record_key", "pk.fields": "id", "delete.enabled": True})
+    send(("Bob", {"a": 1}), ("bob", None), ("ann", {"a": 1, "b": 1, "s": "y,x"}), ("ann", {"a": 2}), ("eve", {"a": 1}))
+    admin.create_partitions([NewPartitions("t", 2)])["t"].result(30)
+    send(("eve", {"a": 2}), partition=1)
+    assert_equal(platform, "out", 2)
+    db.run("DELETE FROM t")
+    assert verify(platform, "out")["differences"] == {('id="ann"', "missing"), ('id="eve"', "missing")}
+    assert_equal(platform, "out", 2, "--repair")
+    assert db.rows("SELECT id, a, b FROM t ORDER BY id") == [("ann", "2", "1"), ("eve", "2", None)]
+
+    platform.worker.set_state("out", "pause")
+    platform.worker.await_task("out", "PAUSED")
+    produce(platform.bootstrap, "t", [{"key": "new", "value": "{}"}])
+    assert "has not caught up" in verify(platform, "out", "--wait", 1)["error"]
+
+
+@pytest.mark.parametrize("server", ["postgres"], indirect=True)
+def test_a_repair_deletes_neither_the_rows_of_another_source_nor_the_events_of_an_outbox(platform, db):
+    worker = platform.worker
+    route = {"transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": ".*", "transforms.r.replacement": "all"}
+    for n, name in enumerate("ab"):
+        db.run(f"CREATE TABLE {name} (id int PRIMARY KEY); INSERT INTO {name} VALUES ({n})")
+        own = {"topic.prefix": name, "slot.name": name, "publication.name": name, "table.include.list": f"public.{name}"}
+        worker.create(name, db.capture() | own | PLAIN_JSON | route)
+        worker.wait(name, lambda: worker.get(f"/connectors/{name}/topics")[1][name]["topics"])  # noqa: B023
+    report = verify(platform, "a", "--repair")
+    assert (report["state"], report["keys"]["repaired"]) == ("EQUAL", 0) and "Another connector" in report["notes"][0]
+
+    worker.create("b", db.capture() | own | {"transforms": "o", "transforms.o.type": "io.debezium.transforms.outbox.EventRouter"})
+    assert "outbox" in worker.expect((400,), "POST", "/connectors/b/verification")["message"]
