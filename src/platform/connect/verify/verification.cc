@@ -38,6 +38,7 @@ class VerifyRun {
     context_.on_commit_note = [](const client::TopicPartition&, int64_t, const std::string&) {
       return Status();
     };
+    context_.on_end_offset = [](const client::TopicPartition&) { return INT64_MAX; };
     context_.on_await_dead_letters = [] { return Status(); };
   }
   virtual ~VerifyRun() = default;

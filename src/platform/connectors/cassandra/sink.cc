@@ -115,7 +115,8 @@ connect::ConnectorPlugin sink_plugin() {
                .options = Settings::options(),
                .ignored =
                    "maxNumberOfRecordsInBatch,connectionPoolLocalSize,compression,jmx,metricsHighestLatency",
-               .guarantee = "at least once; a repeated record writes the same row",
+               .guarantee = "at least once; a repeated record writes the same row; a late write of a "
+                            "replaced task is overwritten once that task has noticed its replacement",
                .tried = "tried against Cassandra 5.0.9, with one node",
                .example = "topics=users\ncontactPoints=localhost\ntopic.users.shop.users.mapping=id=key, "
                           "name=value.name\nkey.converter=StringConverter\n"},

@@ -410,7 +410,8 @@ millrace::connect::ConnectorPlugin millrace::connectors::elasticsearch_sink() {
            .summary = "Writes records as documents into Elasticsearch or OpenSearch.",
            .options = elasticsearch::kOptions,
            .ignored = elasticsearch::kIgnored,
-           .guarantee = "at least once; a repeated record replaces its document",
+           .guarantee = "at least once; a repeated record replaces its document, and with versions an older "
+                        "one never does",
            .tried =
                "tried against OpenSearch 3.5.0 and Elasticsearch 7.17.29; not against Elasticsearch 8 and 9",
            .example = "topics=users\nconnection.url=http://localhost:9200\nschema.ignore=true\n"

@@ -23,6 +23,17 @@ Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
     if (offsets.contains(span.topic) && offsets.at(span.topic).contains(span.partition))
       span.end = offsets.at(span.topic).at(span.partition);
   }
+  if (span.end > origin.fetched->offset) {
+    TRY_ASSIGN(const int64_t end, context_.end_offset(where));
+    if (span.end > end)
+      return Error(
+          ErrorCode::offset_out_of_range,
+          fmt::format(
+              "{} has the records of {} up to offset {}, but the partition ends at {}; the brokers were "
+              "probably restored. A connector with another name stores the topic's records from the "
+              "offsets that you give it",
+              table_.name(), to_string(where), span.end - 1, end));
+  }
   return &spans_.emplace(where, std::move(span)).first->second;
 }
 

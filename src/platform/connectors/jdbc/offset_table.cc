@@ -110,6 +110,8 @@ Status OffsetTable::claim(const connect::Origin& origin) {
   const std::optional<int64_t> noted =
       take_prefix(rest, note_prefix()) ? parse_integer(rest, 0) : std::nullopt;
   if (!noted) {
+    // Some ODBC drivers count only the rows that an update has changed.
+    claim.last_checksum = crc32c(as_bytes(token_));
     TRY(connection_.begin());
     TRY(write_next(where, claim));
     TRY(connection_.commit());

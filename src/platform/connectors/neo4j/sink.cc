@@ -154,7 +154,8 @@ millrace::connect::ConnectorPlugin millrace::connectors::neo4j_sink() {
                    .summary = "Runs a Cypher statement in Neo4j for each record.",
                    .options = neo4j::kOptions,
                    .ignored = neo4j::kIgnored,
-                   .guarantee = "at least once; no duplicates with MERGE",
+                   .guarantee = "at least once; no duplicates with MERGE; a late write of a replaced task is "
+                                "overwritten once that task has noticed its replacement",
                    .tried = "tried against Neo4j 5.26",
                    .example = "topics=people\n"
                               "neo4j.uri=http://localhost:7474\n"

@@ -395,11 +395,14 @@ class Sink final : public connect::SinkTask {
     }
   }
 
-  Status check_names_are_free(const Round& round) {
-    for (const std::unique_ptr<Group>& group : round.groups) {
+  Status check_names_are_free(const Partition& partition) {
+    for (const std::unique_ptr<Group>& group : partition.round.groups) {
       for (const Object& object : group->objects) {
         TRY_ASSIGN(const bool is_taken, object.file ? config_.store->exists(object.upload.object) : false);
         if (!is_taken) continue;
+        // This fails if the task has been replaced, and its successor has written the object.
+        TRY(context_.commit_note(partition.where, partition.round.first_offset,
+                                 context_.note(partition.where)));
         return Error(
             ErrorCode::already_exists,
             fmt::format("{0} already exists, and may have records of an earlier topic, of another cluster, "
@@ -418,7 +421,7 @@ class Sink final : public connect::SinkTask {
     if (round.records > 0) {
       name_objects(partition);
       if (!partition.repeated && !std::exchange(partition.may_replace, true))
-        TRY(check_names_are_free(round));
+        TRY(check_names_are_free(partition));
       Plan plan{round.first_offset, end_of_round(partition), round.wall_ms};
       for (const std::unique_ptr<Group>& group : round.groups) plan.starts.push_back(group->start);
       TRY(context_.commit_note(partition.where, round.first_offset, plan.to_text()));

@@ -15,23 +15,25 @@ Status check_binlog_options(const service::Options& options, connect::Context& c
 
 connect::ConnectorPlugin binlog_connector(std::string_view name, std::string class_name,
                                           std::string_view server) {
-  return make_connector({.class_name = std::move(class_name),
-                         .summary = fmt::format("Streams the changes of {} from its binary log.", server),
-                         .options = kOptions,
-                         .ignored = kIgnoredKeys,
-                         .guarantee = "at least once; exactly once with exactly.once.source.support",
-                         .tried = name == "mysql" ? "tried against MySQL 8.4 and 9.6 and MariaDB 10.11"
-                                                  : "tried against MariaDB 10.11",
-                         .example = "database.hostname=localhost\ndatabase.port=3306\ndatabase.user=capture\n"
-                                    "database.password=secret\ndatabase.server.id=5400\ntopic.prefix=shop\n"
-                                    "table.include.list=demo.orders\n"},
-                        {.name = name,
-                         .group_noun = "database",
-                         .default_time_mode = "adaptive_time_microseconds",
-                         .source_fields = binlog_source_fields,
-                         .open = open_binlog,
-                         .check = check_binlog_options,
-                         .test_connection = validate_server});
+  return make_connector(
+      {.class_name = std::move(class_name),
+       .summary = fmt::format("Streams the changes of {} from its binary log.", server),
+       .options = kOptions,
+       .ignored = kIgnoredKeys,
+       .guarantee =
+           "at least once, and a replaced task cannot write; exactly once with exactly.once.source.support",
+       .tried = name == "mysql" ? "tried against MySQL 8.4 and 9.6 and MariaDB 10.11"
+                                : "tried against MariaDB 10.11",
+       .example = "database.hostname=localhost\ndatabase.port=3306\ndatabase.user=capture\n"
+                  "database.password=secret\ndatabase.server.id=5400\ntopic.prefix=shop\n"
+                  "table.include.list=demo.orders\n"},
+      {.name = name,
+       .group_noun = "database",
+       .default_time_mode = "adaptive_time_microseconds",
+       .source_fields = binlog_source_fields,
+       .open = open_binlog,
+       .check = check_binlog_options,
+       .test_connection = validate_server});
 }
 
 }  // namespace

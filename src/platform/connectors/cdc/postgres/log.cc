@@ -315,7 +315,8 @@ connect::ConnectorPlugin postgres_cdc_source() {
        .summary = "Streams every change of a PostgreSQL database into topics, as Debezium's records.",
        .options = cdc::postgres::kOptions,
        .ignored = cdc::postgres::kIgnored,
-       .guarantee = "at least once; exactly once with exactly.once.source.support",
+       .guarantee =
+           "at least once, and a replaced task cannot write; exactly once with exactly.once.source.support",
        .tried = "tried against PostgreSQL 15 and 18",
        .example = "database.hostname=localhost\ndatabase.port=5432\ndatabase.user=capture\n"
                   "database.password=secret\ndatabase.dbname=demo\ntopic.prefix=shop\n"
