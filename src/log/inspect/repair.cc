@@ -68,8 +68,10 @@ Status remove_indexes(io::Disk& disk, const std::string& directory, Offset base)
 }
 
 /// Copies the damaged bytes to a .lost file.
-Status keep_aside(io::Disk& disk, const std::string& directory, const Loss& loss) {
-  const std::string path = io::join_path(directory, lost_name({loss.from, loss.to, loss.position}));
+Status keep_aside(io::Disk& disk, const RepairPlan& plan, const Loss& loss) {
+  std::string path = io::join_path(plan.directory, lost_name({loss.from, loss.to, loss.position}));
+  // A drop leaves no gap. If it is interrupted, the next repair must still see the missing segments.
+  if (plan.mode == RepairMode::drop_from_damage) path.insert(path.rfind('.'), ".cut");
   TRY_ASSIGN(const std::shared_ptr<io::File> source, disk.open(loss.path, io::OpenMode::read));
   TRY_ASSIGN(const std::shared_ptr<io::File> target, disk.open(path, io::OpenMode::create));
   TRY(target->truncate(0));
@@ -258,7 +260,7 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     return Error(ErrorCode::invalid_argument, "the outcome of a transaction is not known");
   if (!plan.losses.empty()) TRY(mark_incomplete(disk, plan));
   for (const Loss& loss : plan.losses) {
-    if (loss.bytes > 0) TRY(keep_aside(disk, plan.directory, loss));
+    if (loss.bytes > 0) TRY(keep_aside(disk, plan, loss));
   }
   TRY(disk.sync_directory(plan.directory));
   // The next start would not cut them, because the recovery point will be above them.
@@ -288,7 +290,7 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     TRY(disk.sync_directory(plan.directory));
     // An empty .lost file accepts a gap between segments, so it must follow the markers in that gap.
     if (!is_beyond && here.back().bytes == 0 && here.back().from < here.back().to)
-      TRY(keep_aside(disk, plan.directory, here.back()));
+      TRY(keep_aside(disk, plan, here.back()));
   }
   TRY_ASSIGN(Names names, names_in(disk, plan.directory));
   TRY(withdraw_lost_ranges(disk, plan.directory, plan.end, names.lost));

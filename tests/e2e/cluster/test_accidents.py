@@ -186,9 +186,9 @@ def test_lost_majority(site):
         "a running node is not recovered"
     )
     # All fail at one moment. Else the leader fences the first, and only the broker may keep that entry: it would then refuse
-    # to follow node 1, as node 2 does at the end.
+    # to follow node 1, as node 2 does at the end. Node 1 is the last, so that node 3 has no later entry.
     for fail in Node.pause, Node.kill:
-        for node in one, two, three:
+        for node in three, two, one:
             fail(node)
     two.lose_disk()
     disk_of_three_returns = put_aside(three)

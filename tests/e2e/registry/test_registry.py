@@ -528,6 +528,9 @@ def test_losses(folder, loss):
         shutil.rmtree(broker.directory)
         shutil.move(f"{folder}/copy", broker.directory)
         broker.start()
+        assert eventually(lambda: "not read its schemas" not in str(register(registry, "Refused")), 30), (
+            "it reads the topic again"
+        )
         refuses("no change in a restored topic", registry)
         accept(registry)
         assert [register(registry, name) for name in "AC"] == [1, 3], "ids continue"

@@ -128,7 +128,7 @@ def test_repair(folder):
         code, out, err = tool("disk", "repair", broker.directory / "drop-0", "--drop-from-damage", "--yes")
         assert code == 0 and f"ends at offset {second + 1}" in out, f"a log can end before the damage: {out + err}"
         code, out, err = tool("disk", "repair", broker.directory / "keep-0", "--skip-damaged", "--yes")
-        assert code == 0 and "nothing was changed" in out, f"a sound partition is left alone: {out + err}"
+        assert code == 0 and "the log was not changed" in out, f"a sound partition is left alone: {out + err}"
         code, out, _ = tool("verify", "disk", broker.directory)
         assert code == 0, f"then verify disk finds no damage: {out[-800:]}"
         broker.start()
