@@ -207,6 +207,8 @@ class ConnectTool {
                                            connect_text(connector, "state"))) +
                          "\n" + (table.size() > 0 ? "\n" + table.text() : "") + failures));
     if (failures.empty()) return {};
+    if (failures.find("A restart does not help") != failures.npos)
+      return Error(ErrorCode::io_error, "the connector needs new offsets");
     return Error(ErrorCode::io_error,
                  "correct the cause, then run: millrace connect restart " + command_.name);
   }
@@ -289,8 +291,13 @@ class ConnectTool {
   }
 
   Status verify() const {
-    if (command_.cancel) return change("DELETE", "/verification", "cancelled the verification of");
     const std::string path = path_of(command_.name) + "/verification";
+    if (command_.cancel) {
+      TRY_ASSIGN(const Json latest, ask("GET", path));
+      if (connect_text(latest, "state") != "RUNNING")
+        return Error(ErrorCode::policy_violation, "no verification is running");
+      return change("DELETE", "/verification", "cancelled the verification of");
+    }
     const Json request{{"repair", command_.repair},
                        {"rows_per_second", command_.rows_per_second},
                        {"wait_ms", command_.wait_seconds * 1000}};
@@ -303,9 +310,11 @@ class ConnectTool {
     if (state == "FAILED")
       return Error(ErrorCode::io_error, "the verification has failed: " + connect_text(report, "error"));
     if (state != "DIFFERENT") return Error(ErrorCode::io_error, "no key could be checked");
-    return Error(ErrorCode::io_error, serde::boolean_member(report, "repair") == true
-                                          ? "these keys still differ after the repair"
-                                          : "the keys differ; --repair sends them again");
+    return Error(
+        ErrorCode::io_error,
+        serde::boolean_member(report, "repair") == true
+            ? "these keys still differ after the repair, which deletes no row that has no record in the topic"
+            : "the keys differ; --repair sends them again");
   }
 
   Status follow_verification(const std::string& path, Json& report) const {

@@ -15,6 +15,16 @@ inline Error wrong_setting(std::string_view key, std::string_view message) {
   return Error(ErrorCode::invalid_config, fmt::format("{}: {}", key, message));
 }
 
+/// The last sentences of a failure that only new offsets can end.
+inline std::string how_to_set_offsets(std::string_view connector) {
+  return fmt::format(
+      "A restart does not help. Run `millrace connect stop {0}` and `millrace connect offsets {0} --json > "
+      "offsets.json`, edit that file, and run `millrace connect offsets {0} --alter offsets.json`; or delete "
+      "all offsets with `millrace connect offsets {0} --reset --yes`. Then run `millrace connect resume "
+      "{0}`.",
+      connector);
+}
+
 /// The file that `key` names, or "" if it is not set. Error: wrong_setting(), if the worker does not allow it.
 inline Result<std::string> path_setting(const service::Options& options, std::string_view key,
                                         const Context& context) {

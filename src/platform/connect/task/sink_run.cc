@@ -168,11 +168,8 @@ class SinkRun final : public Run {
   }
 
   Error refusal(const std::string& reason) const {
-    return Error(
-        ErrorCode::offset_out_of_range,
-        fmt::format("{0}. To continue, run `millrace connect stop {1}`, choose new offsets with `millrace "
-                    "connect offsets {1}` and --alter or --reset, and resume the connector",
-                    reason, config_.name));
+    return Error(ErrorCode::offset_out_of_range,
+                 fmt::format("{}. {}", reason, how_to_set_offsets(config_.name)));
   }
 
   Status place_new_partitions() {

@@ -100,17 +100,15 @@ class SourceRun final : public Run {
   /// Stores the reason, so that a restart fails as well.
   Error refuse(const Error& why) {
     if (!context_.offsets.contains(kRefusalPartition)) {
+      // A task that has been replaced compares the source with offsets that its successor has passed.
+      if (const Result<SourceOffsets> now = offsets_.read(); now.ok() && *now != context_.offsets)
+        return unavailable("another task has stored newer offsets");
       const std::string reason = status_text(config_.secrets.remove_from(why.message));
       const Status stored =
           offsets_.write({{std::string(kRefusalPartition), serde::dump_json({{"reason", reason}})}});
       if (!stored.ok()) context_.trace().warn("cannot store why the task fails: {}", stored.error().message);
     }
-    return Error(
-        why.code,
-        fmt::format(
-            "{0}\nThe task fails again after a restart, until you run `millrace connect stop {1}` and "
-            "then `millrace connect offsets {1}` with --reset or --alter.",
-            why.message, config_.name));
+    return Error(why.code, fmt::format("{}\n{}", why.message, how_to_set_offsets(config_.name)));
   }
 
   Result<StoredConnector> current_connector() {

@@ -44,11 +44,9 @@ Error OffsetTable::other_history(const client::TopicPartition& where, int64_t ne
   return Error(
       ErrorCode::offset_out_of_range,
       fmt::format(
-          "the database has records of {0} up to offset {1} that the topic no longer has; the brokers "
-          "were probably restored. To store the topic's present records, run `millrace connect stop "
-          "{2}`, confirm or change the offsets with `millrace connect offsets {2} --alter`, and resume "
-          "the connector",
-          to_string(where), next - 1, context_.connector()));
+          "the database has records of {0} up to offset {1} that the topic no longer has; the brokers were "
+          "probably restored. To store the present records, confirm or change the offsets. {2}",
+          to_string(where), next - 1, connect::how_to_set_offsets(context_.connector())));
 }
 
 Status OffsetTable::prepare() {
@@ -117,28 +115,30 @@ Status OffsetTable::claim(const connect::Origin& origin) {
     TRY(connection_.commit());
     TRY(context_.commit_note(where, origin.fetched->offset, note_prefix() + "0"));
   } else {
-    TRY_ASSIGN(const database::Rows rows,
-               connection_.query(
-                   fmt::format("SELECT {}, {} FROM {} WHERE {} = '{}'", connection_.quoted(columns_[2].name),
-                               connection_.quoted(columns_[3].name), connection_.quoted(name_),
-                               connection_.quoted(columns_[0].name), claim.id),
-                   2));
-    claim.next = rows.empty() ? 0 : parse_integer(rows[0][0], 0).value_or(0);
-    claim.last_checksum = rows.empty() ? 0 : parse_integer<uint32_t>(rows[0][1]).value_or(0);
+    TRY_ASSIGN(claim, read_row(claim.id));
     TRY_ASSIGN(const int64_t end, context_.end_offset(where));
     if (claim.next > end) return other_history(where, claim.next);
     if (claim.next < *noted)
-      return Error(
-          ErrorCode::offset_out_of_range,
-          fmt::format(
-              "the database has the records of {0} before offset {1}, but the sink had stored all "
-              "before offset {2}. The database was restored or replaced. To store the missing records "
-              "again, run `millrace connect stop {3}`, set the offset to {1} with `millrace connect "
-              "offsets {3} --alter`, and resume the connector",
-              to_string(where), claim.next, *noted, context_.connector()));
+      return Error(ErrorCode::offset_out_of_range,
+                   fmt::format("the database has the records of {0} before offset {1}, but the sink had "
+                               "stored all before offset {2}. The database was restored or replaced. To "
+                               "store the missing records, set the offset to {1}. {3}",
+                               to_string(where), claim.next, *noted,
+                               connect::how_to_set_offsets(context_.connector())));
   }
   claims_[where] = std::move(claim);
   return {};
+}
+
+Result<OffsetTable::Claim> OffsetTable::read_row(const std::string& id) {
+  TRY_ASSIGN(const database::Rows rows,
+             connection_.query(
+                 fmt::format("SELECT {}, {} FROM {} WHERE {} = '{}'", connection_.quoted(columns_[2].name),
+                             connection_.quoted(columns_[3].name), connection_.quoted(name_),
+                             connection_.quoted(columns_[0].name), id),
+                 2));
+  if (rows.empty()) return Claim{id};
+  return Claim{id, parse_integer(rows[0][0], 0).value_or(0), parse_integer<uint32_t>(rows[0][1]).value_or(0)};
 }
 
 Status OffsetTable::write_owner(const std::string& id) {
@@ -214,7 +214,14 @@ Status OffsetTable::commit() {
                             record_checksum(*last.fetched)};
   // The rejected records before these offsets are not delivered again.
   TRY(context_.await_dead_letters());
-  for (const auto& [where, claim] : changed) TRY(write_next(where, claim));
+  for (const auto& [where, claim] : changed) {
+    // A backup that was restored under this connection has the task's own token.
+    TRY_ASSIGN(const Claim before, read_row(claim.id));
+    if (before.next != claims_.at(where).next)
+      return connect::unavailable(
+          fmt::format("the row of {} in {} has changed", to_string(where), name_.text()));
+    TRY(write_next(where, claim));
+  }
   TRY(connection_.commit());
   for (auto& [where, claim] : changed) {
     context_.set_note(where, note_prefix() + std::to_string(claim.next));

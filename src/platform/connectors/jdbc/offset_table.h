@@ -51,6 +51,7 @@ class OffsetTable {
   Error other_history(const client::TopicPartition& where, int64_t next) const;
   Status prepare();
   Status claim(const connect::Origin& origin);
+  Result<Claim> read_row(const std::string& id);
   Status write_owner(const std::string& id);
   Status write_next(const client::TopicPartition& where, const Claim& claim);
 

@@ -405,11 +405,12 @@ class Sink final : public connect::SinkTask {
                                  context_.note(partition.where)));
         return Error(
             ErrorCode::already_exists,
-            fmt::format("{0} already exists, and may have records of an earlier topic, of another cluster, "
-                        "or from before a restore. "
-                        "Choose another topics.dir. If the objects may be replaced, run `millrace connect "
-                        "stop {1}`, `millrace connect offsets {1} --reset` and `millrace connect resume {1}`",
-                        object.upload.object, context_.connector()));
+            fmt::format(
+                "{0} already exists, and may have records of an earlier topic, of another cluster, "
+                "or from before a restore. "
+                "Choose another topics.dir. If the objects may be replaced, run `millrace connect "
+                "stop {1}`, `millrace connect offsets {1} --reset --yes` and `millrace connect resume {1}`",
+                object.upload.object, context_.connector()));
       }
     }
     return {};

@@ -76,9 +76,8 @@ def test_a_label_that_is_appended_without_the_log_needs_no_operator(capture):
     capture.run(LABELS)
     capture.start()
     capture.stop()
-    capture.run(
-        f"{add_order(1)}; {unlogged("ALTER TABLE e MODIFY s enum('new','paid','sent')")}; INSERT INTO e VALUES (2, 0, 0, 'sent')"
-    )
+    new_label = unlogged("ALTER TABLE e MODIFY s enum('new','paid','sent')")
+    capture.run(f"{add_order(1)}; {new_label}; INSERT INTO e VALUES (2, 0, 0, 'sent')")
     capture.resume()
     assert [row["s"] for row in afters(capture, "e")] == ["new", "sent"]
 

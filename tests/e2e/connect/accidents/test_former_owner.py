@@ -40,7 +40,7 @@ def test_a_replaced_sink_leaves_no_old_rows(takeover, db, offsets_table):
         assert eventually(lambda: "delivering them again" in takeover.first.log() + takeover.second.log(), 40)
         assert_becomes(lambda: db.rows("SELECT * FROM t"), [("1", "3")], "the rows", 30)
     else:
-        eventually(lambda: "another task has claimed" in takeover.first.log(), 10)  # or it has noticed its replacement
+        assert eventually(lambda: "millrace_sink_offsets" in takeover.first.log(), 30), "the old write was rejected"
         assert db.rows("SELECT * FROM t") == [("1", "3")]
 
 

@@ -249,6 +249,21 @@ def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, fold
 
 @pytest.mark.databases
 @pytest.mark.parametrize("server", ["postgres"], indirect=True)
+def test_a_sink_notices_a_restore_that_keeps_its_connection(platform, admin, db):
+    db.run("CREATE TABLE t (n int)")
+    send_numbers(platform, [0])
+    platform.worker.create("out", jdbc_sink(db))
+    platform.worker.await_committed("out", 1)
+    db.run("CREATE TABLE saved AS TABLE millrace_sink_offsets")
+    send_numbers(platform, [1, 2])
+    platform.worker.await_committed("out", 3)
+    db.run("DELETE FROM t WHERE n > 0; DELETE FROM millrace_sink_offsets; INSERT INTO millrace_sink_offsets TABLE saved")
+    send_numbers(platform, [3])
+    platform.worker.await_task("out", "FAILED", "set the offset to 1")
+
+
+@pytest.mark.databases
+@pytest.mark.parametrize("server", ["postgres"], indirect=True)
 def test_another_table_of_offsets_is_no_restore(platform, admin, db):
     db.run("CREATE TABLE t (n int)")
     for n, table in enumerate(["first", "second"]):
