@@ -1,6 +1,7 @@
 """Beside the workers of Apache Kafka 4.3.1: the same answers, and each takes over from the other."""
 
 import json
+import time
 
 import pytest
 
@@ -151,15 +152,20 @@ def conversation(connect, folder, side):
     connect.await_committed("out", 2)
     assert eventually(lambda: connect.offsets("in") and connect.get("/connectors/out/topics")[1]["out"]["topics"], 60)
     for name in ("in", "out"):
-        for rest in ("", "/config", "/status", "/tasks/0/status", "/tasks/7/status", "/topics", "/offsets"):
+        for rest in ("", "/config", "/status", "/tasks/0/status", "/tasks/7/status", "/topics"):
             yield ask("GET", f"/connectors/{name}{rest}")
+        yield ask("GET", f"/connectors/{name}/offsets", part=lambda found: {"offsets": connect.without_own(found["offsets"])})
         yield ask("GET", f"/connectors/{name}/tasks", part=lambda tasks: [task["id"] for task in tasks])
         yield ask("DELETE", f"/connectors/{name}/offsets")
     yield ask("GET", "/connectors?expand=status&expand=info")
     yield ask("PATCH", "/connectors/in/config", {"batch.size": "5"})
     for path in ("restart", "restart?onlyFailed=true", "restart?includeTasks=true", "tasks/0/restart", "tasks/7/restart"):
         settled("out", "RUNNING", 2)
-        yield ask("POST", f"/connectors/out/{path}")
+        for _ in range(50):  # Java answers 409 while it rebalances after a change
+            if (answer := ask("POST", f"/connectors/out/{path}"))[1] != 409:
+                break
+            time.sleep(0.2)
+        yield answer
     for verb, state, tasks in [("pause", "PAUSED", 2), ("resume", "RUNNING", 2), ("stop", "STOPPED", 0)]:
         yield ask("PUT", f"/connectors/out/{verb}")
         settled("out", state, tasks)

@@ -47,10 +47,13 @@ class Connect(Http):
     def tasks(self, name):
         return self.expect((200,), "GET", self.path(name, "/status"))["tasks"]
 
-    def kafka_offsets(self, name):
+    @staticmethod
+    def without_own(offsets):
         """Without the members by which Millrace recognizes a replaced file or table."""
-        own = ("head", "table_id")
-        return [{**e, "offset": {k: v for k, v in e["offset"].items() if k not in own}} for e in self.offsets(name)]
+        return [{**e, "offset": {k: v for k, v in e["offset"].items() if k not in ("head", "table_id")}} for e in offsets]
+
+    def kafka_offsets(self, name):
+        return self.without_own(self.offsets(name))
 
     def offsets(self, name):
         return self.expect((200,), "GET", self.path(name, "/offsets"))["offsets"]

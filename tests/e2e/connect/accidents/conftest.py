@@ -88,6 +88,11 @@ class Takeover:
         own += ["offset.storage.partitions=1", "status.storage.partitions=1", "offset.flush.interval.ms=100"]
         self.first, self.second = (Worker(folder, f"127.0.0.1:{self.to_broker.port}", own, name) for name in ("first", "second"))
         stack.callback(lambda: [worker.kill() for worker in (self.first, self.second) if worker.process])
+
+    def start(self, standalone=False):
+        """A standalone worker has no group that would stop its task when it wakes up."""
+        for worker in (self.first, self.second) if standalone else ():
+            worker.settings.append(f"connect.offset.storage.file.filename={worker.directory}.offsets")
         self.first.start()
 
     def replace_first(self, relay):

@@ -26,22 +26,27 @@ def test_a_replaced_sink_leaves_no_old_rows(takeover, db, offsets_table):
     takeover.to_target.target_port = db.port
     login = db.login() | {"connection.url": db.url().replace(str(db.port), str(takeover.to_target.port))}
     config = {"connector.class": "JdbcSinkConnector", "topics": "t", **PLAIN_JSON, **login, **UPSERTS}
+    is_fenced = offsets_table != "none"
+    takeover.start(standalone=is_fenced)
     send(takeover, k1=1, k2=1)
-    takeover.first.http.create("out", config | ({"offsets.table": "none"} if offsets_table == "none" else {}))
+    takeover.first.http.create("out", config | ({} if is_fenced else {"offsets.table": "none"}))
     takeover.first.http.await_committed("out", 2)
 
     takeover.to_target.hold()
     send(takeover, k1=2, k2=2)
     takeover.replace_first(takeover.to_target)
+    if is_fenced:
+        takeover.second.http.create("out", config)
     send(takeover, k1=3, k2=None)
     takeover.second.http.await_committed("out", 6)
     takeover.wake_first()
-    if offsets_table == "none":
+    if not is_fenced:
         assert eventually(lambda: "delivering them again" in takeover.first.log() + takeover.second.log(), 40)
         assert_becomes(lambda: db.rows("SELECT * FROM t"), [("1", "3")], "the rows", 30)
     else:
-        assert eventually(lambda: "millrace_sink_offsets" in takeover.first.log(), 30), "the old write was rejected"
+        was_rejected = eventually(lambda: "millrace_sink_offsets" in takeover.first.log(), 30)
         assert db.rows("SELECT * FROM t") == [("1", "3")]
+        assert was_rejected
 
 
 @on_both
@@ -57,6 +62,7 @@ def test_a_replaced_capture_task_brings_no_old_rows_back(takeover, db):
         "transforms.r.regex": r"p\.\w+\.t",
         "transforms.r.replacement": "t",
     }
+    takeover.start()
     takeover.first.http.create("in", {**db.capture(), "topic.prefix": "p", **PLAIN_JSON, **route})
     takeover.first.http.await_task("in", says="streaming changes")
     assert_becomes(latest, [{"id": 1, "v": "first"}, {"id": 2, "v": "first"}], "the snapshot", 30)
