@@ -71,12 +71,15 @@ Status DataDirectories::give_up(size_t directory, const Error& why) {
     return Error(why.code, path + " holds the metadata log and cannot be used (" + why.message +
                                "): nothing can be served without it; mend or restore the directory");
   }
-  (void)states_[directory]->fail(why);
+  // Its journal may have the only copy of acknowledged records, so it cannot serve before they are put back.
+  const std::string reason =
+      why.code == ErrorCode::no_space ? why.message + std::string(kTooFullToRecover) : why.message;
+  (void)states_[directory]->fail(Error(why.code, reason));
   directories_[directory] = nullptr;
   recorders_[directory] = nullptr;
   shared_syncs_[directory] = nullptr;
   tail_buffers_[directory] = nullptr;
-  trace_.error("{} is offline: {}; the partitions in it are, too", path, why.message);
+  trace_.error("{} is offline: {}; the partitions in it are, too", path, reason);
   return {};
 }
 

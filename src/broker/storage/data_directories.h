@@ -22,6 +22,10 @@
 
 namespace millrace::broker {
 
+/// Ends the reason why a data directory is offline if it had no space for its recovery.
+inline constexpr std::string_view kTooFullToRecover =
+    " for the recovery (make space, then restart the broker)";
+
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 
 struct DirectoryInfo {

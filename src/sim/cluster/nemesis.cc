@@ -418,6 +418,7 @@ void Nemesis::disk_full(SimNode& node) {
   note("disk full", fmt::format("{}: {} bytes are left", d.root, d.capacity - d.used));
   in_a_while([this, &node, &d, before = node.disk().counters.short_writes, life = node.life()] {
     d.capacity = UINT64_MAX;
+    if (node.life() != life) restart_if_too_full_to_recover(node, d.root);
     if (node.life() != life || !node.runs()) return;
     if (node.disk().counters.short_writes != before) world_.meet(rare("disk-full"));
     const auto state = node.broker().host().data_directories().state_of(d.root);
@@ -428,6 +429,16 @@ void Nemesis::disk_full(SimNode& node) {
         world_.meet(rare("disk-full-resumed"));
     });
   });
+}
+
+// The operator has made space, and does what the message of the broker says.
+void Nemesis::restart_if_too_full_to_recover(SimNode& node, const std::string& root) {
+  if (!node.runs()) return;
+  const auto state = node.broker().host().data_directories().state_of(root);
+  if (!state || !state->failure().ends_with(broker::kTooFullToRecover)) return;
+  world_.say(fmt::format("node {} is restarted, because {} has space again", node.id().v, root));
+  reboot(node);
+  in_a_while([this, &node] { bring_up(node); });
 }
 
 // Nothing can be read or written there any more. Later the disk works again (a bad cable), or all disks of

@@ -63,6 +63,7 @@ class Nemesis {
   void clog();
   void disk_error(SimNode& node);
   void disk_full(SimNode& node);
+  void restart_if_too_full_to_recover(SimNode& node, const std::string& root);
   void slow_disk(SimNode& node);
   void jump_clock(SimNode& node);
   void drift(SimNode& node);

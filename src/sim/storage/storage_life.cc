@@ -417,6 +417,12 @@ void StorageSim::open_slot(Slot& slot) {
   }
   slot.ref = std::move(*opened);
   slot.moved_from = {};
+  if (const auto log = slot.ref->as_follower().local_log(); !slot.follows && log && log->incomplete()) {
+    // Damage has cut the log below its compaction horizon. It leads only after an unclean election.
+    if (!slot.model.damaged) report_.fail("{}: is incomplete without any damage", slot.name());
+    const Status led = slot.ref->lead({LeaderEpoch(++slot.leader_epoch), {BrokerId(1)}, 1});
+    if (!led.ok()) (void)faults_.judge_error(slot, led.error(), "leading");
+  }
   if (slot.cut_unseen && faults_.device_of(slot.path).no_space[static_cast<size_t>(DiskCall::write)] > 0)
     slot.torn_indexes = true;
   if (plan->create && slot.model.promised > slot.model.log_start && slot.model.promised > 0 &&
