@@ -24,13 +24,18 @@ std::string lost_name(const LostRange& range) {
   return fmt::format("{:020}-{:020}-{:020}{}", range.from.v, range.to.v, range.position, kLostSuffix);
 }
 
+std::string withdrawn_name(const LostRange& range) {
+  std::string name = lost_name(range);
+  return name.insert(name.size() - kLostSuffix.size(), ".cut");
+}
+
 Status withdraw_lost_ranges(io::Disk& disk, const std::string& directory, Offset log_end,
                             std::vector<LostRange>& lost) {
   const auto is_beyond = [&](const LostRange& range) { return range.to > log_end; };
   for (const LostRange& range : lost) {
     const std::string path = io::join_path(directory, lost_name(range));
     if (!is_beyond(range) || !disk.exists(path)) continue;
-    TRY(disk.rename(path, fmt::format("{}.cut{}", path.substr(0, path.rfind('.')), kLostSuffix)));
+    TRY(disk.rename(path, io::join_path(directory, withdrawn_name(range))));
   }
   return std::erase_if(lost, is_beyond) > 0 ? disk.sync_directory(directory) : Status();
 }

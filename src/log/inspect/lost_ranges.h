@@ -30,6 +30,8 @@ struct LostRange {
 };
 
 std::string lost_name(const LostRange& range);
+/// The name of the same file when it excuses no gap.
+std::string withdrawn_name(const LostRange& range);
 /// True if a repair removed all offsets in [from, to).
 inline bool given_up(const std::vector<LostRange>& lost, Offset from, Offset to) {
   return std::any_of(lost.begin(), lost.end(),

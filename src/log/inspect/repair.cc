@@ -69,9 +69,10 @@ Status remove_indexes(io::Disk& disk, const std::string& directory, Offset base)
 
 /// Copies the damaged bytes to a .lost file.
 Status keep_aside(io::Disk& disk, const RepairPlan& plan, const Loss& loss) {
-  std::string path = io::join_path(plan.directory, lost_name({loss.from, loss.to, loss.position}));
+  const LostRange range{loss.from, loss.to, loss.position};
   // A drop leaves no gap. If it is interrupted, the next repair must still see the missing segments.
-  if (plan.mode == RepairMode::drop_from_damage) path.insert(path.rfind('.'), ".cut");
+  const std::string path = io::join_path(
+      plan.directory, plan.mode == RepairMode::drop_from_damage ? withdrawn_name(range) : lost_name(range));
   TRY_ASSIGN(const std::shared_ptr<io::File> source, disk.open(loss.path, io::OpenMode::read));
   TRY_ASSIGN(const std::shared_ptr<io::File> target, disk.open(path, io::OpenMode::create));
   TRY(target->truncate(0));
