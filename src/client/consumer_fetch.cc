@@ -8,7 +8,6 @@
 namespace millrace::client {
 namespace {
 
-constexpr int16_t kLastFetchByName = 12;
 constexpr int64_t kFetchSlackMs = 30'000;  // on top of the wait that the request asks for
 constexpr int64_t kLookUpTimeoutMs = 30'000;
 constexpr int32_t kPartitionBytesLimit = 256 << 20;  // no batch is larger

@@ -16,6 +16,8 @@ namespace millrace::client {
 // Special timestamps in ListOffsets.
 inline constexpr int64_t kLatest = -1;
 inline constexpr int64_t kEarliest = -2;
+/// Later versions of Fetch identify topics only by their ids.
+inline constexpr int16_t kLastFetchByName = 12;
 
 struct OffsetAt {
   ErrorCode error = ErrorCode::none;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "wire/messages/delete_records.h"
+#include "wire/messages/fetch.h"
 
 namespace millrace::client {
 namespace {
@@ -44,6 +45,34 @@ Result<std::map<TopicPartition, int64_t>> log_offsets(Session& session, const Pa
 Result<int64_t> log_offset(Session& session, const TopicPartition& where, int64_t which) {
   TRY_ASSIGN(const auto found, log_offsets(session, {where}, which));
   return found.begin()->second;
+}
+
+Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t offset) {
+  wire::FetchRequest request;
+  request.topics.emplace_back().topic = where.topic;
+  auto& asked = request.topics[0].partitions.emplace_back();
+  asked.partition = where.partition;
+  asked.fetch_offset = offset;
+  request.max_bytes = asked.partition_max_bytes = 1;  // the first batch comes whole in any case (KIP-74)
+  CallOptions options;
+  options.timeout_ms = session.timeout_ms();
+  options.version_max = kLastFetchByName;
+  const auto error_of = [](const wire::FetchResponse& r) {
+    if (r.error_code != 0) return error_from_wire(r.error_code);
+    return r.responses.empty() || r.responses[0].partitions.empty()
+               ? ErrorCode::corrupt
+               : error_from_wire(r.responses[0].partitions[0].error_code);
+  };
+  return session.wait<Bytes>([&](Done<Bytes> done) {
+    session.client().call<wire::FetchRequest>(
+        Target::leader(where.topic, where.partition), std::move(request), options, error_of,
+        [error_of, where, done = std::move(done)](Result<wire::FetchResponse> response) {
+          if (!response.ok()) return done(std::move(response).error());
+          if (const ErrorCode code = error_of(*response); code != ErrorCode::none)
+            return done(Error(code, "cannot read " + to_string(where)));
+          done(to_bytes(response->responses[0].partitions[0].records.view));
+        });
+  });
 }
 
 Result<int64_t> delete_records(Session& session, const TopicPartition& where, int64_t offset) {

@@ -14,6 +14,11 @@ Result<std::map<TopicPartition, int64_t>> log_offsets(Session& session, const Pa
 /// The same for one partition; its end is the high watermark.
 Result<int64_t> log_offset(Session& session, const TopicPartition& where, int64_t which);
 
+/// A copy of the batch that has `offset`, or of the next one if compaction has removed that. It may be a control
+/// batch, or belong to an aborted transaction. Empty at the high watermark. Errors: offset_out_of_range, and the
+/// leader's other codes.
+Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t offset);
+
 /// Deletes the records before `offset`, or all with kLatest (KIP-107). Returns the new log start offset. Errors:
 /// offset_out_of_range, and the leader's other codes.
 Result<int64_t> delete_records(Session& session, const TopicPartition& where, int64_t offset);

@@ -118,7 +118,7 @@ class Worker {
   Verifications verifications_{parts_};
   std::unique_ptr<WorkerGroup> group_;  // from the first connector on; on the worker's thread
   TraceLimit report_failures_;
-  // A status topic that is away must not keep the worker from stopping a task that has moved. One write at a time.
+  // A status topic that is unreachable must not keep the worker from stopping a task that has moved. One write at a time.
   std::future<void> status_write_;
   std::thread thread_;
 };

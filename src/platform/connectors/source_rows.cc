@@ -94,7 +94,10 @@ Status SourceRows::append_key(connect::Datum key) {
 }
 
 void SourceRows::add_cell(std::string_view name, serde::Value value, bool is_event) {
-  if ((!is_event && name.starts_with("__")) || is_placeholder(value, placeholders_)) return;
+  if (!is_event && name.starts_with("__")) return;
+  if (value.content().is_null()) return row_.add(name, std::nullopt);
+  if (is_placeholder(value, placeholders_))
+    return row_.cells.push_back({name, connect::ComparableRow::Cell::kUnchanged});
   bytes_.clear();
   append_canonical(value, bytes_);
   row_.add(name, bytes_);

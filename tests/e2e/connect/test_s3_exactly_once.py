@@ -1,7 +1,6 @@
 """The cases of the argument in src/platform/connectors/s3/sink.cc. Garage ignores conditional writes."""
 
 import random
-import shutil
 import signal
 import time
 
@@ -164,25 +163,16 @@ def test_a_new_connector_replaces_no_object_unless_its_offsets_were_set(sink, bu
     assert_becomes(lambda: numbers(bucket.objects()), [3, 4, 5], "the stored records", 30)
 
 
-def test_restored_brokers_replace_no_object(sink, bucket, folder):
-    def restart(between):
-        sink.connect.remove("sink")
-        assert sink.worker.stop() == 0 and sink.broker.stop() == 0
-        between()
-        sink.broker.start()
-        sink.kill_and_start()
-
-    def restore():
-        shutil.rmtree(sink.broker.directory)
-        (folder / "backup").rename(sink.broker.directory)
-
+def test_restored_brokers_replace_no_object(sink, bucket):
     sink.produce(values(0, 3))
     sink.create(bucket.settings, {"format.class": "json", "flush.size": 3})
     sink.await_committed(3)
-    restart(lambda: shutil.copytree(sink.broker.directory, folder / "backup"))
+    sink.back_up_broker()
+    sink.kill_and_start()
     sink.produce(values(3, 6))
     sink.await_committed(6)
-    restart(restore)
+    sink.restore_broker()
+    sink.kill_and_start()
     produce(sink.bootstrap, "t", [b'{"n": 100}'] * 3)
     assert "already exists" in sink.await_failure()
     assert numbers(bucket.objects()) == list(range(6))

@@ -50,7 +50,8 @@ class Connect(Http):
     @staticmethod
     def without_own(offsets):
         """Without the members by which Millrace recognizes a replaced file or table."""
-        return [{**e, "offset": {k: v for k, v in e["offset"].items() if k not in ("head", "table_id")}} for e in offsets]
+        own = ("head", "table_id", "last_rows", "server_start")
+        return [{**e, "offset": {k: v for k, v in e["offset"].items() if k not in own}} for e in offsets]
 
     def kafka_offsets(self, name):
         return self.without_own(self.offsets(name))
@@ -101,6 +102,17 @@ def produce(bootstrap, topic, records):
         arguments = record if isinstance(record, dict) else {"value": record}
         producer.produce(topic, on_delivery=lambda error, _: error and failures.append(error), **arguments)
     assert producer.flush(60) == 0 and not failures, failures
+
+
+def produce_in_transactions(bootstrap, topic, transactions):
+    """Commits each list of values to partition 0. A marker takes the offset after each list."""
+    producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, "transactional.id": "test"})
+    producer.init_transactions(30)
+    for values in transactions:
+        producer.begin_transaction()
+        for value in values:
+            producer.produce(topic, value, partition=0)
+        producer.commit_transaction(30)
 
 
 def consume(bootstrap, topic):

@@ -3,6 +3,7 @@
 import io
 import json
 import pathlib
+import shutil
 
 import confluent_kafka
 import fastavro
@@ -64,6 +65,23 @@ class Sink:
         self.worker.start(environment=environment)
         if self.config:
             self.connect.create("sink", self.config)
+
+    def back_up_broker(self):
+        self._while_stopped(lambda: shutil.copytree(self.broker.directory, self.files / "backup"))
+
+    def restore_broker(self):
+        def restore():
+            shutil.rmtree(self.broker.directory)
+            (self.files / "backup").rename(self.broker.directory)
+
+        self._while_stopped(restore)
+
+    def _while_stopped(self, action):
+        self.connect.remove("sink")
+        assert self.worker.stop() == 0 and self.broker.stop() == 0
+        action()
+        self.broker.start()
+        self.worker.start()
 
     def await_activity(self, *words):
         for part in words:

@@ -102,8 +102,11 @@ class SinkContext : public virtual Context {
   virtual void set_note(const client::TopicPartition& where, std::string note) = 0;
   /// The partition's latest note, also that of an earlier task; empty if there is none.
   virtual std::string note(const client::TopicPartition& where) const = 0;
-  /// The offset after the partition's last record. Errors: the brokers'.
-  virtual Result<int64_t> end_offset(const client::TopicPartition& where) = 0;
+  /// Ask this before skipping records that the target claims to have, with the offset and the record_checksum() of
+  /// its last one. True if the partition ends before that offset or has something else there, as after a restore of
+  /// the brokers. False also if retention or compaction has removed the record. Errors: the brokers'.
+  virtual Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
+                                        std::optional<uint32_t> checksum) = 0;
   /// Waits until the dead letter topic has all rejected records. For a task that stores offsets in its target.
   virtual Status await_dead_letters() = 0;
 };

@@ -2,6 +2,7 @@
 // owns the memory, and the task's Schemas own the schemas.
 #pragma once
 
+#include "base/crc32c.h"
 #include "base/uuid.h"
 #include "client/fetched_batch.h"
 #include "platform/serde/schema.h"
@@ -53,6 +54,12 @@ struct Origin {
   const client::FetchedRecord* fetched = nullptr;  ///< with the offset and the original bytes
   const TopicHistory* history = &kUnknownHistory;
 };
+
+/// Of the timestamp, key and value. Sinks store it in their targets, so it must never change.
+inline uint32_t record_checksum(const client::FetchedRecord& record) {
+  const uint32_t of_key = crc32c(record.key.value_or(ByteView()), static_cast<uint32_t>(record.timestamp_ms));
+  return crc32c(record.value.value_or(ByteView()), of_key);
+}
 
 struct Record {
   std::string_view topic;

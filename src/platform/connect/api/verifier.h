@@ -13,6 +13,10 @@ namespace millrace::connect {
 struct ComparableRow {
   enum class Kind : uint8_t { row, deletion, truncation, without_key };
   struct Cell {
+    static constexpr uint32_t kNull = 0;
+    /// The record has a placeholder: the column keeps its earlier value, whose record may have been compacted away.
+    static constexpr uint32_t kUnchanged = UINT32_MAX;
+
     std::string_view column;
     uint32_t checksum;
   };
@@ -25,13 +29,13 @@ struct ComparableRow {
   }
   /// `value` is in a canonical form; nothing stands for NULL.
   void add(std::string_view column, std::optional<std::string_view> value) {
-    cells.push_back({column, value ? crc32c(as_bytes(*value), 1) : 0});
+    cells.push_back({column, value ? crc32c(as_bytes(*value), 1) : Cell::kNull});
   }
 
   Kind kind = Kind::row;
   std::string_view table;
   std::string key;  ///< canonical, and shown to the user
-  /// Only a column that both sides have is compared. If a record leaves one out, it keeps its earlier value.
+  /// If a record leaves a column out, the column keeps its earlier value.
   std::vector<Cell> cells;
 };
 
@@ -57,6 +61,9 @@ class SourceVerifier : public Verifier {
   virtual std::set<std::string> topics() const = 0;
   /// After the scan: why the tasks, whose offsets are in `stored`, may not have sent all that it saw. Empty if they have.
   virtual Result<std::string> awaited(const SourceContext& stored) = 0;
+
+  /// Topics, before any transform, that rightly have keys which the scan does not give.
+  std::set<std::string> topics_with_other_keys;
 };
 
 /// describe() gets records as the sink's task does.

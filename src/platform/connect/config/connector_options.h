@@ -43,11 +43,11 @@ inline constexpr service::Option kConnectorOptions[] = {
      .type = service::OptionType::number,
      .default_value = "5000",
      .max = INT64_MAX,
-     .doc = "The longest pause between attempts while a system is away; at most 30 s apply."},
+     .doc = "The longest pause between attempts while a system is unreachable; at most 30 s apply."},
     {.name = "producer.override.*", .doc = "Replace the worker's `producer.*`."},
     {.name = "consumer.override.*", .doc = "Replace the worker's `consumer.*`."},
 };
-/// A task waits without a limit for a system that is away, and has one login. There is no licence. JSON has no comments,
+/// A task waits without a limit for a system that is unreachable, and has one login. There is no licence. JSON has no comments,
 /// so files use keys for them. The other keys belong to a worker or a converter, and Kafka Connect ignores them here, too.
 inline constexpr std::string_view kIgnoredConnectorKeys =
     "errors.retry.timeout,tasks.max.enforce,config.action.reload,connector.plugin.version,admin.override.*,"

@@ -23,8 +23,10 @@ struct Call {
   std::string name() const { return request.param("connector"); }
   /// With every change that any worker has acknowledged. Errors: not_found, and those of ConfigStore::current().
   Result<StoredConnector> connector() const;
-  /// As connector(), but asks no broker if this worker has the connector: a status is needed most when they are away.
+  /// As connector(), but asks no broker if this worker has the connector: a status is needed most when they are unreachable.
   Result<StoredConnector> known_connector() const;
+  /// Error: invalid_argument, if the settings have a problem.
+  Result<ConnectorConfig> valid_config(const StoredConnector& stored) const;
   /// Error: invalid_argument.
   Result<serde::Json> body() const;
 };

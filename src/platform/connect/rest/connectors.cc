@@ -105,7 +105,7 @@ Status check_task_limit(const Call& call, const Connectors& connectors, const Co
 Answer store_connector(const Call& call, const ConnectorDefinition& definition, std::optional<int64_t> base) {
   TRY(check_nothing_hidden(call, definition.properties));
   ConnectorConfig config = ConnectorConfig::read(call.config(), definition.properties, false);
-  (void)try_plugins(call.worker.parts(), config, true);  // a system that is away is waited for
+  (void)try_plugins(call.worker.parts(), config, true);  // a system that is unreachable is waited for
   check_beside_others(call, config);
   if (const Status valid = config.status(); !valid.ok())
     return Error(
@@ -208,8 +208,7 @@ Answer delete_connector(const Call& call) {
   TRY(call.connector());
   TRY(call.configs().remove(call.name()));
   // A repair must not outlive its connector, and a later one of this name must not show its result.
-  if (!call.worker.verifications().report(call.name()).is_null())
-    TRY(call.worker.verifications().remove(call.name()));
+  TRY(call.worker.verifications().remove(call.name()));
   return http::Response{204};
 }
 

@@ -24,9 +24,7 @@ Error bad_offsets(std::string message) {
 
 Result<OffsetAccess> open_offsets(const Call& call) {
   TRY_ASSIGN(const StoredConnector stored, call.connector());
-  ConnectorConfig config = call.worker.read_config(call.name(), stored);
-  if (const Status valid = config.status(); !valid.ok())
-    return bad_offsets("Correct the settings of the connector first:\n" + valid.error().message);
+  TRY_ASSIGN(ConnectorConfig config, call.valid_config(stored));
   TRY_ASSIGN(auto session, WorkerParts::connect_as(config, "connector-adminclient-" + config.name));
   return OffsetAccess{stored, std::move(config), std::move(session)};
 }

@@ -109,6 +109,14 @@ Result<StoredConnector> Call::connector() const {
   return found->second;
 }
 
+Result<ConnectorConfig> Call::valid_config(const StoredConnector& stored) const {
+  ConnectorConfig config = worker.read_config(name(), stored);
+  if (const Status valid = config.status(); !valid.ok())
+    return Error(ErrorCode::invalid_argument,
+                 "Correct the settings of the connector first:\n" + valid.error().message);
+  return config;
+}
+
 Result<StoredConnector> Call::known_connector() const {
   const auto known = configs().snapshot();
   return known && known->contains(name()) ? known->at(name()) : connector();

@@ -25,15 +25,12 @@ Answer start_verification(const Call& call) {
     return Error(ErrorCode::invalid_argument,
                  R"(The body must be like {"repair": false, "rows_per_second": 0, "wait_ms": 60000}.)");
   TRY_ASSIGN(const StoredConnector stored, call.connector());
-  ConnectorConfig config = call.worker.read_config(call.name(), stored);
-  if (const Status valid = config.status(); !valid.ok())
-    return Error(ErrorCode::invalid_argument,
-                 "Correct the settings of the connector first:\n" + valid.error().message);
+  TRY_ASSIGN(ConnectorConfig config, call.valid_config(stored));
   const auto plans = call.worker.plans();
   for (const auto& [name, topics] : call.worker.statuses().topics()) {
     const ConnectorPlugin* plugin = plans.contains(name) ? plans.at(name).plugin : nullptr;
-    if (name != config.name && plugin != nullptr && plugin->make_source)
-      options.shared_topics.insert(topics.begin(), topics.end());
+    if (plugin != nullptr && plugin->make_source)
+      (name == config.name ? options.own_topics : options.shared_topics).insert(topics.begin(), topics.end());
   }
   TRY_ASSIGN(const serde::Json report, call.worker.verifications().start(std::move(config), options));
   return json_response(report, 202);

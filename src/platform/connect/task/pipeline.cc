@@ -45,6 +45,19 @@ Result<bool> Pipeline::transform(Record& record, serde::Arena& arena) {
   return true;
 }
 
+Pipeline::Route Pipeline::route(std::string_view topic) {
+  serde::Arena arena;
+  Route route{std::string(topic)};
+  for (const Step& step : steps_) {
+    Record record{.topic = route.topic};
+    if (step.predicate && step.predicate->test(record) == step.config->negate) continue;
+    const Result<bool> kept = step.transform->apply(record, arena);
+    if (kept.ok() && *kept) route.topic = std::string(record.topic);
+    if (kept.ok() && !*kept) route.keeps_tombstones = false;
+  }
+  return route;
+}
+
 Error Pipeline::failed(Converter::Role role, Error why) {
   const auto at = [this](std::string_view name, const Configured<ConverterPlugin>& part) {
     stage_ = {name, part.plugin == nullptr ? nullptr : &part.plugin->info};

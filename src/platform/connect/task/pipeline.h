@@ -29,6 +29,13 @@ class Pipeline {
   /// Of the last error of these three.
   Stage stage() const { return stage_; }
 
+  struct Route {
+    std::string topic;
+    bool keeps_tombstones = true;
+  };
+  /// What the transforms do with a tombstone for `topic`. Those that route by content leave the topic as it is.
+  Route route(std::string_view topic);
+
   /// Succeeds if errors.tolerance lets the task go on without a record, and then counts and logs it. Otherwise
   /// returns the error that ends the run. `which` names the record; `key` and `value` are logged on request.
   Status tolerate(Stage stage, const Error& why, std::string_view which, record::OptionalBytes key = {},

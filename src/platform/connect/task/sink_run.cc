@@ -11,6 +11,7 @@
 #include "platform/connect/store/sink_checkpoints.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
+#include "record/batch_iterator.h"
 
 namespace millrace::connect {
 namespace {
@@ -46,9 +47,7 @@ class SinkRun final : public Run {
       return skip({"TASK_PUT", &config_.connector.plugin->info}, why, record.origin);
     };
     context_.on_commit_note = std::bind_front(&SinkRun::commit_note, this);
-    context_.on_end_offset = [this](const client::TopicPartition& where) {
-      return client::log_offset(session_, where, client::kLatest);
-    };
+    context_.on_is_other_history = std::bind_front(&SinkRun::is_other_history, this);
     context_.on_await_dead_letters = std::bind_front(&SinkRun::await_dead_letters, this);
     context_.on_retry = std::bind_front(&SinkRun::show_backlog, this);
     context_.on_report = std::bind_front(&SinkRun::report, this);
@@ -274,9 +273,13 @@ class SinkRun final : public Run {
     task_.reset();
   }
 
-  Status handle(std::vector<client::FetchedBatch>& batches) {
-    // The consumer does not say from which topic of that name a batch is.
+  void note_resets() {
     for (const auto& [where, offset] : consumer_->take_resets()) resets_.try_emplace(where, offset);
+  }
+
+  Status handle(std::vector<client::FetchedBatch>& batches) {
+    note_resets();
+    // The consumer does not say from which topic of that name a batch is.
     if (!batches.empty() || !resets_.empty()) {
       TRY_ASSIGN(const bool has_gone_back, restart_recreated_topics());
       if (has_gone_back) return {};
@@ -307,8 +310,7 @@ class SinkRun final : public Run {
     if (log_start < next) {
       const std::string reason = fmt::format(
           "the sink has read {} up to offset {}, but the partition ended before that. It has lost records, "
-          "for "
-          "example in a restore, and new records get offsets that the sink has already stored",
+          "for example in a restore, and new records get offsets that the sink has already stored",
           to_string(where), next);
       // The offset will be in range again when the partition has grown.
       TRY(commit());
@@ -385,7 +387,7 @@ class SinkRun final : public Run {
     // Without records the positions may have passed transaction markers.
     if (batches.empty()) {
       next = consumer_->positions();
-      for (const auto& [where, offset] : consumer_->take_resets()) resets_.try_emplace(where, offset);
+      note_resets();
     }
     for (const auto& [where, offset] : next) {
       if (histories_.contains(where) && !(batches.empty() && resets_.contains(where))) taken_[where] = offset;
@@ -396,8 +398,8 @@ class SinkRun final : public Run {
   }
 
   Status await_dead_letters() {
-    if (has_dead_letters_) TRY(dead_letters_->flush());
-    has_dead_letters_ = false;
+    if (has_side_records_) TRY(side_writer_->flush());
+    has_side_records_ = false;
     return {};
   }
 
@@ -424,11 +426,11 @@ class SinkRun final : public Run {
   /// Writes a dead letter or a report. The numbers are for a topic that does not exist yet.
   Status write_beside(int32_t partitions, int16_t replicas, const client::RecordView& record) {
     new_topic_ = {std::string(record.topic), partitions, replicas};
-    if (!dead_letters_)
-      dead_letters_ =
+    if (!side_writer_)
+      side_writer_ =
           std::make_unique<LogWriter>(context_, session_, [this](const std::string&) { return new_topic_; });
-    has_dead_letters_ = true;
-    return dead_letters_->add(record);
+    has_side_records_ = true;
+    return side_writer_->add(record);
   }
 
   Status report(const SinkContext::Report& report) {
@@ -476,8 +478,8 @@ class SinkRun final : public Run {
   /// Forgets all that the target has not stored, so that it is read again.
   void go_back() {
     task_.reset();
-    dead_letters_.reset();
-    has_dead_letters_ = false;
+    side_writer_.reset();
+    has_side_records_ = false;
     taken_.clear();
     resets_.clear();
     for (const auto& [where, offset] : stored_) broken_ = broken_ || !consumer_->seek(where, offset).ok();
@@ -528,6 +530,26 @@ class SinkRun final : public Run {
         return unavailable("the consumer group is rebalancing");
       context_.sleep(100);
     }
+  }
+
+  Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
+                                std::optional<uint32_t> checksum) {
+    TRY_ASSIGN(const int64_t end, client::log_offset(session_, where, client::kLatest));
+    if (offset >= end) return true;
+    if (!checksum) return false;
+    // The consumer would hide markers and aborted records, which can be at that offset in another history.
+    const Result<Bytes> bytes = client::batch_at(session_, where, offset);
+    if (!bytes.ok())
+      return bytes.code() == ErrorCode::offset_out_of_range ? Result<bool>(false) : bytes.error();
+    TRY_ASSIGN(const std::optional<record::BatchView> batch, record::BatchIterator(*bytes).next());
+    if (!batch) return false;
+    if (batch->is_control()) return batch->base_offset().v == offset;
+    record::Codecs codecs;
+    TRY_ASSIGN(const client::FetchedBatch found,
+               client::FetchedBatch::read(where, *batch, offset, codecs,
+                                          client::ConsumerOptions().inflated_bytes_max, 1));
+    return !found.records.empty() && found.records[0].offset == offset &&
+           record_checksum(found.records[0]) != *checksum;
   }
 
   void give_up(const client::Partitions& partitions, bool may_commit) {
@@ -590,16 +612,16 @@ class SinkRun final : public Run {
   blocking::Consumer::Offsets taken_;
   blocking::Consumer::Offsets stored_;
   blocking::Consumer::Offsets committed_;
-  blocking::Consumer::Offsets
-      unconfirmed_;                     // from here on, the task may have written after losing the partition
+  // From these offsets on, the task may have written after losing the partition.
+  blocking::Consumer::Offsets unconfirmed_;
   blocking::Consumer::Offsets resets_;  // where the consumer continued after a position out of range
   int64_t checkpointed_ms_ = 0;
   int64_t committed_ms_ = 0;
   int64_t look_ms_ = 0;
 
   client::NewTopic new_topic_;
-  std::unique_ptr<LogWriter> dead_letters_;  // also writes the reports
-  bool has_dead_letters_ = false;            // that are not acknowledged
+  std::unique_ptr<LogWriter> side_writer_;  // for dead letters and reports
+  bool has_side_records_ = false;           // that are not acknowledged
   serde::Arena arena_;
   std::vector<Record> records_;
   std::unique_ptr<SinkTask> task_;

@@ -50,7 +50,7 @@ class TaskSignals {
   std::atomic<uint64_t> records{0};  ///< written to the log, or given to the sink
   std::atomic<uint64_t> skipped{0};  ///< by errors.tolerance
   std::atomic<uint64_t> missed{0};   ///< offsets that were deleted from a topic before the sink had read them
-  std::atomic<bool> waiting{false};  ///< for a system that is away
+  std::atomic<bool> waiting{false};  ///< for a system that is unreachable
   std::atomic<bool> retrying{false};  ///< the same within one step; see Context::wait_to_retry()
   /// Those of SourceBatch; -1 if the task has none.
   std::atomic<int64_t> delay_ms{-1}, unread_bytes{-1}, retained_bytes{-1};
@@ -104,7 +104,10 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::string note(const client::TopicPartition& where) const override {
     return notes.contains(where) ? notes.at(where) : "";
   }
-  Result<int64_t> end_offset(const client::TopicPartition& where) override { return on_end_offset(where); }
+  Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
+                                std::optional<uint32_t> checksum) override {
+    return on_is_other_history(where, offset, checksum);
+  }
   Status await_dead_letters() override { return on_await_dead_letters(); }
 
   // For the run that owns the plug-ins.
@@ -115,7 +118,8 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::function<Status(const Report&)> on_report;
   std::function<Status(const Record&, Error)> on_reject;
   std::function<Status(const client::TopicPartition&, int64_t, std::string)> on_commit_note;
-  std::function<Result<int64_t>(const client::TopicPartition&)> on_end_offset;
+  std::function<Result<bool>(const client::TopicPartition&, int64_t, std::optional<uint32_t>)>
+      on_is_other_history;
   std::function<Status()> on_await_dead_letters;
   std::function<void()> on_retry;  ///< may be empty
   bool commit_requested = false;

@@ -37,13 +37,14 @@ T take_plain(std::string_view& bytes) {
   return value;
 }
 
+using Cell = ComparableRow::Cell;
 using Checksums = std::vector<std::optional<uint32_t>>;  // by column
 
 void apply_cells(std::string_view cells, Checksums& checksums) {
   while (!cells.empty()) {
     const auto cell = take_plain<StoredCell>(cells);
     if (cell.column >= checksums.size()) checksums.resize(cell.column + 1);
-    checksums[cell.column] = cell.checksum;
+    if (cell.checksum != Cell::kUnchanged || !checksums[cell.column]) checksums[cell.column] = cell.checksum;
   }
 }
 
@@ -62,7 +63,10 @@ struct Comparison::KeyState {
     if (is_deletion) in_topic.clear();
     apply_cells(cells, in_topic);
     writers.resize(in_topic.size());
-    while (!cells.empty()) writers[take_plain<StoredCell>(cells).column] = place;
+    while (!cells.empty()) {
+      const auto cell = take_plain<StoredCell>(cells);
+      if (cell.checksum == in_topic[cell.column]) writers[cell.column] = place;
+    }
   }
 
   std::vector<RecordPlace> earlier_records() const {
@@ -228,8 +232,11 @@ std::optional<Difference> Comparison::judge(std::string_view table_and_key, cons
   std::optional<Difference::Kind> kind;
   std::vector<std::string> columns;
   if (is_in_topic != (state.table_rows > 0)) kind = is_in_topic ? only_in_topic : only_in_table;
-  for (size_t i = 0; is_in_topic && i < std::min(state.in_table.size(), state.in_topic.size()); ++i) {
-    if (state.in_table[i] && state.in_topic[i] && state.in_table[i] != state.in_topic[i])
+  for (size_t i = 0; is_in_topic && i < state.in_table.size(); ++i) {
+    std::optional<uint32_t> sent = i < state.in_topic.size() ? state.in_topic[i] : std::nullopt;
+    if (!sent && requires_all_columns_) sent = Cell::kNull;
+    const std::optional<uint32_t> stored = state.in_table[i];
+    if (sent && stored && sent != stored && sent != Cell::kUnchanged && stored != Cell::kUnchanged)
       columns.push_back(table.columns[i]);
   }
   if (!columns.empty()) kind = values;

@@ -54,8 +54,11 @@ class Comparison {
   /// Retention has deleted records for this table, so a row without any record proves nothing.
   void set_expired(std::string_view table);
 
-  /// Other connectors write records for this table, too, so a record without a row proves nothing.
+  /// This table's records also come from elsewhere, or outlive their rows, so a record without a row proves nothing.
   void set_shared(std::string_view table);
+  /// The tables are the original, so a value of theirs that the records lack is a difference. Otherwise only the
+  /// columns that both sides have are compared.
+  void require_all_columns() { requires_all_columns_ = true; }
 
   /// `visit` gets each difference, and `go_on` is called between ranges. An error of either ends the comparison.
   Result<ComparisonCounts> finish(const std::function<Status(Difference)>& visit,
@@ -90,6 +93,7 @@ class Comparison {
   std::vector<Range> ranges_{kRanges};
   std::optional<io::Descriptor> file_;
   uint64_t file_bytes_ = 0;
+  bool requires_all_columns_ = false;
   ComparisonCounts counts_;
 };
 

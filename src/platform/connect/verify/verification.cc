@@ -1,5 +1,6 @@
 #include "platform/connect/verify/verification.h"
 
+#include "base/text.h"
 #include "client/admin/group_description.h"
 #include "client/admin/records.h"
 #include "platform/blocking/consumer.h"
@@ -12,10 +13,12 @@ namespace millrace::connect {
 namespace {
 
 using TopicOffsets = blocking::Consumer::Offsets;
+using TableAndKey = std::pair<std::string, std::string>;
 
 constexpr int kRepairRoundsMax = 3;
 /// Bounds the memory of a round of repair. More differences need more rounds, which count only if nothing improves.
 constexpr size_t kRepairBytesMax = 16 << 20;
+constexpr size_t kBatchBytesMax = 4 << 20;  // of the records that a repair writes at once
 
 /// What the comparisons of sources and of sinks share.
 class VerifyRun {
@@ -38,7 +41,7 @@ class VerifyRun {
     context_.on_commit_note = [](const client::TopicPartition&, int64_t, const std::string&) {
       return Status();
     };
-    context_.on_end_offset = [](const client::TopicPartition&) { return INT64_MAX; };
+    context_.on_is_other_history = [](const auto&...) { return false; };
     context_.on_await_dead_letters = [] { return Status(); };
   }
   virtual ~VerifyRun() = default;
@@ -63,7 +66,6 @@ class VerifyRun {
   }
 
  protected:
-  using TableAndKey = std::pair<std::string, std::string>;
   using VisitRecord = std::function<Status(const client::TopicPartition&, const client::FetchedRecord&)>;
 
   virtual Status compare(Comparison& comparison) = 0;
@@ -118,7 +120,8 @@ class VerifyRun {
   }
 
   /// Topics that do not exist have no partitions.
-  Result<TopicOffsets> bounds_of(const std::optional<std::vector<std::string>>& topics, int64_t which) {
+  Result<TopicOffsets> bounds_of(const std::optional<std::vector<std::string>>& topics, int64_t which,
+                                 bool with_open_transactions = false) {
     TopicOffsets bounds;
     if (topics && topics->empty()) return bounds;
     TRY_ASSIGN(const client::ClusterView view, session_.metadata(topics));
@@ -126,7 +129,8 @@ class VerifyRun {
       if (topic.internal || (topics && std::ranges::count(*topics, name) == 0)) continue;
       for (const client::PartitionInfo& partition : topic.partitions) bounds[{name, partition.id}] = which;
     }
-    TRY_ASSIGN(const client::PartitionOffsets found, client::offsets_at(session_, bounds, reads_committed_));
+    TRY_ASSIGN(const client::PartitionOffsets found,
+               client::offsets_at(session_, bounds, reads_committed_ && !with_open_transactions));
     for (const auto& [where, at] : found) {
       if (at.error != ErrorCode::none && topics)
         return Error(at.error, "cannot read the offsets of " + to_string(where));
@@ -183,7 +187,9 @@ class VerifyRun {
       if (std::set<std::string, std::less<>>& tables = tables_of_topics_[known->topic];
           !tables.contains(row.table))
         tables.emplace(row.table);
-      return comparison.add_record(row, place);
+      RecordPlace own = place;
+      if (!overtaken_.empty() && overtaken_.contains(key_of(row))) own.is_recent = false;
+      return comparison.add_record(row, own);
     };
     return read(next_, ends, [&](const client::TopicPartition& where, const client::FetchedRecord& record) {
       if (known == nullptr || *known != where) {
@@ -233,16 +239,26 @@ class VerifyRun {
     });
   }
 
-  /// The pipeline itself is sending a newer version of these keys.
-  Status spare_changed_keys() {
-    TRY_ASSIGN(const TopicOffsets ends, bounds_of(topics_, client::kLatest));
-    return read(next_, ends,
-                [this](const client::TopicPartition& where, const client::FetchedRecord& record) {
-                  return describe(where, record, [this](const ComparableRow& row) {
-                    to_repair_.erase({std::string(row.table), row.key});
-                    return Status();
-                  });
-                });
+  static TableAndKey key_of(const ComparableRow& row) { return {std::string(row.table), row.key}; }
+
+  /// Removes from `to_repair_` the keys that have got a record since they were compared, because the pipeline itself
+  /// is sending a newer version of them. `written` has the checksums of the records that a repair has just written.
+  Status spare_changed_keys(std::map<TableAndKey, uint32_t> written = {}) {
+    const auto interrupted = std::tuple(progress_, began_ms_);
+    TRY_ASSIGN(const TopicOffsets ends, bounds_of(topics_, client::kLatest, true));
+    TRY(read(next_, ends, [&](const client::TopicPartition& where, const client::FetchedRecord& record) {
+      return describe(where, record, [&](const ComparableRow& row) {
+        const TableAndKey key = key_of(row);
+        to_repair_.erase(key);
+        if (const auto own = written.extract(key)) {
+          overtaken_.erase(key);
+          if (own.mapped() != crc32c(record.value.value_or(ByteView()))) overtaken_.insert(key);
+        }
+        return Status();
+      });
+    }));
+    std::tie(progress_, began_ms_) = interrupted;
+    return {};
   }
 
   Status unless_invalid(const Status& status) {
@@ -295,10 +311,75 @@ class VerifyRun {
   const std::function<Status(const VerifyProgress&)>& report_;
   std::map<client::TopicPartition, int32_t> numbers_;  // for RecordPlace::partition
   std::map<std::string, std::set<std::string, std::less<>>> tables_of_topics_;
+  /// Keys whose repair was written after a newer change. Further changes are no excuse if they differ.
+  std::set<TableAndKey> overtaken_;
   int64_t began_ms_ = 0;
   int64_t reported_ms_ = 0;
   bool is_cut_short_ = false;
   bool has_invalid_records_ = false;
+};
+
+/// The columns and types of a key. Widths do not count, because a widened column keeps its keys.
+std::string key_form(Datum key) {
+  const serde::Value value = key.value.content();
+  const serde::Schema* schema = key.schema != nullptr ? &key.schema->non_null() : nullptr;
+  std::string form;
+  if (value.kind() == serde::Kind::record && schema != nullptr) {
+    for (size_t i = 0; const serde::Field& field : schema->fields)
+      form += fmt::format("{}({})", field.name, key_form({.schema = field.schema, .value = value[i++]}));
+  } else if (value.kind() == serde::Kind::map) {
+    for (size_t i = 0; i < value.items().size(); i += 2)
+      form += fmt::format("{}({})", value[i].kind() == serde::Kind::string ? value[i].as_string() : "",
+                          key_form({.value = value[i + 1]}));
+  } else {
+    form = std::to_string(static_cast<int>(value.kind()));
+    if (schema != nullptr)
+      form += fmt::format(" {} {} {}", schema->name, static_cast<int>(schema->logical),
+                          schema->scale.value_or(0));
+  }
+  return form;
+}
+
+/// The same for keys that a usual collation takes as equal.
+std::string folded_key(std::string_view key) {
+  std::string folded = lower_case(key);
+  std::erase(folded, ' ');
+  return folded;
+}
+
+/// Copies of the records that a repair is about to write.
+class HeldRecords {
+ public:
+  void add(TableAndKey key, client::RecordView record) {
+    record.topic = as_text(*copy(as_bytes(record.topic)));
+    record.key = copy(record.key);
+    record.value = copy(record.value);
+    std::vector<record::Header>& headers = headers_.emplace_back();
+    for (const record::Header& header : record.headers)
+      headers.push_back({*copy(header.key), copy(header.value)});
+    record.headers = headers;
+    records.emplace_back(std::move(key), record);
+  }
+  bool is_full() const { return bytes_ >= kBatchBytesMax; }
+  void clear() {
+    records.clear();
+    headers_.clear();
+    arena_.reset();
+    bytes_ = 0;
+  }
+
+  std::vector<std::pair<TableAndKey, client::RecordView>> records;
+
+ private:
+  record::OptionalBytes copy(record::OptionalBytes part) {
+    if (!part) return part;
+    bytes_ += part->size();
+    return arena_.bytes(*part).as_bytes();
+  }
+
+  serde::Arena arena_;
+  std::deque<std::vector<record::Header>> headers_;
+  size_t bytes_ = 0;
 };
 
 class SourceVerifyRun final : public VerifyRun {
@@ -317,7 +398,15 @@ class SourceVerifyRun final : public VerifyRun {
         topics.emplace(record.topic);
       return comparison.add_table_row(row);
     }));
-    for (const std::string& topic : verifier_->topics()) topics.insert(topic);
+    for (const std::string& topic : verifier_->topics()) {
+      const Pipeline::Route route = pipeline_.route(topic);
+      topics.insert(route.topic);
+      sends_tombstones_ = sends_tombstones_ && route.keeps_tombstones;
+    }
+    note_other_topics(topics);
+    for (const std::string& topic : verifier_->topics_with_other_keys)
+      comparison.set_shared(pipeline_.route(topic).topic);
+    comparison.require_all_columns();
     topics_.assign(topics.begin(), topics.end());
 
     ConnectorOffsets offsets = context_.worker().offsets_of(config_, session_);
@@ -337,6 +426,14 @@ class SourceVerifyRun final : public VerifyRun {
     TRY(add_remaining_records(comparison, settled));
     result_.notes.merge(verifier_->notes);
     return {};
+  }
+
+  void note_other_topics(const std::set<std::string, std::less<>>& compared) {
+    std::vector<std::string> others;
+    std::ranges::set_difference(options_.own_topics, compared, std::back_inserter(others));
+    if (!others.empty())
+      result_.notes.insert(fmt::format("These topics of the connector belong to no compared table: {}.",
+                                       fmt::join(others, ", ")));
   }
 
   /// Each row passes the transforms and the converters, and is then read as the records of the topic are.
@@ -368,9 +465,9 @@ class SourceVerifyRun final : public VerifyRun {
   Status describe(const client::TopicPartition& where, const client::FetchedRecord& fetched,
                   const VisitRow& visit) override {
     arena_.reset();
-    Record record;
-    const Status converted = pipeline_.convert(where, fetched, arena_, record);
-    return unless_invalid(converted.ok() ? verifier_->describe(record, visit) : converted);
+    described_ = {};
+    const Status converted = pipeline_.convert(where, fetched, arena_, described_);
+    return unless_invalid(converted.ok() ? verifier_->describe(described_, visit) : converted);
   }
 
   bool can_repair(const Difference& difference) const override {
@@ -382,29 +479,81 @@ class SourceVerifyRun final : public VerifyRun {
       return context_.worker().config.creates_topics ? std::optional(config_.topic_rules.topic(topic))
                                                      : std::nullopt;
     });
-    // A row that has come into the table since the comparison is sent as a row, and not deleted.
-    TRY(scan(
-        [&](const client::RecordView& record, const ComparableRow& row) {
-          if (to_repair_.erase({std::string(row.table), row.key}) == 0) return Status();
-          ++result_.repaired;
-          return writer.add(record);
-        },
-        [&] { return writer.flush(); }));
+    // Another spelling or type of a key can be the same row in a copy, which a tombstone would then delete.
+    std::set<TableAndKey> live_forms;
+    std::map<TableAndKey, bool> has_live_twin;  // by the folded key
+    for (const auto& [key, difference] : to_repair_) {
+      if (is_extra(difference)) has_live_twin[{key.first, folded_key(key.second)}] = false;
+    }
+    const auto collect_row = [&](const client::RecordView& record, const ComparableRow& row) {
+      if (!has_live_twin.empty()) {
+        live_forms.emplace(row.table, key_form(described_.key));
+        const auto twin = has_live_twin.find({std::string(row.table), folded_key(row.key)});
+        if (twin != has_live_twin.end()) twin->second = true;
+      }
+      // A row that has come into the table since the comparison is sent as a row, and not deleted.
+      if (const auto wanted = to_repair_.find(key_of(row)); wanted != to_repair_.end()) {
+        wanted->second.kind = Difference::Kind::values;
+        rows_.add(wanted->first, record);
+      }
+      return Status();
+    };
+    TRY(scan(collect_row, [&] { return rows_.is_full() ? send(rows_, writer) : Status(); }));
+
+    HeldRecords tombstones;
+    const auto collect_tombstone = [&](const client::TopicPartition& where,
+                                       const client::FetchedRecord& record) {
+      return describe(where, record, [&](const ComparableRow& row) {
+        const auto first_form = live_forms.lower_bound({where.topic, ""});
+        const bool has_rows = first_form != live_forms.end() && first_form->first == where.topic;
+        if (!record.key) {
+          result_.notes.insert("Records without a key cannot be deleted by a tombstone.");
+        } else if (!sends_tombstones_) {
+          result_.notes.insert(
+              "Extra keys were not deleted, because a transform of the connector drops tombstones.");
+        } else if (has_live_twin[{where.topic, folded_key(row.key)}] ||
+                   (has_rows && !live_forms.contains({where.topic, key_form(described_.key)}))) {
+          result_.notes.insert(fmt::format(
+              "Some extra keys of {} were not deleted. They have other columns, types or spellings than the "
+              "table's present keys, so their tombstones could delete live rows in a copy. To get rid of "
+              "them, "
+              "read the table into a new topic.",
+              where.topic));
+        } else {
+          tombstones.add(key_of(row),
+                         {.topic = where.topic, .partition = where.partition, .key = record.key});
+        }
+        return Status();
+      });
+    };
+    TRY(read_latest_records(is_extra, collect_tombstone));
+    TRY(send(tombstones, writer));
+    return send(rows_, writer);
+  }
+
+  static bool is_extra(const Difference& difference) {
+    return difference.kind == Difference::Kind::only_in_topic;
+  }
+
+  Status send(HeldRecords& held, LogWriter& writer) {
+    if (held.records.empty()) return {};
     TRY(spare_changed_keys());
-    TRY(read_latest_records(
-        [](const Difference& difference) { return difference.kind == Difference::Kind::only_in_topic; },
-        [&](const client::TopicPartition& where, const client::FetchedRecord& record) {
-          if (!record.key) {
-            result_.notes.insert("Records without a key cannot be deleted by a tombstone.");
-            return Status();
-          }
-          ++result_.repaired;
-          return writer.add({.topic = where.topic, .partition = where.partition, .key = record.key});
-        }));
-    return writer.flush();
+    std::map<TableAndKey, uint32_t> written;
+    for (const auto& [key, record] : held.records) {
+      if (!to_repair_.contains(key)) continue;
+      TRY(writer.add(record));
+      written[key] = crc32c(record.value.value_or(ByteView()));
+    }
+    TRY(writer.flush());
+    held.clear();
+    result_.repaired += std::ssize(written);
+    return spare_changed_keys(std::move(written));
   }
 
   std::unique_ptr<SourceVerifier> verifier_;
+  Record described_;  // valid while describe() visits its row
+  HeldRecords rows_;
+  bool sends_tombstones_ = true;
 };
 
 class SinkVerifyRun final : public VerifyRun {
@@ -470,7 +619,6 @@ class SinkVerifyRun final : public VerifyRun {
   bool can_repair(const Difference& difference) const override { return difference.record.has_value(); }
 
   Status repair() override {
-    constexpr size_t kBatchBytesMax = 4 << 20;
     // Records refer to where they were read, so that is copied.
     std::deque<std::pair<client::TopicPartition, client::FetchedRecord>> origins;
     std::vector<Record> records;

@@ -5,7 +5,8 @@
 // A key without a record after the noted position was not changed by the pipeline meanwhile, so its row must equal its
 // latest record. The other keys are counted as changing if they differ.
 //
-// A repair can overtake a change of the same key. So it is followed by another comparison, and repeated if necessary.
+// A repair leaves out the keys that the pipeline has sent meanwhile, but it can still overtake a change of the same key.
+// So it is followed by another comparison, and repeated if necessary.
 #pragma once
 
 #include "platform/connect/task/task_context.h"
@@ -18,6 +19,7 @@ struct VerifyOptions {
   int64_t rows_per_second = 0;            ///< of rows and records together; 0 is unlimited
   int64_t wait_ms = 60'000;               ///< for the connector's tasks to catch up
   std::set<std::string> shared_topics{};  ///< those to which other sources write
+  std::set<std::string> own_topics{};     ///< those to which this connector has written, if it is a source
 };
 
 struct VerifyProgress {

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/contains.h"
 #include "platform/connectors/cdc/backfill.h"
 #include "platform/connectors/placeholder.h"
 #include "platform/connectors/source_rows.h"
@@ -30,13 +31,20 @@ class CaptureVerifier final : public connect::SourceVerifier {
     TRY_ASSIGN(readers[0], log_->open_reader());
     TRY(log_->start_at_end(readers));
     TRY_ASSIGN(const std::vector<TableName> tables, log_->tables());
+    const bool skips_deletes = contains(options.list("skipped.operations"), "d");
+    if (skips_deletes)
+      notes.insert("skipped.operations leaves out deletes, so extra keys were not looked for.");
     std::vector<TableRead> reads;
     for (const TableName& table : tables) {
       TRY_ASSIGN(const std::unique_ptr<TableScan> scan, log_->scan(*readers[0], table));
-      if (!scan || scan->table->is_signal_table) continue;
+      if (!scan) continue;
+      const bool has_statement = !scope.statement(table).empty();
+      if (scan->table->is_signal_table || has_statement || skips_deletes)
+        topics_with_other_keys.insert(scan->table->topic);
+      if (scan->table->is_signal_table) continue;
       if (scan->table->key_schema == nullptr) {
         notes.insert(fmt::format("{} has no key, so it was not compared.", table.text()));
-      } else if (!scope.statement(table).empty()) {
+      } else if (has_statement) {
         notes.insert(
             fmt::format("{} has its own statement for snapshots, so it was not compared.", table.text()));
       } else {
@@ -101,6 +109,7 @@ Result<std::unique_ptr<connect::SourceVerifier>> make_verifier(const Product& pr
                                                                connect::SourceContext& context) {
   // With these settings no slot or publication is touched, and the server is not locked.
   service::Settings::Values values = options.settings().values();
+  values[kVerifiedSnapshotMode] = options.text("snapshot.mode");
   values["snapshot.mode"] = "initial_only";
   if (service::find_option(table, "snapshot.locking.mode") != nullptr)
     values["snapshot.locking.mode"] = "none";

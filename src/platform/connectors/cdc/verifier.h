@@ -6,6 +6,9 @@
 
 namespace millrace::connectors::cdc {
 
+/// In the settings of a verifier, this key has the snapshot.mode of the connector.
+inline constexpr const char* kVerifiedSnapshotMode = "verified.snapshot.mode";
+
 /// `options` are those of `table`. `product` and `context` must outlive the result.
 Result<std::unique_ptr<connect::SourceVerifier>> make_verifier(const Product& product,
                                                                service::OptionTable table,

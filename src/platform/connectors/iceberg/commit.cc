@@ -52,7 +52,7 @@ class Attempt {
         snapshot_{id, metadata_.head, 0,
                   table.new_location("metadata", ".avro", fmt::format("snap-{}-1-", id))} {}
 
-  Status run(const Round& round, RowFinder* finder, const Offsets& offsets) {
+  Status run(const Round& round, RowFinder* finder, const Properties& progress) {
     if (snapshot_.parent) {
       TRY_ASSIGN(manifests_, read_manifest_list(table_.storage(), metadata_.snapshots.at(*snapshot_.parent)));
     }
@@ -77,7 +77,7 @@ class Attempt {
     written_.push_back(snapshot_.manifest_list);
     TRY(write_manifest_list(table_.storage(), snapshot_, sequence_, manifests_));
     return table_.update(table_.head_requirement(),
-                         updates(summary_of(metadata_, round.files, deletes), print_offsets(offsets)));
+                         updates(summary_of(metadata_, round.files, deletes), progress));
   }
 
  private:
@@ -116,12 +116,13 @@ class Attempt {
     return {};
   }
 
-  std::string updates(Properties summary, const std::string& offsets) const {
+  std::string updates(Properties summary, const Properties& progress) const {
     const auto member = [](std::string_view name, std::optional<int64_t> number) {
       return number ? fmt::format(",\"{}\":{}", name, *number) : "";
     };
-    summary[table_.offsets_key()] = offsets;
     const std::string& branch = table_.branch();
+    Properties repeated;
+    for (const auto& [key, value] : progress) summary[key] = repeated[branch_property(key, branch)] = value;
     const Reference kept =
         metadata_.references.contains(branch) ? metadata_.references.at(branch) : Reference();
     return fmt::format(
@@ -135,8 +136,7 @@ class Attempt {
                json_quoted(branch), snapshot_.id, member("min-snapshots-to-keep", kept.snapshots_min),
                member("max-snapshot-age-ms", kept.snapshot_age_ms_max),
                member("max-ref-age-ms", kept.age_ms_max)) +
-           fmt::format(R"({{"action":"set-properties","updates":{}}})",
-                       print_properties({{offsets_property(table_.offsets_key(), branch), offsets}}));
+           fmt::format(R"({{"action":"set-properties","updates":{}}})", print_properties(repeated));
   }
 
   Table& table_;
@@ -147,14 +147,17 @@ class Attempt {
   std::vector<Manifest> manifests_;
 };
 
-Result<Offsets> offsets_after(const Table& table, const Round& round) {
-  Offsets offsets = table.metadata().offsets;
+/// The connector's offsets and checksums, as members of a summary.
+Result<Properties> progress_after(const Table& table, const Round& round, std::string_view connector) {
+  Offsets offsets = table.metadata().offsets, checksums = table.metadata().checksums;
   for (const Round::Span& span : round.spans) {
+    checksums[span.topic][span.partition] = span.last_checksum;
     if (std::exchange(offsets[span.topic][span.partition], span.end) > span.first)
       return connect::unavailable(
           fmt::format("another task has stored some of the same records in {}", table.name()));
   }
-  return offsets;
+  return Properties{{offsets_key(connector), print_offsets(offsets)},
+                    {checksums_key(connector), print_offsets(checksums)}};
 }
 
 }  // namespace
@@ -167,11 +170,11 @@ Status commit(Table& table, const Round& round, RowFinder* finder) {
   const Metadata& metadata = table.metadata();
   std::vector<std::string> refused;  // files that no snapshot can ever have
   for (int attempt = 1, failures = 0;; ++attempt) {
-    TRY_ASSIGN(const Offsets offsets, offsets_after(table, round));
+    TRY_ASSIGN(const Properties progress, progress_after(table, round, context.connector()));
     const int64_t sequence = metadata.last_sequence;
     const std::string requirement = table.head_requirement();
     std::vector<std::string> written;
-    Status outcome = Attempt(table, id, written).run(round, finder, offsets);
+    Status outcome = Attempt(table, id, written).run(round, finder, progress);
     if (outcome) break;
     context.sleep(static_cast<int64_t>(random.next_u64() % (20u << std::min(attempt, 6))));
     TRY(table.refresh());

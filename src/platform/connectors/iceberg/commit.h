@@ -8,6 +8,7 @@
 //   - A kill after it: the next task reads the records again, and skips those before the table's offsets.
 //   - A task that has lost its partitions and does not know it: it or its successor commits first, and the other drops
 //     its round and reads again. There is no gap, because the group's offsets never pass a record that is not stored.
+//   - Restored brokers give other records the table's offsets: a checksum of the last record shows that, and the task fails.
 //   - A lost answer, or a conflict with the repetition of the own request: the table has the snapshot's id.
 //
 // The rows to delete are looked for in the parent of each attempt, so they are right after any other writer's commit.
@@ -24,6 +25,7 @@ struct Round {
     int32_t partition;
     int64_t first;
     int64_t end;
+    uint32_t last_checksum = 0;  ///< of the record before `end`
   };
 
   std::vector<Span> spans;

@@ -35,8 +35,7 @@ Result<Offsets> parse_offsets(std::string_view text) {
   return offsets;
 }
 
-Status parse_history(const Json& json, const std::string& branch, std::string_view offsets_key,
-                     Metadata& out) {
+Status parse_history(const Json& json, const std::string& branch, std::string_view connector, Metadata& out) {
   std::map<int64_t, const Json*> sources;
   for (const Json& snapshot : elements_of(json, "snapshots")) {
     const int64_t id = integer_member(snapshot, "snapshot-id").value_or(-1);
@@ -60,14 +59,18 @@ Status parse_history(const Json& json, const std::string& branch, std::string_vi
       return bad_metadata(branch + " is a tag, or its snapshot is missing");
     out.summary = properties_of(*sources[*out.head], "summary");
   }
-  std::string offsets;
+  const auto read = [&](const Properties& properties, const std::string& of_branch) -> Status {
+    TRY_ASSIGN(out.offsets,
+               parse_offsets(text_of(properties, branch_property(offsets_key(connector), of_branch), "{}")));
+    TRY_ASSIGN(out.checksums, parse_offsets(text_of(
+                                  properties, branch_property(checksums_key(connector), of_branch), "{}")));
+    return {};
+  };
   for (const Snapshot* snapshot : out.ancestors(out.head)) {
-    if (offsets.empty()) offsets = text_of(properties_of(*sources[snapshot->id], "summary"), offsets_key);
+    const Properties summary = properties_of(*sources[snapshot->id], "summary");
+    if (summary.contains(offsets_key(connector))) return read(summary, "main");
   }
-  TRY_ASSIGN(out.offsets, parse_offsets(offsets.empty() ? text_of(out.properties,
-                                                                  offsets_property(offsets_key, branch), "{}")
-                                                        : offsets));
-  return {};
+  return read(out.properties, branch);
 }
 
 }  // namespace
@@ -107,7 +110,7 @@ std::string print_offsets(const Offsets& offsets) {
   return fmt::format("{{{}}}", fmt::join(topics, ","));
 }
 
-Result<Metadata> Metadata::parse(const Json& json, const std::string& branch, std::string_view offsets_key) {
+Result<Metadata> Metadata::parse(const Json& json, const std::string& branch, std::string_view connector) {
   if (const int64_t format = integer_member(json, "format-version").value_or(0); format != 2)
     return bad_metadata(fmt::format("its format-version is {}, and only 2 is supported", format));
   Metadata out;
@@ -135,7 +138,7 @@ Result<Metadata> Metadata::parse(const Json& json, const std::string& branch, st
   for (const Json& spec : elements_of(json, "partition-specs"))
     out.specs.emplace(integer_member(spec, "spec-id").value_or(0), PartitionSpec::parse(spec, out.row));
   TRY(out.spec(out.spec_id));
-  TRY(parse_history(json, branch, offsets_key, out));
+  TRY(parse_history(json, branch, connector, out));
   return out;
 }
 

@@ -28,9 +28,16 @@ struct Snapshot {
   std::string manifest_list{};
 };
 
-/// The table's property that repeats the member `offsets_key` of the branch's summaries.
-inline std::string offsets_property(std::string_view offsets_key, const std::string& branch) {
-  return std::string(offsets_key) + (branch == "main" ? "" : "@" + branch);
+/// The members of a snapshot's summary that have Metadata::offsets and Metadata::checksums.
+inline std::string offsets_key(std::string_view connector) {
+  return "millrace.offsets." + std::string(connector);
+}
+inline std::string checksums_key(std::string_view connector) {
+  return "millrace.checksums." + std::string(connector);
+}
+/// The table's property that repeats the member `key` of the branch's summaries.
+inline std::string branch_property(const std::string& key, const std::string& branch) {
+  return key + (branch == "main" ? "" : "@" + branch);
 }
 
 /// A branch or a tag.
@@ -61,13 +68,15 @@ struct Metadata {
   std::map<std::string, Reference> references;
   std::optional<int64_t> head;  ///< of the branch, or of main if the branch is new; is in `snapshots`
   Properties summary;           ///< of the head
-  /// From the newest ancestor whose summary has `offsets_key`, so that a rollback takes them back. From the table's
-  /// offsets_property() if the ancestor has expired.
+  /// From the newest ancestor whose summary has offsets_key(), so that a rollback takes them back. From the table's
+  /// branch_property() if the ancestor has expired.
   Offsets offsets;
+  /// In the same form, the connect::record_checksum() of the record before each of those offsets.
+  Offsets checksums;
 
   /// Error: corrupt, also for another format than 2.
   static Result<Metadata> parse(const serde::Json& json, const std::string& branch,
-                                std::string_view offsets_key);
+                                std::string_view connector);
   Result<PartitionSpec> spec(int64_t id) const;
   /// A snapshot and those before it, the newest first.
   std::vector<const Snapshot*> ancestors(std::optional<int64_t> id) const;

@@ -27,10 +27,6 @@ Table::Table(std::string name, Environment& environment)
       environment_(environment),
       storage_(environment.settings.catalog.http.tls, environment.context) {}
 
-std::string Table::offsets_key() const {
-  return fmt::format("millrace.offsets.{}", environment_.context.connector());
-}
-
 Status Table::refresh() {
   const Result<serde::Json> answer = environment_.catalog.load(name_);
   if (answer.code() == ErrorCode::not_found) {
@@ -68,8 +64,9 @@ Status Table::update(std::string_view requirements, std::string_view updates) {
 
 Status Table::adopt(const serde::Json& answer) {
   const serde::Json* json = serde::find_member(answer, "metadata");
-  Result<Metadata> parsed = json != nullptr ? Metadata::parse(*json, branch(), offsets_key())
-                                            : bad_metadata("the catalog has sent none");
+  Result<Metadata> parsed = json != nullptr
+                                ? Metadata::parse(*json, branch(), environment_.context.connector())
+                                : bad_metadata("the catalog has sent none");
   if (!parsed) return Error(parsed.code(), fmt::format("{}: {}", name_, parsed.error().message));
   if (exists() && metadata_->uuid != parsed->uuid)
     return connect::unavailable(fmt::format("the table {} was replaced", name_));
@@ -78,8 +75,8 @@ Status Table::adopt(const serde::Json& answer) {
     return Error(
         ErrorCode::corrupt,
         fmt::format("the catalog has lost a commit to {} that it had confirmed. Reset the connector's "
-                    "offsets to store "
-                    "those records again. If the catalog cannot take concurrent commits, set tasks.max=1",
+                    "offsets to store those records again. If the catalog cannot take concurrent commits, "
+                    "set tasks.max=1",
                     name_));
   }
   metadata_ = std::move(*parsed);

@@ -21,8 +21,6 @@ class Table {
 
   const std::string& name() const { return name_; }
   const std::string& branch() const { return environment_.settings.table(name_).branch; }
-  /// The name of this connector's offsets in a snapshot's summary.
-  std::string offsets_key() const;
   Environment& environment() { return environment_; }
   Storage& storage() { return storage_; }
 

@@ -12,27 +12,30 @@ constexpr size_t kColumnMetricsBytes = 256;
 /// The credentials that a catalog gives expire.
 constexpr int64_t kRefreshMs = 300'000;
 
+std::optional<int64_t> entry_of(const Offsets& offsets, const Round::Span& span) {
+  const auto topic = offsets.find(span.topic);
+  if (topic == offsets.end() || !topic->second.contains(span.partition)) return std::nullopt;
+  return topic->second.at(span.partition);
+}
+
 }  // namespace
 
 Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
   const client::TopicPartition& where = *origin.where;
   if (const auto found = spans_.find(where); found != spans_.end()) return &found->second;
   Round::Span span{fmt::format("{}/{}", where.topic, origin.history->id.to_string()), where.partition, -1, 0};
-  if (table_.exists()) {
-    const Offsets& offsets = table_.metadata().offsets;
-    if (offsets.contains(span.topic) && offsets.at(span.topic).contains(span.partition))
-      span.end = offsets.at(span.topic).at(span.partition);
-  }
+  if (table_.exists()) span.end = entry_of(table_.metadata().offsets, span).value_or(0);
   if (span.end > origin.fetched->offset) {
-    TRY_ASSIGN(const int64_t end, context_.end_offset(where));
-    if (span.end > end)
+    const std::optional<uint32_t> checksum(entry_of(table_.metadata().checksums, span));
+    TRY_ASSIGN(const bool is_other, context_.is_other_history(where, span.end - 1, checksum));
+    if (is_other)
       return Error(
           ErrorCode::offset_out_of_range,
           fmt::format(
-              "{} has the records of {} up to offset {}, but the partition ends at {}; the brokers were "
-              "probably restored. A connector with another name stores the topic's records from the "
-              "offsets that you give it",
-              table_.name(), to_string(where), span.end - 1, end));
+              "{} has records of {} up to offset {} that the topic no longer has; the brokers were probably "
+              "restored. A connector with another name stores the topic's records from the offsets that you "
+              "give it",
+              table_.name(), to_string(where), span.end - 1));
   }
   return &spans_.emplace(where, std::move(span)).first->second;
 }
@@ -58,6 +61,7 @@ Status TableWriter::write(const connect::Origin& origin, const Change& change, i
   TRY(apply(change));
   if (span->first < 0) span->first = offset;
   span->end = offset + 1;
+  span->last_checksum = connect::record_checksum(*origin.fetched);
   if (records_++ == 0) began_ms_ = now_ms;
   return {};
 }

@@ -7,12 +7,7 @@
 namespace millrace::connectors::jdbc {
 namespace {
 
-uint32_t record_checksum(const client::FetchedRecord& record) {
-  const uint32_t of_key = crc32c(record.key.value_or(ByteView()), static_cast<uint32_t>(record.timestamp_ms));
-  return crc32c(record.value.value_or(ByteView()), of_key);
-}
-
-/// At most 191 characters, which every product can index, and none that needs quoting in SQL.
+/// At most 183 characters (every product can index 191), and none that needs quoting in SQL.
 std::string offset_row_id(std::string_view connector, const connect::Origin& origin) {
   const std::string names = fmt::format("{}/{}", connector, origin.where->topic);
   std::string readable = names.substr(0, 140);
@@ -116,8 +111,10 @@ Status OffsetTable::claim(const connect::Origin& origin) {
     TRY(context_.commit_note(where, origin.fetched->offset, note_prefix() + "0"));
   } else {
     TRY_ASSIGN(claim, read_row(claim.id));
-    TRY_ASSIGN(const int64_t end, context_.end_offset(where));
-    if (claim.next > end) return other_history(where, claim.next);
+    if (claim.next > origin.fetched->offset) {
+      TRY_ASSIGN(const bool is_other, context_.is_other_history(where, claim.next - 1, claim.last_checksum));
+      if (is_other) return other_history(where, claim.next);
+    }
     if (claim.next < *noted)
       return Error(ErrorCode::offset_out_of_range,
                    fmt::format("the database has the records of {0} before offset {1}, but the sink had "
@@ -180,25 +177,9 @@ void OffsetTable::release(const client::Partitions& partitions) {
   for (const client::TopicPartition& where : partitions) claims_.erase(where);
 }
 
-Result<bool> OffsetTable::has_stored(const connect::Record& record) {
+bool OffsetTable::has_stored(const connect::Record& record) const {
   const auto found = claims_.find(*record.origin.where);
-  if (found == claims_.end()) return false;
-  Claim& claim = found->second;
-  const client::FetchedRecord& fetched = *record.origin.fetched;
-  if (fetched.offset == claim.next - 1 && record_checksum(fetched) != claim.last_checksum)
-    return other_history(found->first, claim.next);
-  // Compaction may have removed the last record.
-  if (fetched.offset >= claim.next - 1) {
-    claim.first_unconfirmed.reset();
-  } else if (!claim.first_unconfirmed) {
-    claim.first_unconfirmed = fetched.offset;
-  }
-  return fetched.offset < claim.next;
-}
-
-std::optional<int64_t> OffsetTable::first_unconfirmed(const client::TopicPartition& where) const {
-  const auto found = claims_.find(where);
-  return found == claims_.end() ? std::nullopt : found->second.first_unconfirmed;
+  return found != claims_.end() && record.origin.fetched->offset < found->second.next;
 }
 
 void OffsetTable::add(const connect::Record& record) {
@@ -211,7 +192,7 @@ Status OffsetTable::commit() {
   std::map<client::TopicPartition, Claim> changed;
   for (const connect::Origin& last : std::exchange(added_, {}))
     changed[*last.where] = {claims_.at(*last.where).id, last.fetched->offset + 1,
-                            record_checksum(*last.fetched)};
+                            connect::record_checksum(*last.fetched)};
   // The rejected records before these offsets are not delivered again.
   TRY(context_.await_dead_letters());
   for (const auto& [where, claim] : changed) {

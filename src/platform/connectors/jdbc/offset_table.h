@@ -25,14 +25,12 @@ class OffsetTable {
   OffsetTable(database::TableName name, database::Connection& connection, connect::SinkContext& context);
 
   /// Claims the partitions of these records that are not claimed yet. No transaction may be open. Errors also:
-  /// offset_out_of_range if the database has lost records, and invalid_config if the table cannot be created.
+  /// offset_out_of_range if the database or the topic has lost records, and invalid_config if the table cannot be
+  /// created.
   Status claim(std::span<const connect::Record> records);
   void release(const client::Partitions& partitions);
-  /// Whether an earlier task has stored this record, and ended before it committed the offset. Error:
-  /// offset_out_of_range, if it has stored other records with these offsets.
-  Result<bool> has_stored(const connect::Record& record);
-  /// The first record that was skipped for that reason, until the row's last record has confirmed it.
-  std::optional<int64_t> first_unconfirmed(const client::TopicPartition& where) const;
+  /// Whether an earlier task has stored this record, and ended before it committed the offset.
+  bool has_stored(const connect::Record& record) const;
 
   /// Notes that the open transaction has this record. The records of a partition come in their order.
   void add(const connect::Record& record);
@@ -44,7 +42,6 @@ class OffsetTable {
     std::string id;
     int64_t next = 0;
     uint32_t last_checksum = 0;
-    std::optional<int64_t> first_unconfirmed{};
   };
 
   std::string note_prefix() const;

@@ -35,9 +35,6 @@ class JdbcSinkTask final : public connect::SinkTask {
     return {};
   }
 
-  std::optional<int64_t> first_pending(const client::TopicPartition& where) const override {
-    return offsets_.first_unconfirmed(where);
-  }
   void close(const client::Partitions& partitions) override { offsets_.release(partitions); }
 
  private:
@@ -48,8 +45,7 @@ class JdbcSinkTask final : public connect::SinkTask {
     tables_.expire(context_.wall_ms());
     TRY(offsets_.claim(records));
     for (const connect::Record& record : records) {
-      TRY_ASSIGN(const bool is_stored, offsets_.has_stored(record));
-      if (is_stored) continue;
+      if (offsets_.has_stored(record)) continue;
       if (layouts_.size() == kLayoutsMax) TRY(store());
       Status added = add(record);
       TRY(added.code() == ErrorCode::invalid_record ? context_.reject(record, std::move(added).error())

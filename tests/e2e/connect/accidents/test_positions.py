@@ -7,7 +7,7 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib.connect import PLAIN_JSON, STRINGS, consume, produce
+from lib.connect import PLAIN_JSON, STRINGS, consume, produce, produce_in_transactions
 from lib.harness import assert_becomes, eventually
 from lib.services import await_services
 
@@ -217,8 +217,12 @@ def test_a_sink_notices_that_its_database_was_restored(platform, admin, db):
 @pytest.mark.databases
 @pytest.mark.settings("group.min.session.timeout.ms=1000")
 @pytest.mark.parametrize("server", ["postgres"], indirect=True)
-@pytest.mark.parametrize("new_records", [2, 9])
-def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, folder, new_records):
+@pytest.mark.parametrize(
+    "transactions",
+    [[range(100, 102)], [range(100, 109)], [range(100, 104), range(104, 107)]],
+    ids=["shorter", "another record", "a marker"],
+)
+def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, folder, transactions):
     def restart(between):
         platform.stop()
         between()
@@ -239,7 +243,8 @@ def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, fold
     send_numbers(platform, range(2, 7))
     platform.worker.await_committed("out", 7)
     restart(restore)
-    send_numbers(platform, later := range(100, 100 + new_records))
+    produce_in_transactions(platform.bootstrap, "t", [[json.dumps({"n": n}) for n in numbers] for numbers in transactions])
+    later = range(100, transactions[-1].stop)
     platform.worker.set_state("out", "resume")
     fails_also_after_a_restart(platform, "out", "that the topic no longer has")
     assert platform.worker.offsets("out")[0]["offset"] == {"kafka_offset": 2}

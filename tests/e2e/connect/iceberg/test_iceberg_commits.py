@@ -11,6 +11,7 @@ import confluent_kafka
 import fastavro
 import pytest
 
+from lib.connect import produce, produce_in_transactions
 from lib.disk_client import delete_topic
 from lib.harness import assert_becomes
 from lib.sinks import Sink
@@ -155,6 +156,23 @@ def test_a_topic_that_is_created_again_has_offsets_of_its_own(sink, table, count
     Sink(sink.files, sink.broker, name="producer").produce(rows(5, 5 + count))
     assert_becomes(lambda: "was created again" in sink.log(), True, "the worker has noticed it")
     assert_becomes(table.ids, list(range(5 + count)), "the records of both topics", 30)
+
+
+@pytest.mark.parametrize("transactions", [[1], [9], [4, 3]], ids=["shorter", "another record", "a marker"])
+def test_restored_brokers_cause_no_skipped_record(sink, table, transactions):
+    sink.produce(rows(0, 2))
+    sink.create(table.settings)
+    sink.await_committed(2)
+    sink.back_up_broker()
+    sink.kill_and_start()
+    produce(sink.bootstrap, "t", [json.dumps(row) for row in rows(2, 7)])
+    sink.await_committed(7)
+    sink.restore_broker()
+    produce_in_transactions(sink.bootstrap, "t", [[json.dumps(row) for row in rows(100, 100 + n)] for n in transactions])
+    for _ in range(2):
+        sink.kill_and_start()
+        assert "up to offset 6 that the topic no longer has" in sink.await_failure()
+    assert sink.committed() == 2 and table.ids() == list(range(7))
 
 
 def test_a_branch_begins_at_main_and_leaves_it_alone(sink, table):
