@@ -164,6 +164,8 @@ class Connection {
   virtual Result<TableHistory> history(const TableName&, const std::string& /*column*/) {
     return TableHistory();
   }
+  /// When the server was started, in Unix seconds; it can be off by one. 0 if the product does not tell.
+  virtual Result<int64_t> start_time() { return 0; }
   virtual Result<DatabaseClock> clock() = 0;
   /// All that was open when the call began and is not yet visible when it returns, except the sessions of this
   /// program that only read. Empty if the product does not tell. Error: also timed_out, for "ask again later".

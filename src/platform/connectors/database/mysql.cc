@@ -338,6 +338,12 @@ class Mysql final : public Connection {
     return TableHistory{.last_number = next ? std::optional(*next - 1) : std::nullopt};
   }
 
+  Result<int64_t> start_time() override {
+    TRY_ASSIGN(const Rows uptime, query("SHOW GLOBAL STATUS LIKE 'Uptime'", 2));
+    TRY_ASSIGN(const DatabaseClock now, clock());
+    return uptime.empty() ? 0 : now.unix_ms / 1000 - parse_integer<uint32_t>(uptime[0][1]).value_or(0);
+  }
+
   Result<DatabaseClock> clock() override {
     TRY_ASSIGN(const Rows rows,
                query("SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000, "

@@ -312,6 +312,11 @@ class Postgres final : public ReplicationSession {
     return history;
   }
 
+  Result<int64_t> start_time() override {
+    TRY_ASSIGN(const Rows rows, query("SELECT extract(epoch FROM pg_postmaster_start_time())::int8", 1));
+    return rows.empty() ? 0 : parse_integer(rows[0][0]).value_or(0);
+  }
+
   Result<DatabaseClock> clock() override {
     TRY_ASSIGN(
         const Rows rows,

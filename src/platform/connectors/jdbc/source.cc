@@ -114,7 +114,7 @@ class JdbcSourceTask final : public connect::SourceTask {
   Status begin_round() {
     if (steady_ms() >= next_search_ms_) TRY(find_tables());
     for (auto& [name, reader] : readers_) {
-      context_.set_activity("querying " + reader.title());
+      context_.set_activity("querying " + reader.title() + replaced_);
       TRY(about(reader, reader.check_history()));
       TRY(about(reader, reader.mark()));
       due_.push_back(&reader);
@@ -152,7 +152,8 @@ class JdbcSourceTask final : public connect::SourceTask {
   Status read_first(connect::SourceBatch& batch) {
     TableReader& reader = *due_.front();
     if (!is_reading_) {
-      context_.set_activity("reading " + reader.title());
+      context_.set_activity("reading " + reader.title() + replaced_);
+      TRY(check_last_rows(reader, batch));
       TRY_ASSIGN(is_reading_, reader.start(clock_, horizon_.time_ms(), context_.schemas()));
     }
     if (is_reading_) {
@@ -162,7 +163,21 @@ class JdbcSourceTask final : public connect::SourceTask {
     return {};
   }
 
+  Status check_last_rows(TableReader& reader, connect::SourceBatch& batch) {
+    if (!settings_.by_number || settings_.by_time) return {};
+    if (!server_start_) {
+      TRY_ASSIGN(server_start_, connection_->start_time());
+    }
+    const std::string before = reader.warning();
+    TRY(reader.check_last_rows(*server_start_, batch));
+    if (const std::string warning = reader.warning(); warning != before) context_.trace().warn("{}", warning);
+    return {};
+  }
+
   void end_round() {
+    const auto warned = std::ranges::find_if(
+        readers_, [](const auto& entry) { return entry.second.position().replaced_up_to.has_value(); });
+    replaced_ = warned == readers_.end() ? "" : "; " + warned->second.warning();
     const bool is_held =
         settings_.by_time
             ? horizon_.time_ms() < clock_.unix_ms - kNotableHoldMs
@@ -174,7 +189,7 @@ class JdbcSourceTask final : public connect::SourceTask {
     const std::string state = is_held && !horizon_.holder().empty() ? "held back by " + horizon_.holder()
                               : readers_.empty()                    ? "has no table to read"
                                                                     : "waiting for the next poll";
-    context_.set_activity(state + missing_ + warning_);
+    context_.set_activity(state + missing_ + warning_ + replaced_);
   }
 
   const SourceSettings settings_;
@@ -188,9 +203,10 @@ class JdbcSourceTask final : public connect::SourceTask {
   bool is_reading_ = false;       // the connection streams the rows of the first
   database::DatabaseClock clock_;
   CommitHorizon horizon_;
+  std::optional<int64_t> server_start_;  // a restart ends the connection, and so the task
   bool is_second_look_ = false;
-  bool was_held_ = false;          // by an old transaction
-  std::string missing_, warning_;  // the end of the activity
+  bool was_held_ = false;                     // by an old transaction
+  std::string missing_, warning_, replaced_;  // the end of the activity
 };
 
 Result<std::unique_ptr<connect::SourceTask>> make_source(const service::Options& options,

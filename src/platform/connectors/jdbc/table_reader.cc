@@ -23,21 +23,29 @@ std::string partition_of(const std::string& full_name) {
 Result<Position> Position::parse(std::string_view json) {
   const Result<serde::Json> object = serde::parse_json(json);
   const auto is_known = [](const auto& member) {
-    if (member.key() == "table_id") return member.value().is_string();
+    if (member.key() == "table_id" || member.key() == "last_rows") return member.value().is_string();
     return member.value().is_number_integer() &&
            (member.key() == "incrementing" || member.key() == "timestamp" ||
-            member.key() == "timestamp_nanos");
+            member.key() == "timestamp_nanos" || member.key() == "server_start" ||
+            member.key() == "replaced_up_to");
   };
   bool is_valid = object.ok() && object->is_object();
   if (is_valid) {
     for (const auto& member : object->items()) is_valid = is_valid && is_known(member);
   }
   if (!is_valid)
-    return Error(ErrorCode::invalid_config,
-                 "an offset may have only the integers incrementing, timestamp and timestamp_nanos, and the "
-                 "text table_id");
-  Position position{.number = serde::integer_member(*object, "incrementing"),
-                    .table_id = serde::string_member(*object, "table_id").value_or("")};
+    return Error(
+        ErrorCode::invalid_config,
+        "an offset may have only the integers incrementing, timestamp, timestamp_nanos, server_start and "
+        "replaced_up_to, and the texts table_id and last_rows");
+  Position position{
+      .number = serde::integer_member(*object, "incrementing"),
+      .table_id = serde::string_member(*object, "table_id").value_or(""),
+      .last_rows = LastRows::parse(serde::string_member(*object, "last_rows").value_or("")),
+      .server_start = std::max<int64_t>(0, serde::integer_member(*object, "server_start").value_or(0)),
+      .replaced_up_to = serde::integer_member(*object, "replaced_up_to")};
+  // They are left over if a user has moved the offset.
+  if (position.last_rows.newest() != position.number) position.last_rows = {};
   if (const std::optional<int64_t> ms = serde::integer_member(*object, "timestamp")) {
     position.time = database::Time::of(*ms, 1000);
     position.time->nanos = serde::integer_member(*object, "timestamp_nanos").value_or(position.time->nanos);
@@ -55,6 +63,11 @@ std::string Position::json() const {
                            time->count(1000).value_or(0), time->nanos);
   }
   if (!members.empty() && !table_id.empty()) members += R"(,"table_id":)" + json_quoted(table_id);
+  if (number && last_rows.newest()) {
+    members += fmt::format(R"(,"last_rows":"{}")", last_rows.text());
+    if (server_start != 0) members += fmt::format(R"(,"server_start":{})", server_start);
+  }
+  if (number && replaced_up_to) members += fmt::format(R"(,"replaced_up_to":{})", *replaced_up_to);
   return "{" + members + "}";
 }
 
@@ -198,6 +211,40 @@ Status TableReader::check_history() {
   return {};
 }
 
+Status TableReader::check_last_rows(int64_t server_start, connect::SourceBatch& batch) {
+  const bool has_restarted =
+      position_.server_start != 0 && std::abs(server_start - position_.server_start) > 1;
+  if (has_restarted || position_.server_start == 0) position_.server_start = server_start;
+  LastRows& earlier = position_.last_rows;
+  if (settings_.by_time || !earlier.newest()) return {};
+  TRY(connection_.start(
+      fmt::format("SELECT q.*, {0} AS millrace_number FROM {1} WHERE {0} >= {2} AND {0} <= {3} ORDER BY {0}",
+                  number_column_, source_, *earlier.oldest(), *earlier.newest())));
+  const RowHasher hasher(connection_.columns(), number_name_);
+  LastRows present;
+  while (true) {
+    TRY_ASSIGN(const bool has_row, connection_.next());
+    if (!has_row) break;
+    const std::span<const database::Cell> row = connection_.row();
+    if (const auto number = parse_integer(row.back().value_or(""))) present.add(*number, hasher.hash(row));
+  }
+  if (earlier.are_replaced_by(present, has_restarted)) position_.replaced_up_to = position_.number;
+  earlier.update(present);
+  add_offset(batch);
+  return {};
+}
+
+std::string TableReader::warning() const {
+  if (!position_.replaced_up_to) return "";
+  return fmt::format(
+      "rows of {} up to number {} may be missing from the topic, because other rows now have the numbers "
+      "that were "
+      "read last, as after a refill or a restore. Reset the offsets to read all rows again, or run `millrace "
+      "connect "
+      "verify --repair` and remove replaced_up_to from the offset",
+      title(), *position_.replaced_up_to);
+}
+
 Result<std::vector<std::string>> TableReader::key_columns() {
   if (!number_name_.empty()) return std::vector{number_name_};
   if (table_.name.empty()) return std::vector<std::string>();
@@ -291,6 +338,7 @@ Result<bool> TableReader::start(const database::DatabaseClock& clock, int64_t ho
   }
   TRY(connection_.start(sql + "\n" + settings_.query_suffix));
   std::vector<database::Column> columns = connection_.columns();
+  hasher_ = RowHasher(columns, number_name_);
   const size_t added = size_t{settings_.by_number} + size_t{settings_.by_time};
   if (columns.size() <= added) return connect::wrong_setting("query", "the statement returns no columns");
   columns.resize(columns.size() - added);
@@ -314,18 +362,26 @@ Result<bool> TableReader::read(connect::SourceBatch& batch) {
     const std::span<const database::Cell> row = connection_.row();
     TRY_ASSIGN(const connect::Datum value, decoder_->decode(row, batch.arena));
     TRY(advance(row));
+    if (settings_.by_number && !settings_.by_time)
+      position_.last_rows.add(*position_.number, hasher_.hash(row));
     batch.records.push_back({.topic = topic_, .value = value});
     bytes += sizeof(connect::Record);
     for (const database::Cell& cell : row) bytes += sizeof(serde::Value) + (cell ? cell->size() : 0);
   }
   if (!has_row && open_time_) position_.time = std::exchange(open_time_, std::nullopt);
+  add_offset(batch);
+  return has_row;
+}
+
+void TableReader::add_offset(connect::SourceBatch& batch) {
   Position stored = position_;
   if (stored.time && !is_zoned_) stored.time = settings_.login.zone.to_utc(*stored.time);
   if (std::string offset = stored.json(); offset != stored_offset_) {
     stored_offset_ = offset;
+    std::erase_if(batch.offsets,
+                  [&](const connect::SourceOffset& added) { return added.partition == partition_; });
     batch.offsets.push_back({partition_, std::move(offset)});
   }
-  return has_row;
 }
 
 Status TableReader::advance(std::span<const database::Cell> row) {

@@ -2,6 +2,7 @@
 // observed, then start(), and read() until the end.
 #pragma once
 
+#include "platform/connectors/jdbc/last_rows.h"
 #include "platform/connectors/jdbc/row_decoder.h"
 
 namespace millrace::connectors::jdbc {
@@ -10,7 +11,13 @@ namespace millrace::connectors::jdbc {
 struct Position {
   std::optional<int64_t> number{};
   std::optional<database::Time> time{};  ///< UTC
-  std::string table_id{};                ///< TableHistory::identity, which Confluent's connector ignores
+
+  // Confluent's connector ignores the others.
+  std::string table_id{};  ///< TableHistory::identity
+  LastRows last_rows{};
+  int64_t server_start = 0;  ///< Connection::start_time(), when `last_rows` were last seen
+  /// Rows up to this number may have been replaced. It stays until the user removes it.
+  std::optional<int64_t> replaced_up_to{};
 
   /// Error: invalid_config.
   static Result<Position> parse(std::string_view json);
@@ -29,6 +36,11 @@ class TableReader {
 
   /// Error: offset_out_of_range if the position belongs to another table of this name, or new rows get numbers below it.
   Status check_history();
+  /// In the incrementing mode, compares the rows that were read last with those that have their numbers now. Call it
+  /// directly before start(). `server_start` is Connection::start_time().
+  Status check_last_rows(int64_t server_start, connect::SourceBatch& batch);
+  /// Empty unless check_last_rows() has found other rows, also in an earlier task.
+  std::string warning() const;
 
   /// In the incrementing mode, notes the highest number that is visible.
   Status mark();
@@ -64,6 +76,8 @@ class TableReader {
   std::string time_condition(const database::DatabaseClock& clock, int64_t horizon_ms);
   database::Time column_time(int64_t unix_ms, const database::DatabaseClock& clock) const;
   Status advance(std::span<const database::Cell> row);
+  /// Does nothing if the position has not changed.
+  void add_offset(connect::SourceBatch& batch);
 
   database::TableName table_;
   const SourceSettings& settings_;
@@ -82,13 +96,14 @@ class TableReader {
   std::string stored_offset_ = "{}";         // of the last batch that had one
 
   std::optional<int64_t> highest_;  // of the last mark()
-  std::optional<int64_t>
-      table_end_;          // the highest number at the last check_history(), if it was below the position
-  bool has_gaps_ = false;  // between the position and `highest_`
+  // The highest number at the last check_history(), if it was below the position.
+  std::optional<int64_t> table_end_;
+  bool has_gaps_ = false;            // between the position and `highest_`
   std::optional<Mark> pending_;      // the oldest mark that the horizon has not passed
   std::optional<int64_t> complete_;  // no row up to this number can still appear
   int64_t lag_ = 0;
   std::optional<RowDecoder> decoder_;
+  RowHasher hasher_;
 };
 
 }  // namespace millrace::connectors::jdbc
