@@ -129,6 +129,10 @@ void Backfill::rewind(const TableName& table) {
   chunk_.reset();
 }
 
+void Backfill::note_lost_rows(const TableName& table) {
+  for (TableRead& read : queue_) read.has_lost_rows |= read.name.text() == table.text();
+}
+
 Result<database::Connection*> Backfill::reader() {
   if (!reader_) {
     TRY_ASSIGN(reader_, log_.open_reader());
@@ -388,7 +392,7 @@ void Backfill::finish_table() {
   if (!is_whole(read)) return;
   if (known_.complete) known_.complete->insert(read.name.text());
   known_.missed.erase(read.name.text());
-  if (read.is_signalled) known_.stale.erase(read.name.text());
+  if (read.is_signalled && !read.has_lost_rows) known_.stale.erase(read.name.text());
   known_.has_changed = true;
 }
 

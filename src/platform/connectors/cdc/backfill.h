@@ -36,6 +36,8 @@ class Backfill {
   void read_all_again() { reads_all_again_ = true; }
   /// A snapshot of the table that has begun starts again.
   void rewind(const TableName& table);
+  /// The snapshots of the table that are already queued will not end the warning of Events::lost_rows().
+  void note_lost_rows(const TableName& table);
 
   /// See Recorder::Listener::on_change. Takes note of the rows of the signal table.
   void follow(const Table& table, const Change* change, bool is_recorded);

@@ -84,6 +84,7 @@ class Events {
 
   /// `bytes` is the size of the change in the log.
   virtual Status change(const Change& change, const Source& source, size_t bytes) = 0;
+  /// If skipped.operations leaves the record out, this calls lost_rows().
   virtual Status truncate(const Table& table, const Source& source) = 0;
   /// The log has all rows that the table ever had, so it needs no snapshot.
   virtual void created(const TableName& table) = 0;
@@ -95,7 +96,8 @@ class Events {
   /// snapshot.mode and snapshot.include.collection.list say so.
   virtual Status joined(const TableName& table) = 0;
   /// Rows may have left the table without a logged delete, so its topic may still have them. This is stored at once.
-  /// The status reports it until a signal has had the table read again. It starts no snapshot.
+  /// The status reports it until a later signal has requested a snapshot of the table and that has finished.
+  /// It starts no snapshot.
   virtual Status lost_rows(const TableName& table) = 0;
 
   // For records of other kinds: schema changes and PostgreSQL's messages.

@@ -262,8 +262,8 @@ Status Recorder::change(const Change& change, const Source& where, size_t bytes)
 
 Status Recorder::truncate(const Table& table, const Source& source) {
   listener.on_change(table, nullptr, !skips('t'));
-  if (!skips('t'))
-    add(table, "t", {}, {}, {}, source_value(source), count_event(table.name, source), headers_);
+  if (skips('t')) return table.is_signal_table ? Status() : lost_rows(table.shape.name);
+  add(table, "t", {}, {}, {}, source_value(source), count_event(table.name, source), headers_);
   return {};
 }
 

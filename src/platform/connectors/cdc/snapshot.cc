@@ -37,6 +37,7 @@ std::optional<TableRead> TableRead::of_json(const serde::Json& json) {
       .filter = text("filter"),
       .blocks = serde::boolean_member(json, "blocks").value_or(false),
       .is_signalled = serde::boolean_member(json, "signalled").value_or(false),
+      .has_lost_rows = serde::boolean_member(json, "lost_rows").value_or(false),
       .order = text("order"),
       .rows = std::clamp<int64_t>(serde::integer_member(json, "rows").value_or(0), 0, INT64_MAX >> 16)};
   if (const serde::Json* cursor = serde::find_member(json, "after")) {
@@ -58,6 +59,7 @@ serde::Json TableRead::to_json() const {
   }
   if (blocks) json["blocks"] = true;
   if (is_signalled) json["signalled"] = true;
+  if (has_lost_rows) json["lost_rows"] = true;
   if (!cursor.empty()) json.update({{"order", order}, {"after", cursor}, {"rows", rows}});
   return json;
 }

@@ -44,6 +44,7 @@ struct TableRead {
   std::string filter{};  ///< a condition of SQL, or a whole SELECT
   bool blocks = false;
   bool is_signalled = false;
+  bool has_lost_rows = false;         ///< since the signal, so the snapshot does not make a copy right
   std::string order{};                ///< TableScan::order, when `cursor` was taken
   std::vector<std::string> cursor{};  ///< the last key that was emitted
   int64_t rows = 0;                   ///< emitted

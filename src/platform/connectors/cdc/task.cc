@@ -79,8 +79,11 @@ class CaptureTask final : public connect::SourceTask {
 
   Status note_lost_rows(const TableName& table) {
     constexpr size_t kStaleTablesMax = 5'000;  // they must fit into one record
+    if (backfill_) backfill_->note_lost_rows(table);
+    if (known_.stale.contains(table.text())) return {};
     context_.trace().warn("rows may have left {} without a record", table.text());
-    if (known_.stale.size() >= kStaleTablesMax || !known_.stale.insert(table.text()).second) return {};
+    if (known_.stale.size() >= kStaleTablesMax) return {};
+    known_.stale.insert(table.text());
     known_.has_changed = true;
     KnownTables stored = KnownTables::load(context_, recorder_->prefix());
     stored.stale.insert(table.text());
@@ -88,7 +91,13 @@ class CaptureTask final : public connect::SourceTask {
   }
 
   Status note_missed(const TableName& table) {
-    if (!reads_new_tables_) return {};
+    if (!reads_new_tables_) {
+      context_.trace().warn(
+          "the records of {} may differ from its rows. With snapshot.new.tables=off, it is "
+          "read only after the signal execute-snapshot",
+          table.text());
+      return {};
+    }
     // `known_` may have tables whose last rows are not acknowledged yet.
     KnownTables stored = KnownTables::load(context_, recorder_->prefix());
     stored.gaps = ++known_.gaps;

@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9
+from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, numbers
 
 
 def on(*servers):
@@ -18,7 +18,8 @@ def afters(capture, table):
 
 
 LABELS = "CREATE TABLE e (id int PRIMARY KEY, a int, b int, s enum('new','paid'))"
-REORDER = unlogged("ALTER TABLE e MODIFY b int AFTER id, MODIFY s enum('draft','new','paid')")
+LOGGED_REORDER = "ALTER TABLE e MODIFY b int AFTER id, MODIFY s enum('draft','new','paid')"
+REORDER = unlogged(LOGGED_REORDER)
 ORDER = {"id": 1, "a": 1, "b": 2, "s": "new"}
 
 
@@ -69,6 +70,60 @@ def test_unlogged_ddl_somewhere_in_a_backlog_stops_the_task(capture, later):
     capture.stop()
     capture.resume({"snapshot.mode": "recovery"})
     assert afters(capture, "e") == [ORDER]
+
+
+@on(MARIADB, MYSQL_8)
+@pytest.mark.parametrize(
+    ("hidden", "later", "row"),
+    [
+        (LOGGED_REORDER, LOGGED_REORDER, ORDER),
+        (LOGGED_REORDER, "ALTER TABLE e MODIFY b int AFTER a, MODIFY s enum('new','paid')", ORDER),
+        ("ALTER TABLE e MODIFY b int AFTER id", "ALTER TABLE e DROP a", {"id": 1, "b": 2, "s": "new"}),
+    ],
+    ids=["repeated", "undone", "dropped"],
+)
+def test_logged_ddl_that_hides_unlogged_ddl_has_the_table_read_again(capture, hidden, later, row):
+    capture.run(LABELS)
+    capture.start()
+    capture.stop()
+    capture.run(f"{unlogged(hidden)}; {add_order(1)}; {later}")
+    capture.resume()
+    capture.wait(lambda: capture.latest("e") == {(1,): row})
+
+
+@on(MARIADB, MYSQL_8)
+def test_a_restart_before_the_hiding_ddl_does_not_forget_the_doubt(capture):
+    capture.run(f"{LABELS}; CREATE TABLE t (id int PRIMARY KEY)")
+    capture.start()
+    capture.stop()
+    # The filler ends a batch, so that an offset after the order is stored. The statement then fails the task.
+    filler = f"INSERT INTO t SELECT i FROM {numbers(30_000)}"
+    failure = "SET binlog_format = STATEMENT; INSERT INTO t VALUES (0); SET binlog_format = ROW"
+    capture.run(f"{REORDER}; {add_order(1)}; {filler}; {failure}; {LOGGED_REORDER}")
+    capture.resume()
+    assert "without its rows" in capture.failure()
+    capture.stop()
+    capture.resume({"event.processing.failure.handling.mode": "warn"})
+    capture.wait(lambda: capture.latest("e") == {(1,): ORDER})
+    assert len(afters(capture, "e")) == 1 and "schema_unconfirmed" not in capture.offset()
+
+
+@on(MARIADB, MYSQL_8)
+def test_only_ddl_that_can_change_values_has_a_current_table_read_again(capture):
+    changes = {
+        "kept": "MODIFY v decimal(9,2), ADD n int DEFAULT 3",
+        "readded": "DROP v, ADD v decimal(5,2)",
+        "rounded": "MODIFY v decimal(5,1)",
+        "stamped": "ADD n datetime DEFAULT CURRENT_TIMESTAMP",
+    }
+    for table in changes:
+        capture.run(f"CREATE TABLE {table} (id int PRIMARY KEY, v decimal(5,2))")
+    capture.start({"decimal.handling.mode": "string"})
+    capture.run(";".join(f"INSERT INTO {table} VALUES (1, 1.26)" for table in changes))
+    capture.catch_up()
+    capture.run(";".join(f"ALTER TABLE {table} {change}" for table, change in changes.items()))
+    capture.wait(lambda: "n" in capture.latest("stamped")[(1,)])
+    assert [capture.changes(table)[1:] for table in ("kept", "readded", "rounded")] == [[], [("r", 1, None)], [("r", 1, "1.3")]]
 
 
 @on(MARIADB, MYSQL_8)

@@ -87,6 +87,83 @@ def test_migrations_that_bring_or_remove_rows(capture, publication, is_stopped):
     capture.node.worker.await_task(capture.name, says=GONE)
 
 
+# Each table has the rows 1 and 2. A case has the statements, whether the table is read again, and whether the status warns.
+RETYPE = "ALTER TABLE {t} ALTER v TYPE text USING upper(v)"
+REWRITES = {
+    "retyped": (RETYPE, True, False),
+    "p_retyped": (RETYPE, True, True),  # its partitions look as if they had been unlogged
+    "retyped_and_vacuumed": (f"{RETYPE}; UPDATE {{t}} SET v = v WHERE id = 1; VACUUM FULL {{t}}", True, False),
+    "renumbered": ("ALTER TABLE {t} ALTER id TYPE int USING id + 1", True, True),
+    "rekeyed": (
+        "ALTER TABLE {t} ADD n int; UPDATE {t} SET n = id; ALTER TABLE {t} DROP CONSTRAINT {t}_pkey, ADD PRIMARY KEY (n)",
+        True,
+        True,
+    ),
+    "extended": ("ALTER TABLE {t} ADD n serial", True, False),
+    "readded": ("ALTER TABLE {t} DROP v, ADD v text", True, False),
+    "relabelled": ("ALTER TYPE age RENAME VALUE 'old' TO 'aged'", True, False),
+    "labelled": ("ALTER TYPE mood ADD VALUE 'new' BEFORE 'old'", False, False),
+    "vacuumed": ("VACUUM FULL {t}", False, False),
+    "altered": ("ALTER TABLE {t} ALTER v TYPE varchar, ALTER v SET NOT NULL, ADD n int", False, False),
+    "refilled": ("BEGIN; TRUNCATE {t}; INSERT INTO {t} VALUES (1, 'new'), (2, 'new'); COMMIT", False, True),
+}
+
+
+@pytest.mark.parametrize("is_stopped", [False, True], ids=["running", "stopped"])
+def test_ddl_that_changes_values_has_the_table_read_again(capture, is_stopped):
+    for table in [*REWRITES, "z_last"]:
+        create(capture, table)
+    for table, kind in ("relabelled", "age"), ("labelled", "mood"):
+        capture.run(f"CREATE TYPE {kind} AS ENUM ('old'); ALTER TABLE {table} ALTER v TYPE {kind} USING v::{kind}")
+    capture.start({"table.include.list": ",".join(f"public.{table}" for table in [*REWRITES, "z_last"])})
+    capture.catch_up()
+    if is_stopped:
+        capture.stop()
+    for table, (statements, *_) in [*REWRITES.items(), ("z_last", [RETYPE])]:
+        capture.run(statements.format(t=table))
+    capture.resume()
+    capture.wait(lambda: copy_of(capture, "z_last") == {1: "OLD", 2: "OLD"})
+    capture.wait(lambda: "snapshot_queue" not in capture.offset())
+    for table, (_, is_read, is_warned) in REWRITES.items():
+        reads = [row for operation, row in capture.changes(table) if operation == "r"]
+        assert (len(reads) > 2, f'"public.{table}"' in stale_tables(capture)) == (is_read, is_warned), table
+        assert rows_of(capture, table).items() <= copy_of(capture, table).items(), table
+
+
+@pytest.mark.parametrize("is_stopped", [False, True], ids=["running", "stopped"])
+def test_a_partition_that_comes_and_goes_between_two_comparisons(capture, is_stopped):
+    tables = ["p_detached", "p_dropped", "p_returned", "p_kept"]
+    for table in tables:
+        create(capture, table)
+    capture.start({"table.include.list": ",".join(f"public.{table}" for table in tables)})
+    capture.catch_up()
+    if is_stopped:
+        capture.stop()
+    visit = "CREATE TABLE {t}_extra PARTITION OF {t} FOR VALUES FROM (3) TO (4); INSERT INTO {t} VALUES (3, 'new')"
+    detach = "ALTER TABLE {t} DETACH PARTITION {t}_extra"
+    capture.run(visit.format(t="p_kept"))
+    capture.run(f"{visit}; {detach}; DELETE FROM {{t}}_extra; {ATTACH_EXTRA}".format(t="p_returned"))
+    capture.run(f"BEGIN; {visit}; {detach}; COMMIT".format(t="p_detached"))
+    capture.run(f"BEGIN; {visit}; DROP TABLE {{t}}_extra; COMMIT".format(t="p_dropped"))
+    capture.resume()
+    capture.node.worker.await_task(capture.name, says=f"{GONE} public.p_detached, public.p_dropped, public.p_returned without")
+
+
+def test_rows_that_go_after_a_signal_keep_the_warning(capture):
+    create(capture, "p_t")
+    capture.run("CREATE TABLE signals (id text PRIMARY KEY, type text, data text)")
+    capture.start({"table.include.list": "public.p_t", "signal.data.collection": "public.signals"})
+    capture.run(
+        """INSERT INTO signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.p_t"]}'), ('2', 'pause-snapshot', '')"""
+    )
+    capture.wait(lambda: capture.offset().get("snapshot_paused"))
+    capture.run("DROP TABLE p_t_high")
+    capture.node.worker.await_task(capture.name, says=GONE)
+    capture.run("INSERT INTO signals VALUES ('3', 'resume-snapshot', '')")
+    capture.wait(lambda: "snapshot_queue" not in capture.offset())
+    assert "public.p_t" in stale_tables(capture)
+
+
 @pytest.mark.parametrize(
     ("members", "hide", "show"),
     [

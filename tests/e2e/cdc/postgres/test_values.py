@@ -84,7 +84,7 @@ def test_an_identity_index_is_the_key(capture):
 
 def test_old_rows_keep_their_key_and_nulls_after_ddl(capture):
     capture.run("CREATE TABLE t (id int PRIMARY KEY, a int, b int, gone text); CREATE TABLE dropped (id int PRIMARY KEY)")
-    capture.start()
+    capture.start({"snapshot.new.tables": "off"})  # the new key would have the table read again
     capture.stop()
     capture.run(
         """INSERT INTO t VALUES (2, NULL, NULL, 'x'); UPDATE t SET a = 9; INSERT INTO dropped VALUES (1); DROP TABLE dropped;

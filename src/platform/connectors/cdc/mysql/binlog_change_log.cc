@@ -64,7 +64,7 @@ class BinlogChangeLog final : public ChangeLog {
     unix_micros_ = context_.wall_ms() * 1000;
     if (!start.is_exact && starts_by_gtid_) TRY(locate_start());
     TRY(identify_start());
-    return load_catalog(std::nullopt, true);
+    return load_catalog({});
   }
 
   Status start_at(const serde::Json& offset) override {
@@ -98,7 +98,10 @@ class BinlogChangeLog final : public ChangeLog {
     if (!gtids_ && server_->is_mariadb()) {
       TRY_ASSIGN(gtids_, server_->gtids_at(position_));
     }
-    return load_catalog(version, !is_of_earlier_release);
+    return load_catalog(
+        {.version = version,
+         .has_foreign_keys = !is_of_earlier_release,
+         .has_unconfirmed_rows = serde::boolean_member(offset, Catalog::kUnconfirmedMember).value_or(false)});
   }
 
   Result<std::unique_ptr<database::Connection>> open_reader() override {
@@ -152,6 +155,8 @@ class BinlogChangeLog final : public ChangeLog {
     if (done.events > 0) offset["event"] = done.events;
     if (done.queries > 0) offset["queries"] = done.queries;
     offset[std::string(Catalog::kVersionMember)] = version_;
+    if (catalog_->has_unconfirmed_rows({position.file, position.offset}))
+      offset[std::string(Catalog::kUnconfirmedMember)] = true;
     lineage_.add_to(offset);
     return offset;
   }
@@ -296,8 +301,8 @@ class BinlogChangeLog final : public ChangeLog {
     emitter_.retire_decoders();
   }
 
-  Status load_catalog(std::optional<int64_t> version, bool has_foreign_keys) {
-    TRY(catalog_->load({position_.file, position_.offset}, version, has_foreign_keys));
+  Status load_catalog(const CatalogState& stored) {
+    TRY(catalog_->load({position_.file, position_.offset}, stored));
     TRY(catalog_->save());
     version_ = catalog_->version();
     TRY_ASSIGN(const std::vector<TableName> tables, catalog_->tables());

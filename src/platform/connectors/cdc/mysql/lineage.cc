@@ -39,7 +39,7 @@ class LineageCheck {
         fmt::format(
             "the server does not have the history of the offset: {}. It may be a restored copy, or a "
             "replica that was promoted while it was behind. The topics can then have changes that the "
-            "database has lost, and to continue would skip others. Connect to a server that has this "
+            "database has lost, and continuing would skip other changes. Connect to a server that has this "
             "history. Otherwise empty the copies of the tables, and reset the connector's offsets for a new "
             "snapshot",
             reason));

@@ -8,7 +8,7 @@
 
 namespace millrace::connectors::cdc::mysql {
 
-/// What tells a transaction from another one with the same position or GTID.
+/// What distinguishes a transaction from another one with the same position or GTID.
 struct TransactionMark {
   Position start{};  ///< the file is empty if the transaction was read from another server
   Gtid gtid{};

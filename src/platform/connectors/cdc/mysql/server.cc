@@ -85,9 +85,7 @@ Result<std::string> Server::value(const std::string& sql) {
 }
 
 Result<std::vector<std::string>> Server::log_status() {
-  const bool is_renamed = !is_mariadb() && version_.number >= 80200;
-  TRY_ASSIGN(const database::Rows rows,
-             session_->query(is_renamed ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS", 4));
+  TRY_ASSIGN(const database::Rows rows, session_->query(version_.log_status_statement(), 4));
   if (rows.empty())
     return Error(ErrorCode::invalid_config, "the server writes no binary log: start it with log_bin");
   return rows[0];

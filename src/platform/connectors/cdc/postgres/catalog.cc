@@ -69,6 +69,17 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
   TRY_ASSIGN(
       const Rows rows,
       session_->query(fmt::format(R"(
+      WITH enums AS MATERIALIZED (SELECT t.oid, string_agg(hashtext(enumlabel) || '.', '' ORDER BY e.oid) AS labels
+        FROM pg_type t JOIN pg_enum e ON enumtypid = coalesce(nullif(typbasetype, 0), nullif(typelem, 0), t.oid) GROUP BY 1),
+      versions AS MATERIALIZED (SELECT attrelid AS oid, string_agg(concat(hashtext(attname), ':', attnum, ':', a.xmin, ':',
+          attnum = ANY (key), ':', labels), ',') AS columns
+        FROM pg_attribute a LEFT JOIN enums ON enums.oid = atttypid
+          LEFT JOIN (SELECT DISTINCT ON (indrelid) indrelid, (indkey::int2[])[:indnkeyatts - 1] AS key FROM pg_index
+            WHERE indisprimary OR indisreplident ORDER BY indrelid, indisreplident DESC) keys ON indrelid = attrelid
+        WHERE attnum > 0 AND NOT attisdropped AND attrelid IN (SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND
+          (relispartition OR relkind = 'p' OR oid IN (SELECT prrelid FROM pg_publication_rel WHERE prpubid = {1})
+            OR relnamespace IN (SELECT pnnspid FROM ({2}) s) OR {1} IN (SELECT oid FROM pg_publication WHERE puballtables)))
+        GROUP BY 1)
       SELECT c.oid, nspname, relname, inhparent, relkind = 'p', relpersistence = 'p', relreplident,
         (SELECT i.relname FROM pg_index JOIN pg_class i ON i.oid = indexrelid WHERE indrelid = c.oid AND indisreplident),
         c.oid IN (SELECT indrelid FROM pg_index WHERE indisprimary AND indimmediate AND indisvalid),
@@ -79,17 +90,17 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
         relrowsecurity AND row_security_active(c.oid), c.xmin,
         h.xmin = (SELECT t.xmin FROM pg_type t WHERE t.oid = reltype), h.xmin, relfilenode,
         CASE WHEN s.oid = least(m.oid, s.oid) THEN (SELECT d.xmin FROM pg_depend d WHERE classid = 'pg_class'::regclass
-          AND objid = c.oid AND refclassid = 'pg_namespace'::regclass LIMIT 1) END, {}
-      FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+          AND objid = c.oid AND refclassid = 'pg_namespace'::regclass LIMIT 1) END, {0}, columns
+      FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN versions ON versions.oid = c.oid
         LEFT JOIN pg_inherits h ON inhrelid = c.oid AND relispartition
-        LEFT JOIN pg_publication_rel m ON prrelid = c.oid AND prpubid = {}
-        LEFT JOIN ({}) s ON pnnspid = n.oid
+        LEFT JOIN pg_publication_rel m ON prrelid = c.oid AND prpubid = {1}
+        LEFT JOIN ({2}) s ON pnnspid = n.oid
       WHERE relkind IN ('r', 'p') AND nspname !~ '^pg_' AND nspname <> 'information_schema'
         AND relname <> 'spatial_ref_sys')",
                                   has_filters ? "prqual IS NOT NULL AND s.oid IS NULL, prattrs IS NOT NULL"
                                               : "false, false",
                                   publication_, schemas),
-                      21));
+                      22));
   std::map<Oid, CatalogTable> listed;
   for (const auto& r : rows) {
     listed[unsigned_of(r[0])] = {.name = {.schema = r[1], .name = r[2]},
@@ -112,7 +123,8 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
                                  .member_row = unsigned_of(r[10]),
                                  .moved_xid = unsigned_of(r[18]),
                                  .has_row_filter = r[19] == "t",
-                                 .has_column_list = r[20] == "t"};
+                                 .has_column_list = r[20] == "t",
+                                 .columns = r[21]};
   }
   return listed;
 }

@@ -54,6 +54,9 @@ struct CatalogTable {
   uint32_t moved_xid = 0;  ///< has put it into its schema, if only the schema is named
   bool has_row_filter = false;
   bool has_column_list = false;
+  /// For ColumnVersions. It is read together with `file`, so that a rewrite shows in both or in neither. It can be empty
+  /// for a table that is not published, which keeps the query short in a large database.
+  std::string columns{};
 };
 
 struct CatalogPublication {

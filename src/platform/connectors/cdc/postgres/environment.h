@@ -25,7 +25,7 @@ struct Environment {
   Events& events;
   connect::SourceContext& context;
   Publication publication{settings, catalog, events};
-  FollowedTables followed{context, events, catalog, publication};
+  FollowedTables followed{settings, context, events, catalog, publication};
   std::set<std::string> warned;
 };
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "platform/serde/json_document.h"
 
 namespace millrace::connectors::cdc::postgres {
 namespace {
@@ -18,8 +19,12 @@ connect::SourceOffset FollowedTables::to_offset(const std::string& name, const F
   if (table == nullptr) return {partition, ""};
   std::string leaves;
   for (const auto& [oid, leaf] : table->leaves)
-    leaves += fmt::format("{}{}:{}:{}", leaves.empty() ? "" : ",", oid, leaf.file, leaf.route);
-  return {partition, serde::dump_json({{"oid", table->oid}, {"since", table->since}, {"leaves", leaves}})};
+    leaves +=
+        fmt::format("{}{}:{}:{}:{}", leaves.empty() ? "" : ",", oid, leaf.file, leaf.route, leaf.shown_by);
+  return {partition, serde::dump_json({{"oid", table->oid},
+                                       {"since", table->since},
+                                       {"leaves", leaves},
+                                       {"columns", table->columns.text()}})};
 }
 
 void FollowedTables::resume(Lsn end) {
@@ -38,8 +43,10 @@ void FollowedTables::resume(Lsn end) {
     for (std::string_view leaf : split_list(leaves)) {
       const Oid oid = parse_integer<Oid>(take_until(leaf, ':')).value_or(0);
       const Oid file = parse_integer<Oid>(take_until(leaf, ':')).value_or(0);
-      table.leaves[oid] = {std::string(leaf), file};
+      const std::string route(take_until(leaf, ':'));
+      table.leaves[oid] = {route, file, parse_integer<uint32_t>(leaf).value_or(0)};
     }
+    table.columns = ColumnVersions::parse(serde::string_member(*offset, "columns").value_or(""));
   }
 }
 
@@ -58,7 +65,7 @@ Status FollowedTables::start_again() {
 }
 
 FollowedTables::Followed FollowedTables::describe(Oid table) const {
-  Followed described{.oid = table};
+  Followed described{.oid = table, .columns = ColumnVersions::parse(publication_.find(table)->columns)};
   for (const Oid leaf : publication_.leaves(table))
     described.leaves[leaf] = {publication_.route(leaf), publication_.find(leaf)->file};
   return described;
@@ -116,20 +123,35 @@ Result<bool> FollowedTables::compare(const TableName& name, const Followed& earl
     TRY(events_.joined(name));
     return true;
   }
-  bool has_lost_leaf = false, has_gap = false, has_new_rows = false;
+  bool has_lost_leaf = false, has_gap = false, has_new_rows = false, is_rewritten = false;
   for (const auto& [oid, leaf] : earlier.leaves) {
     const auto found = now.leaves.find(oid);
-    has_lost_leaf |= found == now.leaves.end();
-    if (has_gap || found == now.leaves.end() || found->second == leaf) continue;
-    TRY_ASSIGN(has_gap, found->second.route != leaf.route ? Result<bool>(true) : may_have_been_unlogged(oid));
+    if (found == now.leaves.end()) {
+      has_lost_leaf = true;
+    } else if (leaf.shown_by != 0) {
+      // If it was attached after the stream had shown it, it has been detached in between.
+      const CatalogTable& table = *publication_.find(oid);
+      has_lost_leaf |= !table.is_partition_from_birth && precedes(leaf.shown_by, table.attached_xid);
+    } else if (found->second.route != leaf.route) {
+      has_gap = true;
+    } else if (found->second.file != leaf.file && !has_gap) {
+      is_rewritten = true;
+      TRY_ASSIGN(has_gap, may_have_been_unlogged(oid));
+    }
   }
   for (const auto& [oid, leaf] : now.leaves) {
-    if (has_gap || has_new_rows || earlier.leaves.contains(oid)) continue;
+    const auto found = earlier.leaves.find(oid);
+    if (has_gap || has_new_rows || (found != earlier.leaves.end() && found->second.shown_by == 0)) continue;
     TRY_ASSIGN(has_new_rows, has_earlier_rows(oid, now.oid));
   }
-  if (has_lost_leaf || has_gap) TRY(events_.lost_rows(name));
-  if (has_gap || has_new_rows) TRY(events_.missed(name));
-  return has_gap || has_new_rows;
+  const ColumnVersions::Change change = now.columns.since(earlier.columns, is_rewritten);
+  const bool has_other_values = change != ColumnVersions::Change::none;
+  const bool has_other_keys =
+      change == ColumnVersions::Change::keys || (has_other_values && settings_.has_custom_keys);
+  if (has_lost_leaf || has_gap || has_other_keys) TRY(events_.lost_rows(name));
+  if (!has_gap && !has_new_rows && !has_other_values) return false;
+  TRY(events_.missed(name));
+  return true;
 }
 
 Status FollowedTables::review() {
@@ -150,6 +172,7 @@ Status FollowedTables::review() {
     if (const auto earlier = tables_.find(name.text()); earlier != tables_.end()) {
       TRY_ASSIGN(const bool is_read_again, compare(name, earlier->second, now));
       if (!is_read_again) now.since = earlier->second.since;
+      if (now.oid == earlier->second.oid) now.columns.keep_dropped(earlier->second.columns);
       if (now == earlier->second) continue;
     }
     settled_ = std::max(settled_, now.since);
@@ -159,7 +182,7 @@ Status FollowedTables::review() {
   forget_vanished(present, changes);
   if (changes.empty()) return {};
   ++version_;
-  // Only now: the events have stored their consequences, so a crash at worst finds a difference twice.
+  // The events have stored the consequences by now, so after a crash a difference is at worst found twice.
   return context_.store(changes);
 }
 
@@ -182,10 +205,19 @@ bool FollowedTables::is_behind(const TableName& name, Oid oid, Lsn commit) const
   return found != tables_.end() && found->second.oid == oid && found->second.since <= commit;
 }
 
+Status FollowedTables::note_partition(Oid table, Oid partition, uint32_t xid) {
+  const CatalogTable* today = publication_.find(table);
+  if (today == nullptr || !today->is_partitioned) return {};
+  const auto found = tables_.find(today->name.text());
+  if (found == tables_.end() || found->second.oid != table) return {};
+  const bool is_new = found->second.leaves.try_emplace(partition, Leaf{.shown_by = xid}).second;
+  return is_new ? context_.store({{to_offset(found->first, &found->second)}}) : Status();
+}
+
 Status FollowedTables::note_route(Oid oid, const TableName* topic, Lsn commit) {
   const std::string topic_name = topic != nullptr ? topic->text() : "";
   if (!seen_.contains(oid) && first_topics_.emplace(oid, topic_name).first->second != topic_name)
-    seen_.insert(oid);  // so it does not count as created under its name
+    seen_.insert(oid);  // report_created() must skip a table whose changes went to two topics
   const CatalogTable* today = publication_.find(oid);
   const Oid topic_today = publication_.topic_table(oid);
   if (topic_today == oid && today->name.text() != topic_name) TRY(events_.joined(today->name));

@@ -21,7 +21,8 @@ Result<Position> move_to_server(Position stored, const ServerIdentity& server,
 /// Follows the first messages of a stream that starts before the position, and compares them with the position's mark.
 class HistoryCheck {
  public:
-  /// `confirmed` is where the slot is. The server has heard that from us, so the history before it is the right one.
+  /// `confirmed` is where the slot is. The connector has confirmed that position to this server, so the history
+  /// before it is the right one.
   HistoryCheck(const Position& position, Lsn confirmed);
 
   /// Where the stream must start.

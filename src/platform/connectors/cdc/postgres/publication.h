@@ -29,7 +29,7 @@ class Publication {
   /// transaction has written to it. False if a table was locked, so that a later call must try again.
   Result<bool> update(bool is_streaming);
 
-  /// What keeps captured tables out of the stream, each with the statement that mends it.
+  /// What keeps captured tables out of the stream, each with the statement that fixes it.
   std::vector<std::string> obstacles() const;
   /// Error: invalid_config, if the publication leaves out an operation that skipped.operations does not name.
   Status check_operations() const;
@@ -54,7 +54,7 @@ class Publication {
   /// created it. A partition may have had rows before it was attached.
   bool is_routed_from_birth(Oid leaf) const;
   /// Identifies the rows of the catalog that bring the changes of a captured table to its topic. If it is the same at two
-  /// times, the server has published all changes in between. Never empty, and without commas.
+  /// times, the server has published all changes in between. Never empty, and without commas or colons.
   std::string route(Oid leaf) const;
   bool has_all_tables() const { return publication_ && publication_->has_all_tables; }
   bool exists() const { return publication_.has_value(); }

@@ -59,6 +59,9 @@ Result<std::unique_ptr<Relation>> Relation::make(Environment& environment, const
     return std::unique_ptr<Relation>();
   }
 
+  if (topic != message.oid && !today->is_partitioned)
+    TRY(environment.followed.note_partition(topic, message.oid, today->attached_xid));
+
   std::unique_ptr<Relation> relation(new Relation(environment, message));
   relation->topic_table_ = topic;
   relation->is_partitioned_ = today != nullptr && today->is_partitioned;

@@ -107,6 +107,7 @@ Result<Settings> Settings::read(const service::Options& options, const connect::
                        : options.is_set("include.unknown.datatypes") ? Unknown::omitted
                                                                      : Unknown::text,
       .placeholder = options.text("unavailable.value.placeholder")};
+  settings.has_custom_keys = !options.text("message.key.columns").empty();
   for (const std::string& item : options.list("skipped.operations")) {
     if (item.size() == 1) settings.skipped_operations += item;
   }

@@ -30,6 +30,7 @@ struct Settings {
   std::string skipped_operations{};  ///< their letters
   bool via_partition_root = false;
   bool has_include_list = false;
+  bool has_custom_keys = false;  ///< by message.key.columns
   // By snapshot.mode. Without a stream there is neither a slot nor a publication.
   bool reads_tables = true;
   bool streams = true;

@@ -4,7 +4,6 @@
 
 #include <thread>
 
-#include "base/contains.h"
 #include "base/text.h"
 
 namespace millrace::connectors::cdc::postgres {
@@ -176,17 +175,23 @@ Status Stream::handle(size_t bytes) {
       return {};
     case relation:
       describe_table();
+      transaction_->described_last = message_.relation.oid;
       return {};
     case type:
       return {};  // the catalog says more
     case truncate:
+      transaction_->described_last = 0;
       return emit_truncations();
     case logical:
       return emit_message(bytes);
     default:
       const bool is_replay = count_event();
       TRY_ASSIGN(Relation* const table, relation_of(message_.table));
+      const Oid described = std::exchange(transaction_->described_last, 0);
       if (table == nullptr) return {};
+      // With publish_via_partition_root, the change names the root, but the server has also described the partition.
+      if (described != 0 && described != message_.table)
+        TRY(environment_.followed.note_partition(table->topic_table(), described, transaction_->xid));
       return table->emit(message_, transaction_->xid,
                          source_of(table->decoder().name(), message_.lsn, transaction_->xid), bytes,
                          is_replay);
@@ -269,7 +274,7 @@ Status Stream::emit_truncations() {
         !std::ranges::all_of(publication.leaves(table->topic_table()),
                              [&](Oid leaf) { return truncated.contains(leaf); })) {
       // No record can say that only a partition is empty.
-      if (!contains(environment_.settings.skipped_operations, 't')) TRY(events_.lost_rows(name));
+      TRY(events_.lost_rows(name));
       continue;
     }
     TRY(events_.truncate(*table->decoder().table(), source_of(name, message_.lsn, transaction_->xid)));

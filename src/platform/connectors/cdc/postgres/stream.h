@@ -45,6 +45,7 @@ class Stream {
     std::optional<Position::Event> replayed{};
     std::string origin{};
     Lsn origin_lsn = 0;
+    Oid described_last = 0;  ///< since the latest change
   };
 
   struct Described {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "base/short_bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -23,14 +22,12 @@ class FollowingCatalog final : public Catalog {
         server_(std::move(server)),
         tables_(context, events, *server_, options.text("snapshot.mode").ends_with("recovery")),
         vacated_(context, events.prefix()),
-        modes_{events, server_->charsets(), options.text("bigint.unsigned.handling.mode") == "precise"},
-        skips_truncations_(contains(options.list("skipped.operations"), "t")) {
+        modes_{events, server_->charsets(), options.text("bigint.unsigned.handling.mode") == "precise"} {
     if (options.flag("include.schema.changes")) changes_.emplace(options, events, context);
   }
 
-  Status load(LogPosition start, std::optional<int64_t> version, bool has_foreign_keys) override {
-    return tables_.load(start, version, has_foreign_keys);
-  }
+  Status load(LogPosition start, const CatalogState& stored) override { return tables_.load(start, stored); }
+  bool has_unconfirmed_rows(LogPosition at) const override { return tables_.has_unconfirmed_rows(at); }
   int64_t version() const override { return history_.version(); }
   Status save() override {
     truncated_.erase(truncated_.begin(), truncated_.begin() + static_cast<ptrdiff_t>(truncated_earlier_));
@@ -213,7 +210,6 @@ class FollowingCatalog final : public Catalog {
   Status truncate(const Running& running) {
     const QualifiedName& name = running.statement.names[0];
     if (!tables_.captured().contains(name)) return {};
-    if (skips_truncations_) TRY(events_.lost_rows(table_name(name)));
     // The record has no row, but its schema has the columns.
     TRY_ASSIGN(const PreparedTable prepared,
                prepare_table(table_name(name), tables_.known(name).value_or(TableDefinition()), modes_));
@@ -232,7 +228,8 @@ class FollowingCatalog final : public Catalog {
     changes_->emit(change, running.source_of);
   }
 
-  /// For CREATE TABLE. MariaDB marks each OR REPLACE that drops a table, so there only the server's own layout shows it.
+  /// For CREATE TABLE. MariaDB also marks each OR REPLACE that drops a table as specific to its session. Such a statement
+  /// copies a temporary table only if the server has written it, which its layout shows.
   static bool copies_temporary_table(const Running& running) {
     return running.logged.is_session_specific &&
            (!running.statement.is_replacing || running.sql.find("` (\n  `") != std::string_view::npos);
@@ -289,8 +286,8 @@ class FollowingCatalog final : public Catalog {
   Status occupy(const QualifiedName& name) {
     return vacated_.take(name.text(), version()) ? events_.lost_rows(table_name(name)) : Status();
   }
-  /// A table with rows has got the name. Also the copy of gh-ost or pt-online-schema-change is read: nothing shows
-  /// that it has the same rows.
+  /// A table that may have rows now has this name. It is read even if it is the copy of gh-ost or
+  /// pt-online-schema-change, because nothing shows that it has the same rows.
   Status note_arrival(const QualifiedName& name) {
     if (!tables_.captures(name)) return {};
     TRY(occupy(name));
@@ -359,9 +356,8 @@ class FollowingCatalog final : public Catalog {
     const std::optional<TableDefinition> now = tables_.known(new_name);
     if (statement.moves_rows || (old && now && !old->has_keys_like(*now)))
       TRY(tables_.note_other_rows(new_name));
-    else if (old && !definition &&
-             tables_.captures(new_name))  // earlier rows may have had a wrong definition
-      TRY(events_.joined(table_name(new_name)));
+    else if (old && tables_.captures(new_name))
+      TRY(note_other_values(running, *old, definition));
     if (statement.exchanged) TRY(tables_.note_other_rows(server_->folded(*statement.exchanged)));
     if (statement.converted) {
       const QualifiedName other = server_->folded(*statement.converted);
@@ -373,6 +369,24 @@ class FollowingCatalog final : public Catalog {
     announce(running, keeps_key ? SchemaChange{.name = {name.database}}
                                 : SchemaChange{.name = new_name, .type = "ALTER"});
     return {};
+  }
+
+  /// For an ALTER TABLE that keeps the keys of a captured table. `now` is nothing if the statement could not be followed.
+  Status note_other_values(const Running& running, const TableDefinition& old,
+                           const std::optional<TableDefinition>& now) {
+    const DdlStatement& statement = running.statement;
+    const TableName table = table_name(statement.names.back());
+    if (!now) return events_.joined(table);  // earlier rows may have had a wrong definition
+    const bool is_in_doubt = tables_.was_compared_after(statement.names[0], running.logged.end) &&
+                             can_hide_drift(old, statement.changes);
+    if (!is_in_doubt && !can_change_values(old, statement.changes, *now)) return {};
+    // Without a key, a snapshot would repeat all rows instead of replacing them.
+    if (now->key() == nullptr) return events_.lost_rows(table);
+    // If unlogged DDL had already moved the key, earlier records have wrong keys.
+    if (is_in_doubt && old.columns.size() == now->columns.size() &&
+        Drift::between(old, *now).kind == Drift::Kind::key)
+      TRY(events_.lost_rows(table));
+    return events_.joined(table);
   }
 
   Status rename_tables(const Running& running) {
@@ -440,7 +454,6 @@ class FollowingCatalog final : public Catalog {
   DefinitionHistory& history_ = tables_.history();
   VacatedNames vacated_;
   ColumnModes modes_;
-  bool skips_truncations_;
   std::optional<SchemaChanges> changes_;
   std::string scanned_;  // what last_scan_ is for
   std::optional<KeyScan> last_scan_;

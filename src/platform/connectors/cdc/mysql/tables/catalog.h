@@ -51,6 +51,15 @@ struct StatementEffect {
 /// invalid_config, for a table with TableDefinition::is_versioned_by_transaction().
 Error versioned_by_transaction(std::string_view table);
 
+/// What the stored offset says about the definitions.
+struct CatalogState {
+  /// Nothing for a start at the end of the log, and for an offset of Debezium.
+  std::optional<int64_t> version{};
+  /// False if an earlier release, which left them out, may have stored the definitions.
+  bool has_foreign_keys = true;
+  bool has_unconfirmed_rows = false;  ///< see Catalog
+};
+
 class Catalog {
  public:
   using Connect = std::function<Result<std::unique_ptr<database::Connection>>()>;
@@ -60,6 +69,8 @@ class Catalog {
 
   /// The member of the connector's offset that holds version().
   static constexpr std::string_view kVersionMember = "schema_version";
+  /// The member that is true while has_unconfirmed_rows() is.
+  static constexpr std::string_view kUnconfirmedMember = "schema_unconfirmed";
 
   /// Connects. Reads the keys bigint.unsigned.handling.mode (long, precise), include.schema.changes and its filters, and
   /// snapshot.mode. `context` and `events` must outlive the result.
@@ -72,12 +83,14 @@ class Catalog {
 
   /// Is called once, before the other functions, and needs no lock on the server. The stream will start at `start`;
   /// after a start by GTID that is the position of the first transaction that the server sends, or any earlier one.
-  /// `version` is that of the stored offset: nothing for a start at the end, and for an offset of Debezium.
-  /// `has_foreign_keys` is false if an earlier release, which left them out, may have stored the definitions.
-  virtual Status load(LogPosition start, std::optional<int64_t> version, bool has_foreign_keys) = 0;
-  /// Grows with each DDL statement, and with each definition that the server's replaces. An offset must have the value that it had at the position where reading would
-  /// start again: in the middle of a transaction (CREATE TABLE ... SELECT), that of the transaction's start.
+  virtual Status load(LogPosition start, const CatalogState& stored) = 0;
+  /// Grows with each DDL statement, and whenever a definition is replaced by the server's. An offset must have the value
+  /// that it had at the position where reading would start again: in the middle of a transaction (CREATE TABLE ... SELECT),
+  /// that of the transaction's start.
   virtual int64_t version() const = 0;
+  /// Whether a definition was compared with the server's when the log already went beyond `at`. The DDL in that part may
+  /// have hidden a difference, so the rows that were decoded with the definition are not confirmed yet.
+  virtual bool has_unconfirmed_rows(LogPosition at) const = 0;
   /// Stores what has changed. Must be called before ChangeLog::read() returns. Cheap if nothing has.
   virtual Status save() = 0;
   /// An offset with this version is stored, so older definitions can be dropped.

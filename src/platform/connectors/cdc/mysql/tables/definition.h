@@ -13,6 +13,9 @@ namespace millrace::connectors::cdc::mysql {
 struct ServerVersion {
   /// From VERSION(): "8.4.2", "10.11.19-MariaDB-log".
   static ServerVersion parse(std::string_view text);
+  const char* log_status_statement() const {
+    return !is_mariadb && number >= 80200 ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS";
+  }
 
   bool is_mariadb = false;
   int32_t number = 0;  ///< as in versioned comments: 80402, 101119

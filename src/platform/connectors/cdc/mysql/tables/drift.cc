@@ -69,4 +69,38 @@ Drift Drift::between(const TableDefinition& followed, TableDefinition shown) {
   return {same == followed ? Kind::none : Kind::foreign_keys, "", std::move(same)};
 }
 
+bool can_hide_drift(const TableDefinition& table, const TableChanges& changes) {
+  const auto restates = [](const ColumnClause& clause) { return !clause.replaces.empty(); };
+  if (!changes.converted_to.empty() || std::ranges::any_of(changes.columns, restates)) return true;
+  // A dropped column can have changed places only with a neighbour of the same type.
+  const auto has_twin = [&](const DropClause& drop) {
+    const std::optional<size_t> at = table.find(drop.name);
+    const auto is_twin = [&](size_t other) {
+      return other < table.columns.size() &&
+             table.columns[other].type->binlog_type == table.columns[*at].type->binlog_type;
+    };
+    return at && ((*at > 0 && is_twin(*at - 1)) || is_twin(*at + 1));
+  };
+  return std::ranges::any_of(changes.dropped_columns, has_twin);
+}
+
+bool can_change_values(const TableDefinition& table, const TableChanges& changes,
+                       const TableDefinition& result) {
+  return std::ranges::any_of(changes.columns, [&](const ColumnClause& clause) {
+    const std::string& name = clause.replaces.empty() ? clause.column.name : clause.replaces;
+    const std::optional<size_t> from = table.find(name), to = result.find(clause.column.name);
+    if (!to) return false;
+    const ColumnDefinition& after = result.columns[*to];
+    if (after.is_generated) return true;
+    if (!from) return after.is_auto_increment || after.default_value.kind >= ColumnDefault::Kind::now;
+    // An ADD with the name of an existing column follows its DROP, unless it has IF NOT EXISTS.
+    if (clause.replaces.empty()) return !clause.is_conditional;
+    // The server rounds fractions in every sql_mode. It cuts other values only in one that is not strict.
+    const ColumnDefinition& before = table.columns[*from];
+    const bool is_time = after.type->kind >= ColumnKind::time && after.type->kind <= ColumnKind::timestamp;
+    return after.type->kind != before.type->kind || (after.scale && after.scale != before.scale) ||
+           (is_time && after.length < before.length);
+  });
+}
+
 }  // namespace millrace::connectors::cdc::mysql

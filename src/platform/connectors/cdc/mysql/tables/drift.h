@@ -2,7 +2,7 @@
 // the binlog (sql_log_bin=0), and can have had another effect than the parser expects.
 #pragma once
 
-#include "platform/connectors/cdc/mysql/tables/definition.h"
+#include "platform/connectors/cdc/mysql/tables/ddl.h"
 
 namespace millrace::connectors::cdc::mysql {
 
@@ -23,5 +23,12 @@ struct Drift {
   /// The server's, with what only the followed one has: synonyms, and the characters that are printed as '?'.
   TableDefinition definition{};
 };
+
+/// Whether the `changes` can give the same definition with and without unlogged DDL before them that a table map does not
+/// show. No comparison with the server finds such DDL afterwards.
+bool can_hide_drift(const TableDefinition& table, const TableChanges& changes);
+/// Whether the `changes` convert or round the values of existing rows, or compute them for a new column.
+bool can_change_values(const TableDefinition& table, const TableChanges& changes,
+                       const TableDefinition& result);
 
 }  // namespace millrace::connectors::cdc::mysql

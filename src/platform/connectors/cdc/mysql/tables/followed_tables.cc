@@ -13,14 +13,19 @@ constexpr size_t kOtherTablesAtStartMax = 1000, kOtherTablesMax = 5000;
 
 }  // namespace
 
-Status FollowedTables::load(LogPosition start, std::optional<int64_t> version, bool has_foreign_keys) {
+Status FollowedTables::load(LogPosition start, const CatalogState& stored) {
+  const std::optional<int64_t> version = stored.version;
+  if (stored.has_unconfirmed_rows) {
+    TRY_ASSIGN(compared_earlier_, server_.end_of_log());
+    compared_until_ = compared_earlier_;
+  }
   TRY_ASSIGN(logs_cascades_, server_.logs_cascades());
   history_.load(version);
   for (const QualifiedName& name : history_.names()) {
     if (captures(name) && !is_sequence(name)) captured_.insert(name);
     if (history_.find(name).find(" REFERENCES ") != std::string::npos) set(name, known(name), true);
   }
-  if (!has_foreign_keys) {
+  if (!stored.has_foreign_keys) {
     for (const QualifiedName& name : history_.names()) TRY(add_foreign_keys(name));
   }
   TRY_ASSIGN(const std::vector<QualifiedName> present, server_.list());
@@ -50,6 +55,7 @@ Status FollowedTables::load(LogPosition start, std::optional<int64_t> version, b
 bool FollowedTables::captures(const QualifiedName& name) const {
   return !name.table.empty() && !is_system_database(name.database) && events_.captures(table_name(name));
 }
+
 bool FollowedTables::is_sequence(const QualifiedName& name) const {
   return history_.find(name).ends_with(" SEQUENCE=1");
 }
@@ -70,7 +76,7 @@ void FollowedTables::set(const QualifiedName& name, std::optional<TableDefinitio
   }
   if (is_followed && is_utf8(as_bytes(name.text()))) {
     history_.set(name, !definition ? "" : name.table.empty() ? definition->charset : definition->text());
-    // The keys of a table in doubt are more likely there than not.
+    // A table whose definition is unknown probably still has its foreign keys.
     if (definition || !is_in_doubt)
       cascades_.set(name, definition ? definition->foreign_keys : std::vector<ForeignKey>(),
                     is_captured && !logs_cascades_);
@@ -82,6 +88,7 @@ void FollowedTables::set(const QualifiedName& name, std::optional<TableDefinitio
     unchecked_.insert(name);
   } else {
     captured_.erase(name);
+    compared_at_.erase(name);
     unchecked_.erase(name);
   }
 }
@@ -97,6 +104,7 @@ Status FollowedTables::fetch(std::span<const QualifiedName> names, LogPosition a
   }
   return {};
 }
+
 Status FollowedTables::fetch_if_missing(const QualifiedName& name, LogPosition at) {
   return history_.find(name).empty() ? fetch({&name, 1}, at) : Status();
 }
@@ -143,8 +151,8 @@ Status FollowedTables::compare_before_rows(const QualifiedName& name, const Mapp
   if (!then[0].definition || mapped.difference(*then[0].definition)) return {};
   const Drift drift = Drift::between(*followed, *then[0].definition);
   if (drift.kind <= foreign_keys) return {};
-  // A change has just made the server open the table again. Had it come in the moment since, the snapshot that
-  // follows would replace the record, as long as its key is right.
+  // Fresh rows with a new table id almost certainly follow the change. If they precede it, the snapshot that adopt()
+  // requests replaces their records, as long as the keys are right.
   if (drift.kind == compatible || (drift.kind == values && is_fresh) || trusts_server_)
     return adopt(name, *followed, drift);
   return Error(
@@ -179,6 +187,10 @@ Result<TableDefinition> FollowedTables::definition_for(const QualifiedName& name
       checked == checked_ids_.end() || checked->second != table_id) {
     TRY(compare_before_rows(name, mapped, at, is_fresh));
     checked_ids_[name] = table_id;
+    if (!mapped.is_full()) {
+      TRY_ASSIGN(compared_until_, server_.end_of_log());
+      compared_at_[name] = compared_until_;
+    }
   }
   const std::optional<TableDefinition> followed = known(name);
   std::optional<std::string> difference = followed ? mapped.difference(*followed) : std::nullopt;
@@ -211,6 +223,12 @@ Result<TableDefinition> FollowedTables::definition_for(const QualifiedName& name
           "SET GLOBAL binlog_row_metadata = FULL prevents this for later changes",
           name.text(), at.file, at.position,
           difference.value_or(then[0].doubt.empty() ? "the server no longer has the table" : then[0].doubt)));
+}
+
+bool FollowedTables::was_compared_after(const QualifiedName& name, LogPosition end) const {
+  const auto found = compared_at_.find(name);
+  return ServerDefinitions::place_of(end) <=
+         (found != compared_at_.end() ? found->second : compared_earlier_);
 }
 
 Status FollowedTables::compare_with_server(LogPosition at) {

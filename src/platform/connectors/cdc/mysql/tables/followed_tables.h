@@ -26,7 +26,10 @@ class FollowedTables {
         trusts_server_(trusts_server) {}
 
   // As in Catalog.
-  Status load(LogPosition start, std::optional<int64_t> version, bool has_foreign_keys);
+  Status load(LogPosition start, const CatalogState& stored);
+  bool has_unconfirmed_rows(LogPosition at) const {
+    return ServerDefinitions::place_of(at) < compared_until_;
+  }
   Status compare_with_server(LogPosition at);
 
   /// Only set() may change its definitions.
@@ -42,14 +45,18 @@ class FollowedTables {
   const std::map<QualifiedName, Cascades::Reach>& parents() { return cascades_.parents(); }
 
   std::optional<TableDefinition> known(const QualifiedName& name);
-  /// Without a definition, the table exists only if that is in doubt.
+  /// Without a definition, the table counts as dropped, unless `is_in_doubt` says that only its definition is unknown.
   void set(const QualifiedName& name, std::optional<TableDefinition> definition, bool is_in_doubt = false);
   Status fetch_if_missing(const QualifiedName& name, LogPosition at);
-  /// The parents() are followed wherever they are. Is called after foreign keys may have changed.
+  /// Fetches the missing definitions of the parents(), in any database. Call it after foreign keys may have changed.
   Status fetch_parents(LogPosition at);
   /// For the rows of a captured table. See Catalog::find().
   Result<TableDefinition> definition_for(const QualifiedName& name, const MappedTable& mapped,
                                          uint64_t table_id, LogPosition at, bool is_fresh);
+
+  /// Whether the server had already run the statement that ends at `end` when the definition for earlier rows of the
+  /// table was compared with it.
+  bool was_compared_after(const QualifiedName& name, LogPosition end) const;
 
   /// Lets foreign keys refer to the new name, and returns the definition that the table will have under it.
   std::optional<TableDefinition> prepare_rename(const QualifiedName& from, const QualifiedName& to);
@@ -59,13 +66,13 @@ class FollowedTables {
 
  private:
   Status fetch(std::span<const QualifiedName> names, LogPosition at);
-  /// To a definition that an earlier release has stored without them.
+  /// Adds the server's foreign keys to a definition that an earlier release has stored without them.
   Status add_foreign_keys(const QualifiedName& name);
   /// For the case that the map fits both the followed definition and the server's, and they give different values.
   /// The log does not say when the server's has changed: before these rows, or after them.
   Status compare_before_rows(const QualifiedName& name, const MappedTable& mapped, LogPosition at,
                              bool is_fresh);
-  /// Takes the server's definition, and has the table read again if records may be wrong.
+  /// Takes the server's definition, and requests a snapshot if earlier records may be wrong.
   Status adopt(const QualifiedName& name, const TableDefinition& followed, const Drift& drift);
   /// Calls `change` for each foreign key that refers to `parent`.
   void change_references(const QualifiedName& parent, const std::function<void(ForeignKey&)>& change);
@@ -85,6 +92,10 @@ class FollowedTables {
   std::set<QualifiedName> unchecked_;              // they wait for compare_with_server()
   std::vector<QualifiedName> suspects_;            // they differed at its latest call
   QualifiedName compared_last_;
+
+  // Where the log ended after compare_before_rows(): for each table, for any table in an earlier task, and the latest.
+  std::map<QualifiedName, ServerDefinitions::Place> compared_at_;
+  ServerDefinitions::Place compared_earlier_{}, compared_until_{};
 };
 
 }  // namespace millrace::connectors::cdc::mysql

@@ -12,11 +12,17 @@ namespace {
 constexpr size_t kLaterDdlMax = 200'000;
 constexpr int kLabelRowsMax = 100'000;
 
-uint64_t number_of_log_file(std::string_view file) {
-  return parse_integer<uint64_t>(file.substr(file.rfind('.') + 1)).value_or(0);
+/// For a row that begins with the name and the size of a file.
+ServerDefinitions::Place end_of(const std::vector<std::string>& file) {
+  return ServerDefinitions::place_of({file[0], parse_integer<uint64_t>(file[1]).value_or(0)});
 }
 
 }  // namespace
+
+ServerDefinitions::Place ServerDefinitions::place_of(LogPosition position) {
+  const std::string_view number = position.file.substr(position.file.rfind('.') + 1);
+  return {parse_integer<uint64_t>(number).value_or(0), position.position};
+}
 
 bool is_system_database(std::string_view name) {
   return name == "mysql" || name == "sys" || name == "information_schema" || name == "performance_schema";
@@ -194,7 +200,7 @@ Status ServerDefinitions::recover_labels(const QualifiedName& name, ColumnDefini
 
 Result<std::vector<ServerDefinitions::Shown>> ServerDefinitions::show_at(std::span<const QualifiedName> names,
                                                                          LogPosition position) {
-  const Place from{number_of_log_file(position.file), position.position};
+  const Place from = place_of(position);
   std::vector<Shown> all(names.size());
   std::vector<QualifiedName> shown_as(names.size());
   // The binlog is read after the definitions: a statement holds its lock on the table until it is logged. A table
@@ -227,6 +233,11 @@ Result<std::vector<ServerDefinitions::Shown>> ServerDefinitions::show_at(std::sp
   return all;
 }
 
+Result<ServerDefinitions::Place> ServerDefinitions::end_of_log() {
+  TRY_ASSIGN(const database::Rows status, query(version_.log_status_statement(), 2));
+  return status.empty() ? Place() : end_of(status[0]);
+}
+
 Status ServerDefinitions::read_ahead(Place from) {
   if (from < read_from_ || from > read_to_) {
     later_.clear();
@@ -234,7 +245,7 @@ Status ServerDefinitions::read_ahead(Place from) {
   }
   TRY_ASSIGN(const database::Rows files, query("SHOW BINARY LOGS", 2));
   for (const auto& file : files) {
-    const Place end{number_of_log_file(file[0]), parse_integer<uint64_t>(file[1]).value_or(0)};
+    const Place end = end_of(file);
     if (end <= read_to_) continue;
     std::string name = file[0];
     std::erase_if(name, [](char c) { return c == '\'' || c == '\\'; });

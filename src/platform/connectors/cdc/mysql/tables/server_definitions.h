@@ -13,6 +13,9 @@ namespace millrace::connectors::cdc::mysql {
 
 class ServerDefinitions {
  public:
+  using Place = std::pair<uint64_t, uint64_t>;  ///< the number of a file, and the position in it
+  static Place place_of(LogPosition position);
+
   struct Shown {
     std::string statement{};                      ///< of SHOW CREATE TABLE; empty if there is no such table
     std::optional<TableDefinition> definition{};  ///< of a database, only its `charset`
@@ -43,12 +46,11 @@ class ServerDefinitions {
   Result<Shown> show_printed(const QualifiedName& name, database::Connection* reader = nullptr);
   /// Whether the binlog has the rows that foreign keys change, as it has since MySQL 9.6.
   Result<bool> logs_cascades();
+  Result<Place> end_of_log();
   /// The definitions at `position`, without their statements.
   Result<std::vector<Shown>> show_at(std::span<const QualifiedName> names, LogPosition position);
 
  private:
-  using Place = std::pair<uint64_t, uint64_t>;  // the number of a file, and the position in it
-
   struct LaterDdl {
     enum class Kind : uint8_t { adds_columns, renames, creates, drops_database, other };
     Place place{};

@@ -30,6 +30,8 @@ class MappedTable {
   /// Errors: invalid_record, and those of Charsets::find().
   static Result<MappedTable> read(const TableMap& map, const ServerVersion& server, Charsets& charsets);
 
+  /// Whether it has the names and labels of binlog_row_metadata=FULL.
+  bool is_full() const { return !table_.columns.front().name.empty(); }
   /// Nothing if the rows can be those of such a table; otherwise the first difference.
   std::optional<std::string> difference(const TableDefinition& definition) const;
   /// For a definition without a difference. The map knows better which columns can be NULL, and it has the characters

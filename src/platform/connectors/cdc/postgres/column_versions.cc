@@ -1,0 +1,64 @@
+#include "platform/connectors/cdc/postgres/column_versions.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "base/text.h"
+
+namespace millrace::connectors::cdc::postgres {
+
+ColumnVersions ColumnVersions::parse(std::string_view text) {
+  ColumnVersions parsed;
+  for (std::string_view entry : split_list(text)) {
+    Column& column = parsed.columns_[std::string(take_until(entry, ':'))];
+    column.number = take_until(entry, ':');
+    column.altered_xid = take_until(entry, ':');
+    column.is_key = take_until(entry, ':') == "t";
+    column.labels = entry;
+  }
+  return parsed;
+}
+
+std::string ColumnVersions::text() const {
+  std::string text;
+  for (const auto& [name, column] : columns_)
+    text += fmt::format("{}{}:{}:{}:{}:{}", text.empty() ? "" : ",", name, column.number, column.altered_xid,
+                        column.is_key ? 't' : 'f', column.labels);
+  return text;
+}
+
+ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool is_rewritten) const {
+  if (earlier.columns_.empty()) return Change::none;
+  const auto key_of = [](const ColumnVersions& table) {
+    std::set<std::string> numbers;
+    for (const auto& [name, column] : table.columns_) {
+      if (column.is_key) numbers.insert(column.number);
+    }
+    return numbers;
+  };
+  const std::set<std::string> key = key_of(*this), earlier_key = key_of(earlier);
+  if (!key.empty() && !earlier_key.empty() && key != earlier_key) return Change::keys;
+
+  Change change = Change::none;
+  for (const auto& [name, column] : columns_) {
+    const auto found = earlier.columns_.find(name);
+    const Column* before = found != earlier.columns_.end() ? &found->second : nullptr;
+    const bool is_altered = before == nullptr || before->altered_xid != column.altered_xid;
+    const bool is_replaced = before != nullptr && before->number != column.number;
+    const bool has_renamed_label = before != nullptr && !column.labels.starts_with(before->labels);
+    if (!(is_altered && is_rewritten) && !is_replaced && !has_renamed_label) continue;
+    if (column.is_key || key.empty()) return Change::keys;
+    change = Change::values;
+  }
+  return change;
+}
+
+void ColumnVersions::keep_dropped(const ColumnVersions& earlier) {
+  constexpr size_t kColumnsMax = 3200;  // twice as many as a table can have
+  for (const auto& [name, column] : earlier.columns_) {
+    if (columns_.size() < kColumnsMax) columns_.try_emplace(name, Column{.number = column.number});
+  }
+}
+
+}  // namespace millrace::connectors::cdc::postgres
