@@ -118,6 +118,35 @@ def test_a_snapshot_goes_on_at_its_last_key_and_loses_no_delete(captured, connec
     ]
 
 
+@pytest.mark.parametrize("change", ["collation", "type"])
+@pytest.mark.parametrize("kind", ["first", "incremental"])
+def test_a_snapshot_starts_again_if_its_key_sorts_differently(captured, kind, change):
+    is_postgres = captured.server.product == "postgresql"
+    exact, caseless = ('"C"', '"und-x-icu"') if is_postgres else ("utf8mb4_bin", "utf8mb4_general_ci")
+    keys = [f"{'aB'[i % 2]}{i}" if change == "collation" else str(i) for i in range(6000)]
+    note = "text" if is_postgres else "longtext"
+    captured.run(f"CREATE TABLE {{t}}a (k varchar(9) COLLATE {exact} PRIMARY KEY, id int, n int, note {note})")
+    captured.run("INSERT INTO {t}a VALUES " + ",".join(f"('{key}', {i}, 0, 'x')" for i, key in enumerate(keys)))
+    # A row that is too large for the topic interrupts the snapshot.
+    captured.run(f"UPDATE {{t}}a SET note = repeat('x', 2000000) WHERE k = '{sorted(keys)[2900]}'")
+    # Without new tables, nothing else has the table read again.
+    settings = {"signal.data.collection": "{g}.{t}signals", "snapshot.new.tables": "off"}
+    settings["snapshot.mode"] = "initial" if kind == "first" else "no_data"
+    captured.start(**settings)
+    if kind == "incremental":
+        captured.await_stream()
+        captured.signal("execute-snapshot", **{"data-collections": ["{g}.{t}a"]})
+    captured.worker.await_task("c", "FAILED", says="max.message.bytes")
+    assert "after" in json.dumps(captured.worker.offsets("c"))
+
+    new_type = f"varchar(9) COLLATE {caseless}" if change == "collation" else "int"
+    using = " USING k::int" if change == "type" else ""
+    captured.run("ALTER TABLE {t}a " + (f"ALTER k TYPE {new_type}{using}" if is_postgres else f"MODIFY k {new_type}"))
+    captured.start(**settings, **{"column.exclude.list": ".*note"})
+    captured.await_stream()
+    captured.assert_copy_is_right("{t}a")
+
+
 def test_an_incremental_snapshot_under_writes_never_goes_back_in_time(captured, seed):
     captured.fill("{t}a", 3000)
     captured.start(

@@ -28,6 +28,8 @@ class TableScan {
   /// Expressions for a unique key without NULL whose cells are UTF-8. Empty if the table must be read in one piece.
   std::vector<std::string> cursor;
   std::string order;
+  /// The types and collations of the key. If they change, the same `order` sorts the rows differently.
+  std::string key_types;
   int64_t estimated_rows = 0;
 };
 

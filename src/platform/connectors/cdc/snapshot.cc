@@ -72,11 +72,12 @@ void TableRead::adapt(TableScan& scan) {
     scan.from = fmt::format("({}\n) AS selected", select);
     scan.cursor.clear();
   }
-  if (order != scan.order || cursor.size() != scan.cursor.size()) {
+  const std::string present_order = fmt::format("{}; {}", scan.order, scan.key_types);
+  if (order != present_order || cursor.size() != scan.cursor.size()) {
     cursor.clear();
     rows = 0;
   }
-  order = scan.order;
+  order = present_order;
 }
 
 std::string TableRead::statement(const TableScan& scan, bool only_cursor,

@@ -32,7 +32,7 @@ struct TableRead {
   static std::optional<TableRead> of_json(const serde::Json& json);
   serde::Json to_json() const;
 
-  /// Applies `filter`, and forgets `cursor` if the table now has another key.
+  /// Applies `filter`, and forgets `cursor` if the table now has another key, or sorts it differently.
   void adapt(TableScan& scan);
   /// Without LIMIT. `upper` is empty or the last key to read.
   std::string statement(const TableScan& scan, bool only_cursor,
@@ -45,7 +45,7 @@ struct TableRead {
   bool blocks = false;
   bool is_signalled = false;
   bool has_lost_rows = false;         ///< since the signal, so the snapshot does not make a copy right
-  std::string order{};                ///< TableScan::order, when `cursor` was taken
+  std::string order{};                ///< TableScan::order and key_types when `cursor` was taken
   std::vector<std::string> cursor{};  ///< the last key that was emitted
   int64_t rows = 0;                   ///< emitted
 };

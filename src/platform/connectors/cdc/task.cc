@@ -167,6 +167,8 @@ class CaptureTask final : public connect::SourceTask {
     std::vector<std::unique_ptr<database::Connection>> readers(scope_.reads ? reader_count_ : 0);
     for (auto& reader : readers) {
       TRY_ASSIGN(reader, log_->open_reader());
+      // A transaction keeps its locks, so DDL cannot change the order of a key between two statements of the snapshot.
+      if (stored) TRY(reader->begin());
     }
     if (!stored) {
       known_ = {.partition = known_.partition, .complete = std::set<std::string>(), .stale = known_.stale};

@@ -122,6 +122,20 @@ def test_large_values_that_the_log_does_not_repeat(capture):
     assert capture.copy("t") == [moved | {"id": 4, "n": 1, "reals": None}]
 
 
+def test_a_large_value_whose_column_or_key_was_renamed_has_the_table_read_again(capture):
+    for table in "tu":
+        capture.run(f"CREATE TABLE {table} (id int PRIMARY KEY, body text); INSERT INTO {table} SELECT 1, {LARGE}")
+    capture.start()
+    capture.catch_up()
+    body = capture.copy("t")[0]["body"]
+    capture.stop()
+    capture.run("UPDATE t SET id = 2; UPDATE u SET id = 2")
+    capture.run("ALTER TABLE t RENAME body TO content; ALTER TABLE u RENAME id TO number")
+    capture.resume()
+    capture.wait(lambda: capture.copy("t") == [{"id": 2, "content": body}])
+    capture.wait(lambda: capture.changes("u")[-1] == ("r", {"number": 2, "body": body}))
+
+
 def test_a_value_without_a_form_names_its_column_unless_that_is_excluded(capture):
     capture.run("CREATE TABLE t (id int PRIMARY KEY, span interval)")
     capture.start()

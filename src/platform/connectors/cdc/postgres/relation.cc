@@ -176,10 +176,12 @@ Status Relation::read_again(const Message& message, uint32_t xid, std::span<Valu
     row[column] = *value;
     unavailable_.pop_back();
   }
-  if (!read.ok())
-    environment_.warn_once(fmt::format("cannot read an unchanged large value of {} again: {}",
-                                       table->name.text(), read.error().message));
-  return {};
+  if (read.ok() || std::exchange(missed_xid_, xid) == xid) return {};
+  // The log has the names and types that the columns had at the time of the change, and later DDL may have replaced them.
+  environment_.warn_once(
+      fmt::format("{} needs a snapshot, because an unchanged large value cannot be read: {}",
+                  table->name.text(), read.error().message));
+  return environment_.events.missed(decoder_.name());
 }
 
 }  // namespace millrace::connectors::cdc::postgres

@@ -37,6 +37,7 @@ class Relation {
   Oid topic_table_ = 0;
   size_t width_;
   bool is_partitioned_ = false;
+  uint32_t missed_xid_ = 0;          // the latest transaction for which read_again() has requested a snapshot
   std::vector<size_t> unavailable_;  // of the current change
 };
 

@@ -12,17 +12,26 @@ class KeyScan final : public TableScan {
  public:
   explicit KeyScan(Environment& environment) : decoder_(environment) {}
 
-  Status prepare(const database::Connection& reader, const TableName& name, Oid oid) {
+  Status prepare(Catalog& catalog, const database::Connection& reader, const TableName& name, Oid oid) {
     TRY(decoder_.prepare_scan(name, oid));
     table = decoder_.table();
     for (const RowDecoder::Column& column : decoder_.columns()) columns.push_back(reader.quoted(column.name));
-    std::vector<std::string> key;
+    std::vector<std::string> key, names;
     for (const size_t i : decoder_.key()) {
       key.push_back("t." + columns[i]);
+      names.push_back(database::postgres_literal(decoder_.columns()[i].name));
       cursor.push_back(
           fmt::format("concat({})", key.back()));  // unlike a cast, it gives what the type reads back
     }
     order = fmt::format("{}", fmt::join(key, ", "));
+    if (key.empty()) return {};
+    // The reader sorts by the present definition, although its transaction may see an older catalog.
+    TRY_ASSIGN(const auto types, catalog.row(fmt::format(R"(
+        SELECT string_agg(concat_ws(':', attnum, atttypid, attcollation), ',' ORDER BY attnum)
+        FROM pg_attribute WHERE attrelid = {} AND attname IN ({}))",
+                                                         oid, fmt::join(names, ", ")),
+                                             1));
+    key_types = types[0];
     return {};
   }
 
@@ -72,7 +81,7 @@ Result<std::unique_ptr<TableScan>> make_scan(Environment& environment, database:
         fmt::format("table {} has been rewritten since its snapshot began", name.text()));
 
   auto scan = std::make_unique<KeyScan>(environment);
-  TRY(scan->prepare(reader, name, oid));
+  TRY(scan->prepare(environment.catalog, reader, name, oid));
   TRY_ASSIGN(const std::string filter, environment.catalog.row_filter(reader, oid));
   scan->from = filter.empty() ? rows + " t" : fmt::format("(SELECT * FROM {} WHERE {}) t", rows, filter);
   scan->estimated_rows = parse_integer(facts[0][2]).value_or(0);

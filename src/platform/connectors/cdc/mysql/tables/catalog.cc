@@ -180,6 +180,7 @@ class FollowingCatalog final : public Catalog {
     TRY_ASSIGN(PreparedTable prepared,
                prepare_table(table_name(name), is_same ? *followed : *shown.definition, modes_));
     KeyScan scan(std::make_shared<const PreparedTable>(std::move(prepared)), *shown.definition);
+    TRY(scan.read_key_types(reader));
     TRY_ASSIGN(const std::string rows,
                server_->evaluate(fmt::format(
                    "table_rows FROM information_schema.tables WHERE table_schema = _utf8mb4 {} AND "

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/crc32c.h"
 #include "base/text.h"
 
 namespace millrace::connectors::cdc::mysql {
@@ -43,6 +44,19 @@ void KeyScan::choose_key(const TableDefinition& definition) {
     if (key_.size() == index.parts.size()) return;
     key_.clear();
   }
+}
+
+Status KeyScan::read_key_types(database::Connection& reader) {
+  TRY_ASSIGN(const database::Rows rows,
+             reader.query("SHOW FULL COLUMNS FROM " + from, 3));  // name, type, collation
+  for (const KeyPart& part : key_) {
+    for (const auto& row : rows) {
+      if (row[0] == part.column.name) key_types += fmt::format("{}:{},", row[1], row[2]);
+    }
+  }
+  // The type of an ENUM has all its labels, which could make the offset too large.
+  key_types = std::to_string(crc32c(as_bytes(key_types)));
+  return {};
 }
 
 std::string KeyScan::compared(const ColumnDefinition& column, std::string_view comparison,

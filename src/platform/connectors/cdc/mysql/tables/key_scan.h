@@ -11,6 +11,9 @@ class KeyScan final : public TableScan {
   /// `prepared` has the columns of `definition`. The session must have had Catalog::prepare_reader().
   KeyScan(std::shared_ptr<const PreparedTable> prepared, const TableDefinition& definition);
 
+  /// Sets `key_types`. A TableDefinition has no collations, so they are read from the server.
+  Status read_key_types(database::Connection& reader);
+
   std::string beyond(std::span<const std::string> key, bool at_most) const override;
   Status decode(std::span<const database::Cell> cells, std::span<Value> row, Arena& arena) override;
 
