@@ -753,6 +753,42 @@ def test_the_database_changes_no_key_number_or_name(platform, db):
         platform.worker.await_task("long", "FAILED", says="63 bytes")
 
 
+@on(slow=SERVERS)
+def test_a_value_that_would_lose_digits_is_rejected(platform, db):
+    def send(*rows):
+        sent.extend(rows)
+        produce(platform.bootstrap, "t", [{"value": json.dumps(row), "partition": 0} for row in rows])
+        platform.worker.await_committed("out", len(sent))
+
+    real, second = ("real", "timestamp(0)") if db.product == "postgresql" else ("float", "datetime")
+    db.run(
+        f"""CREATE TABLE t (id decimal(9,1) PRIMARY KEY, d decimal(9,2), coarse decimal(9,2), r {real}, f double precision,
+        day date, at {second}, clock time(1))"""
+    )
+    keyed = {"insert_mode": "upsert", "pk_mode": "record_value", "pk_fields": "id"}
+    platform.worker.create("out", sink(db, topics="t", rounded_columns="id,coarse", **keyed) | TOLERANT)
+    sent = []
+    good = {
+        "id": 1.2,
+        "d": "1.2500",
+        "coarse": 0.126,
+        "r": 1.1,
+        "f": 2**60,
+        "day": "2020-01-01 00:00:00",
+        "at": 1000,
+        "clock": 100,
+    }
+    bad = [{"id": 1.21}, {"d": 0.0049}, {"d": 1e-7}, {"r": 16777217}, {"r": 1.23456789012}, {"f": 2**53 + 1}]
+    bad += [{"day": "2020-01-01 13:14:15"}, {"at": 1001}, {"at": "2020-01-01T10:00:00.000001Z"}, {"clock": 110}]
+    send(good, *(good | change for change in bad))
+    assert values(platform, "dead") == sent[1:]
+    assert db.rows("SELECT id, d, coarse FROM t") == [("1.2", "1.25", "0.13")]
+
+    db.run(f"ALTER TABLE t {'ALTER d TYPE' if db.product == 'postgresql' else 'MODIFY d'} decimal(9,4)")
+    send(good | {"d": 0.0049})
+    assert db.rows("SELECT d FROM t") == [("0.0049",)], "a running task notices that the column was widened"
+
+
 @on(slow=DIALECTS)
 def test_a_dialect_merges_and_snowflake_gets_many_rows_in_a_statement(platform, db):
     count = 4000 if db.route == "snowflake" else 10

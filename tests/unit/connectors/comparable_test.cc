@@ -32,5 +32,26 @@ TEST_CASE("a written value is compared as the column stores it") {
         as("2026-01-01T00:00:00Z", {.type = zoned_timestamp}));
 }
 
+TEST_CASE("a value loses digits only if the column cannot hold them") {
+  using enum database::SqlType;
+  const database::Column money{.type = decimal, .precision = 9, .scale = 2};
+  for (const char* kept : {"", "1", "-1.25", "1.2500", "0.000", "125e-2", "1.234e+1", "NaN"})
+    CHECK(!loses_digits(kept, money));
+  for (const char* lost : {"0.001", "1e-3", "1.25E-1"}) CHECK(loses_digits(lost, money));
+  CHECK(loses_digits("150", {.type = decimal, .precision = 9, .scale = -2}));
+  CHECK(!loses_digits("1500", {.type = decimal, .precision = 9, .scale = -2}));
+  CHECK(loses_digits(R"({{"1.25"},{"1.255"}})",
+                     {.type = decimal, .is_array = true, .precision = 9, .scale = 2}));
+  for (const char* kept : {"1.1", "1.100000023841858", "16777216", "-0", "Infinity"})
+    CHECK(!loses_digits(kept, {.type = float32}));
+  for (const char* lost : {"16777217", "1.23456789", "1e-50"}) CHECK(loses_digits(lost, {.type = float32}));
+  CHECK(loses_digits("9007199254740993", {.type = float64}));
+  CHECK(!loses_digits("2020-01-01T00:00:00.000+01:00", {.type = date}));
+  CHECK(loses_digits("2020-01-01 10:00:00", {.type = date}));
+  CHECK(loses_digits("2020-01-01 10:00:00", {.type = time}));
+  CHECK(!loses_digits("2020-01-01 10:00:00.123000+01:00", {.type = zoned_timestamp, .scale = 3}));
+  CHECK(loses_digits("2020-01-01 10:00:00.1234", {.type = timestamp, .scale = 3}));
+}
+
 }  // namespace
 }  // namespace millrace::connectors::jdbc

@@ -2,7 +2,7 @@
 // and end with an error when the task must stop.
 //
 // Errors of all calls:
-//   connect::unavailable()  the server is away, or the statement met a deadlock or a timeout
+//   connect::unavailable()  the server is unreachable, or the statement met a deadlock or a timeout
 //   invalid_record          the database refuses a value or a row; the connection remains usable
 //   not_found               no such table or column; the connection remains usable
 //   permission_denied       the login or the statement is not allowed
@@ -105,6 +105,8 @@ struct TableConstraints {
   bool has_triggers = true;  ///< also for rules and views
   /// Two values of these columns are equal only if their bytes are. That is not so for a case-insensitive text.
   std::vector<std::string> exact_columns{};
+  std::vector<std::string> caseless_columns{};  ///< 'a' equals 'A'
+  std::vector<std::string> padded_columns{};    ///< 'a' equals 'a ', because of the collation
 };
 
 /// For a reader that keeps a position in a table. Each part is missing if the product or the login does not tell.

@@ -317,6 +317,11 @@ class Mysql final : public Connection {
       if (column != nullptr &&
           (column->type <= SqlType::int64 || r[1].starts_with("varbinary") || is_exact_text))
         out.exact_columns.push_back(r[0]);
+      if (column == nullptr || column->type != SqlType::text) continue;
+      const std::string& collation = r[2];  // empty for MariaDB's UUID and INET6
+      if (collation.empty() || collation.ends_with("_ci")) out.caseless_columns.push_back(r[0]);
+      if (collation.find("_nopad_") == collation.npos && collation.find("_0900_") == collation.npos)
+        out.padded_columns.push_back(r[0]);
     }
     return out;
   }

@@ -190,6 +190,10 @@ class Odbc final : public Connection {
       const auto r = std::ranges::find(rows, column.name, [](const auto& cells) { return cells[3]; });
       column.nullable = !column.auto_increment && (r == rows.end() || (*r)[10] != "0");
       column.has_default = column.auto_increment || (r != rows.end() && !(*r)[12].empty());
+      // PostgreSQL's driver reports these digits for a NUMERIC that has no limit.
+      if (column.precision == 28 && column.scale == 6 && r != rows.end() && (*r)[5] == "numeric" &&
+          !is(Dialect::Kind::sql_server))
+        column.precision = 0;
       // Snowflake's driver gives these the code of a text.
       if (r != rows.end() && is(Dialect::Kind::snowflake) &&
           contains(split_list("VARIANT,OBJECT,STRUCT,ARRAY"), upper_case((*r)[5])))
@@ -299,7 +303,7 @@ class Odbc final : public Connection {
     // SQLite's driver has one state for everything; 19 is SQLITE_CONSTRAINT and 5 is SQLITE_BUSY.
     if (message.starts_with("[SQLite]") && (native == 19 || native == 5))
       state = native == 19 ? "23000" : "HYT00";
-    // MariaDB's driver has that state for a server that is away.
+    // MariaDB's driver has that state for a server that is unreachable.
     if (message.find("[ma-") != message.npos && (native == 2002 || native == 2003 || native == 2013))
       state = "08001";
     if (state.starts_with("IM002"))

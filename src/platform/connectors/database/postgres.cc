@@ -274,7 +274,11 @@ class Postgres final : public ReplicationSession {
           WHERE indisunique OR indisexclusion
         UNION SELECT 'exact', 0, attname::text FROM pg_attribute LEFT JOIN pg_collation c ON c.oid = attcollation
           WHERE attrelid = {0} AND to_jsonb(c) ->> 'collisdeterministic' IS DISTINCT FROM 'false'
-            AND atttypid = ANY ('{{bool,int2,int4,int8,bytea,uuid,text,varchar}}'::regtype[]))",
+            AND atttypid = ANY ('{{bool,int2,int4,int8,bytea,uuid,text,varchar}}'::regtype[])
+        UNION SELECT 'caseless', 0, attname::text FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+            LEFT JOIN pg_collation c ON c.oid = attcollation
+          WHERE attrelid = {0} AND (to_jsonb(c) ->> 'collisdeterministic' = 'false'
+            OR typoutput::text ~ '(citext|inet_|cidr_|macaddr8?_)out$'))",
                                                   relation),
                                       3));
     TableConstraints out{.has_foreign_keys = false, .has_triggers = false};
@@ -283,6 +287,7 @@ class Postgres final : public ReplicationSession {
       out.has_triggers |= r[0] == "trigger";
       out.has_foreign_keys |= r[0] == "foreign";
       if (r[0] == "exact") out.exact_columns.push_back(r[2]);
+      if (r[0] == "caseless") out.caseless_columns.push_back(r[2]);
       if (r[0] != "unique") continue;
       if (std::vector<std::string>& columns = keys[r[1]]; !r[2].empty()) columns.push_back(r[2]);
     }

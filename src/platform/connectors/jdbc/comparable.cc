@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "base/contains.h"
 #include "base/text.h"
@@ -65,7 +66,96 @@ void append_sorted_json(const serde::Json& json, std::string& out) {
   }
 }
 
+/// The significant digits of a number. "-0.01250e1" has "125", and 3 places after the point. Zero has no digits.
+struct Digits {
+  static Digits of(std::string_view number) {
+    size_t end = 0;
+    while (end < number.size() && number[end] != 'e' && number[end] != 'E') ++end;
+    std::string_view exponent = number.substr(std::min(end + 1, number.size()));
+    take_prefix(exponent, "+");
+    Digits digits{.places = -int64_t{parse_integer<int32_t>(exponent).value_or(0)}};
+    bool is_fraction = false;
+    for (const char c : number.substr(0, end)) {
+      is_fraction |= c == '.';
+      if (c < '0' || c > '9') continue;
+      if (c != '0' || !digits.text.empty()) digits.text += c;
+      if (is_fraction) ++digits.places;
+    }
+    for (; digits.text.ends_with('0'); --digits.places) digits.text.pop_back();
+    return digits;
+  }
+  bool operator==(const Digits&) const = default;
+
+  std::string text{};
+  int64_t places = 0;
+};
+
+bool decimal_loses_digits(std::string_view number, int scale) {
+  // Most numbers have no exponent and no more places than the column.
+  const size_t places = number.size() - std::min(number.find('.'), number.size() - 1) - 1;
+  if (std::cmp_less_equal(places, scale) && number.find('e') == number.npos &&
+      number.find('E') == number.npos)
+    return false;
+  const Digits digits = Digits::of(number);
+  return !digits.text.empty() && digits.places > scale;
+}
+
+/// No binary number is exactly 0.1. So a number is kept if the stored one can be printed with the same digits.
+template <class Real>
+bool real_loses_digits(std::string_view number) {
+  constexpr size_t kDigitsMax = 800;  // no double has more
+  const Digits digits = Digits::of(number);
+  Real stored = 0;  // stays 0 if the number is out of range
+  if (digits.text.empty() || std::from_chars(number.begin(), number.end(), stored).ptr != number.end())
+    return false;
+  return digits != Digits::of(fmt::format("{}", stored)) &&
+         digits != Digits::of(fmt::format("{:.{}e}", stored, std::min(digits.text.size(), kDigitsMax) - 1));
+}
+
+/// Whether the digits, colons and points at the start of `text` have a digit other than 0 after the first `skipped`.
+bool has_digit_after(std::string_view text, size_t skipped) {
+  for (size_t i = 0; i < text.size() && (text[i] == '.' || (text[i] >= '0' && text[i] <= ':')); ++i) {
+    if (i >= skipped && text[i] >= '1' && text[i] <= '9') return true;
+  }
+  return false;
+}
+
+bool scalar_loses_digits(std::string_view given, const database::Column& column) {
+  using enum database::SqlType;
+  constexpr size_t kTimeSizeMax = std::string_view("23:59:59.123456789").size();
+  if (column.type == decimal) return decimal_loses_digits(given, column.scale);
+  if (column.type == float32) return real_loses_digits<float>(given);
+  if (column.type == float64) return real_loses_digits<double>(given);
+  const size_t colon = given.find(':');
+  if (colon == given.npos) return false;
+  if (column.type == date) {
+    const size_t separator = given.find_last_of(" T", colon);
+    return separator != given.npos && has_digit_after(given.substr(separator + 1), 0);
+  }
+  if (column.type == time && given.size() > kTimeSizeMax && database::parse_timestamp(given)) return true;
+  const size_t point = given.find('.', colon);
+  return point != given.npos &&
+         has_digit_after(given.substr(point + 1), static_cast<size_t>(std::max<int>(column.scale, 0)));
+}
+
 }  // namespace
+
+bool can_lose_digits(database::SqlType given, const database::Column& column) {
+  using enum database::SqlType;
+  if (column.type == decimal) return column.precision > 0;
+  if (column.type == float32 || column.type == float64) return given != float32 && given != column.type;
+  return column.type >= date && column.type <= zoned_timestamp;
+}
+
+bool loses_digits(std::string_view given, const database::Column& column) {
+  if (given.empty()) return false;
+  if (!column.is_array) return scalar_loses_digits(given, column);
+  // The elements are numbers or times, so they contain neither commas nor escapes.
+  std::string elements(given);
+  std::erase_if(elements, [](char c) { return c == '{' || c == '}' || c == '"'; });
+  return std::ranges::any_of(split_list(elements),
+                             [&](std::string_view element) { return scalar_loses_digits(element, column); });
+}
 
 bool is_comparable(const database::Column& column) {
   return !column.is_array && column.type != database::SqlType::interval &&

@@ -82,6 +82,9 @@ inline constexpr auto kCommonSinkOptions = std::to_array<Option>({
   {.name = "offsets.table", .default_value = database::kSinkOffsetsTable,
    .doc = "`table` or `schema.table`, which the sink creates. It stores its offsets there in the same transaction as the rows. "
           "With `none`, records are repeated after a crash, and a replaced task can write old rows."},
+  {.name = "rounded.columns",
+   .doc = "The columns in which the database may round numbers and times, separated by commas, or `*` for all. In other columns, and "
+          "always in the key, a value that would lose digits makes the record invalid."},
   {.name = "truncate.enabled", .type = OptionType::flag, .default_value = "false", .doc = "A change event of a TRUNCATE deletes all rows."},
 });
 

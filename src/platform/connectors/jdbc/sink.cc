@@ -46,7 +46,7 @@ class JdbcSinkTask final : public connect::SinkTask {
     TRY(offsets_.claim(records));
     for (const connect::Record& record : records) {
       if (offsets_.has_stored(record)) continue;
-      if (layouts_.size() == kLayoutsMax) TRY(store());
+      if (layouts_.size() >= kLayoutsMax) TRY(store());
       Status added = add(record);
       TRY(added.code() == ErrorCode::invalid_record ? context_.reject(record, std::move(added).error())
                                                     : added);
@@ -81,19 +81,37 @@ class JdbcSinkTask final : public connect::SinkTask {
       if (!value.ok())
         return Error(ErrorCode::invalid_record,
                      fmt::format("column {}: {}", column.name, value.error().message));
+      if (layout_->would_round(i, change_.fields[i].datum.value, value->data))
+        return add_if_widened(record, i);
       std::construct_at(values + i, *value);
     }
     batch_.add({&record, layout_, values, change_.kind});
     return {};
   }
 
-  Status find_layout() {
-    const auto known =
-        std::ranges::find_if(layouts_, [&](const auto& layout) { return layout->fits(change_); });
-    if (known != layouts_.end()) {
-      layout_ = known->get();
-      return {};
+  /// For a record whose field `i` has too many digits. The column may have been widened since it was described.
+  Status add_if_widened(const connect::Record& record, size_t i) {
+    TRY_ASSIGN(const bool is_outdated, tables_.refresh(*layout_));
+    if (is_outdated) {
+      TRY(make_layout());
+      return add(record);
     }
+    return Error(
+        ErrorCode::invalid_record,
+        fmt::format("column {} of the table {} would round the value: widen the column{}",
+                    layout_->columns[i].name, layout_->table.text(),
+                    i < layout_->key_count ? ", which is in the key" : ", or name it in rounded.columns"));
+  }
+
+  Status find_layout() {
+    const auto known = std::find_if(layouts_.rbegin(), layouts_.rend(),
+                                    [&](const auto& layout) { return layout->fits(change_); });
+    if (known == layouts_.rend()) return make_layout();
+    layout_ = known->get();
+    return {};
+  }
+
+  Status make_layout() {
     TRY_ASSIGN(std::unique_ptr<Layout> layout, tables_.lay_out(change_));
     layout_ = layout.get();
     if (layout != nullptr) layouts_.push_back(std::move(layout));

@@ -53,6 +53,7 @@ Result<SinkSettings> SinkSettings::read(const service::Options& options, bool is
   if (s.offsets_table.empty()) return connect::wrong_setting("offsets.table", "expected a table, or none");
   s.deletes = options.flag("delete.enabled");
   s.truncates = options.flag("truncate.enabled");
+  s.rounded_columns = options.list("rounded.columns");
   s.placeholders = placeholder_forms(options.text("unavailable.value.placeholder"));
   if (is_debezium) read_debezium_keys(options, s);
   if (!is_debezium) TRY(read_confluent_keys(options, s));

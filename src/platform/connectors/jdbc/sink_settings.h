@@ -29,6 +29,7 @@ struct SinkSettings {
   KeyMode key_mode = KeyMode::none;
   std::vector<std::string> key_fields{};
   std::vector<std::string> included_fields{}, excluded_fields{};  ///< "field" or "topic:field"
+  std::vector<std::string> rounded_columns{};                     ///< names, or "*"
   bool replaces_null = false;
   std::vector<std::string>
       placeholders{};  ///< unavailable.value.placeholder, then the texts that a source makes of it

@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/contains.h"
 #include "base/json_string.h"
 #include "base/text.h"
 #include "platform/connectors/jdbc/comparable.h"
@@ -37,7 +38,8 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
       TRY_ASSIGN(const database::Parameter value,
                  encoder_.encode(change_.fields[i].datum, layout_->fields[i].type, column, arena_));
       add(table_->second, column, i < layout_->key_count,
-          value.kind == database::Parameter::Kind::null ? database::Cell() : value.data);
+          value.kind == database::Parameter::Kind::null ? database::Cell() : value.data,
+          layout_->would_round(i, change_.fields[i].datum.value, value.data));
     }
     return visit(row_);
   }
@@ -74,7 +76,7 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   struct ComparedTable {
     database::TableName name;
     size_t key_count = 0;
-    bool ignores_case = false;                // in the texts of the key
+    database::TableConstraints constraints{};
     std::vector<database::Column> columns{};  // all that records have written, the key first
   };
 
@@ -100,9 +102,7 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
         compared_.try_emplace(layout.table.text(), ComparedTable{layout.table}).first->second;
     if (layout.key_count == 0) return {};  // a truncation
     if (table.columns.empty()) table.key_count = layout.key_count;
-    const database::Product product = settings_.login.address.product;
-    table.ignores_case = !layout.rules.has_exact_key &&
-                         (product == database::Product::mysql || product == database::Product::postgresql);
+    table.constraints = tables_.constraints(layout);
     for (size_t i = 0; const database::Column& column : layout.columns) {
       if (find_column(table.columns, column.name) == nullptr) table.columns.push_back(column);
       if (table.key_count != layout.key_count ||
@@ -117,12 +117,16 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
     return {};
   }
 
-  void add(const ComparedTable& table, const database::Column& column, bool is_key, database::Cell value) {
+  /// `is_too_precise`: the value keeps all its digits, so it differs from a rounded one in the table.
+  void add(const ComparedTable& table, const database::Column& column, bool is_key, database::Cell value,
+           bool is_too_precise = false) {
     if (!is_key && !is_comparable(column)) return;
-    std::string text = value ? comparable_text(*value, column, rounds_times_) : "";
+    std::string text = !value           ? ""
+                       : is_too_precise ? std::string(*value)
+                                        : comparable_text(*value, column, rounds_times_);
     if (!is_key) return row_.add(column.name, value ? database::Cell(text) : std::nullopt);
-    if (table.ignores_case && column.type != database::SqlType::binary)
-      text = lower_case(std::string_view(text).substr(0, text.find_last_not_of(' ') + 1));
+    if (contains(table.constraints.caseless_columns, column.name)) text = lower_case(text);
+    if (contains(table.constraints.padded_columns, column.name)) text.erase(text.find_last_not_of(' ') + 1);
     row_.key.append(row_.key.empty() ? "" : ", ").append(column.name) += '=';
     if (column.type == database::SqlType::binary) {
       row_.key += fmt::format("0x{:02x}", fmt::join(as_bytes(text), ""));

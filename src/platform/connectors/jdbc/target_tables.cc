@@ -28,7 +28,6 @@ WriteRules WriteRules::of(const database::TableConstraints& constraints, databas
     return column != nullptr && column->auto_increment && find_column(written, name) == nullptr;
   };
   WriteRules rules;
-  rules.has_exact_key = key_is_in(constraints.exact_columns);
   bool key_is_unique = false;
   for (const std::vector<std::string>& unique : constraints.unique_keys) {
     if (key_count > 0 && key_is_in(unique)) {
@@ -41,7 +40,8 @@ WriteRules WriteRules::of(const database::TableConstraints& constraints, databas
   if (constraints.has_triggers || (!are_independent && operation != database::Operation::insert))
     return rules;
   // A delete can cascade back into this table only through a foreign key of its own.
-  const bool may_reorder = are_independent && !constraints.has_foreign_keys && rules.has_exact_key;
+  const bool may_reorder =
+      are_independent && !constraints.has_foreign_keys && key_is_in(constraints.exact_columns);
   rules.batching = may_reorder ? Batching::by_key : Batching::in_order;
   return rules;
 }
@@ -104,12 +104,17 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
     TRY(extend(*layout, table));
   }
 
-  for (const Layout::Field& field : layout->fields) {
+  for (Layout::Field& field : layout->fields) {
     const database::Column& column = *find_column(table.columns, field.type.column.name);
     if (std::ranges::count(layout->columns, column.name, &database::Column::name) > 0)
       return Error(ErrorCode::invalid_record, fmt::format("two fields belong to the column {}", column.name));
+    const bool is_key = layout->columns.size() < layout->key_count;
+    const bool may_round =
+        contains(settings_.rounded_columns, "*") || contains(settings_.rounded_columns, column.name);
+    field.checks_digits = (is_key || !may_round) && can_lose_digits(field.type.column.type, column);
     layout->columns.push_back(column);
   }
+  layout->generation = table.generation;
   layout->must_update = change.is_partial && settings_.operation == database::Operation::upsert &&
                         std::ranges::any_of(table.columns, [&](const database::Column& column) {
                           return !column.nullable && !column.has_default &&
@@ -119,6 +124,12 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
   layout->rules = WriteRules::of(table.constraints, settings_.operation, layout->columns, layout->key_count,
                                  table.columns);
   return layout;
+}
+
+Result<bool> TargetTables::refresh(const Layout& layout) {
+  Table& table = tables_[layout.table_text];
+  if (table.generation != generation_) TRY(describe(layout.table, table));
+  return layout.generation != generation_;
 }
 
 Status TargetTables::read_constraints(const Layout& layout, Table& table) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "platform/connectors/jdbc/change.h"
+#include "platform/connectors/jdbc/comparable.h"
 #include "platform/connectors/jdbc/field_encoder.h"
 
 namespace millrace::connectors::jdbc {
@@ -15,7 +16,6 @@ enum class Batching : uint8_t {
 
 struct WriteRules {
   Batching batching = Batching::one_by_one;
-  bool has_exact_key = false;   ///< see TableConstraints::exact_columns
   bool has_second_key = false;  ///< see database::Write
 
   /// `written`: the columns of the changes, the key first. `all`: those of the table.
@@ -29,13 +29,22 @@ struct Layout {
   struct Field {
     FieldType type;
     const serde::Schema* schema = nullptr;
+    bool checks_digits = false;  ///< the column could round a value, and must not
   };
 
+  /// Whether the column of field `i` would round `text`, the encoded `value`, although the settings do not allow that.
+  bool would_round(size_t i, serde::Value value, std::string_view text) const {
+    if (!fields[i].checks_digits) return false;
+    // This saves the slow check for the doubles of records without a schema.
+    if (value.kind() == serde::Kind::real && columns[i].type == database::SqlType::float64) return false;
+    return loses_digits(text, columns[i]);
+  }
   /// A delete also fits the layout of a write, whose key comes first.
   bool fits(const Change& change) const;
 
   std::string table_text;  ///< Change::table
   database::TableName table;
+  int64_t generation = 0;  ///< of the description of the table that it was made from
   size_t key_count = 0;
   bool is_partial = false;
   /// A row could not be inserted, because a column that the change leaves out needs a value.
@@ -54,6 +63,12 @@ class TargetTables {
   /// No transaction may be open. Null for a delete from a table that is still to be created. Errors: invalid_record
   /// (a column is missing), invalid_config (the table is), and those of the connection.
   Result<std::unique_ptr<Layout>> lay_out(const Change& change);
+  /// Describes the table again, unless that was done after the last expire(). Returns true if `layout` is older.
+  Result<bool> refresh(const Layout& layout);
+  /// For the latest result of lay_out().
+  const database::TableConstraints& constraints(const Layout& layout) {
+    return tables_[layout.table_text].constraints;
+  }
   /// The table of the setting offsets.table; it has no name if that is `none`.
   database::TableName offsets_table() const;
   /// A table that lacks a column is described again, but only once between two of these calls.

@@ -4,12 +4,13 @@ import contextlib
 import json
 import random
 import threading
+import time
 
 import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 
-from lib.connect import PLAIN_JSON, produce
+from lib.connect import PLAIN_JSON, consume, produce
 from lib.harness import eventually
 from lib.services import millrace
 
@@ -18,6 +19,7 @@ on_both = pytest.mark.parametrize("server", ["postgres", "mariadb"], indirect=Tr
 on_all = pytest.mark.parametrize(
     "server", ["postgres", "mariadb", pytest.param("mysql", marks=pytest.mark.cdc_servers)], indirect=True
 )
+on_postgres = pytest.mark.parametrize("server", ["postgres"], indirect=True)
 SCHEMAS = {"key.converter": "JsonConverter", "value.converter": "JsonConverter"}
 UNWRAP = {"transforms": "u", "transforms.u.type": "ExtractNewRecordState", "transforms.u.add.fields": "op,source.ts_ms"}
 
@@ -54,6 +56,21 @@ def start_pipeline(platform, db, source=SCHEMAS):
         },
     )
     worker.await_task("in", says="streaming changes")
+
+
+def reconfigure(platform, settings):
+    starts = platform.log().count("starting task in-0")
+    platform.worker.create("in", settings)
+    assert eventually(lambda: platform.log().count("starting task in-0") > starts, 30)
+
+
+def unseen(platform, db, statements):
+    """Changes that the connector is told to skip leave a gap, as those do that it never sees."""
+    settings = platform.worker.get("/connectors/in/config")[1]
+    reconfigure(platform, settings | {"skipped.operations": "c,u,d"})
+    db.run(statements)
+    verify(platform, "in")  # waits until the connector has passed them
+    reconfigure(platform, settings)
 
 
 @on_all
@@ -105,15 +122,54 @@ def test_changes_behind_the_back_of_a_pipeline_are_found_and_repaired(platform, 
     assert_equal(platform, "out", 1999, "--repair")
     assert db.rows("SELECT * FROM copy_t ORDER BY id") == db.rows("SELECT * FROM t ORDER BY id")
 
-    # Changes that the connector is told to skip leave a gap, as those do that it never sees.
-    settings = platform.worker.get("/connectors/in/config")[1]
-    platform.worker.create("in", settings | {"skipped.operations": "c,u,d"})
-    assert eventually(lambda: platform.log().count("starting task in-0") == 2, 30)
-    db.run("UPDATE t SET a = NULL WHERE id = 1; DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (9, 0, 'new')")
+    unseen(platform, db, "UPDATE t SET a = NULL WHERE id = 1; DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (9, 0, 'new')")
     expected = {('{"id":1}', "different", "a"), ('{"id":2}', "extra"), ('{"id":9}', "missing")}
     assert verify(platform, "in")["differences"] == expected
     assert_equal(platform, "in", 1999, "--repair")
     assert_equal(platform, "out", 1999)
+    assert db.rows("SELECT * FROM copy_t ORDER BY id") == db.rows("SELECT * FROM t ORDER BY id")
+
+
+@on_both
+def test_each_column_of_a_key_is_compared_by_its_own_collation(platform, db):
+    exact = "" if db.product == "postgresql" else "COLLATE utf8mb4_bin"
+    caseless = "varchar(9) COLLATE caseless" if db.product == "postgresql" else "varchar(9)"
+    if db.product == "postgresql":
+        db.run("CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)")
+    db.run(f"CREATE TABLE t (a varchar(9) {exact}, b char(1) {exact}, c {caseless}, n decimal(5,2), PRIMARY KEY (a, b, c, n))")
+    db.run("ALTER TABLE t ADD v int")
+    rows = [dict(zip("abc", key, strict=True), n=1, v=1) for key in ("aaa", "Aaa", "aAa", "aaA")]
+    produce(platform.bootstrap, "t", [{"value": json.dumps(row), "partition": 0} for row in rows])
+    sink = {"connector.class": "JdbcSinkConnector", "topics": "t", **PLAIN_JSON, **db.login(), "insert.mode": "upsert"}
+    platform.worker.create("out", sink | {"pk.mode": "record_value", "pk.fields": "a,b,c,n"})
+    assert_equal(platform, "out", 3)
+
+
+@on_both
+def test_a_widened_column_stops_the_sink_until_the_copy_is_widened(platform, db):
+    def widen(table):
+        db.run(f"ALTER TABLE {table} {'ALTER d TYPE' if db.product == 'postgresql' else 'MODIFY d'} decimal(12,4)")
+
+    def reconfigure(config):
+        starts = platform.log().count("starting task out-0")
+        platform.worker.create("out", config)
+        assert eventually(lambda: platform.log().count("starting task out-0") > starts, 30)
+        platform.worker.await_task("out", says="waiting for records")
+
+    db.run("CREATE TABLE t (id int PRIMARY KEY, d decimal(10,2)); INSERT INTO t VALUES (1, 1.25)")
+    start_pipeline(platform, db, SCHEMAS | {"snapshot.new.tables": "off"})  # a snapshot would send the value again
+    assert_equal(platform, "out", 1)
+    widen("t")
+    db.run("INSERT INTO t VALUES (2, 0.0049)")
+    platform.worker.await_task("out", "FAILED", says="copy_t would round the value: widen the column")
+
+    settings = platform.worker.get("/connectors/out/config")[1]
+    reconfigure(settings | {"rounded.columns": "*"})
+    assert_equal(platform, "out", 2)
+    reconfigure(settings)
+    assert verify(platform, "out")["differences"] == {("id=2", "different", "d")}
+    widen("copy_t")
+    assert_equal(platform, "out", 2, "--repair")
     assert db.rows("SELECT * FROM copy_t ORDER BY id") == db.rows("SELECT * FROM t ORDER BY id")
 
 
@@ -165,11 +221,11 @@ def test_the_jdbc_source(platform, db, mode):
     assert report["differences"] == (set() if mode == "incrementing" else {("id=3", "extra")}), "a tombstone needs a key"
 
 
-@pytest.mark.parametrize("server", ["postgres"], indirect=True)
+@on_postgres
 def test_what_cannot_be_checked_is_not_called_equal(platform, db):
     worker = platform.worker
     db.run("CREATE TABLE t (id int PRIMARY KEY, v decimal(5, 1), at timestamp(0))")
-    sink = {"connector.class": "JdbcSinkConnector", "topics": "t", **PLAIN_JSON, **db.login()}
+    sink = {"connector.class": "JdbcSinkConnector", "topics": "t", "rounded.columns": "v,at", **PLAIN_JSON, **db.login()}
     row = {"v": 1.25, "at": "2026-01-01T00:00:00.6"}
     produce(platform.bootstrap, "t", [{"value": json.dumps({"id": n, **row}), "partition": 0} for n in range(200)])
     worker.create("out", sink)
@@ -223,7 +279,7 @@ def test_a_repair_follows_collations_partial_records_and_new_partitions(platform
     assert "has not caught up" in verify(platform, "out", "--wait", 1)["error"]
 
 
-@pytest.mark.parametrize("server", ["postgres"], indirect=True)
+@on_postgres
 def test_a_repair_deletes_neither_the_rows_of_another_source_nor_the_events_of_an_outbox(platform, db):
     worker = platform.worker
     route = {"transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": ".*", "transforms.r.replacement": "all"}
@@ -237,3 +293,115 @@ def test_a_repair_deletes_neither_the_rows_of_another_source_nor_the_events_of_a
 
     worker.create("b", db.capture() | own | {"transforms": "o", "transforms.o.type": "io.debezium.transforms.outbox.EventRouter"})
     assert "outbox" in worker.expect((400,), "POST", "/connectors/b/verification")["message"]
+
+
+def routed(regex, replacement):
+    return {
+        "transforms": "r",
+        "transforms.r.type": "RegexRouter",
+        "transforms.r.regex": regex,
+        "transforms.r.replacement": replacement,
+    }
+
+
+def capture(platform, db, settings):
+    keys = {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false"}
+    platform.worker.create("in", db.capture() | {"topic.prefix": "p"} | PLAIN_JSON | keys | settings)
+    platform.worker.await_task("in", says="streaming changes")
+
+
+@pytest.mark.parametrize(
+    ("server", "column", "value", "change"),
+    [
+        ("mariadb", "datetime", "'2020-01-01 10:00:00'", "ALTER TABLE t MODIFY id datetime(6)"),
+        ("mariadb", "varchar(9)", "'a'", "SET sql_log_bin = 0; UPDATE t SET id = 'A'"),
+        ("postgres", "int", "1", "ALTER TABLE t ALTER id TYPE numeric(12, 2)"),
+    ],
+    ids=["datetime", "case", "numeric"],
+    indirect=["server"],
+)
+def test_a_repair_deletes_no_row_of_the_copy_by_its_former_key(platform, db, column, value, change):
+    db.run(f"CREATE TABLE t (id {column} PRIMARY KEY, v int); CREATE TABLE copy_t (id {column} PRIMARY KEY, v int)")
+    db.run(f"INSERT INTO t VALUES ({value}, 7)")
+    start_pipeline(platform, db)
+    assert_equal(platform, "out", 1)
+    db.run(change)
+    report = verify(platform, "in", "--repair")
+    assert [problem for _, problem in report["differences"]] == ["extra"], report
+    assert any("could delete live rows" in note for note in report["notes"]), report
+    verify(platform, "out")  # waits for the sink
+    assert db.rows("SELECT v FROM copy_t") == [("7",)]
+
+
+@on_postgres
+def test_a_repair_sends_only_the_columns_that_the_stream_has(platform, db):
+    db.run("CREATE TABLE t (id int PRIMARY KEY, v int, withheld int, g int GENERATED ALWAYS AS (2 * v) STORED)")
+    db.run("INSERT INTO t VALUES (1, 2, 3); CREATE PUBLICATION own FOR TABLE t (id, v)")
+    capture(platform, db, {"snapshot.mode": "no_data", "publication.name": "own"})
+    assert_equal(platform, "in", 1, "--repair")
+    assert [json.loads(m.value())["after"] for m in consume(platform.bootstrap, "p.public.t")] == [{"id": 1, "v": 2}]
+
+
+@on_postgres
+@pytest.mark.parametrize(
+    ("config", "note"),
+    [
+        ({"skipped.operations": "d"}, "leaves out deletes"),
+        (UNWRAP | {"transforms.u.delete.tombstone.handling.mode": "drop"}, "drops tombstones"),
+        (
+            routed(".*", "p.public.t")
+            | {
+                "snapshot.select.statement.overrides": "public.u",
+                "snapshot.select.statement.overrides.public.u": "SELECT * FROM u",
+            },
+            "its own statement",
+        ),
+    ],
+    ids=["skipped deletes", "dropped deletes", "a table that is not compared"],
+)
+def test_a_repair_keeps_the_keys_that_the_settings_keep(platform, db, config, note):
+    db.run("CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (id int PRIMARY KEY)")
+    db.run("INSERT INTO t VALUES (1), (2); INSERT INTO u VALUES (3)")
+    capture(platform, db, config)
+    if "statement" not in note:
+        db.run("DELETE FROM t WHERE id = 2")
+    report = verify(platform, "in", "--repair")
+    assert report["keys"]["repaired"] == 0 and any(note in text for text in report["notes"]), report
+    assert all(m.value() for m in consume(platform.bootstrap, "p.public.t"))
+
+
+@on_postgres
+def test_an_emptied_table_a_dropped_one_and_a_new_column_are_noticed(platform, db):
+    for table in ("kept", "emptied", "dropped"):
+        db.run(f"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1)")
+    capture(platform, db, routed(r"p\.public\.(.*)", "to-$1"))
+    assert_equal(platform, "in", 3)
+    db.run("TRUNCATE emptied; DROP TABLE dropped; ALTER TABLE kept ADD c int NOT NULL DEFAULT 7, ADD empty int")
+    report = verify(platform, "in")
+    assert report["differences"] == {('{"id":1}', "extra"), ('{"id":1}', "different", "c")}, report
+    assert any("to-dropped" in note for note in report["notes"]), report
+    assert_equal(platform, "in", 1, "--repair")
+
+
+@on_postgres
+def test_a_repair_does_not_overwrite_a_change_that_is_made_during_its_scan(platform, db):
+    worker, large = platform.worker, random.randbytes(9000).hex()
+    db.run("CREATE TABLE t (id int PRIMARY KEY, v int, b text); INSERT INTO t SELECT generate_series(1, 2000), 0, ''")
+    start_pipeline(platform, db)
+    unseen(platform, db, f"UPDATE t SET b = 'old{large}' WHERE id = 2000")
+    worker.expect((202,), "POST", worker.path("in", "/verification"), {"repair": True, "rows_per_second": 700})
+
+    def phase():
+        return worker.get(worker.path("in", "/verification"))[1].get("progress", {}).get("phase")
+
+    for wanted in ("reading the topics", "reading the tables"):
+        assert eventually(lambda: phase() == wanted, 30)  # noqa: B023
+    db.run(f"UPDATE t SET b = 'new{large}' WHERE id = 2000")
+    # These updates do not carry the large value, and keep the key among those that are changing.
+    while phase():
+        db.run("UPDATE t SET v = v + 1 WHERE id = 2000")
+        time.sleep(0.1)
+    assert_equal(platform, "in", 2000)
+    assert_equal(platform, "out", 2000)
+    sent = [json.loads(m.value())["payload"] for m in consume(platform.bootstrap, "p.public.t")]
+    assert not [event["op"] for event in sent if event["after"]["b"].startswith("old")]
