@@ -56,7 +56,8 @@ Status RowDecoder::prepare_scan(const TableName& name, Oid table) {
   name_ = name;
   TRY_ASSIGN(std::vector<CatalogColumn> described, environment_.catalog.columns(table));
   prefer_identity_index(described);
-  for (CatalogColumn& column : described) column.is_streamed |= !environment_.settings.streams;
+  for (CatalogColumn& column : described)
+    column.is_streamed |= environment_.settings.reads_unpublished_columns;
   for (const CatalogColumn& column : described) {
     if (column.is_streamed ||
         (column.primary_rank == 0 && !environment_.events.captures_column(name, column.name)))

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "platform/connectors/cdc/postgres/text_format.h"
 #include "platform/connectors/cdc/snapshot.h"
+#include "platform/connectors/cdc/verifier.h"
 
 namespace millrace::connectors::cdc::postgres {
 namespace {
@@ -100,6 +101,8 @@ Result<Settings> Settings::read(const service::Options& options, const connect::
       .has_include_list = !options.text("table.include.list").empty(),
       .reads_tables = scope.reads,
       .streams = streams,
+      .reads_unpublished_columns =
+          !streams && options.settings().text(kVerifiedSnapshotMode, "initial_only") == "initial_only",
       .hstore_is_map = options.text("hstore.handling.mode") == "map",
       .interval_is_text = options.text("interval.handling.mode") == "string",
       .money_digits = static_cast<int16_t>(options.number("money.fraction.digits")),
