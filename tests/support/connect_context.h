@@ -42,7 +42,9 @@ struct TestContext final : SourceContext, SinkContext {
   Status commit_note(const client::TopicPartition&, int64_t, std::string) override { return {}; }
   void set_note(const client::TopicPartition&, std::string) override {}
   std::string note(const client::TopicPartition&) const override { return ""; }
-  Result<int64_t> end_offset(const client::TopicPartition&) override { return 0; }
+  Result<bool> is_other_history(const client::TopicPartition&, int64_t, std::optional<uint32_t>) override {
+    return false;
+  }
   Status await_dead_letters() override { return {}; }
 
   std::string name = "test";

@@ -376,7 +376,7 @@ def test_queries_and_numeric_mapping(platform, db):
     assert await_values(platform, "new", "new", 2) == rows
     assert await_values(platform, "all", "all", 4)[:4] == rows + rows
     platform.worker.wait(
-        "new", lambda: platform.worker.offsets("new") == [{"partition": {"query": "query"}, "offset": {"incrementing": 4}}]
+        "new", lambda: platform.worker.kafka_offsets("new") == [{"partition": {"query": "query"}, "offset": {"incrementing": 4}}]
     )
     assert "allows NULL" in platform.worker.refusal(source(db, mode="incrementing", incrementing_column_name="id"))
     platform.worker.create("nan", source(db, query="SELECT 'NaN'::numeric AS odd", topic_prefix="nan"))
@@ -621,6 +621,22 @@ def test_change_events_under_the_keys_of_debezium(platform, db):
     for name, table in ("topic", "shop_public_items"), ("source", "items"):
         platform.worker.await_committed(name, 7)
         assert db.rows(f"SELECT * FROM {table}") == [("1", "large", "5", "1970-01-01 00:00:01.000002")]
+
+
+@on(slow=["postgres"])
+def test_a_tombstone_that_names_no_table_is_reported(platform, db):
+    def event(op, table, key):
+        value = {"op": op, "after": {"id": key} if op == "c" else None, "source": {"connector": "postgresql", "table": table}}
+        return {"key": str(key), "value": json.dumps(value), "partition": 0}
+
+    db.run("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)")
+    tombstones = [{"key": key, "value": None, "partition": 0} for key in "12"]
+    produce(platform.bootstrap, "all", [event("c", "a", 1), event("c", "b", 2), event("d", "a", 1), *tombstones])
+    config = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", "topics": "all", **db.login(), **PLAIN_JSON}
+    config |= {"insert.mode": "upsert", "primary.key.mode": "record_key", "primary.key.fields": "id", "delete.enabled": "true"}
+    platform.worker.create("out", config | {"collection.name.format": "${source.table}"})
+    platform.worker.await_task("out", says="tombstones that name no table were skipped (1)")
+    assert (db.rows("SELECT id FROM a"), db.rows("SELECT id FROM b")) == ([], [("2",)])
 
 
 @on(slow=["mariadb"])

@@ -29,9 +29,12 @@ class JdbcSinkTask final : public connect::SinkTask {
       if (status.code() == ErrorCode::not_found) return connect::unavailable(status.error().message);
       TRY(status);
     }
-    context_.set_activity(has_skipped_
-                              ? "waiting for records; deletes or truncates were skipped, as the settings say"
-                              : "waiting for records");
+    std::string activity = "waiting for records";
+    if (has_skipped_) activity += "; deletes or truncates were skipped, as the settings say";
+    if (lone_tombstones_ > 0)
+      activity += fmt::format("; tombstones that name no table were skipped ({}), so their rows may remain",
+                              lone_tombstones_);
+    context_.set_activity(std::move(activity));
     return {};
   }
 
@@ -64,12 +67,19 @@ class JdbcSinkTask final : public connect::SinkTask {
 
   Status add(const connect::Record& record) {
     TRY(change_.read(record, settings_));
+    const bool is_tombstone = record.value.value.is_null();
     if (change_.kind == Change::Kind::none) {
-      has_skipped_ = has_skipped_ || !settings_.deletes || !record.value.value.is_null();
+      has_skipped_ = has_skipped_ || !settings_.deletes || !is_tombstone;
+      if (settings_.deletes && is_tombstone) note_skipped_tombstone(record);
       return {};
     }
+    if (change_.kind == Change::Kind::remove && !is_tombstone)
+      last_deletes_[*record.origin.where] = key_checksum(record);
     if (layout_ == nullptr || !layout_->fits(change_)) TRY(find_layout());
-    if (layout_ == nullptr) return {};
+    if (layout_ == nullptr) {
+      if (change_.is_table_guessed) note_skipped_tombstone(record);
+      return {};
+    }
 
     const size_t count = change_.fields.size();
     auto* values = static_cast<database::Parameter*>(
@@ -103,6 +113,16 @@ class JdbcSinkTask final : public connect::SinkTask {
                     i < layout_->key_count ? ", which is in the key" : ", or name it in rounded.columns"));
   }
 
+  static uint32_t key_checksum(const connect::Record& record) {
+    return crc32c(record.origin.fetched->key.value_or(ByteView()));
+  }
+
+  /// No harm is done if it follows the event of its delete.
+  void note_skipped_tombstone(const connect::Record& record) {
+    const auto last = last_deletes_.find(*record.origin.where);
+    if (last == last_deletes_.end() || last->second != key_checksum(record)) ++lone_tombstones_;
+  }
+
   Status find_layout() {
     const auto known = std::find_if(layouts_.rbegin(), layouts_.rend(),
                                     [&](const auto& layout) { return layout->fits(change_); });
@@ -125,6 +145,8 @@ class JdbcSinkTask final : public connect::SinkTask {
   FieldEncoder encoder_;
   Change change_;
   bool has_skipped_ = false;
+  std::map<client::TopicPartition, uint32_t> last_deletes_;  // checksums of their keys
+  int64_t lone_tombstones_ = 0;
 
   OffsetTable offsets_;
   RowBatch batch_;

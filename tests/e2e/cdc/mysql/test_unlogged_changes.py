@@ -111,7 +111,8 @@ def test_a_restart_before_the_hiding_ddl_does_not_forget_the_doubt(capture):
 @on(MARIADB, MYSQL_8)
 def test_only_ddl_that_can_change_values_has_a_current_table_read_again(capture):
     changes = {
-        "kept": "MODIFY v decimal(9,2), ADD n int DEFAULT 3",
+        "kept": "MODIFY v decimal(9,2), ADD n int",
+        "filled": "ADD n int DEFAULT 3",
         "readded": "DROP v, ADD v decimal(5,2)",
         "rounded": "MODIFY v decimal(5,1)",
         "stamped": "ADD n datetime DEFAULT CURRENT_TIMESTAMP",
@@ -124,6 +125,7 @@ def test_only_ddl_that_can_change_values_has_a_current_table_read_again(capture)
     capture.run(";".join(f"ALTER TABLE {table} {change}" for table, change in changes.items()))
     capture.wait(lambda: "n" in capture.latest("stamped")[(1,)])
     assert [capture.changes(table)[1:] for table in ("kept", "readded", "rounded")] == [[], [("r", 1, None)], [("r", 1, "1.3")]]
+    assert capture.latest("filled")[(1,)]["n"] == 3
 
 
 @on(MARIADB, MYSQL_8)

@@ -100,6 +100,8 @@ REWRITES = {
         True,
     ),
     "extended": ("ALTER TABLE {t} ADD n serial", True, False),
+    "filled": ("ALTER TABLE {t} ADD n int DEFAULT 7; ALTER TABLE {t} ALTER n DROP DEFAULT", True, False),
+    "p_filled": ("ALTER TABLE {t} ADD n int DEFAULT 7", True, False),
     "readded": ("ALTER TABLE {t} DROP v, ADD v text", True, False),
     "relabelled": ("ALTER TYPE age RENAME VALUE 'old' TO 'aged'", True, False),
     "labelled": ("ALTER TYPE mood ADD VALUE 'new' BEFORE 'old'", False, False),

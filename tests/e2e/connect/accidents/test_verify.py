@@ -374,7 +374,7 @@ def test_a_repair_keeps_the_keys_that_the_settings_keep(platform, db, config, no
 def test_an_emptied_table_a_dropped_one_and_a_new_column_are_noticed(platform, db):
     for table in ("kept", "emptied", "dropped"):
         db.run(f"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1)")
-    capture(platform, db, routed(r"p\.public\.(.*)", "to-$1"))
+    capture(platform, db, routed(r"p\.public\.(.*)", "to-$1") | {"snapshot.new.tables": "off"})
     assert_equal(platform, "in", 3)
     db.run("TRUNCATE emptied; DROP TABLE dropped; ALTER TABLE kept ADD c int NOT NULL DEFAULT 7, ADD empty int")
     report = verify(platform, "in")

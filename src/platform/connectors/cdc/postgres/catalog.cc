@@ -72,7 +72,7 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
       WITH enums AS MATERIALIZED (SELECT t.oid, string_agg(hashtext(enumlabel) || '.', '' ORDER BY e.oid) AS labels
         FROM pg_type t JOIN pg_enum e ON enumtypid = coalesce(nullif(typbasetype, 0), nullif(typelem, 0), t.oid) GROUP BY 1),
       versions AS MATERIALIZED (SELECT attrelid AS oid, string_agg(concat(hashtext(attname), ':', attnum, ':', a.xmin, ':',
-          attnum = ANY (key), ':', labels), ',') AS columns
+          attnum = ANY (key), ':', atthasmissing OR atthasdef OR attnotnull, ':', labels), ',') AS columns
         FROM pg_attribute a LEFT JOIN enums ON enums.oid = atttypid
           LEFT JOIN (SELECT DISTINCT ON (indrelid) indrelid, (indkey::int2[])[:indnkeyatts - 1] AS key FROM pg_index
             WHERE indisprimary OR indisreplident ORDER BY indrelid, indisreplident DESC) keys ON indrelid = attrelid

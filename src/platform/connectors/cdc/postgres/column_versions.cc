@@ -15,6 +15,7 @@ ColumnVersions ColumnVersions::parse(std::string_view text) {
     column.number = take_until(entry, ':');
     column.altered_xid = take_until(entry, ':');
     column.is_key = take_until(entry, ':') == "t";
+    column.is_filled = take_until(entry, ':') == "t";
     column.labels = entry;
   }
   return parsed;
@@ -23,8 +24,9 @@ ColumnVersions ColumnVersions::parse(std::string_view text) {
 std::string ColumnVersions::text() const {
   std::string text;
   for (const auto& [name, column] : columns_)
-    text += fmt::format("{}{}:{}:{}:{}:{}", text.empty() ? "" : ",", name, column.number, column.altered_xid,
-                        column.is_key ? 't' : 'f', column.labels);
+    text +=
+        fmt::format("{}{}:{}:{}:{}:{}:{}", text.empty() ? "" : ",", name, column.number, column.altered_xid,
+                    column.is_key ? 't' : 'f', column.is_filled ? 't' : 'f', column.labels);
   return text;
 }
 
@@ -40,6 +42,8 @@ ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool
   const std::set<std::string> key = key_of(*this), earlier_key = key_of(earlier);
   if (!key.empty() && !earlier_key.empty() && key != earlier_key) return Change::keys;
 
+  std::set<std::string> earlier_numbers;
+  for (const auto& [name, column] : earlier.columns_) earlier_numbers.insert(column.number);
   Change change = Change::none;
   for (const auto& [name, column] : columns_) {
     const auto found = earlier.columns_.find(name);
@@ -47,6 +51,8 @@ ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool
     const bool is_altered = before == nullptr || before->altered_xid != column.altered_xid;
     const bool is_replaced = before != nullptr && before->number != column.number;
     const bool has_renamed_label = before != nullptr && !column.labels.starts_with(before->labels);
+    // A constant default needs no rewrite. Without a key, a snapshot would only repeat the rows.
+    if (column.is_filled && !key.empty() && !earlier_numbers.contains(column.number)) change = Change::values;
     if (!(is_altered && is_rewritten) && !is_replaced && !has_renamed_label) continue;
     if (column.is_key || key.empty()) return Change::keys;
     change = Change::values;

@@ -33,7 +33,8 @@ class ColumnVersions {
     std::string number{};
     std::string altered_xid{};
     bool is_key = false;
-    std::string labels{};  ///< the hashes of an enum's labels, in the order of their creation
+    bool is_filled = false;  ///< if it is new, the existing rows can have a value in it
+    std::string labels{};    ///< the hashes of an enum's labels, in the order of their creation
 
     bool operator==(const Column&) const = default;
   };

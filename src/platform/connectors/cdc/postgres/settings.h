@@ -34,8 +34,8 @@ struct Settings {
   // By snapshot.mode. Without a stream there is neither a slot nor a publication.
   bool reads_tables = true;
   bool streams = true;
-  bool reads_unpublished_columns =
-      false;  ///< only if the connector has no stream that would leave them stale
+  /// Only if the connector has no stream, which would leave them stale.
+  bool reads_unpublished_columns = false;
   struct Identity {
     NamePatterns tables;
     char kind;  ///< as pg_class.relreplident

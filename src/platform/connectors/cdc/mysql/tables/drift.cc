@@ -92,7 +92,11 @@ bool can_change_values(const TableDefinition& table, const TableChanges& changes
     if (!to) return false;
     const ColumnDefinition& after = result.columns[*to];
     if (after.is_generated) return true;
-    if (!from) return after.is_auto_increment || after.default_value.kind >= ColumnDefault::Kind::now;
+    // Without a key, a constant is not worth the warning that replaces a snapshot.
+    const bool is_filled = after.default_value.kind != ColumnDefault::Kind::none || !after.is_nullable;
+    if (!from)
+      return after.is_auto_increment || after.default_value.kind >= ColumnDefault::Kind::now ||
+             (is_filled && result.key() != nullptr);
     // An ADD with the name of an existing column follows its DROP, unless it has IF NOT EXISTS.
     if (clause.replaces.empty()) return !clause.is_conditional;
     // The server rounds fractions in every sql_mode. It cuts other values only in one that is not strict.
