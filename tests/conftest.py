@@ -9,12 +9,12 @@ import shutil
 import psutil
 import pytest
 
-from lib import loop_image, namespaces
-from lib.cluster_under_test import Cluster, Loopback, Namespaces, namespaces_work
+from lib.clusters.cluster_under_test import Cluster, Loopback, Namespaces, namespaces_work
+from lib.faults import loop_image, namespaces
+from lib.faults.shimmed import build_shim
 from lib.harness import Broker
+from lib.platform.sql_client import start_sql_platform
 from lib.services import start_platform
-from lib.shimmed import build_shim
-from lib.sql_client import start_sql_platform
 
 FAILED = pytest.StashKey[bool]()
 FOLDER = pytest.StashKey()
@@ -180,5 +180,5 @@ def many_descriptors():
 
 @pytest.fixture(scope="session")
 def shim(tmp_path_factory):
-    """The library that makes file operations of a lib.shimmed.Shimmed broker fail."""
+    """The library that makes file operations of a lib.faults.shimmed.Shimmed broker fail."""
     return build_shim(tmp_path_factory.mktemp("shim"))

@@ -10,8 +10,8 @@ import subprocess
 import threading
 import time
 
-from lib import loop_image
-from lib.cluster_under_test import Namespaces
+from lib.clusters.cluster_under_test import Namespaces
+from lib.faults import loop_image
 from lib.harness import ROOT, eventually
 
 CLIENTS = 100  # the namespace of the clients, as a number beside the brokers'
@@ -187,7 +187,7 @@ class Tools:
             self.missing["latency and loss by netem"] = "the kernel has no netem: slow-link (tbf) and flap stand for them"
 
     def disk_fails(self):
-        library = compile_shim(ROOT / "tests/e2e/lib/disk_shim.c", self.folder)
+        library = compile_shim(ROOT / "tests/e2e/lib/faults/disk_shim.c", self.folder)
         control = self.folder / "probe.rules"
         control.write_text(f"sync {self.folder} 1 1 error {EIO}\n")
         script = (

@@ -22,10 +22,10 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
+from lib.clients.recorded_clients import clock
 from lib.harness import BINARY, OWN_ENVIRONMENT, eventually
-from lib.recorded_clients import clock
+from lib.platform.sql_client import SqlError, SqlServer
 from lib.services import Service
-from lib.sql_client import SqlError, SqlServer
 from workload import Book
 
 PAUSE_SECONDS = 0.3

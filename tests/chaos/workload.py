@@ -28,7 +28,7 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from lib.recorded_clients import STAYS_WITH_BROKERS, History, clock
+from lib.clients.recorded_clients import STAYS_WITH_BROKERS, History, clock
 
 QUIET = {
     "log_level": 0,

@@ -8,7 +8,7 @@ import tempfile
 import pytest
 
 import test_costs as costs
-from lib.authorization_rows import ALL, TOPIC, Need, acl, create_acls
+from lib.protocol.authorization_rows import ALL, TOPIC, Need, acl, create_acls
 
 LIMIT = 0.02
 REQUESTS = [name for name in costs.CALLGRIND_REQUESTS if name != "offset-commit"]

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from lib.connect import consume, produce
 from lib.harness import eventually
-from lib.sql_client import SqlServer, start_sql_platform
+from lib.pipelines.connect import consume, produce
+from lib.platform.sql_client import SqlServer, start_sql_platform
 from test_costs import counting_shim
 
 pytestmark = pytest.mark.costs

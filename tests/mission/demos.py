@@ -13,11 +13,11 @@ import fastavro
 import psutil
 
 from lib import zoo
-from lib.connect import Connect, consume
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, eventually
 from lib.page_reader import follow, reader_shell
+from lib.pipelines.connect import Connect, consume
+from lib.platform.sql_client import Sql
 from lib.services import Http
-from lib.sql_client import Sql
 
 EXAMPLES = ROOT / "examples"
 PORTS = {"KAFKA": 9092, "REGISTRY": 8081, "REST": 8082, "CONNECT": 8083, "SQL": 8088, "CONSOLE": 9021}

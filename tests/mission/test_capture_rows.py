@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from lib.connect import Connect, consume
-from lib.databases import PASSWORD, USER, BinlogMariadb, Mysql8
 from lib.harness import assert_becomes
-from lib.search_servers import Elasticsearch
+from lib.pipelines.connect import Connect, consume
+from lib.targets.databases import PASSWORD, USER, BinlogMariadb, Mysql8
+from lib.targets.search_servers import Elasticsearch
 
 
 @pytest.fixture

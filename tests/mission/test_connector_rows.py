@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from lib.connect import Worker
-from lib.databases import PASSWORD, USER, Mariadb
 from lib.harness import assert_becomes
-from lib.object_stores import MinIO
+from lib.pipelines.connect import Worker
+from lib.targets.databases import PASSWORD, USER, Mariadb
+from lib.targets.object_stores import MinIO
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores")]
 JSON = "io.confluent.connect.s3.format.json.JsonFormat"

@@ -22,11 +22,11 @@ import pytest
 
 from demos import EXAMPLES, PORTS, Demo, runs
 from lib import zoo
-from lib.connect import consume
 from lib.debian_package import unpacked
 from lib.harness import BINARY, ROOT, assert_becomes, eventually, free_ports
+from lib.pipelines.connect import consume
+from lib.platform.sql_client import websocket
 from lib.services import Http
-from lib.sql_client import websocket
 from lib.targets.neo4j import rows_of
 
 CUSTOMERS = {row["id"]: row for row in map(json.loads, (EXAMPLES / "ratings-in-sqlite/customers.jsonl").read_text().splitlines())}

@@ -3,7 +3,7 @@
 import confluent_kafka
 from confluent_kafka import TopicPartition
 
-from lib.connect import consume
+from lib.pipelines.connect import consume
 
 
 def test_keys_order_and_positions(broker):

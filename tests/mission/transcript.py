@@ -8,8 +8,8 @@ import re
 import subprocess
 
 from lib.harness import BINARY, assert_becomes, eventually
+from lib.platform.sql_client import SqlError, SqlServer
 from lib.services import command_environment
-from lib.sql_client import SqlError, SqlServer
 
 HERE = pathlib.Path(__file__).resolve().parent / "sql"
 PATIENCE = 60  # seconds

@@ -11,7 +11,7 @@ import textwrap
 
 import pytest
 
-from lib import namespaces
+from lib.faults import namespaces
 from lib.harness import ROOT, eventually
 
 

@@ -11,8 +11,8 @@ import unittest.mock
 import pytest
 
 from lib.certificates import Authority
+from lib.faults.namespaces import leave_network
 from lib.harness import eventually
-from lib.namespaces import leave_network
 from lib.programs import RELEASE
 from sandbox import debian_root, own_cgroup, sh, step, workspace
 

@@ -9,9 +9,9 @@ import subprocess
 
 import pytest
 
-from lib.frozen_thread import frozen_thread
+from lib.faults.frozen_thread import frozen_thread
+from lib.faults.namespaces import leave_network
 from lib.harness import assert_becomes, eventually
-from lib.namespaces import leave_network
 from lib.programs import RELEASE
 from sandbox import debian_root, sh, step, workspace
 

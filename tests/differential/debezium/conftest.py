@@ -1,8 +1,8 @@
-"""The fixture `pair` (lib/debezium.py). Its tests have the markers `debezium` and `clients("debezium")`."""
+"""The fixture `pair` (lib/peers/debezium.py). Its tests have the markers `debezium` and `clients("debezium")`."""
 
 import pytest
 
-from lib.debezium import Pair
+from lib.peers.debezium import Pair
 
 
 @pytest.fixture(scope="module")

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from lib.binlog_capture import numbers
-from lib.connect import consume
-from lib.databases import BinlogMariadb, Mysql8, Mysql9
 from lib.harness import eventually
+from lib.pipelines.binlog_capture import numbers
+from lib.pipelines.connect import consume
+from lib.targets.databases import BinlogMariadb, Mysql8, Mysql9
 
 pytestmark = [pytest.mark.debezium, pytest.mark.clients("debezium")]
 

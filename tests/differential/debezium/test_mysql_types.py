@@ -8,8 +8,8 @@ import struct
 
 import pytest
 
-from lib.databases import BinlogMariadb, Mysql8, Mysql9
-from lib.mysql_generator import table_of, types_of
+from lib.pipelines.mysql_generator import table_of, types_of
+from lib.targets.databases import BinlogMariadb, Mysql8, Mysql9
 
 pytestmark = [pytest.mark.debezium, pytest.mark.clients("debezium", "mysql-8", "mysql-9"), pytest.mark.timeout(900)]
 RESPELLED = ("FLOAT(30)", "DATETIME(0)", "TIMESTAMP(0)")

@@ -5,11 +5,11 @@ import random
 
 import pytest
 
-from lib.connect import consume
-from lib.databases import USER, LogicalPostgres, Postgres18
 from lib.harness import eventually
-from lib.postgres_capture import clear
-from lib.postgres_types import FUNCTION_DEFAULTS, SETUP, TYPES, Table, column, literal
+from lib.pipelines.connect import consume
+from lib.pipelines.postgres_capture import clear
+from lib.pipelines.postgres_types import FUNCTION_DEFAULTS, SETUP, TYPES, Table, column, literal
+from lib.targets.databases import USER, LogicalPostgres, Postgres18
 
 pytestmark = [pytest.mark.debezium, pytest.mark.clients("debezium")]
 

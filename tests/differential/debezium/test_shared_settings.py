@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib.databases import LogicalPostgres
+from lib.targets.databases import LogicalPostgres
 
 pytestmark = [pytest.mark.debezium, pytest.mark.clients("debezium"), pytest.mark.timeout(600)]
 TABLES = """DROP SCHEMA public CASCADE; CREATE SCHEMA public AUTHORIZATION shop;

@@ -12,9 +12,9 @@ import time
 
 import pytest
 
-from lib.connect import Worker, consume
-from lib.databases import BinlogMariadb, LogicalPostgres, Mysql9
 from lib.harness import assert_becomes, eventually
+from lib.pipelines.connect import Worker, consume
+from lib.targets.databases import BinlogMariadb, LogicalPostgres, Mysql9
 
 pytestmark = [
     pytest.mark.settings(

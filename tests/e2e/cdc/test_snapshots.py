@@ -7,9 +7,9 @@ import threading
 
 import pytest
 
-from lib.connect import Worker, consume, produce
-from lib.databases import BinlogMariadb, LogicalPostgres, Mysql8, Mysql9
-from lib.users import set_quota
+from lib.pipelines.connect import Worker, consume, produce
+from lib.protocol.users import set_quota
+from lib.targets.databases import BinlogMariadb, LogicalPostgres, Mysql8, Mysql9
 
 pytestmark = pytest.mark.settings("group.initial.rebalance.delay.ms=0", "transaction.state.log.num.partitions=2")
 SERVERS = [

@@ -9,11 +9,11 @@ import shutil
 import pytest
 
 from lib import harness
-from lib.cluster_under_test import Node
+from lib.clients.recorded_clients import clock
+from lib.clients.traffic import abort_hanging_transactions
+from lib.clusters.cluster_under_test import Node
+from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, restore, restore_and_accept
 from lib.harness import batch, eventually, free_ports
-from lib.recorded_clients import clock
-from lib.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, restore, restore_and_accept
-from lib.traffic import abort_hanging_transactions
 
 SECTIONS = {}
 

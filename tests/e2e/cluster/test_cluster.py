@@ -9,8 +9,8 @@ import time
 
 import pytest
 
+from lib.clusters.nodes import Grown, Node, Split
 from lib.harness import BINARY, OWN_ENVIRONMENT, assert_becomes, batch, eventually, free_ports
-from lib.nodes import Grown, Node, Split
 
 
 def flip(path):

@@ -13,9 +13,9 @@ import time
 
 import pytest
 
-from lib.cluster_under_test import Cluster, Loopback
+from lib.clients.numbered_records import PARTITIONS, TOPIC, Writer, judge, read_all
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import OWN_ENVIRONMENT, Connection, assert_becomes, batch, eventually
-from lib.numbered_records import PARTITIONS, TOPIC, Writer, judge, read_all
 
 OK, FAILED, USAGE, UNREACHABLE, NOT_FOUND, REFUSED, DAMAGED, UNFINISHED = range(8)
 SETTINGS = ["min.insync.replicas=2"]

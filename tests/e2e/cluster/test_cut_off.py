@@ -14,10 +14,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.dev_cluster import Asked, Dev, free_port_groups
+from lib.clusters.dev_cluster import Asked, Dev, free_port_groups
 from lib.harness import BINARY, CREATE_TOPICS, OWN_ENVIRONMENT, array, assert_becomes, eventually, i8, i16, i32, text
+from lib.platform.sql_client import Sql
 from lib.services import Http
-from lib.sql_client import Sql
 
 SCENARIOS = ("isolate", "alone", "pause")
 PATIENCE_SECONDS = 20  # below the timeouts with which a client would leave the broker anyway

@@ -9,9 +9,9 @@ import types
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib.dev_cluster import Asked, Dev, free_port_groups
+from lib.clients.recorded_clients import History, Lonely, Reader, Writer
+from lib.clusters.dev_cluster import Asked, Dev, free_port_groups
 from lib.harness import eventually
-from lib.recorded_clients import History, Lonely, Reader, Writer
 
 TOPIC, PARTITIONS = "dev", 3
 # A broker that stands still or is cut off answers nothing: clients are to notice that within seconds.

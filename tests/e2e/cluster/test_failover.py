@@ -22,9 +22,9 @@ import time
 import pytest
 from confluent_kafka import KafkaError
 
-from lib.cluster_under_test import Namespaces
+from lib.clients.recorded_clients import Lonely, Scene, figures, load
+from lib.clusters.cluster_under_test import Namespaces
 from lib.harness import eventually
-from lib.recorded_clients import Lonely, Scene, figures, load
 
 
 @dataclasses.dataclass

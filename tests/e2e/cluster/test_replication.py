@@ -13,8 +13,8 @@ import time
 import pytest
 from confluent_kafka import Producer
 
+from lib.clients.numbered_records import PARTITIONS, QUICK, TOPIC, Writer, judge, read_all
 from lib.harness import eventually
-from lib.numbered_records import PARTITIONS, QUICK, TOPIC, Writer, judge, read_all
 
 EVERY_SECONDS = 5  # from kill to kill
 

@@ -14,9 +14,9 @@ import time
 
 import pytest
 
+from lib.clients.recorded_clients import Scene, figures, load
+from lib.clients.steady_clients import CLIENTS, Applications
 from lib.harness import eventually
-from lib.recorded_clients import Scene, figures, load
-from lib.steady_clients import CLIENTS, Applications
 
 STOP_SECONDS_MAX = 5
 FOUR_CLIENTS = ["java-4", "confluent", "franz-go", "kafkajs"]

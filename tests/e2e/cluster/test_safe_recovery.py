@@ -10,10 +10,10 @@ import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from lib.cluster_under_test import ADMIN
+from lib.clients.traffic import abort_hanging_transactions, read_committed
+from lib.clusters.cluster_under_test import ADMIN
+from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, offline, reason, restore, restore_and_accept
 from lib.harness import OWN_ENVIRONMENT, Reader, array, batch, eventually, i32, text
-from lib.site import PATIENCE, Site, back_up, back_up_stopped, offline, reason, restore, restore_and_accept
-from lib.traffic import abort_hanging_transactions, read_committed
 
 pytestmark = pytest.mark.faults
 ALTER_REPLICA_LOG_DIRS, REMOVE_RAFT_VOTER, INVALID_REQUEST, UNFINISHED = 34, 81, 42, 7

@@ -8,8 +8,8 @@ import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from lib.earlier_releases import LAST_WITHOUT_CLOCK_CHECK, earlier_release
+from lib.faults.shimmed import EIO
 from lib.harness import assert_becomes, batch, batches_of, eventually
-from lib.shimmed import EIO
 
 COMPACTED = {"cleanup.policy": "compact"}
 CONTROL = 0x20  # in the attributes of a batch

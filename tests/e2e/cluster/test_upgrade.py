@@ -9,13 +9,13 @@ import time
 
 import pytest
 
-from lib import users
-from lib.cluster_under_test import Cluster, Loopback
+from lib.clients.recorded_clients import Scene
+from lib.clients.steady_clients import Applications
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.earlier_releases import LAST_OF_LEVEL_0, LAST_WITHOUT_CLOCK_CHECK, earlier_release
 from lib.harness import BINARY, eventually
-from lib.messages import found
-from lib.recorded_clients import Scene
-from lib.steady_clients import Applications
+from lib.protocol import users
+from lib.protocol.messages import found
 
 FEATURE = "millrace.version"
 LEVEL = 1  # the highest level of this revision

@@ -5,10 +5,10 @@ import time
 
 import pytest
 
-from lib.cluster_under_test import Cluster, Loopback, Node
+from lib.clusters.cluster_under_test import Cluster, Loopback, Node
 from lib.earlier_releases import LAST_WITHOUT_CLOCK_CHECK, earlier_release
+from lib.faults.shimmed import WrongClock
 from lib.harness import assert_becomes, batch, eventually
-from lib.shimmed import WrongClock
 
 SETTINGS = [
     "loops=1",

@@ -5,11 +5,11 @@ import importlib
 import pytest
 
 from lib import zoo
-from lib.connect import Connect
 from lib.harness import Broker
-from lib.object_stores import STORES
+from lib.pipelines.connect import Connect
+from lib.pipelines.sinks import Sink
 from lib.services import start_platform
-from lib.sinks import Sink
+from lib.targets.object_stores import STORES
 
 
 @pytest.fixture

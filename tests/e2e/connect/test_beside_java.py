@@ -5,10 +5,10 @@ import time
 
 import pytest
 
-from lib.apache_kafka import Kafka
-from lib.connect import Worker, consume
 from lib.harness import eventually
-from lib.java_connect import STRING, JavaWorker, worker_keys
+from lib.peers.apache_kafka import Kafka
+from lib.peers.java_connect import STRING, JavaWorker, worker_keys
+from lib.pipelines.connect import Worker, consume
 
 pytestmark = [
     pytest.mark.kafka,

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from lib.harness import eventually, free_ports
-from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
+from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.cassandra import Cassandra
 
 pytestmark = [pytest.mark.cassandra, pytest.mark.clients("cassandra"), pytest.mark.timeout(400)]

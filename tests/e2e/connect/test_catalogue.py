@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from lib.connect import consume
-from lib.databases import BinlogMariadb, LogicalPostgres
 from lib.harness import assert_becomes
+from lib.pipelines.connect import consume
 from lib.services import millrace
+from lib.targets.databases import BinlogMariadb, LogicalPostgres
 
 TRIED = "tried against .|not tried against the real service|needs no other system"
 

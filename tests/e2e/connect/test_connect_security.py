@@ -5,9 +5,9 @@ import subprocess
 import pytest
 
 from lib.certificates import Authority
-from lib.connect import STRINGS, Connect, Worker
 from lib.harness import BINARY, OWN_ENVIRONMENT, assert_becomes
-from lib.users import SHA256, secured
+from lib.pipelines.connect import STRINGS, Connect, Worker
+from lib.protocol.users import SHA256, secured
 
 
 def jaas(user):

@@ -5,8 +5,8 @@ import os
 import pytest
 
 from lib.harness import ROOT
-from lib.object_stores import PROGRAMS, MinIO
 from lib.page_reader import follow, reader_shell
+from lib.targets.object_stores import PROGRAMS, MinIO
 
 
 @pytest.mark.object_stores

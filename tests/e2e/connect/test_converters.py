@@ -18,7 +18,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory, text_format, timestamp_pb2
 
-from lib.connect import consume, produce
+from lib.pipelines.connect import consume, produce
 from lib.programs import RELEASE
 
 VALUE = SerializationContext("t", MessageField.VALUE)

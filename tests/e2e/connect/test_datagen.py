@@ -3,7 +3,7 @@
 import json
 import re
 
-from lib.connect import PLAIN_JSON, consume
+from lib.pipelines.connect import PLAIN_JSON, consume
 
 
 def datagen(topic, **more):

@@ -10,11 +10,11 @@ import threading
 import pytest
 
 from lib.certificates import Authority
-from lib.disk_client import delete_topic
+from lib.clients.disk_client import delete_topic
 from lib.harness import assert_becomes, free_ports
-from lib.search_servers import SERVERS, OpenSearch
-from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
+from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.scripted import Proxy
+from lib.targets.search_servers import SERVERS, OpenSearch
 
 pytestmark = [pytest.mark.search, pytest.mark.clients("opensearch", "elasticsearch")]
 WITH_SCHEMAS = {"value.converter.schemas.enable": "true"}

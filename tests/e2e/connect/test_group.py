@@ -6,8 +6,8 @@ import signal
 
 import pytest
 
-from lib.connect import STRINGS, Worker, consume
 from lib.harness import assert_becomes, eventually
+from lib.pipelines.connect import STRINGS, Worker, consume
 
 pytestmark = pytest.mark.settings(
     "group.initial.rebalance.delay.ms=0",

@@ -9,7 +9,7 @@ import fastavro
 import pytest
 
 from lib.harness import eventually, free_ports
-from lib.sinks import enveloped, field, lines_of, struct
+from lib.pipelines.sinks import enveloped, field, lines_of, struct
 from lib.targets.hdfs import SUPERUSER, DataNode, NameNode
 
 pytestmark = [pytest.mark.hdfs, pytest.mark.clients("hdfs"), pytest.mark.timeout(600)]

@@ -7,8 +7,8 @@ import confluent_kafka
 import confluent_kafka.admin
 import pytest
 
-from lib.connect import STRINGS, Worker, consume, produce
 from lib.harness import eventually
+from lib.pipelines.connect import STRINGS, Worker, consume, produce
 
 pytestmark = pytest.mark.settings(
     "group.initial.rebalance.delay.ms=0",

@@ -12,11 +12,11 @@ import pytest
 
 from lib import harness
 from lib.certificates import Authority
-from lib.connect import PLAIN_JSON, consume, produce
-from lib.databases import PASSWORD, USER, Mariadb, Postgres, Sqlite, odbc_environment
 from lib.harness import eventually
+from lib.pipelines.connect import PLAIN_JSON, consume, produce
+from lib.pipelines.sinks import MICROS, MICROS_VALUE, avro_bytes
 from lib.services import await_services
-from lib.sinks import MICROS, MICROS_VALUE, avro_bytes
+from lib.targets.databases import PASSWORD, USER, Mariadb, Postgres, Sqlite, odbc_environment
 from lib.targets.dialects import PRODUCTS, Translator
 
 SOURCE = {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "poll.interval.ms": "50", **PLAIN_JSON}

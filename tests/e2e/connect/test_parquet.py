@@ -9,7 +9,7 @@ import random
 import pytest
 
 from lib.harness import assert_becomes
-from lib.sinks import decimal_of, enveloped, field, logical, struct
+from lib.pipelines.sinks import decimal_of, enveloped, field, logical, struct
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores", "parquet-readers")]
 PARQUET = {"format.class": "io.confluent.connect.s3.format.parquet.ParquetFormat", "value.converter.schemas.enable": "true"}

@@ -9,11 +9,11 @@ import time
 
 import pytest
 
-from lib.connect import Worker, consume
-from lib.databases import Mariadb, Postgres
 from lib.harness import assert_becomes
-from lib.object_stores import MinIO
-from lib.search_servers import Elasticsearch
+from lib.pipelines.connect import Worker, consume
+from lib.targets.databases import Mariadb, Postgres
+from lib.targets.object_stores import MinIO
+from lib.targets.search_servers import Elasticsearch
 
 pytestmark = [
     pytest.mark.clients("object-stores", "elasticsearch"),

@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 
-from lib.connect import Worker, consume, produce
 from lib.harness import ROOT, eventually
+from lib.pipelines.connect import Worker, consume, produce
 
 
 def compile_library(folder, *flags):

@@ -14,8 +14,8 @@ import fastavro
 import pytest
 
 from lib.harness import assert_becomes, eventually
-from lib.object_stores import KEY, SECRET, SecureMinIO
-from lib.sinks import decimal_of, enveloped, field, lines_of, logical, struct
+from lib.pipelines.sinks import decimal_of, enveloped, field, lines_of, logical, struct
+from lib.targets.object_stores import KEY, SECRET, SecureMinIO
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores")]
 ON_ALL = pytest.mark.parametrize("store", ["minio", "seaweedfs", "garage"], indirect=True)

@@ -9,7 +9,7 @@ import time
 import pytest
 
 from lib.certificates import Identity
-from lib.object_stores import KEY, SECRET, SecureMinIO
+from lib.targets.object_stores import KEY, SECRET, SecureMinIO
 from lib.targets.scripted import Proxy, Scripted, verified_claims
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores")]

@@ -8,9 +8,9 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from lib.connect import produce
 from lib.harness import assert_becomes, eventually
-from lib.sinks import lines_of
+from lib.pipelines.connect import produce
+from lib.pipelines.sinks import lines_of
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores")]
 ON_GARAGE = pytest.mark.parametrize("store", ["garage"], indirect=True)

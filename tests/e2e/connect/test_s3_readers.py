@@ -10,8 +10,8 @@ import avro.io
 import fastavro
 import pytest
 
-from lib.avro_generator import generate, plain
-from lib.sinks import MICROS, MICROS_VALUE, avro_bytes, avro_long, avro_record, decimal_of, enveloped, field, struct
+from lib.pipelines.avro_generator import generate, plain
+from lib.pipelines.sinks import MICROS, MICROS_VALUE, avro_bytes, avro_long, avro_record, decimal_of, enveloped, field, struct
 
 pytestmark = [pytest.mark.object_stores, pytest.mark.clients("object-stores", "parquet-readers")]
 SCHEMAS, RECORDS = 30, 12

@@ -10,7 +10,7 @@ import tempfile
 
 import pytest
 
-from lib.connect import Worker
+from lib.pipelines.connect import Worker
 from lib.targets.devices import Source
 
 

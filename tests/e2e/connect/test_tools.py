@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from lib.connect import Connect
 from lib.harness import assert_becomes
+from lib.pipelines.connect import Connect
 from lib.services import millrace
 
 

@@ -5,8 +5,8 @@ import json
 import confluent_kafka
 import pytest
 
-from lib.connect import PLAIN_JSON, STRINGS, Worker, consume, produce
 from lib.harness import assert_becomes
+from lib.pipelines.connect import PLAIN_JSON, STRINGS, Worker, consume, produce
 
 
 def source(file, topic="lines", **more):

@@ -7,12 +7,12 @@ import re
 
 import pytest
 
-from lib.apache_kafka import Kafka
-from lib.connect import consume, produce
-from lib.console import CHANGE, Console, secure_console
 from lib.harness import OWN_ENVIRONMENT, ROOT, assert_becomes, eventually
+from lib.peers.apache_kafka import Kafka
+from lib.pipelines.connect import consume, produce
+from lib.platform.console import CHANGE, Console, secure_console
+from lib.platform.sql_client import start_sql_platform
 from lib.services import Service, millrace
-from lib.sql_client import start_sql_platform
 
 MASK = ["console.mask.pii.topics=people.*", "console.mask.pii.fields=card,address.street"]
 

@@ -12,9 +12,9 @@ import confluent_kafka
 import pytest
 
 from lib import zoo
-from lib.connect import consume, produce
-from lib.console import Tab, chromium, dev_cluster, secure_console
 from lib.harness import BINARY, ROOT, assert_becomes, eventually
+from lib.pipelines.connect import consume, produce
+from lib.platform.console import Tab, chromium, dev_cluster, secure_console
 from lib.programs import passes
 from lib.services import Service, start_platform
 

@@ -11,10 +11,10 @@ import subprocess
 
 import pytest
 
-from lib.apache_kafka import JARS, JAVA, Kafka
-from lib.authorization_rows import AUTHORIZER, PASSWORD, rows, streams_join, succeeds
 from lib.harness import Broker, Connection, eventually, free_ports
-from lib.messages import APIS, Codec, ask, errors, within
+from lib.peers.apache_kafka import JARS, JAVA, Kafka
+from lib.protocol.authorization_rows import AUTHORIZER, PASSWORD, rows, streams_join, succeeds
+from lib.protocol.messages import APIS, Codec, ask, errors, within
 
 TOPIC_KEY = "describeConfigs of a topic/entries/"
 # (the outcome's path, Millrace's value, Kafka's value, why), the first three as regular expressions. "-": there is no such outcome.

@@ -13,9 +13,9 @@ import pytest
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
-from lib.apache_kafka import Kafka
 from lib.harness import LIST_OFFSETS, array, eventually, free_ports, i8, i32, i64, text
-from lib.java_programs import Program, Reader, send, servers
+from lib.peers.apache_kafka import Kafka
+from lib.peers.java_programs import Program, Reader, send, servers
 
 pytestmark = [
     pytest.mark.kafka,

@@ -13,7 +13,7 @@ import pytest
 
 from lib import zoo
 from lib.harness import eventually
-from lib.java_programs import JARS, Program, Reader, send
+from lib.peers.java_programs import JARS, Program, Reader, send
 
 TOOLS = f"{zoo.BUILD}/java/tools/*"
 SETTINGS = [

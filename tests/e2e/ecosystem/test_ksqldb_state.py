@@ -9,8 +9,8 @@ import time
 import pytest
 
 from lib.harness import assert_becomes
-from lib.java_programs import JARS, Program
-from lib.ksqldb_service import KsqldbService, group_of, grouping
+from lib.peers.java_programs import JARS, Program
+from lib.peers.ksqldb_service import KsqldbService, group_of, grouping
 
 pytestmark = [pytest.mark.kafka, pytest.mark.clients("java-tools"), pytest.mark.roles("sql"), pytest.mark.timeout(600)]
 

@@ -15,7 +15,7 @@ import pytest
 
 from lib.certificates import Authority
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, free_ports
-from lib.logins import Issuer
+from lib.protocol.logins import Issuer
 from lib.zoo import BUILD, CLIENTS, LOGINS, java_command
 
 # kafka-clients needs these for OAUTHBEARER, but does not declare them as dependencies.

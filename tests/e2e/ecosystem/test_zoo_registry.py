@@ -12,8 +12,8 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.rpc.error_details_pb2 import BadRequest, RetryInfo
 
+from lib.clients.registry_clients import FORMATS, PROGRAMS, SOURCE, CommandLine, Program, Proxy
 from lib.harness import assert_becomes, batch
-from lib.registry_clients import FORMATS, PROGRAMS, SOURCE, CommandLine, Program, Proxy
 from lib.services import millrace
 from lib.zoo import REGISTRY
 

@@ -15,7 +15,7 @@ import pytest
 from h2.settings import SettingCodes
 
 from lib.harness import ROOT, eventually
-from lib.sql_client import SqlServer
+from lib.platform.sql_client import SqlServer
 from lib.zoo import BUILD, SQL
 
 PATIENCE = 60  # seconds

@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 from lib.harness import BINARY, OWN_ENVIRONMENT
-from lib.sql_terminal import Terminal
+from lib.platform.sql_terminal import Terminal
 
 STEP = re.compile(r"^    (?:\$ (.*<<'END'\n(?s:.*?)    END|.*)|sql> (exit|(?s:.*?);))\n((?:    (?!\$ |sql> ).*\n)*)", re.M)
 

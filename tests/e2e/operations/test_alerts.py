@@ -10,11 +10,8 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from lib.connect import Connect, produce
-from lib.databases import LogicalPostgres
-from lib.disk_client import FAST_SCRUB, flip
-from lib.harness import Broker, assert_becomes, batch, eventually
-from lib.monitored import (
+from lib.clients.disk_client import FAST_SCRUB, flip
+from lib.clusters.monitored import (
     CAPTURE_ROW,
     RULES,
     SERVICE_ROWS,
@@ -25,9 +22,12 @@ from lib.monitored import (
     monitored_cluster,
     program,
 )
+from lib.faults.shimmed import EIO, Shimmed, WrongClock
+from lib.harness import Broker, assert_becomes, batch, eventually
+from lib.pipelines.connect import Connect, produce
+from lib.platform.sql_client import SqlServer, start_sql_platform
 from lib.services import Service, millrace, with_services
-from lib.shimmed import EIO, Shimmed, WrongClock
-from lib.sql_client import SqlServer, start_sql_platform
+from lib.targets.databases import LogicalPostgres
 
 fired = set()
 

@@ -15,7 +15,7 @@ import time
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
-from lib.dev_cluster import free_port_groups
+from lib.clusters.dev_cluster import free_port_groups
 from lib.exit_codes import NOT_FOUND, OK, REFUSED, UNREACHABLE, USAGE
 from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, assert_becomes, batch, free_ports, i8, varint
 from lib.services import command_environment

@@ -4,10 +4,10 @@ import time
 
 import pytest
 
-from lib.cluster_under_test import Cluster, Loopback
-from lib.disk_client import delete_topic
+from lib.clients.disk_client import delete_topic
+from lib.clusters.cluster_under_test import Cluster, Loopback
+from lib.clusters.site import offline
 from lib.harness import Broker, eventually
-from lib.site import offline
 
 BROKER, INVALID_CONFIG, POLICY_VIOLATION = 4, 40, 44
 

@@ -3,9 +3,9 @@
 import os
 import subprocess
 
-from lib.connect import Connect
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually, free_ports
-from lib.sql_client import Sql
+from lib.pipelines.connect import Connect
+from lib.platform.sql_client import Sql
 
 LAUNCHER = ROOT / "docker/launcher"
 SCRIPT = """confluent-hub install --no-prompt --component-dir hub confluentinc/kafka-connect-datagen:1.0 || exit

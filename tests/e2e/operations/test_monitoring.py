@@ -9,9 +9,18 @@ import tarfile
 
 import pytest
 
+from lib.clusters.monitored import (
+    DASHBOARD,
+    RULES,
+    LaggingGroups,
+    Prometheus,
+    Secured,
+    dashboard_queries,
+    monitored_cluster,
+    program,
+)
 from lib.harness import OFFSET_COMMIT, ROOT, array, assert_becomes, batch, eventually, i16, i32, i64, text
-from lib.monitored import DASHBOARD, RULES, LaggingGroups, Prometheus, Secured, dashboard_queries, monitored_cluster, program
-from lib.share_member import Member
+from lib.protocol.share_member import Member
 
 
 def total(nodes, series):

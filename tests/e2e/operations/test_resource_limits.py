@@ -8,8 +8,8 @@ import resource
 import psutil
 import pytest
 
-from lib.connect import STRINGS, Connect, Worker, produce
 from lib.harness import Broker, assert_becomes, batch, eventually
+from lib.pipelines.connect import STRINGS, Connect, Worker, produce
 from lib.services import Service, await_services, with_services
 
 ROLES = ("registry", "rest", "connect", "sql", "console")

@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from lib.certificates import Authority
-from lib.frozen_thread import frozen_thread
+from lib.faults.frozen_thread import frozen_thread
 from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, assert_becomes, free_ports
 
 STUCK = "STATUS=an event loop does not respond"

@@ -13,13 +13,13 @@ import types
 
 import pytest
 
-from lib.dev_cluster import REGISTRY_OFFSET, SQL_OFFSET, free_port_groups
+from lib.clients.registry_clients import SOURCE, Proxy
+from lib.clusters.dev_cluster import REGISTRY_OFFSET, SQL_OFFSET, free_port_groups
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
-from lib.logins import log_in
-from lib.messages import ask
-from lib.registry_clients import SOURCE, Proxy
+from lib.platform.sql_client import Sql, SqlError
+from lib.protocol.logins import log_in
+from lib.protocol.messages import ask
 from lib.services import Http, Service, millrace, start_platform, with_services
-from lib.sql_client import Sql, SqlError
 
 PAYMENT = '{"id":"p","amount":1.5}'
 

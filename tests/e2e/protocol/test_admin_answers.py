@@ -10,8 +10,7 @@ import zipfile
 
 import pytest
 
-from lib.apache_kafka import JARS
-from lib.configs import BROKER, LOGGER, TOPIC, describe, value
+from lib.clusters.nodes import Node
 from lib.harness import (
     API_VERSIONS,
     INCREMENTAL_ALTER_CONFIGS,
@@ -27,8 +26,9 @@ from lib.harness import (
     i64,
     text,
 )
-from lib.messages import ask, errors, tags, uvarint
-from lib.nodes import Node
+from lib.peers.apache_kafka import JARS
+from lib.protocol.configs import BROKER, LOGGER, TOPIC, describe, value
+from lib.protocol.messages import ask, errors, tags, uvarint
 
 DELETE_RECORDS, UPDATE_FEATURES, LIST_CONFIG_RESOURCES = 21, 57, 74
 SET, DELETE, APPEND = range(3)

@@ -11,8 +11,8 @@ import subprocess
 import pytest
 
 from lib import zoo
+from lib.clusters.nodes import Node, Split
 from lib.harness import Connection, assert_becomes, batch, eventually, free_ports
-from lib.nodes import Node, Split
 
 JARS = zoo.BUILD / "java/clients-4"
 SOURCE = pathlib.Path(__file__).resolve().parent / "AdminCalls.java"

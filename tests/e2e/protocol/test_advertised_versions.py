@@ -1,5 +1,5 @@
 """Every version of every API that a listener advertises is sent to that listener, by a client that may do everything. It must get
-a response that is no refusal. The requests are those of lib/authorization_rows.py. All kinds of listeners are tried, with and
+a response that is no refusal. The requests are those of lib/protocol/authorization_rows.py. All kinds of listeners are tried, with and
 without an authorizer: the four security protocols, and the controller listeners of a broker, a controller and a combined node.
 """
 
@@ -9,12 +9,12 @@ import uuid
 
 import pytest
 
-from lib.authorization_rows import AUTHORIZER, DENIAL, MECHANISM, PASSWORD, rows, succeeds
 from lib.certificates import Authority
+from lib.clusters.nodes import Node, Split
 from lib.harness import Connection, eventually, free_ports
-from lib.logins import log_in
-from lib.messages import APIS, ask, errors, within
-from lib.nodes import Node, Split
+from lib.protocol.authorization_rows import AUTHORIZER, DENIAL, MECHANISM, PASSWORD, rows, succeeds
+from lib.protocol.logins import log_in
+from lib.protocol.messages import APIS, ask, errors, within
 
 UNSUPPORTED_VERSION, ILLEGAL_SASL_STATE, TOKENS_NEED_LOGIN = 35, 34, 64
 REFUSALS = {-1, UNSUPPORTED_VERSION, ILLEGAL_SASL_STATE, TOKENS_NEED_LOGIN, *DENIAL.values()}

@@ -9,9 +9,9 @@ import subprocess
 import pytest
 from confluent_kafka import Producer
 
-from lib.apache_kafka import JAVA
 from lib.harness import eventually
-from lib.messages import ask, unsigned
+from lib.peers.apache_kafka import JAVA
+from lib.protocol.messages import ask, unsigned
 
 CLIENT_METRICS = 16
 

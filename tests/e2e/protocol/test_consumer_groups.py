@@ -12,9 +12,9 @@ import pytest
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from lib.cluster_under_test import ADMIN
-from lib.flexible import NO_TAGS, Asker, FlexibleReader, compact, compact_array
+from lib.clusters.cluster_under_test import ADMIN
 from lib.harness import OFFSET_COMMIT, OFFSET_FETCH, eventually, i8, i32, i64
+from lib.protocol.flexible import NO_TAGS, Asker, FlexibleReader, compact, compact_array
 
 CONSUMER_GROUP_HEARTBEAT = 68
 NULL = b"\0"

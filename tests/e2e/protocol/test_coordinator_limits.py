@@ -8,10 +8,10 @@ import uuid
 
 import pytest
 
-from lib.authorization_rows import MECHANISM, PASSWORD, streams_join
 from lib.harness import Broker, Connection, assert_becomes, free_ports
-from lib.logins import log_in
-from lib.messages import ask, errors
+from lib.protocol.authorization_rows import MECHANISM, PASSWORD, streams_join
+from lib.protocol.logins import log_in
+from lib.protocol.messages import ask, errors
 
 POLICY_VIOLATION, MEMBER_ID_REQUIRED, SHARE_SESSION_NOT_FOUND, SHARE_SESSION_LIMIT_REACHED = 44, 79, 122, 133
 SHARE_BYTES = 32 << 20  # half of group.coordinator.max.bytes, and of transaction.coordinator.max.bytes

@@ -4,8 +4,8 @@ with their topic, the group "", authorized operations, settings of groups, the p
 
 import pytest
 
-from lib.flexible import OFFSETS, OFFSETS_PARTITIONS, Asker
 from lib.harness import batch, eventually
+from lib.protocol.flexible import OFFSETS, OFFSETS_PARTITIONS, Asker
 
 TOPIC, GROUP = 2, 32
 NOT_ASKED = -(2**31)

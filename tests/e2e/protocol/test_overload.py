@@ -20,7 +20,7 @@ from kafka.codec import snappy_encode
 
 from lib.certificates import Authority
 from lib.harness import API_VERSIONS, ROOT, Broker, Connection, batch, eventually, free_ports, i32, record
-from lib.messages import APIS, Codec, ask, send
+from lib.protocol.messages import APIS, Codec, ask, send
 
 KIB, MIB = 1 << 10, 1 << 20
 

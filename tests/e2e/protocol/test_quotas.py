@@ -11,11 +11,11 @@ import time
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from lib.authorization_rows import streams_join
 from lib.certificates import Authority
+from lib.clusters.nodes import Node
 from lib.harness import API_VERSIONS, Broker, Connection, assert_becomes, batch, eventually, free_ports
-from lib.messages import ask, errors, found, receive, send
-from lib.nodes import Node
+from lib.protocol.authorization_rows import streams_join
+from lib.protocol.messages import ask, errors, found, receive, send
 
 THROTTLING_QUOTA_EXCEEDED, BROKER, GROUP, DELETE = 89, 4, 32, 1
 BATCH = batch([b"x" * 20_000])

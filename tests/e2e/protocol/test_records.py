@@ -13,7 +13,7 @@ import time
 import pytest
 
 from lib.harness import batch, batches_of, crc32c, eventually, record, values_of
-from lib.stored_codecs import CODECS, COMPRESS, lz4, zstd
+from lib.protocol.stored_codecs import CODECS, COMPRESS, lz4, zstd
 
 MINUTE, HOUR = 60_000, 3_600_000
 

@@ -11,11 +11,11 @@ import time
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from lib.cluster_under_test import Cluster, Loopback
-from lib.flexible import compact
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import array, assert_becomes, batch, eventually, i32, i64, text
-from lib.messages import ask, found
-from lib.share_member import DELETE_OFFSETS, DELETE_RECORDS, GROUP, Member, structs
+from lib.protocol.flexible import compact
+from lib.protocol.messages import ask, found
+from lib.protocol.share_member import DELETE_OFFSETS, DELETE_RECORDS, GROUP, Member, structs
 
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 EARLIEST = {"share.auto.offset.reset": "earliest"}

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from lib.flexible import NO_TAGS, Asker, compact, compact_array, uvarint
+from lib.clusters.site import offline
 from lib.harness import (
     FETCH,
     FIND_COORDINATOR,
@@ -31,8 +31,8 @@ from lib.harness import (
     text,
     values_of,
 )
-from lib.messages import ask, errors, receive, send
-from lib.site import offline
+from lib.protocol.flexible import NO_TAGS, Asker, compact, compact_array, uvarint
+from lib.protocol.messages import ask, errors, receive, send
 
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, WRITE_MARKERS, TXN_OFFSET_COMMIT = range(24, 29)
 DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS = 65, 66

@@ -17,10 +17,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib import messages
-from lib.apache_kafka import Kafka
 from lib.certificates import Authority
-from lib.cluster_under_test import Questions
+from lib.clusters.cluster_under_test import Questions
 from lib.harness import (
     BINARY,
     JOIN_GROUP,
@@ -37,6 +35,8 @@ from lib.harness import (
     i32,
     text,
 )
+from lib.peers.apache_kafka import Kafka
+from lib.protocol import messages
 from lib.services import Http, Service
 
 pytestmark = pytest.mark.settings("offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")

@@ -12,8 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lib.clusters.nodes import Node
 from lib.harness import assert_becomes, eventually, free_ports
-from lib.nodes import Node
 from lib.services import Service, await_services, with_services
 
 CLIENTS = 20

@@ -6,12 +6,12 @@ import uuid
 
 import pytest
 
-from lib import messages
+from lib.clusters.nodes import Node
 from lib.harness import TRANSACTIONAL, assert_becomes, batch, eventually, free_ports, record
-from lib.nodes import Node
+from lib.platform.stored_schemas import STRATEGY, VALUES, avro, stored_schema, tag
+from lib.protocol import messages
+from lib.protocol.stored_codecs import CODECS, COMPRESS
 from lib.services import await_services
-from lib.stored_codecs import CODECS, COMPRESS
-from lib.stored_schemas import STRATEGY, VALUES, avro, stored_schema, tag
 
 INVALID_RECORD, NOT_ENOUGH_REPLICAS, INVALID_CONFIG, MESSAGE_TOO_LARGE = 87, 19, 40, 10
 PROTO = "syntax = 'proto3'; package shop; message A { int32 n = 1; } message B { string s = 1; }"

@@ -5,7 +5,7 @@ import json
 from confluent_kafka import Producer, TopicPartition
 
 from lib.harness import assert_becomes, eventually, i32
-from lib.rest_client import b64, code, media, pick, where
+from lib.platform.rest_client import b64, code, media, pick, where
 
 # By format: a schema, and the bytes after the schema id for {"n": 3}.
 SCHEMAS = {

@@ -5,7 +5,7 @@ import json
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from lib.harness import assert_becomes
-from lib.rest_client import Stream, b64, code, line, pick, where
+from lib.platform.rest_client import Stream, b64, code, line, pick, where
 from rest.api_v2 import MANUAL, SCHEMAS
 
 

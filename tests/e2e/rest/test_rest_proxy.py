@@ -8,12 +8,12 @@ import threading
 
 import pytest
 
-from lib.apache_kafka import Kafka
+from lib.clusters.nodes import Node
 from lib.harness import assert_becomes, eventually, free_ports
-from lib.logins import Issuer, log_in
-from lib.messages import ask
-from lib.nodes import Node
-from lib.rest_client import Rest, Stream, chunk, code, line, pick, succeeded
+from lib.peers.apache_kafka import Kafka
+from lib.platform.rest_client import Rest, Stream, chunk, code, line, pick, succeeded
+from lib.protocol.logins import Issuer, log_in
+from lib.protocol.messages import ask
 from lib.services import Http, Service, start_platform
 from rest import api_v2, api_v3
 from rest.api_v3 import acl

@@ -14,10 +14,10 @@ import time
 import pytest
 
 from lib.certificates import Authority
-from lib.cluster_under_test import Cluster, Loopback
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import API_VERSIONS, BINARY, METADATA, OWN_ENVIRONMENT, Broker, array, assert_becomes, batch, eventually
-from lib.logins import Issuer, LoginFailed, log_in, url64
-from lib.messages import APIS, ask, send
+from lib.protocol.logins import Issuer, LoginFailed, log_in, url64
+from lib.protocol.messages import APIS, ask, send
 
 PASSWORD = "planted-pässword"
 SCRAM = "SCRAM-SHA-512"

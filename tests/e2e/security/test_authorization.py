@@ -10,7 +10,10 @@ import uuid
 import pytest
 
 from lib import harness
-from lib.authorization_rows import (
+from lib.clusters.nodes import Split
+from lib.earlier_releases import LAST_OF_LEVEL_0, earlier_release
+from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, i64
+from lib.protocol.authorization_rows import (
     ALL,
     AUTHORIZER,
     CLUSTER,
@@ -36,11 +39,8 @@ from lib.authorization_rows import (
     streams_join,
     succeeds,
 )
-from lib.earlier_releases import LAST_OF_LEVEL_0, earlier_release
-from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, i64
-from lib.logins import log_in
-from lib.messages import APIS, ask, errors, found, receive, send, within
-from lib.nodes import Split
+from lib.protocol.logins import log_in
+from lib.protocol.messages import APIS, ask, errors, found, receive, send, within
 
 TOKENS_NEED_LOGIN, TOKEN_AUTHORIZATION_FAILED = 64, 65
 T = "app.topic"

@@ -8,7 +8,7 @@ import subprocess
 
 from lib.certificates import Authority
 from lib.harness import BINARY, Broker, assert_becomes, free_ports, passed_on
-from lib.logins import Issuer
+from lib.protocol.logins import Issuer
 from lib.services import Service
 
 

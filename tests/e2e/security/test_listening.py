@@ -12,8 +12,7 @@ import time
 
 import pytest
 
-from lib.configs import BROKER, value
-from lib.dev_cluster import free_port_groups
+from lib.clusters.dev_cluster import free_port_groups
 from lib.harness import (
     API_VERSIONS,
     BINARY,
@@ -31,6 +30,7 @@ from lib.harness import (
     i32,
     text,
 )
+from lib.protocol.configs import BROKER, value
 
 UPLOADS, UPLOAD_MB, LIMIT_MB = 24, 16, 48
 

@@ -14,7 +14,7 @@ import pytest
 from lib.certificates import openssl
 from lib.harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Connection, assert_becomes, eventually
 from lib.page_reader import reader_shell
-from lib.stored_schemas import VALUES, stored_schema, tag
+from lib.platform.stored_schemas import VALUES, stored_schema, tag
 
 PORTS = (19092, 19192, 19292, 19392)
 ADMIN = "demo/client/millrace.properties"

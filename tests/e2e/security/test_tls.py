@@ -12,8 +12,8 @@ import types
 
 import pytest
 
-from lib import cluster_under_test
 from lib.certificates import Authority, openssl
+from lib.clusters import cluster_under_test
 from lib.harness import (
     API_VERSIONS,
     BINARY,
@@ -26,7 +26,7 @@ from lib.harness import (
     eventually,
     free_ports,
 )
-from lib.messages import ask
+from lib.protocol.messages import ask
 
 BROKER_RESOURCE, TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST = 4, 29, 42
 

@@ -3,10 +3,10 @@
 import base64
 import subprocess
 
-from lib.cluster_under_test import Cluster, Loopback
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import BINARY, Broker, assert_becomes, eventually
-from lib.messages import ask, errors, found
-from lib.users import (
+from lib.protocol.messages import ask, errors, found
+from lib.protocol.users import (
     ALL_ACLS,
     DUPLICATE_RESOURCE,
     INVALID_REQUEST,

@@ -16,10 +16,10 @@ import threading
 
 import pytest
 
-from lib.connect import produce
 from lib.harness import assert_becomes, eventually
+from lib.pipelines.connect import produce
+from lib.platform.sql_client import DELIMITED, SqlError, SqlServer, websocket
 from lib.services import await_services, millrace
-from lib.sql_client import DELIMITED, SqlError, SqlServer, websocket
 
 CREATE = "CREATE STREAM {} (k STRING KEY, n INT) WITH (KAFKA_TOPIC='{}', VALUE_FORMAT='JSON', PARTITIONS=4);"
 SUMS = [[f"k{n}", n] for n in range(8)]

@@ -12,9 +12,9 @@ import time
 import pytest
 
 from lib.harness import assert_becomes, eventually
-from lib.messages import ask
-from lib.sql_client import SqlError
-from lib.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
+from lib.platform.sql_client import SqlError
+from lib.platform.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
+from lib.protocol.messages import ask
 
 
 @pytest.fixture

@@ -10,8 +10,8 @@ import time
 import pytest
 
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, eventually, free_ports
+from lib.platform.sql_terminal import Terminal
 from lib.services import millrace
-from lib.sql_terminal import Terminal
 
 EXAMPLES = ROOT / "docs/examples"
 COLUMNS = 60

@@ -11,10 +11,10 @@ import time
 
 import pytest
 
-from lib.apache_kafka import Kafka
 from lib.harness import assert_becomes, eventually
-from lib.sql_client import SqlServer
-from lib.sql_deployment import BROKER, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, millrace_brokers
+from lib.peers.apache_kafka import Kafka
+from lib.platform.sql_client import SqlServer
+from lib.platform.sql_deployment import BROKER, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, millrace_brokers
 
 
 @pytest.fixture

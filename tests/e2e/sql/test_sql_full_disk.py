@@ -6,9 +6,9 @@ import shutil
 
 import pytest
 
-from lib import loop_image
+from lib.faults import loop_image
 from lib.harness import assert_becomes, eventually
-from lib.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
+from lib.platform.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
 
 
 def resize(path, pages):

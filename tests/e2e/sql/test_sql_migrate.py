@@ -7,7 +7,7 @@ import pytest
 from confluent_kafka import Consumer
 
 from lib.harness import assert_becomes, crc32c, eventually
-from lib.ksqldb_service import KsqldbService, definition, formats, group_of, grouping, joining, reading
+from lib.peers.ksqldb_service import KsqldbService, definition, formats, group_of, grouping, joining, reading
 from lib.services import await_services
 
 pytestmark = pytest.mark.roles("registry", "sql")

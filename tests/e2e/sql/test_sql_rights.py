@@ -8,10 +8,10 @@ import re
 import ssl
 import types
 
-from lib.dev_cluster import SQL_OFFSET, free_port_groups
+from lib.clusters.dev_cluster import SQL_OFFSET, free_port_groups
 from lib.harness import ROOT, Broker, eventually
+from lib.platform.sql_client import Sql
 from lib.services import Http, Service, millrace
-from lib.sql_client import Sql
 
 PAGE = ROOT / "docs/reference/sql-server.md"
 TABLE = re.compile(r"(?<=sql_rights.py -->\n\n)(\|.*\n)*")

@@ -20,10 +20,10 @@ import time
 
 import pytest
 
-from lib import loop_image
-from lib.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, metric
+from lib.clients.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, metric
+from lib.faults import loop_image
+from lib.faults.shimmed import Shimmed
 from lib.harness import BINARY, Broker, batch, eventually
-from lib.shimmed import Shimmed
 
 PARTITIONS = 3
 CHECKED_FROM = 16  # the broker sets offset and leader epoch of a batch

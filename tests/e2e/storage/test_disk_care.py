@@ -7,7 +7,7 @@ import re
 import subprocess
 import tempfile
 
-from lib.disk_client import FAST_SCRUB, flip
+from lib.clients.disk_client import FAST_SCRUB, flip
 from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, Connection, batch, batches_of, eventually
 
 EXIT_DAMAGED, EXIT_FAILED = 6, 1

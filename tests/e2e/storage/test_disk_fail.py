@@ -1,6 +1,6 @@
 """Makes the file operations of a broker fail, one by one, and watches what it does about it.
 
-A small library (lib/disk_shim.c) is preloaded into the broker and makes chosen operations fail. The broker has two
+A small library (lib/faults/disk_shim.c) is preloaded into the broker and makes chosen operations fail. The broker has two
 data directories; a producer writes to four partitions with acks=all all the time. The rules for a failing medium (EIO on
 write, on fsync, on a rename, on a directory's sync, at the n-th operation for random n):
 
@@ -20,9 +20,9 @@ import time
 
 import pytest
 
-from lib.disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR, Acked, create_topic, log_dirs, metadata, read_all
+from lib.clients.disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR, Acked, create_topic, log_dirs, metadata, read_all
+from lib.faults.shimmed import EIO, ENOSPC, EROFS, Shimmed
 from lib.harness import Connection, array, batch, eventually, i8, i16, i32, text
-from lib.shimmed import EIO, ENOSPC, EROFS, Shimmed
 
 PARTITIONS = 4
 FENCE_SECONDS = 1.0

@@ -16,8 +16,8 @@ import time
 
 import pytest
 
-from lib import loop_image
-from lib.disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR, Acked, create_topic, delete_topic, metadata
+from lib.clients.disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR, Acked, create_topic, delete_topic, metadata
+from lib.faults import loop_image
 from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, Connection, batch, eventually
 
 CHUNK = 1 << 18

@@ -12,9 +12,9 @@ import shutil
 import subprocess
 import tarfile
 
-from lib import users
 from lib.harness import BINARY, ROOT, TRANSACTIONAL, Broker, assert_becomes, batch, crc32c, eventually
-from lib.messages import ask, errors, found
+from lib.protocol import users
+from lib.protocol.messages import ask, errors, found
 
 ARCHIVES = ROOT / "tests/formats"
 FEATURE = "millrace.version"

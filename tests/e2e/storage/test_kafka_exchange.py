@@ -17,8 +17,8 @@ import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib.apache_kafka import JAVA, Kafka
 from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, eventually
+from lib.peers.apache_kafka import JAVA, Kafka
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 

@@ -11,8 +11,8 @@ new consumer reads again what the last two rounds wrote. At the end everything i
 
 import pytest
 
+from lib.faults.kill_rounds import KilledBroker, Plan, Rounds
 from lib.harness import BINARY
-from lib.kill_rounds import KilledBroker, Plan, Rounds
 
 COMMAND = (
     f"{BINARY} server --set listeners=PLAINTEXT://127.0.0.1:{{port}} --set log.dirs={{dir}} "

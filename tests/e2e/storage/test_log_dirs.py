@@ -9,9 +9,9 @@ import threading
 
 import pytest
 
-from lib.apache_kafka import JARS
-from lib.cluster_under_test import Cluster, Loopback
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import Broker, array, batch, batches_of, eventually, i32, text
+from lib.peers.apache_kafka import JARS
 
 ALTER_REPLICA_LOG_DIRS, DESCRIBE_LOG_DIRS = 34, 35
 RATE = "replica.alter.log.dirs.io.max.bytes.per.second"

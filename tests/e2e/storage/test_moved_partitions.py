@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from lib.disk_client import DIRECT_BYTES, SMALL_BUFFER, delete_topic, metric
+from lib.clients.disk_client import DIRECT_BYTES, SMALL_BUFFER, delete_topic, metric
 from lib.harness import Broker, array, assert_becomes, batch, eventually, i32, i64, text
 
 DELETE_RECORDS = 21

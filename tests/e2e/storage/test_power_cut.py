@@ -13,9 +13,9 @@ import time
 
 import pytest
 
-from lib import loop_image
+from lib.faults import loop_image
+from lib.faults.kill_rounds import KilledBroker, Plan, Rounds
 from lib.harness import BINARY
-from lib.kill_rounds import KilledBroker, Plan, Rounds
 
 COMMAND = (
     f"{BINARY} server "

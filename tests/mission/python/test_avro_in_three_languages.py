@@ -5,7 +5,7 @@ Open: .NET; Confluent's own serializer for Java
 
 import pytest
 
-from lib.registry_clients import Program
+from lib.clients.registry_clients import Program
 from lib.services import millrace
 
 

@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from lib.registry_clients import Program, Proxy
+from lib.clients.registry_clients import Program, Proxy
 from lib.services import millrace
 
 

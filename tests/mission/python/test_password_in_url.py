@@ -2,9 +2,9 @@
 
 import pytest
 
-from lib.connect import Connect, consume
-from lib.databases import PASSWORD, USER, Mariadb
 from lib.harness import assert_becomes
+from lib.pipelines.connect import Connect, consume
+from lib.targets.databases import PASSWORD, USER, Mariadb
 
 
 @pytest.mark.databases

@@ -3,9 +3,9 @@
 import contextlib
 import subprocess
 
+from lib.clients.registry_clients import Proxy
 from lib.debian_package import unpacked
 from lib.harness import eventually, free_ports
-from lib.registry_clients import Proxy
 from lib.services import Http, Service, millrace
 
 NGINX = """

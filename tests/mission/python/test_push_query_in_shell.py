@@ -3,7 +3,7 @@
 Erratum E4: the slide has a semicolon before EMIT CHANGES, as the error says
 """
 
-from lib.sql_terminal import Terminal
+from lib.platform.sql_terminal import Terminal
 from transcript import follow
 
 QUERY = "SELECT LOCATION_CHANGES, UNIQUE_LOCATIONS FROM PERSON_MOVEMENTS WHERE ROWKEY='robin'"

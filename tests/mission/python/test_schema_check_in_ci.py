@@ -3,7 +3,7 @@
 Open: the Maven and Gradle plugins themselves; only their request is sent
 """
 
-from lib.registry_clients import SOURCE
+from lib.clients.registry_clients import SOURCE
 from lib.services import millrace
 
 

@@ -1,6 +1,6 @@
 """S0-26: The registry stores, returns and compares Avro, Protobuf and JSON Schema; SQL converts between them, JSON and CSV"""
 
-from lib.registry_clients import SOURCE
+from lib.clients.registry_clients import SOURCE
 from lib.services import millrace
 
 # The schema type, and two replacements in the schema of a payment: a compatible and an incompatible one.

@@ -4,8 +4,8 @@ The fourth way, the console, is shown by test_the_sql_editor.
 """
 
 from lib.harness import assert_becomes
+from lib.platform.sql_client import SqlServer
 from lib.services import millrace
-from lib.sql_client import SqlServer
 from transcript import HERE, PATIENCE, follow
 
 QUERY = "SELECT widget_weight_g AS g FROM widgets WHERE colour='RED';"

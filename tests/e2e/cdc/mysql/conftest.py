@@ -2,10 +2,10 @@
 
 import pytest
 
-from lib.binlog_capture import Capture
-from lib.connect import Connect
-from lib.databases import BinlogMariadb, Mysql8, Mysql9
+from lib.pipelines.binlog_capture import Capture
+from lib.pipelines.connect import Connect
 from lib.services import start_platform
+from lib.targets.databases import BinlogMariadb, Mysql8, Mysql9
 
 
 @pytest.fixture(scope="module")

@@ -6,8 +6,8 @@ import threading
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, end_of_log, numbers
 from lib.harness import eventually
+from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, end_of_log, numbers
 
 pytestmark = pytest.mark.parametrize("server_class", [MARIADB, MYSQL_8, MYSQL_9], indirect=True)
 

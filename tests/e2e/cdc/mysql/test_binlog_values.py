@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, end_of_log, numbers
+from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, end_of_log, numbers
 
 TABLE = "CREATE TABLE t (id int PRIMARY KEY, v longtext)"
 on_mariadb = pytest.mark.parametrize("server_class", [MARIADB], indirect=True)

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, Capture, back_up, replicate, restore
 from lib.harness import eventually
+from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, Capture, back_up, replicate, restore
 
 ON_MARIADB = pytest.mark.parametrize("server_class", [MARIADB], indirect=True)
 ALL = pytest.mark.parametrize("server_class", [MARIADB, MYSQL_8, MYSQL_9], indirect=True)

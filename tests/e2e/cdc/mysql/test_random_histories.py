@@ -9,8 +9,8 @@ import random
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, back_up, end_of_log, restore
 from lib.harness import eventually
+from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, back_up, end_of_log, restore
 
 pytestmark = pytest.mark.parametrize("server_class", [MARIADB, MYSQL_8, MYSQL_9], indirect=True)
 

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, Capture, replicate
 from lib.certificates import Authority
-from lib.databases import PASSWORD, USER, Mariadb
 from lib.harness import eventually
+from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, Capture, replicate
+from lib.targets.databases import PASSWORD, USER, Mariadb
 
 TABLE = "CREATE TABLE t (id int PRIMARY KEY)"
 

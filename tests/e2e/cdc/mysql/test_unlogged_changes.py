@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, numbers
+from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, numbers
 
 
 def on(*servers):

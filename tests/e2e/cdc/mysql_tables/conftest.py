@@ -5,10 +5,10 @@ import json
 
 import pytest
 
-from lib.connect import Connect, consume
-from lib.databases import NAME, BinlogMariadb, Mysql8, Mysql9
 from lib.harness import eventually
+from lib.pipelines.connect import Connect, consume
 from lib.services import start_platform
+from lib.targets.databases import NAME, BinlogMariadb, Mysql8, Mysql9
 
 NUMBERS = itertools.count()
 

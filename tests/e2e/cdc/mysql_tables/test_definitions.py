@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from lib.databases import NAME
-from lib.mysql_generator import SERVERS, RandomDdl, run_all, types_of
+from lib.pipelines.mysql_generator import SERVERS, RandomDdl, run_all, types_of
+from lib.targets.databases import NAME
 
 pytestmark = pytest.mark.parametrize("server", SERVERS, indirect=True)
 FALLBACKS = "cannot follow DDL|takes the server's definition|the stream is at"

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from lib.mysql_generator import SERVERS, table_of
+from lib.pipelines.mysql_generator import SERVERS, table_of
 
 pytestmark = pytest.mark.parametrize("server", SERVERS, indirect=True)
 

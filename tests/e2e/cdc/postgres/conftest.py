@@ -2,10 +2,10 @@
 
 import pytest
 
-from lib.connect import Connect
-from lib.databases import LogicalPostgres, Postgres18
-from lib.postgres_capture import Capture
+from lib.pipelines.connect import Connect
+from lib.pipelines.postgres_capture import Capture
 from lib.services import start_platform
+from lib.targets.databases import LogicalPostgres, Postgres18
 
 
 @pytest.fixture(scope="module")

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from lib.databases import Postgres18
+from lib.targets.databases import Postgres18
 
 TABLES = "CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE admin.noise (id int); INSERT INTO t VALUES (1)"
 SETTINGS = {"table.include.list": "public.t", "errors.retry.delay.max.ms": "200"}

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from lib.databases import USER, Postgres18
-from lib.postgres_capture import Capture
+from lib.pipelines.postgres_capture import Capture
 from lib.services import millrace
+from lib.targets.databases import USER, Postgres18
 
 PARTITIONED = """CREATE TABLE p (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
     CREATE TABLE p1 PARTITION OF p FOR VALUES FROM (0) TO (10);

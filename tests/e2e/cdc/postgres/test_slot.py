@@ -5,9 +5,9 @@ import json
 import pytest
 
 from lib.certificates import Authority
-from lib.connect import consume
 from lib.harness import eventually
-from lib.postgres_capture import Capture
+from lib.pipelines.connect import consume
+from lib.pipelines.postgres_capture import Capture
 
 TABLE = "CREATE TABLE t (id int PRIMARY KEY, body text)"
 

@@ -2,8 +2,8 @@
 
 import base64
 
-from lib.databases import Postgres18
-from lib.postgres_types import SETUP, TYPES, Table
+from lib.pipelines.postgres_types import SETUP, TYPES, Table
+from lib.targets.databases import Postgres18
 
 PLACEHOLDER = "__debezium_unavailable_value"
 LARGE = "(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 200) i)"

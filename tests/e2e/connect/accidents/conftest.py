@@ -9,10 +9,10 @@ import threading
 
 import pytest
 
-from lib.connect import Worker
-from lib.databases import USER, BinlogMariadb, LogicalPostgres, Mysql8
 from lib.harness import Broker, eventually, free_ports
-from lib.postgres_capture import clear
+from lib.pipelines.connect import Worker
+from lib.pipelines.postgres_capture import clear
+from lib.targets.databases import USER, BinlogMariadb, LogicalPostgres, Mysql8
 
 SERVERS = {"postgres": LogicalPostgres, "mariadb": BinlogMariadb, "mysql": Mysql8}
 

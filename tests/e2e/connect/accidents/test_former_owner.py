@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from lib.connect import PLAIN_JSON, consume, produce
 from lib.harness import assert_becomes, eventually
+from lib.pipelines.connect import PLAIN_JSON, consume, produce
 
 pytestmark = pytest.mark.databases
 on_both = pytest.mark.parametrize("server", ["postgres", "mariadb"], indirect=True)

@@ -7,8 +7,8 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib.connect import PLAIN_JSON, STRINGS, consume, produce, produce_in_transactions
 from lib.harness import assert_becomes, eventually
+from lib.pipelines.connect import PLAIN_JSON, STRINGS, consume, produce, produce_in_transactions
 from lib.services import await_services
 
 FILE_SINK = {"connector.class": "FileStreamSink", "file": "out.txt", "topics": "t", **STRINGS}

@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from lib import binlog_capture
-from lib.connect import PLAIN_JSON, consume
 from lib.harness import eventually
+from lib.pipelines import binlog_capture
+from lib.pipelines.connect import PLAIN_JSON, consume
 
 pytestmark = [pytest.mark.databases, pytest.mark.parametrize("server", ["postgres", "mariadb"], indirect=True)]
 WARNING = "may be missing from the topic"

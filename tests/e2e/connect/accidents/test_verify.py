@@ -10,8 +10,8 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 
-from lib.connect import PLAIN_JSON, consume, produce
 from lib.harness import eventually
+from lib.pipelines.connect import PLAIN_JSON, consume, produce
 from lib.services import millrace
 
 pytestmark = pytest.mark.databases

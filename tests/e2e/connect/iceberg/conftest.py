@@ -2,8 +2,8 @@
 
 import pytest
 
-from lib.object_stores import MinIO
 from lib.targets.iceberg import Gateway, Readers, ReferenceCatalog, SeaweedCatalog, Table
+from lib.targets.object_stores import MinIO
 
 
 @pytest.fixture(scope="module")

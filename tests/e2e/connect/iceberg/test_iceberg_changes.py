@@ -8,10 +8,10 @@ import time
 
 import pytest
 
-from lib.connect import Worker
-from lib.databases import LogicalPostgres
 from lib.harness import Broker, assert_becomes
-from lib.sinks import Sink
+from lib.pipelines.connect import Worker
+from lib.pipelines.sinks import Sink
+from lib.targets.databases import LogicalPostgres
 from lib.targets.iceberg import INTERVAL, UPSERTS, Table, created_with
 
 pytestmark = [pytest.mark.iceberg, pytest.mark.clients("iceberg", "object-stores")]

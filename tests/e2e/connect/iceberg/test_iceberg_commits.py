@@ -11,10 +11,10 @@ import confluent_kafka
 import fastavro
 import pytest
 
-from lib.connect import produce, produce_in_transactions
-from lib.disk_client import delete_topic
+from lib.clients.disk_client import delete_topic
 from lib.harness import assert_becomes
-from lib.sinks import Sink
+from lib.pipelines.connect import produce, produce_in_transactions
+from lib.pipelines.sinks import Sink
 from lib.targets.iceberg import INTERVAL, UPSERTS, created_with
 
 pytestmark = [pytest.mark.iceberg, pytest.mark.clients("iceberg", "object-stores")]

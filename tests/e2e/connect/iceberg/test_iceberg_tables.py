@@ -7,9 +7,9 @@ import uuid
 
 import pytest
 
-from lib.avro_generator import generate, plain
-from lib.connect import produce
-from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
+from lib.pipelines.avro_generator import generate, plain
+from lib.pipelines.connect import produce
+from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.iceberg import INTERVAL, Table
 
 pytestmark = [pytest.mark.iceberg, pytest.mark.clients("iceberg", "object-stores")]

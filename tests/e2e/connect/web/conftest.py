@@ -5,8 +5,8 @@ import threading
 
 import pytest
 
-from lib.connect import PLAIN_JSON, consume
 from lib.harness import assert_becomes
+from lib.pipelines.connect import PLAIN_JSON, consume
 from lib.targets.scripted import Scripted
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from lib.certificates import Identity
-from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
+from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.bigquery import BigQueryEmulator
 from lib.targets.scripted import verified_claims
 

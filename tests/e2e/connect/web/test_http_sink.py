@@ -8,8 +8,8 @@ import threading
 import pytest
 
 from lib.certificates import Authority
-from lib.connect import consume
 from lib.harness import assert_becomes
+from lib.pipelines.connect import consume
 from lib.targets.scripted import Proxy, Scripted
 
 pytestmark = pytest.mark.web

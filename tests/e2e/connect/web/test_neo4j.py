@@ -5,7 +5,7 @@ import json
 import pytest
 
 from lib.harness import assert_becomes, free_ports
-from lib.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
+from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.neo4j import LOGIN, QUERY_PATH, Neo4j
 
 pytestmark = [pytest.mark.neo4j, pytest.mark.clients("neo4j"), pytest.mark.timeout(600)]

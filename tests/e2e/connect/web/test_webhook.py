@@ -17,8 +17,8 @@ import threading
 import pytest
 
 from lib.certificates import Authority
-from lib.connect import consume
 from lib.harness import eventually, free_ports
+from lib.pipelines.connect import consume
 from lib.services import Http
 
 TOKEN = {"Authorization": "Bearer my-secret"}

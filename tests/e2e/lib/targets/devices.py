@@ -8,8 +8,8 @@ import sys
 import threading
 
 from lib import zoo
-from lib.connect import PLAIN_JSON, consume
 from lib.outside_server import OutsideServer
+from lib.pipelines.connect import PLAIN_JSON, consume
 
 
 class Source:

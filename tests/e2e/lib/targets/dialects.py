@@ -12,7 +12,7 @@ import sys
 import threading
 
 from lib import zoo
-from lib.databases import odbc_driver
+from lib.targets.databases import odbc_driver
 
 PRODUCTS = {"tsql": "Microsoft SQL Server", "oracle": "Oracle", "snowflake": "Snowflake"}
 # What sqlglot parses, but leaves in a form that PostgreSQL lacks.

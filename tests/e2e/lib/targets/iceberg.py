@@ -12,9 +12,9 @@ import subprocess
 import sys
 
 from lib import zoo
-from lib.object_stores import KEY, PROGRAMS, REGION, SECRET, SeaweedFS
 from lib.outside_server import OutsideServer
 from lib.services import Http
+from lib.targets.object_stores import KEY, PROGRAMS, REGION, SECRET, SeaweedFS
 from lib.targets.scripted import Scripted
 
 UPSERTS = {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "id"}

@@ -4,9 +4,9 @@ import json
 import shutil
 import subprocess
 
-from lib.cluster_under_test import Cluster, Loopback, Node
+from lib.clients.traffic import Traffic
+from lib.clusters.cluster_under_test import Cluster, Loopback, Node
 from lib.harness import BINARY, OWN_ENVIRONMENT, batch, eventually
-from lib.traffic import Traffic
 
 PATIENCE = 90  # seconds; several clusters share the machine
 REFUSED = 3

@@ -8,8 +8,8 @@ import threading
 import time
 
 from lib import zoo
+from lib.clients.recorded_clients import load
 from lib.harness import BINARY, eventually
-from lib.recorded_clients import load
 
 PARTITIONS = 4
 CLIENTS = {

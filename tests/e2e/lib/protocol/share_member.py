@@ -1,7 +1,7 @@
 """A member of a share group that sends single requests, written by hand."""
 
-from lib.flexible import NO_TAGS, Asker, compact, compact_array
 from lib.harness import array, batch, batches_of, i8, i32, i64, text, values_of
+from lib.protocol.flexible import NO_TAGS, Asker, compact, compact_array
 
 DELETE_RECORDS, DELETE_GROUPS, HEARTBEAT, SHARE_FETCH, SHARE_ACKNOWLEDGE = 21, 42, 76, 78, 79
 DESCRIBE_OFFSETS, ALTER_OFFSETS, DELETE_OFFSETS = 90, 91, 92

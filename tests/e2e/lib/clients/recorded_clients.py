@@ -14,7 +14,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
-from lib.cluster_under_test import CLIENT_LOG, exactly
+from lib.clusters.cluster_under_test import CLIENT_LOG, exactly
 from lib.harness import BINARY, array, batch, blob, eventually, i16, i32, text
 
 

@@ -5,7 +5,7 @@ import signal
 import socket
 import subprocess
 
-from lib.cluster_under_test import Questions
+from lib.clusters.cluster_under_test import Questions
 from lib.harness import BINARY, OWN_ENVIRONMENT, Connection, free_ports
 
 REGISTRY_OFFSET = 8081 - 9092

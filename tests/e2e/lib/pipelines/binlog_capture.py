@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from lib.connect import consume
-from lib.databases import NAME, PASSWORD, USER
 from lib.harness import eventually
+from lib.pipelines.connect import consume
+from lib.targets.databases import NAME, PASSWORD, USER
 
 NUMBERS = itertools.count()
 MARIADB = pytest.param("mariadb", marks=pytest.mark.cdc)

@@ -4,8 +4,8 @@ import base64
 import hashlib
 import pathlib
 
-from lib.logins import LoginFailed, log_in
-from lib.messages import ask, found
+from lib.protocol.logins import LoginFailed, log_in
+from lib.protocol.messages import ask, found
 
 SHA256 = "SCRAM-SHA-256"
 TOKEN_KEY = "a key for tests only"

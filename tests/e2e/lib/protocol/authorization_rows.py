@@ -4,7 +4,7 @@ generates its checks from this table, and fails if a broker advertises an API or
 import collections
 
 from lib.harness import batch, eventually
-from lib.messages import ask, errors
+from lib.protocol.messages import ask, errors
 
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, TOKEN, USER = range(2, 8)
 (

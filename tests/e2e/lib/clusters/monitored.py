@@ -13,7 +13,7 @@ import urllib.parse
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from lib.certificates import Authority
-from lib.cluster_under_test import Cluster, Loopback
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.debian_package import unpacked
 from lib.harness import BINARY, JOIN_GROUP, OWN_ENVIRONMENT, ROOT, Broker, array, blob, eventually, free_ports, i32, text
 

@@ -8,8 +8,8 @@ import shutil
 import confluent_kafka
 import fastavro
 
-from lib.connect import PLAIN_JSON, Worker, consume
 from lib.harness import assert_becomes
+from lib.pipelines.connect import PLAIN_JSON, Worker, consume
 from lib.services import Service
 
 

@@ -23,7 +23,8 @@ import struct
 import subprocess
 import sys
 
-from lib import harness, loop_image
+from lib import harness
+from lib.faults import loop_image
 from lib.harness import (
     BINARY,
     FIND_COORDINATOR,

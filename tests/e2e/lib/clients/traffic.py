@@ -5,9 +5,9 @@ import threading
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from lib.cluster_under_test import ADMIN
+from lib.clients.recorded_clients import History, clock
+from lib.clusters.cluster_under_test import ADMIN
 from lib.harness import eventually
-from lib.recorded_clients import History, clock
 
 TIMEOUT_SECONDS = 5
 

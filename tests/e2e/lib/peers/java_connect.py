@@ -1,8 +1,8 @@
 """A worker of Apache Kafka 4.3.1."""
 
-from lib.connect import Connect
 from lib.harness import eventually, free_ports
-from lib.java_programs import Program
+from lib.peers.java_programs import Program
+from lib.pipelines.connect import Connect
 
 STRING = "org.apache.kafka.connect.storage.StringConverter"
 

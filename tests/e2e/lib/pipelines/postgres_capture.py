@@ -3,9 +3,9 @@
 import itertools
 import json
 
-from lib.connect import consume
-from lib.databases import USER
 from lib.harness import eventually
+from lib.pipelines.connect import consume
+from lib.targets.databases import USER
 
 NUMBERS = itertools.count()
 

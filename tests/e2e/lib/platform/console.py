@@ -11,7 +11,7 @@ import types
 import urllib.parse
 
 from lib import zoo
-from lib.dev_cluster import CONSOLE_OFFSET, Dev, free_port_groups
+from lib.clusters.dev_cluster import CONSOLE_OFFSET, Dev, free_port_groups
 from lib.harness import BINARY, ROOT, Broker, eventually
 from lib.services import Http, Service, millrace
 

@@ -23,9 +23,9 @@ import fastavro
 from confluent_kafka.admin import AdminClient
 
 from lib import zoo
-from lib.connect import Connect, consume
 from lib.harness import eventually
-from lib.java_connect import JavaWorker, worker_keys
+from lib.peers.java_connect import JavaWorker, worker_keys
+from lib.pipelines.connect import Connect, consume
 from lib.services import start_platform
 
 JSON = {

@@ -3,9 +3,9 @@
 import contextlib
 import subprocess
 
+from lib.clusters.nodes import Node
 from lib.harness import BINARY, OWN_ENVIRONMENT, assert_becomes, eventually, free_ports
-from lib.nodes import Node
-from lib.sql_client import SqlError, SqlServer
+from lib.platform.sql_client import SqlError, SqlServer
 
 PATIENCE = 90  # seconds
 BROKER = ["group.min.session.timeout.ms=500", "transaction.state.log.num.partitions=2", "offsets.topic.num.partitions=2"]

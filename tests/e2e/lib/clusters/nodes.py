@@ -1,6 +1,6 @@
 """Nodes of a cluster on loopback, for tests that choose each node's settings themselves."""
 
-from lib.cluster_under_test import Questions
+from lib.clusters.cluster_under_test import Questions
 from lib.harness import Broker
 
 

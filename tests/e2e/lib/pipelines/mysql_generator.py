@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
-from lib.databases import NAME
+from lib.targets.databases import NAME
 
 # Indirect parameters of a fixture `server`.
 SERVERS = [

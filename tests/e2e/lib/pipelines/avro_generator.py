@@ -10,7 +10,7 @@ import decimal
 import random
 import uuid
 
-from lib.sinks import avro_long
+from lib.pipelines.sinks import avro_long
 
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 # One value as fastavro takes it, as a reader of a table returns it after plain(), and as a JSON object has it.

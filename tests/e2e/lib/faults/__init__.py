@@ -1,0 +1,1 @@
+"""Failing disks, wrong clocks, frozen threads, kills and separate networks."""

@@ -1,0 +1,1 @@
+"""Apache Kafka and the programs of its platform."""

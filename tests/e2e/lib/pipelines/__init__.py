@@ -1,0 +1,1 @@
+"""Connect workers and their connectors, and generated data for them."""

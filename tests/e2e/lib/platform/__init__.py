@@ -1,0 +1,1 @@
+"""Clients of the console, the REST proxy, the schema registry and SQL."""

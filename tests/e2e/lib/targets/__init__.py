@@ -1,0 +1,1 @@
+"""The servers that connectors read from and write to."""
