@@ -57,6 +57,7 @@ void Invariants::look() {
     look_at_bytes(*node);
   }
   if (world_.violation.empty()) look_at_promises();
+  looked_us_ = world_.scheduler.now_us();
 }
 
 void Invariants::look_at_commit() {
@@ -178,7 +179,7 @@ void Invariants::look_at_partitions(SimNode& node) {
       const auto [at, first] =
           leaderships_.try_emplace({id.to_string(), static_cast<int32_t>(i), epoch},
                                    Leadership{node.id().v, node.life(), o.high_watermark.v, o.log_end.v,
-                                              o.high_watermark.v, world_.scheduler.now_us()});
+                                              o.high_watermark.v, looked_us_});
       Leadership& leadership = at->second;
       if (first) continue;
       if (leadership.leader != node.id().v) {

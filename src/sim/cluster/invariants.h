@@ -53,7 +53,7 @@ class Invariants {
     int64_t high_watermark = 0;
     int64_t log_end = 0;
     int64_t first_high_watermark = 0;
-    int64_t since_us = 0;  // when this leadership was first seen, in virtual time
+    int64_t since_us = 0;  // this leadership began after this virtual time
   };
   void look_at_copies(const Leadership& leadership, const Uuid& topic, size_t number,
                       const partition::Partition& led);
@@ -68,6 +68,7 @@ class Invariants {
   /// after a restart.
   std::shared_ptr<const meta::Image> newest_;
   LogIndex commit_index_{0};  // of the metadata log: the highest of any node so far
+  int64_t looked_us_ = 0;  // the virtual time of the previous look()
   std::map<int64_t, int32_t> term_leaders_;
   std::map<int64_t, Committed> committed_;
   VoteMemory votes_;
