@@ -42,7 +42,8 @@ struct TestContext final : SourceContext, SinkContext {
   Status commit_note(const client::TopicPartition&, int64_t, std::string) override { return {}; }
   void set_note(const client::TopicPartition&, std::string) override {}
   std::string note(const client::TopicPartition&) const override { return ""; }
-  Result<bool> is_other_history(const client::TopicPartition&, int64_t, std::optional<uint32_t>) override {
+  Result<bool> is_other_history(const client::TopicPartition&, int64_t,
+                                std::optional<connect::Fingerprint>) override {
     return false;
   }
   Status await_dead_letters() override { return {}; }

@@ -102,11 +102,11 @@ class SinkContext : public virtual Context {
   virtual void set_note(const client::TopicPartition& where, std::string note) = 0;
   /// The partition's latest note, also that of an earlier task; empty if there is none.
   virtual std::string note(const client::TopicPartition& where) const = 0;
-  /// Ask this before skipping records that the target claims to have, with the offset and the record_checksum() of
+  /// Ask this before skipping records that the target claims to have, with the offset and the fingerprint of
   /// its last one. True if the partition ends before that offset or has something else there, as after a restore of
-  /// the brokers. False also if retention or compaction has removed the record. Errors: the brokers'.
+  /// the brokers. If compaction has removed the record, true if an earlier one is clearly newer. Errors: the brokers'.
   virtual Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
-                                        std::optional<uint32_t> checksum) = 0;
+                                        std::optional<Fingerprint> last) = 0;
   /// Waits until the dead letter topic has all rejected records. For a task that stores offsets in its target.
   virtual Status await_dead_letters() = 0;
 };

@@ -2,6 +2,8 @@
 // owns the memory, and the task's Schemas own the schemas.
 #pragma once
 
+#include <algorithm>
+
 #include "base/crc32c.h"
 #include "base/uuid.h"
 #include "client/fetched_batch.h"
@@ -55,11 +57,18 @@ struct Origin {
   const TopicHistory* history = &kUnknownHistory;
 };
 
-/// Of the timestamp, key and value. Sinks store it in their targets, so it must never change.
-inline uint32_t record_checksum(const client::FetchedRecord& record) {
-  const uint32_t of_key = crc32c(record.key.value_or(ByteView()), static_cast<uint32_t>(record.timestamp_ms));
-  return crc32c(record.value.value_or(ByteView()), of_key);
-}
+/// 43 bits of a record's timestamp, and 20 bits of a checksum of its key and value. Sinks store it in their targets, so
+/// the form must never change.
+struct Fingerprint {
+  static Fingerprint of(const client::FetchedRecord& record) {
+    const uint32_t checksum =
+        crc32c(record.value.value_or(ByteView()), crc32c(record.key.value_or(ByteView())));
+    return {std::clamp<int64_t>(record.timestamp_ms, 0, INT64_MAX >> 20) << 20 | (checksum & 0xFFFFF)};
+  }
+  int64_t timestamp_ms() const { return bits >> 20; }
+
+  int64_t bits = 0;
+};
 
 struct Record {
   std::string_view topic;

@@ -533,23 +533,31 @@ class SinkRun final : public Run {
   }
 
   Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
-                                std::optional<uint32_t> checksum) {
+                                std::optional<Fingerprint> last) {
     TRY_ASSIGN(const int64_t end, client::log_offset(session_, where, client::kLatest));
     if (offset >= end) return true;
-    if (!checksum) return false;
+    if (!last) return false;
     // The consumer would hide markers and aborted records, which can be at that offset in another history.
     const Result<Bytes> bytes = client::batch_at(session_, where, offset);
     if (!bytes.ok())
       return bytes.code() == ErrorCode::offset_out_of_range ? Result<bool>(false) : bytes.error();
     TRY_ASSIGN(const std::optional<record::BatchView> batch, record::BatchIterator(*bytes).next());
-    if (!batch) return false;
-    if (batch->is_control()) return batch->base_offset().v == offset;
-    record::Codecs codecs;
-    TRY_ASSIGN(const client::FetchedBatch found,
-               client::FetchedBatch::read(where, *batch, offset, codecs,
-                                          client::ConsumerOptions().inflated_bytes_max, 1));
-    return !found.records.empty() && found.records[0].offset == offset &&
-           record_checksum(found.records[0]) != *checksum;
+    if (batch && batch->is_control() && batch->base_offset().v == offset) return true;
+    if (batch && !batch->is_control()) {
+      record::Codecs codecs;
+      TRY_ASSIGN(const client::FetchedBatch found,
+                 client::FetchedBatch::read(where, *batch, offset, codecs,
+                                            client::ConsumerOptions().inflated_bytes_max, 1));
+      if (!found.records.empty() && found.records[0].offset == offset)
+        return Fingerprint::of(found.records[0]).bits != last->bits;
+    }
+    // Compaction has removed it. Records that were written after a restore are still newer than it was.
+    constexpr int64_t kClockSkewMs = 1'000;
+    TRY_ASSIGN(client::PartitionOffsets newer,
+               client::offsets_at(session_, {{where, last->timestamp_ms() + kClockSkewMs}}));
+    if (newer[where].error != ErrorCode::none)
+      return unavailable("cannot search " + to_string(where) + " by time");
+    return newer[where].offset >= stored_[where] && newer[where].offset < offset;
   }
 
   void give_up(const client::Partitions& partitions, bool may_commit) {

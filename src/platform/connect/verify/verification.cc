@@ -340,10 +340,26 @@ std::string key_form(Datum key) {
   return form;
 }
 
-/// The same for keys that a usual collation takes as equal.
+/// The same for keys that a usual collation takes as equal, and for some that it does not: all letters of the other
+/// alphabets below U+0800 become one.
 std::string folded_key(std::string_view key) {
-  std::string folded = lower_case(key);
-  std::erase(folded, ' ');
+  constexpr uint32_t kFirstLatin = 0xC0, kFirstMark = 0x300, kLastMark = 0x36F;
+  constexpr std::string_view kBaseLetters =
+      "aaaaaaaceeeeiiiidnooooo#ouuuuy#saaaaaaaceeeeiiiidnooooo#ouuuuy#yaaaaaaccccccccddddeeeeeeeeeegggg"
+      "gggghhhhiiiiiiiiiiiijjkk#llllllllllnnnnnn###oooooooorrrrrrssssssssttttttuuuuuuuuuuuuwwyyyzzzzzzs";
+  const std::string lower = lower_case(key);
+  std::string folded;
+  for (size_t i = 0; i < lower.size(); ++i) {
+    const auto byte = static_cast<uint8_t>(lower[i]);
+    char letter = lower[i];
+    if (byte >> 5 == 0b110 && i + 1 < lower.size()) {
+      const uint32_t code = (byte & 0x1Fu) << 6 | (static_cast<uint8_t>(lower[++i]) & 0x3Fu);
+      if (code >= kFirstMark && code <= kLastMark) continue;
+      letter = code - kFirstLatin < kBaseLetters.size() ? kBaseLetters[code - kFirstLatin] : '#';
+    }
+    // A sharp s equals one s in some collations, and two in others.
+    if (letter != ' ' && !(letter == 's' && folded.ends_with('s'))) folded += letter;
+  }
   return folded;
 }
 

@@ -12,6 +12,7 @@ constexpr size_t kVerificationsMax = 2;
 constexpr const char* kReportPartition = R"({"subject":"report"})";
 /// A verification stores its progress each second, except while one statement of the database runs.
 constexpr int64_t kAbandonedMs = 600'000;
+constexpr int64_t kSilentMs = 15'000;
 
 std::string report_owner(const std::string& connector) {
   return "millrace-verify/" + connector;
@@ -59,7 +60,10 @@ Result<serde::Json> Verifications::start(ConnectorConfig config, const VerifyOpt
   TRY_ASSIGN(auto session, WorkerParts::connect_as(config, "connector-verify-" + config.name));
   const std::lock_guard lock(mutex_);
   TRY(worker_.offsets.journal().sync());
-  if (serde::string_member(report(config.name), "state") == "RUNNING")
+  // The worker of a silent one has probably been killed. If not, its next report ends it.
+  const serde::Json earlier = report(config.name);
+  if (serde::string_member(earlier, "state") == "RUNNING" &&
+      serde::integer_member(earlier, "updated_ms").value_or(0) > worker_.session.wall_ms() - kSilentMs)
     return Error(
         ErrorCode::already_exists,
         fmt::format("Connector {0} is being verified. `millrace connect verify {0} --cancel` ends that.",
@@ -93,6 +97,7 @@ Result<serde::Json> Verifications::start(ConnectorConfig config, const VerifyOpt
 void Verifications::run(Job& job, const ConnectorConfig& config, const VerifyOptions& options,
                         serde::Json state) {
   const auto update = [&](serde::Json& json) -> Status {
+    const std::lock_guard lock(report_mutex_);
     TRY(worker_.offsets.journal().sync());
     if (serde::string_member(report(config.name), "id") != serde::string_member(state, "id"))
       return Error(ErrorCode::cancelled, "the verification was cancelled");
@@ -138,6 +143,7 @@ Status Verifications::store(const std::string& connector, const serde::Json& rep
 }
 
 Status Verifications::remove(const std::string& connector) {
+  const std::lock_guard lock(report_mutex_);
   TRY(worker_.offsets.journal().sync());
   return report(connector).is_null() ? Status() : store(connector, {});
 }

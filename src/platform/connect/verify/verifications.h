@@ -41,7 +41,8 @@ class Verifications {
   Status store(const std::string& connector, const serde::Json& report);
 
   const WorkerParts& worker_;
-  std::mutex mutex_;  // guards the jobs
+  std::mutex mutex_;         // guards the jobs
+  std::mutex report_mutex_;  // or a progress report could bring back a verification that was just cancelled
   std::list<Job> jobs_;
   bool stopped_ = false;
 };

@@ -151,7 +151,7 @@ class Attempt {
 Result<Properties> progress_after(const Table& table, const Round& round, std::string_view connector) {
   Offsets offsets = table.metadata().offsets, checksums = table.metadata().checksums;
   for (const Round::Span& span : round.spans) {
-    checksums[span.topic][span.partition] = span.last_checksum;
+    checksums[span.topic][span.partition] = span.last.bits;
     if (std::exchange(offsets[span.topic][span.partition], span.end) > span.first)
       return connect::unavailable(
           fmt::format("another task has stored some of the same records in {}", table.name()));

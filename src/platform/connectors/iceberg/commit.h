@@ -25,7 +25,7 @@ struct Round {
     int32_t partition;
     int64_t first;
     int64_t end;
-    uint32_t last_checksum = 0;  ///< of the record before `end`
+    connect::Fingerprint last{};  ///< of the record before `end`
   };
 
   std::vector<Span> spans;

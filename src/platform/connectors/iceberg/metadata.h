@@ -71,7 +71,7 @@ struct Metadata {
   /// From the newest ancestor whose summary has offsets_key(), so that a rollback takes them back. From the table's
   /// branch_property() if the ancestor has expired.
   Offsets offsets;
-  /// In the same form, the connect::record_checksum() of the record before each of those offsets.
+  /// In the same form, the connect::Fingerprint of the record before each of those offsets.
   Offsets checksums;
 
   /// Error: corrupt, also for another format than 2.

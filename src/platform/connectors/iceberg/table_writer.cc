@@ -26,8 +26,9 @@ Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
   Round::Span span{fmt::format("{}/{}", where.topic, origin.history->id.to_string()), where.partition, -1, 0};
   if (table_.exists()) span.end = entry_of(table_.metadata().offsets, span).value_or(0);
   if (span.end > origin.fetched->offset) {
-    const std::optional<uint32_t> checksum(entry_of(table_.metadata().checksums, span));
-    TRY_ASSIGN(const bool is_other, context_.is_other_history(where, span.end - 1, checksum));
+    std::optional<connect::Fingerprint> last;
+    if (const std::optional<int64_t> bits = entry_of(table_.metadata().checksums, span)) last = {*bits};
+    TRY_ASSIGN(const bool is_other, context_.is_other_history(where, span.end - 1, last));
     if (is_other)
       return Error(
           ErrorCode::offset_out_of_range,
@@ -61,7 +62,7 @@ Status TableWriter::write(const connect::Origin& origin, const Change& change, i
   TRY(apply(change));
   if (span->first < 0) span->first = offset;
   span->end = offset + 1;
-  span->last_checksum = connect::record_checksum(*origin.fetched);
+  span->last = connect::Fingerprint::of(*origin.fetched);
   if (records_++ == 0) began_ms_ = now_ms;
   return {};
 }

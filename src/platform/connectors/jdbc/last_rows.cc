@@ -20,15 +20,15 @@ constexpr uint32_t kHashMax = 999'999;
 
 RowHasher::RowHasher(std::span<const database::Column> columns, std::string_view number_name) {
   for (size_t i = 0; i + 1 < columns.size() && columns_.size() < RowHashes().size(); ++i) {
-    if (columns[i].name != number_name) columns_.push_back({i, crc32c(as_bytes(columns[i].name))});
+    if (columns[i].name != number_name) columns_.push_back(i);
   }
 }
 
 RowHashes RowHasher::hash(std::span<const database::Cell> row) const {
   constexpr size_t kBytesMax = 256;  // every row is hashed, because any can be the last of a batch
   RowHashes hashes{};
-  for (size_t i = 0; const auto& [index, name_hash] : columns_)
-    hashes[i++] = 1 + crc32c(as_bytes(row[index].value_or("").substr(0, kBytesMax)), name_hash) % kHashMax;
+  for (size_t i = 0; const size_t index : columns_)
+    hashes[i++] = 1 + crc32c(as_bytes(row[index].value_or("").substr(0, kBytesMax))) % kHashMax;
   return hashes;
 }
 

@@ -11,7 +11,7 @@
 
 namespace millrace::connectors::jdbc {
 
-/// A hash of the name and the value of each of a row's first columns. Unused places are 0.
+/// A hash of each of a row's first values. The names are left out, because a column can be renamed. Unused places are 0.
 using RowHashes = std::array<uint32_t, 8>;
 
 class RowHasher {
@@ -23,11 +23,7 @@ class RowHasher {
   RowHashes hash(std::span<const database::Cell> row) const;
 
  private:
-  struct Hashed {
-    size_t index;
-    uint32_t name_hash;
-  };
-  std::vector<Hashed> columns_;
+  std::vector<size_t> columns_;
 };
 
 class LastRows {

@@ -104,7 +104,7 @@ Status OffsetTable::claim(const connect::Origin& origin) {
       take_prefix(rest, note_prefix()) ? parse_integer(rest, 0) : std::nullopt;
   if (!noted) {
     // Some ODBC drivers count only the rows that an update has changed.
-    claim.last_checksum = crc32c(as_bytes(token_));
+    claim.last.bits = crc32c(as_bytes(token_));
     TRY(connection_.begin());
     TRY(write_next(where, claim));
     TRY(connection_.commit());
@@ -112,7 +112,7 @@ Status OffsetTable::claim(const connect::Origin& origin) {
   } else {
     TRY_ASSIGN(claim, read_row(claim.id));
     if (claim.next > origin.fetched->offset) {
-      TRY_ASSIGN(const bool is_other, context_.is_other_history(where, claim.next - 1, claim.last_checksum));
+      TRY_ASSIGN(const bool is_other, context_.is_other_history(where, claim.next - 1, claim.last));
       if (is_other) return other_history(where, claim.next);
     }
     if (claim.next < *noted)
@@ -135,7 +135,7 @@ Result<OffsetTable::Claim> OffsetTable::read_row(const std::string& id) {
                              connection_.quoted(columns_[0].name), id),
                  2));
   if (rows.empty()) return Claim{id};
-  return Claim{id, parse_integer(rows[0][0], 0).value_or(0), parse_integer<uint32_t>(rows[0][1]).value_or(0)};
+  return Claim{id, parse_integer(rows[0][0], 0).value_or(0), {parse_integer(rows[0][1], 0).value_or(0)}};
 }
 
 Status OffsetTable::write_owner(const std::string& id) {
@@ -157,7 +157,7 @@ Status OffsetTable::write_owner(const std::string& id) {
 }
 
 Status OffsetTable::write_next(const client::TopicPartition& where, const Claim& claim) {
-  const std::string next = std::to_string(claim.next), checksum = std::to_string(claim.last_checksum);
+  const std::string next = std::to_string(claim.next), checksum = std::to_string(claim.last.bits);
   const database::Parameter values[] = {text_parameter(claim.id),
                                         text_parameter(token_),
                                         {database::Parameter::Kind::number, next},
@@ -192,7 +192,7 @@ Status OffsetTable::commit() {
   std::map<client::TopicPartition, Claim> changed;
   for (const connect::Origin& last : std::exchange(added_, {}))
     changed[*last.where] = {claims_.at(*last.where).id, last.fetched->offset + 1,
-                            connect::record_checksum(*last.fetched)};
+                            connect::Fingerprint::of(*last.fetched)};
   // The rejected records before these offsets are not delivered again.
   TRY(context_.await_dead_letters());
   for (const auto& [where, claim] : changed) {

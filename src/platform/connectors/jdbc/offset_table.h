@@ -11,7 +11,7 @@
 // A replaced task that gets as far as 1 never reaches 3. The rightful owner then fails in 3, and claims the row again.
 //
 // The note of the committed offset is "jdbc-1 TABLE NEXT": a checksum of this table's name, and an offset that the row has
-// had. A user who sets the offsets removes the note, and the row's offset is then ignored. The row also has a checksum
+// had. A user who sets the offsets removes the note, and the row's offset is then ignored. The row also has a fingerprint
 // of the last record, because restored brokers give other records the offsets that the row counts as stored.
 #pragma once
 
@@ -41,7 +41,7 @@ class OffsetTable {
   struct Claim {
     std::string id;
     int64_t next = 0;
-    uint32_t last_checksum = 0;
+    connect::Fingerprint last{};
   };
 
   std::string note_prefix() const;

@@ -129,6 +129,27 @@ def test_only_ddl_that_can_change_values_has_a_current_table_read_again(capture)
 
 
 @on(MARIADB, MYSQL_8)
+def test_ddl_that_moves_or_replaces_values_has_the_table_read_again(capture):
+    cases = {  # the column, its value, the statements, and the value after them
+        "renamed": ("int", "5", ["DROP v", "RENAME COLUMN w TO v"], 500),
+        "readded": ("int", "5", ["DROP v", "ADD v int"], None),
+        "swapped": ("int", "5", ["CHANGE v w int, CHANGE w v int"], 500),
+        "relabelled": ("enum('new')", "'new'", ["MODIFY v enum('NEW')"], "NEW"),
+        "required": ("int", "NULL", ["MODIFY v int NOT NULL"], 0),
+        "trimmed": ("varchar(5)", "'a '", ["MODIFY v char(5)"], "a"),
+    }
+    for table, (column, *_) in cases.items():
+        capture.run(f"CREATE TABLE {table} (id int PRIMARY KEY, v {column}, apart date, w int)")
+    capture.start()
+    capture.run(";".join(f"INSERT INTO {table} VALUES (1, {case[1]}, NULL, 500)" for table, case in cases.items()))
+    capture.catch_up()
+    for table, (_, _, changes, expected) in cases.items():
+        for change in changes:
+            capture.run(f"SET sql_mode = ''; ALTER TABLE {table} {change}")
+        capture.wait(lambda table=table, expected=expected: capture.latest(table)[(1,)]["v"] == expected)
+
+
+@on(MARIADB, MYSQL_8)
 def test_a_label_that_is_appended_without_the_log_needs_no_operator(capture):
     capture.run(LABELS)
     capture.start()

@@ -132,6 +132,18 @@ def test_ddl_that_changes_values_has_the_table_read_again(capture, is_stopped):
         assert rows_of(capture, table).items() <= copy_of(capture, table).items(), table
 
 
+def test_a_key_that_changes_in_two_steps_and_a_new_table_with_a_later_default(capture):
+    create(capture, "t")
+    capture.run("ALTER TABLE t ADD k serial")
+    capture.start({"publication.autocreate.mode": "all_tables"})
+    capture.catch_up()
+    capture.run("""ALTER TABLE t DROP CONSTRAINT t_pkey; CREATE TABLE born (id int PRIMARY KEY); INSERT INTO born VALUES (1);
+                   ALTER TABLE born ADD c int DEFAULT 7""")
+    capture.wait(lambda: any(row.get("c") == 7 for _, row in capture.changes("born")))  # so t was seen without a key
+    capture.run("ALTER TABLE t ADD PRIMARY KEY (k)")
+    capture.wait(lambda: '"public.t"' in stale_tables(capture))
+
+
 @pytest.mark.parametrize("is_stopped", [False, True], ids=["running", "stopped"])
 def test_a_partition_that_comes_and_goes_between_two_comparisons(capture, is_stopped):
     tables = ["p_detached", "p_dropped", "p_returned", "p_kept"]

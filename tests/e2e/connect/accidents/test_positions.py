@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import time
 
 import pytest
 from confluent_kafka import TopicPartition
@@ -20,6 +21,19 @@ def admin(platform):
     client = AdminClient({"bootstrap.servers": platform.bootstrap})
     client.create_topics([NewTopic("t", 1)])["t"].result(30)
     return client
+
+
+def back_up(platform, folder):
+    platform.stop()
+    shutil.copytree(platform.directory, folder / "backup")
+    await_services(platform.start())
+
+
+def restore(platform, folder):
+    platform.stop()
+    shutil.rmtree(platform.directory)
+    (folder / "backup").rename(platform.directory)
+    await_services(platform.start())
 
 
 def recreate(admin):
@@ -223,26 +237,16 @@ def test_a_sink_notices_that_its_database_was_restored(platform, admin, db):
     ids=["shorter", "another record", "a marker"],
 )
 def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, folder, transactions):
-    def restart(between):
-        platform.stop()
-        between()
-        platform.start()
-        await_services(platform)
-
-    def restore():
-        shutil.rmtree(platform.directory)
-        (folder / "backup").rename(platform.directory)
-
     db.run("CREATE TABLE t (n int)")
     send_numbers(platform, range(2))
     platform.worker.create("out", jdbc_sink(db))
     platform.worker.await_committed("out", 2)
     platform.worker.set_state("out", "pause")
-    restart(lambda: shutil.copytree(platform.directory, folder / "backup"))
+    back_up(platform, folder)
     platform.worker.set_state("out", "resume")
     send_numbers(platform, range(2, 7))
     platform.worker.await_committed("out", 7)
-    restart(restore)
+    restore(platform, folder)
     produce_in_transactions(platform.bootstrap, "t", [[json.dumps({"n": n}) for n in numbers] for numbers in transactions])
     later = range(100, transactions[-1].stop)
     platform.worker.set_state("out", "resume")
@@ -250,6 +254,37 @@ def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, fold
     assert platform.worker.offsets("out")[0]["offset"] == {"kafka_offset": 2}
     set_offset(platform, 2)
     assert_becomes(lambda: numbers_in(db), [*range(7), *later], "the rows", 30)
+
+
+@pytest.mark.databases
+@pytest.mark.settings("group.min.session.timeout.ms=1000", "log.cleaner.backoff.ms=100")
+@pytest.mark.parametrize("server", ["postgres"], indirect=True)
+def test_a_restore_is_noticed_after_compaction_has_removed_the_last_stored_offset(platform, db, folder):
+    def send(keys, minutes_ago):
+        at = int(1000 * (time.time() - 60 * minutes_ago))
+        produce(platform.bootstrap, "t", [{"key": str(n), "value": json.dumps({"n": n}), "timestamp": at} for n in keys])
+
+    def is_compacted():
+        send([0], 0)  # rolls the segment
+        return 6 not in [message.offset() for message in consume(platform.bootstrap, "t")]
+
+    compacted = {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"}
+    admin = AdminClient({"bootstrap.servers": platform.bootstrap})
+    admin.create_topics([NewTopic("t", 1, config=compacted)])["t"].result(30)
+    db.run("CREATE TABLE t (n int)")
+    send(range(2), 2)
+    platform.worker.create("out", jdbc_sink(db))
+    platform.worker.await_committed("out", 2)
+    platform.worker.set_state("out", "pause")
+    back_up(platform, folder)
+    platform.worker.set_state("out", "resume")
+    send(range(2, 7), 1)
+    platform.worker.await_committed("out", 7)
+    restore(platform, folder)
+    send([*range(100, 105), 104], 0)
+    assert eventually(is_compacted, 30, 0.2)
+    platform.worker.set_state("out", "resume")
+    fails_also_after_a_restart(platform, "out", "that the topic no longer has")
 
 
 @pytest.mark.databases

@@ -97,3 +97,13 @@ def test_updates_and_deletes_give_no_warning(platform, own_db):
                 own_db.restart()
             source.add(change[:6], 1)
         assert WARNING not in source.catch_up(), change
+
+
+def test_a_renamed_column_gives_no_warning(platform, own_db):
+    source = Source(platform, own_db)
+    source.add("old", 6)
+    source.start()
+    with source.stopped():
+        own_db.run("ALTER TABLE t RENAME COLUMN item TO article; ALTER TABLE t RENAME COLUMN state TO status")
+        own_db.run("INSERT INTO t (article) VALUES ('new')")
+    assert WARNING not in source.catch_up()

@@ -315,9 +315,10 @@ def capture(platform, db, settings):
     [
         ("mariadb", "datetime", "'2020-01-01 10:00:00'", "ALTER TABLE t MODIFY id datetime(6)"),
         ("mariadb", "varchar(9)", "'a'", "SET sql_log_bin = 0; UPDATE t SET id = 'A'"),
+        ("mariadb", "varchar(9)", "'jose'", "SET sql_log_bin = 0; UPDATE t SET id = _utf8mb4 x'6a6f73c3a9'"),
         ("postgres", "int", "1", "ALTER TABLE t ALTER id TYPE numeric(12, 2)"),
     ],
-    ids=["datetime", "case", "numeric"],
+    ids=["datetime", "case", "accent", "numeric"],
     indirect=["server"],
 )
 def test_a_repair_deletes_no_row_of_the_copy_by_its_former_key(platform, db, column, value, change):

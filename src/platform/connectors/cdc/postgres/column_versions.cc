@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 
 #include "base/text.h"
@@ -62,8 +63,10 @@ ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool
 
 void ColumnVersions::keep_dropped(const ColumnVersions& earlier) {
   constexpr size_t kColumnsMax = 3200;  // twice as many as a table can have
+  const bool has_key = std::ranges::any_of(columns_, [](const auto& entry) { return entry.second.is_key; });
   for (const auto& [name, column] : earlier.columns_) {
     if (columns_.size() < kColumnsMax) columns_.try_emplace(name, Column{.number = column.number});
+    if (!has_key && columns_.contains(name)) columns_[name].is_key = column.is_key;
   }
 }
 

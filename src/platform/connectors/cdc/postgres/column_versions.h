@@ -23,7 +23,7 @@ class ColumnVersions {
   /// `is_rewritten` says that the rows have moved to another file in between. TRUNCATE and VACUUM FULL do that, too, but
   /// they alter no column.
   Change since(const ColumnVersions& earlier, bool is_rewritten) const;
-  /// Remembers the names that the table no longer has, because records still have their values and they may return.
+  /// Remembers the names and the key that the table no longer has, because records still have them.
   void keep_dropped(const ColumnVersions& earlier);
 
   bool operator==(const ColumnVersions&) const = default;

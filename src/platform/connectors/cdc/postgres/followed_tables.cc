@@ -107,7 +107,12 @@ Status FollowedTables::report_created() {
     const auto first = first_topics_.find(oid);
     if (first != first_topics_.end() && first->second != table.name.text()) continue;
     TRY_ASSIGN(const bool has_rows, has_earlier_rows(oid, oid));
-    if (has_rows)
+    // The records of the first rows lack a column that was added with a default since.
+    TRY_ASSIGN(const bool has_new_column,
+               finds_row(fmt::format("SELECT 1 FROM pg_attribute JOIN pg_index ON indrelid = attrelid "
+                                     "WHERE attrelid = {} AND atthasmissing AND indisprimary",
+                                     oid)));
+    if (has_rows || has_new_column)
       TRY(events_.missed(table.name));
     else
       events_.created(table.name);

@@ -21,7 +21,8 @@ class FollowingCatalog final : public Catalog {
         events_(events),
         server_(std::move(server)),
         tables_(context, events, *server_, options.text("snapshot.mode").ends_with("recovery")),
-        vacated_(context, events.prefix()),
+        vacated_(context, events.prefix(), "vacated"),
+        vacated_columns_(context, events.prefix(), "vacated_columns"),
         modes_{events, server_->charsets(), options.text("bigint.unsigned.handling.mode") == "precise"} {
     if (options.flag("include.schema.changes")) changes_.emplace(options, events, context);
   }
@@ -33,6 +34,7 @@ class FollowingCatalog final : public Catalog {
     truncated_.erase(truncated_.begin(), truncated_.begin() + static_cast<ptrdiff_t>(truncated_earlier_));
     truncated_earlier_ = truncated_.size();
     TRY(vacated_.save());
+    TRY(vacated_columns_.save());
     return history_.save();
   }
   Status prune(int64_t version) override {
@@ -380,7 +382,8 @@ class FollowingCatalog final : public Catalog {
     if (!now) return events_.joined(table);  // earlier rows may have had a wrong definition
     const bool is_in_doubt = tables_.was_compared_after(statement.names[0], running.logged.end) &&
                              can_hide_drift(old, statement.changes);
-    if (!is_in_doubt && !can_change_values(old, statement.changes, *now)) return {};
+    const bool reuses_name = reuses_column_name(statement, old, *now);
+    if (!is_in_doubt && !reuses_name && !can_change_values(old, statement.changes, *now)) return {};
     // Without a key, a snapshot would repeat all rows instead of replacing them.
     if (now->key() == nullptr) return events_.lost_rows(table);
     // If unlogged DDL had already moved the key, earlier records have wrong keys.
@@ -388,6 +391,28 @@ class FollowingCatalog final : public Catalog {
         Drift::between(old, *now).kind == Drift::Kind::key)
       TRY(events_.lost_rows(table));
     return events_.joined(table);
+  }
+
+  /// Whether a column gets a name under which earlier records have the values of another one.
+  bool reuses_column_name(const DdlStatement& statement, const TableDefinition& old,
+                          const TableDefinition& now) {
+    const auto full_name = [&](const ColumnDefinition& column) {
+      return fmt::format("{}.{}", statement.names.back().text(), lower_case(column.name));
+    };
+    const auto is_taken = [&](const std::string& from, const std::string& to) {
+      return !from.empty() && old.find(to) && old.find(to) != old.find(from);
+    };
+    bool is_reused = false;
+    for (const ColumnClause& clause : statement.changes.columns)
+      is_reused |= is_taken(clause.replaces, clause.column.name);
+    for (const ColumnEdit& edit : statement.changes.edits)
+      is_reused |= edit.name && is_taken(edit.column, *edit.name);
+    for (const ColumnDefinition& column : now.columns)
+      is_reused |= !old.find(column.name) && vacated_columns_.take(full_name(column), version());
+    for (const ColumnDefinition& column : old.columns) {
+      if (!now.find(column.name)) vacated_columns_.add(full_name(column), version());
+    }
+    return is_reused;
   }
 
   Status rename_tables(const Running& running) {
@@ -454,6 +479,7 @@ class FollowingCatalog final : public Catalog {
   FollowedTables tables_;
   DefinitionHistory& history_ = tables_.history();
   VacatedNames vacated_;
+  VacatedNames vacated_columns_;
   ColumnModes modes_;
   std::optional<SchemaChanges> changes_;
   std::string scanned_;  // what last_scan_ is for

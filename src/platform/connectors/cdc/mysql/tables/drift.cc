@@ -84,6 +84,20 @@ bool can_hide_drift(const TableDefinition& table, const TableChanges& changes) {
   return std::ranges::any_of(changes.dropped_columns, has_twin);
 }
 
+/// The server rounds fractions, pads, and replaces NULL in every sql_mode. It cuts other values only in one that is not
+/// strict.
+static bool survives_conversion(const ColumnDefinition& before, const ColumnDefinition& after) {
+  const ColumnKind kind = after.type->kind;
+  if (kind != before.type->kind || (after.scale && after.scale != before.scale)) return false;
+  if (before.is_nullable && !after.is_nullable) return false;
+  if (after.is_auto_increment && !before.is_auto_increment) return false;  // it replaces 0
+  if (kind >= ColumnKind::time && kind <= ColumnKind::timestamp) return after.length >= before.length;
+  if (after.type->name == "char") return before.type == after.type;
+  if (after.type->name == "binary") return before.type == after.type && before.length == after.length;
+  return after.labels.size() >= before.labels.size() &&
+         std::equal(before.labels.begin(), before.labels.end(), after.labels.begin());
+}
+
 bool can_change_values(const TableDefinition& table, const TableChanges& changes,
                        const TableDefinition& result) {
   return std::ranges::any_of(changes.columns, [&](const ColumnClause& clause) {
@@ -99,11 +113,7 @@ bool can_change_values(const TableDefinition& table, const TableChanges& changes
              (is_filled && result.key() != nullptr);
     // An ADD with the name of an existing column follows its DROP, unless it has IF NOT EXISTS.
     if (clause.replaces.empty()) return !clause.is_conditional;
-    // The server rounds fractions in every sql_mode. It cuts other values only in one that is not strict.
-    const ColumnDefinition& before = table.columns[*from];
-    const bool is_time = after.type->kind >= ColumnKind::time && after.type->kind <= ColumnKind::timestamp;
-    return after.type->kind != before.type->kind || (after.scale && after.scale != before.scale) ||
-           (is_time && after.length < before.length);
+    return !survives_conversion(table.columns[*from], after);
   });
 }
 

@@ -6,8 +6,9 @@
 
 namespace millrace::connectors::cdc::mysql {
 
-VacatedNames::VacatedNames(connect::SourceContext& context, const std::string& server)
-    : context_(context), partition_(serde::dump_json({{"server", server}, {"subject", "vacated"}})) {
+VacatedNames::VacatedNames(connect::SourceContext& context, const std::string& server,
+                           std::string_view subject)
+    : context_(context), partition_(serde::dump_json({{"server", server}, {"subject", subject}})) {
   const Result<serde::Json> stored = serde::parse_json(context.offset(partition_).value_or(""));
   if (!stored.ok() || !stored->is_object()) return;
   for (const auto& item : stored->items())

@@ -3,7 +3,8 @@
 //
 //   {"server":"shop","subject":"vacated"}   {"d.t":1798000000005}
 //
-// The number is the version of the definitions (definition_history.h) with which the name became free.
+// The number is the version of the definitions (definition_history.h) with which the name became free. The subject
+// "vacated_columns" has the same for the names of columns, as "d.t.c".
 #pragma once
 
 #include <map>
@@ -15,7 +16,7 @@ namespace millrace::connectors::cdc::mysql {
 class VacatedNames {
  public:
   /// Loads them. `context` must outlive the object.
-  VacatedNames(connect::SourceContext& context, const std::string& server);
+  VacatedNames(connect::SourceContext& context, const std::string& server, std::string_view subject);
 
   /// Beyond 1,000 names, the oldest is forgotten.
   void add(const std::string& name, int64_t version);
