@@ -25,6 +25,24 @@ ComparisonCounts finish(Comparison& comparison, Found& found) {
   return comparison.finish(keep, [] { return Status(); }).value();
 }
 
+TEST_CASE(
+    "a value that the records of a source lack is a difference, unless they have a placeholder for it") {
+  Comparison comparison({});
+  comparison.require_all_columns();
+  ComparableRow unchanged = comparable(RowKind::row, "compacted"), null = comparable(RowKind::row, "null");
+  unchanged.cells.push_back({"a", ComparableRow::Cell::kUnchanged});
+  null.add("a", std::nullopt);
+  REQUIRE(comparison.add_record(unchanged, {}).ok());
+  REQUIRE(comparison.add_table_row(null).ok());
+  for (const char* key : {"lacking", "null"})
+    REQUIRE(comparison.add_record(comparable(RowKind::row, key), {}).ok());
+  for (const char* key : {"lacking", "compacted"})
+    REQUIRE(comparison.add_table_row(comparable(RowKind::row, key, {{"a", "7"}})).ok());
+  Found found;
+  CHECK(finish(comparison, found).equal == 2);
+  CHECK(found == Found{{"lacking", Difference::Kind::values}});
+}
+
 TEST_CASE("a comparison that overflows into its file finds what a map would") {
   std::mt19937 random(GENERATE(1U, 2U, 3U));
   Comparison comparison({.buffer_bytes = 100, .pass_bytes = 300});

@@ -208,10 +208,10 @@ TEST_CASE("MySQL tables: how the server's definition differs from the followed o
 
 TEST_CASE("MySQL tables: a vacated name survives a restart, and does not count before its version") {
   connect::TestContext context;
-  VacatedNames first(context, "p");
+  VacatedNames first(context, "p", "vacated");
   first.add("d.t", 5);
   REQUIRE(first.save().ok());
-  VacatedNames second(context, "p");
+  VacatedNames second(context, "p", "vacated");
   CHECK_FALSE(second.take("d.t", 4));
   CHECK(second.take("d.t", 5));
   REQUIRE(second.save().ok());

@@ -42,7 +42,7 @@ class SourceContext : public virtual Context {
   virtual std::optional<std::string> offset(std::string_view partition) const = 0;
   /// All stored offsets of the connector.
   virtual std::vector<SourceOffset> stored_offsets() const = 0;
-  /// Stores offsets at once, outside any transaction, and waits. An empty one deletes its partition. For knowledge that
+  /// Stores offsets at once, apart from the batch, and waits. An empty one deletes its partition. For knowledge that
   /// must be stored before a later offset is, such as the definition of a table. After an error or a crash, any part
   /// of them may be stored. Error: unavailable().
   virtual Status store(std::span<const SourceOffset> offsets) = 0;

@@ -150,6 +150,7 @@ class SourceRun final : public Run {
     batch_.wants_confirmation = false;
     batch_.lag = batch_.delay_ms = batch_.unread_bytes = batch_.retained_bytes = std::nullopt;
     TRY(task_->poll(batch_));
+    TRY(store_failure_);
     if (Status written = write_records(); !written.ok()) {
       // The batch is read again at each attempt, so its first records would be written as often.
       if (may_pass(written.error())) writer_.discard_unsent();
@@ -222,14 +223,27 @@ class SourceRun final : public Run {
   }
 
   Status store_at_once(std::span<const SourceOffset> positions) {
-    // A task that has been fenced learns it only from its next transaction.
-    if (transactional_) TRY(current_connector());
     ConnectorOffsets::Changes changes;
     for (const SourceOffset& position : positions) {
       TRY_ASSIGN(const std::string partition, canonical_partition(position.partition));
       changes[partition] = position.offset.empty() ? std::nullopt : std::optional(position.offset);
     }
-    TRY(offsets_.write(changes));
+    if (changes.empty()) return {};
+    if (transactional_ && (committable_ || !in_transaction_)) {
+      // This also commits the earlier batches. The task hears of that at the next commit, because it is in a call now.
+      collect(UINT64_MAX);
+      ConnectorOffsets::Changes all = changes;
+      all.insert(unstored_.begin(), unstored_.end());
+      // Or the worker's own topic would supply a deleted offset after a crash.
+      if (std::ranges::any_of(changes, [](const auto& change) { return !change.second; }))
+        TRY(offsets_.copy_to_shared(changes));
+      if (store_failure_.ok()) store_failure_ = commit_with(all);
+      TRY(store_failure_);
+    } else {
+      // The connector has chosen where its transaction ends, so only a replacement by new settings can be noticed.
+      if (transactional_) TRY(current_connector());
+      TRY(offsets_.write(changes));
+    }
     for (const auto& [partition, offset] : changes) {
       unstored_.erase(partition);
       for (auto& round : sent_) round.second.erase(partition);
@@ -275,17 +289,23 @@ class SourceRun final : public Run {
     return report_stored();
   }
 
-  Status commit_transaction() {
-    collect(UINT64_MAX);
+  Status commit_with(const ConnectorOffsets::Changes& changes) {
     const std::string own_topic = config_.kind_options().text("offsets.storage.topic");
     const std::string& topic = own_topic.empty() ? worker_.config.offset_topic.name : own_topic;
-    for (const auto& [partition, offset] : unstored_) {
+    for (const auto& [partition, offset] : changes) {
       const Journal::Entry entry = offsets_.primary().entry(config_.name, partition, offset);
-      TRY(writer_.add({.topic = topic, .key = as_bytes(entry.key), .value = as_bytes(*entry.value)}));
+      TRY(writer_.add({.topic = topic,
+                       .key = as_bytes(entry.key),
+                       .value = entry.value ? record::OptionalBytes(as_bytes(*entry.value)) : std::nullopt}));
     }
     TRY(writer_.commit());
+    return offsets_.copy_to_shared(changes);
+  }
+
+  Status commit_transaction() {
+    collect(UINT64_MAX);
+    TRY(commit_with(unstored_));
     in_transaction_ = false;
-    TRY(offsets_.copy_to_shared(unstored_));
     return report_stored();
   }
 
@@ -315,6 +335,7 @@ class SourceRun final : public Run {
   SourceBatch batch_;
   std::deque<std::pair<uint64_t, ConnectorOffsets::Changes>> sent_;  // the offsets after each round in flight
   ConnectorOffsets::Changes unstored_;
+  Status store_failure_;  // it may have aborted earlier batches, so it counts even if the task ignores it
   int64_t stored_ms_ = 0;
   bool in_transaction_ = false;
   bool committable_ = false;

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, batches_of, eventually
 from lib.pipelines.connect import PLAIN_JSON, consume, produce
 
 pytestmark = pytest.mark.databases
@@ -81,3 +81,17 @@ def test_a_replaced_capture_task_brings_no_old_rows_back(takeover, db):
     time.sleep(2)
     assert latest() == [{"id": 1, "v": "third"}, {"id": 3, "v": "last"}]
     assert [task["state"] for task in takeover.second.http.tasks("in")] != ["FAILED"]
+
+
+@on_both
+def test_a_capture_task_stores_even_its_tables_behind_the_fence(platform, db):
+    """Otherwise a replaced task could overwrite what its successor knows about their definitions and snapshots."""
+    db.run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+    platform.worker.create("in", {**db.capture(), "topic.prefix": "p"})
+    platform.worker.await_task("in", says="streaming changes")
+    assert [entry for entry in platform.worker.offsets("in") if "subject" in entry["partition"]]
+    with platform.connect() as c:
+        partitions = {message.partition() for message in consume(platform.bootstrap, "connect-offsets")}
+        batches = [b for p in partitions for b in batches_of(c.fetch("connect-offsets", 0, p)["records"])]
+    is_transactional = 0x10
+    assert batches and all(b["attributes"] & is_transactional for b in batches)
