@@ -276,10 +276,11 @@ class CaptureTask final : public connect::SourceTask {
     constexpr size_t kNamedMax = 5;
     const size_t count = known_.stale.size();
     return fmt::format(
-        "rows may have gone from {}{} without a record, so a copy may still have them: empty the copy, "
-        "then send the signal execute-snapshot",
+        "rows may have gone from {}{} without a record, so the topic and its copies may still have them: "
+        "`millrace connect verify {} --repair` deletes them, and the signal execute-snapshot then ends this "
+        "warning",
         fmt::join(known_.stale | std::views::take(kNamedMax), ", "),
-        count > kNamedMax ? fmt::format(" and {} more tables", count - kNamedMax) : "");
+        count > kNamedMax ? fmt::format(" and {} more tables", count - kNamedMax) : "", context_.connector());
   }
 
   connect::SourceContext& context_;

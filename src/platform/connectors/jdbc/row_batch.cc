@@ -39,8 +39,15 @@ Status RowBatch::isolate(Rows rows, Scope scope) {
   Status status = attempt(rows, scope);
   if (status.code() != ErrorCode::invalid_record) return status;
   if (rows.size() == 1) {
+    Error why = std::move(status).error();
+    const std::string& lacking = rows[0].layout->lacking_column;
+    if (!lacking.empty() && why.message.find(lacking) != std::string::npos)
+      why.message += fmt::format(
+          ". The record has no field {}; if the source has dropped or renamed that column, drop "
+          "it from this table, or allow NULL in it",
+          lacking);
     rows[0].kind = Change::Kind::none;
-    return context_.reject(*rows[0].record, std::move(status).error());
+    return context_.reject(*rows[0].record, std::move(why));
   }
   TRY(isolate(rows.first(rows.size() / 2), scope));
   return isolate(rows.subspan(rows.size() / 2), scope);

@@ -30,7 +30,8 @@ class JdbcSinkTask final : public connect::SinkTask {
       TRY(status);
     }
     std::string activity = "waiting for records";
-    if (has_skipped_) activity += "; deletes or truncates were skipped, as the settings say";
+    if (has_skipped_)
+      activity += "; deletes or truncates were skipped; see delete.enabled and truncate.enabled";
     if (lone_tombstones_ > 0)
       activity += fmt::format("; tombstones that name no table were skipped ({}), so their rows may remain",
                               lone_tombstones_);

@@ -25,7 +25,13 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   Status describe(const connect::Record& record, const connect::VisitRow& visit) override {
     using Kind = connect::ComparableRow::Kind;
     TRY(change_.read(record, settings_));
-    if (change_.kind == Change::Kind::none) return {};
+    if (change_.kind == Change::Kind::none) {
+      if ((!settings_.deletes || !record.value.value.is_null()) && !std::exchange(has_skipped_, true))
+        notes.insert(
+            "The sink skips deletes or truncates (see delete.enabled and truncate.enabled), so the rows "
+            "that they would remove count as equal.");
+      return {};
+    }
     TRY(find_layout());
     if (layout_ == nullptr) return {};
     row_.start(change_.kind == Change::Kind::write    ? Kind::row
@@ -147,6 +153,7 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   const std::pair<const std::string, ComparedTable>* table_ = nullptr;  // likewise
   std::map<std::string, ComparedTable> compared_;
   connect::ComparableRow row_;
+  bool has_skipped_ = false;
   serde::Arena arena_;
 };
 

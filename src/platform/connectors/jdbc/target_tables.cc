@@ -115,11 +115,12 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
     layout->columns.push_back(column);
   }
   layout->generation = table.generation;
+  const auto lacking = std::ranges::find_if(table.columns, [&](const database::Column& column) {
+    return !column.nullable && !column.has_default && find_column(layout->columns, column.name) == nullptr;
+  });
+  if (lacking != table.columns.end()) layout->lacking_column = lacking->name;
   layout->must_update = change.is_partial && settings_.operation == database::Operation::upsert &&
-                        std::ranges::any_of(table.columns, [&](const database::Column& column) {
-                          return !column.nullable && !column.has_default &&
-                                 find_column(layout->columns, column.name) == nullptr;
-                        });
+                        !layout->lacking_column.empty();
   TRY(read_constraints(*layout, table));
   layout->rules = WriteRules::of(table.constraints, settings_.operation, layout->columns, layout->key_count,
                                  table.columns);

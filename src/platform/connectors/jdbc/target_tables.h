@@ -47,6 +47,7 @@ struct Layout {
   int64_t generation = 0;  ///< of the description of the table that it was made from
   size_t key_count = 0;
   bool is_partial = false;
+  std::string lacking_column;  ///< one that is NOT NULL, and has neither a field nor a default
   /// A row could not be inserted, because a column that the change leaves out needs a value.
   bool must_update = false;
   WriteRules rules;

@@ -406,3 +406,18 @@ def test_a_repair_does_not_overwrite_a_change_that_is_made_during_its_scan(platf
     assert_equal(platform, "out", 2000)
     sent = [json.loads(m.value())["payload"] for m in consume(platform.bootstrap, "p.public.t")]
     assert not [event["op"] for event in sent if event["after"]["b"].startswith("old")]
+
+
+@on_both
+def test_the_remedies_for_a_truncate_and_for_a_renamed_column_work(platform, db):
+    db.run("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL); INSERT INTO t VALUES (1, 1)")
+    start_pipeline(platform, db)
+    assert_equal(platform, "out", 1)
+    db.run("TRUNCATE t")
+    platform.worker.await_task("in", says="`millrace connect verify in --repair` deletes them")
+    assert_equal(platform, "in", 0, "--repair")
+    assert_equal(platform, "out", 0, "--repair")
+    assert db.rows("SELECT * FROM copy_t") == []
+
+    db.run("ALTER TABLE t RENAME COLUMN v TO w; INSERT INTO t VALUES (2, 2)")
+    platform.worker.await_task("out", "FAILED", "The record has no field v; if the source has dropped or renamed")
