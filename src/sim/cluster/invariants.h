@@ -68,7 +68,7 @@ class Invariants {
   /// after a restart.
   std::shared_ptr<const meta::Image> newest_;
   LogIndex commit_index_{0};  // of the metadata log: the highest of any node so far
-  int64_t looked_us_ = 0;  // the virtual time of the previous look()
+  int64_t looked_us_ = 0;     // the virtual time of the previous look()
   std::map<int64_t, int32_t> term_leaders_;
   std::map<int64_t, Committed> committed_;
   VoteMemory votes_;
