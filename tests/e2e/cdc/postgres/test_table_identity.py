@@ -1,5 +1,8 @@
 """A table is followed by its oid and by its place in the publication, also while the connector is stopped."""
 
+import os
+import signal
+
 import pytest
 
 ALL_TABLES = "CREATE PUBLICATION dbz_publication FOR ALL TABLES"
@@ -161,6 +164,26 @@ def test_a_partition_that_comes_and_goes_between_two_comparisons(capture, is_sto
     capture.run(f"BEGIN; {visit}; DROP TABLE {{t}}_extra; COMMIT".format(t="p_dropped"))
     capture.resume()
     capture.node.worker.await_task(capture.name, says=f"{GONE} public.p_detached, public.p_dropped, public.p_returned without")
+
+
+def test_a_partition_that_has_returned_before_the_stream_shows_its_first_visit(capture):
+    create(capture, "p_t")
+    capture.start({"table.include.list": "public.p_t"})
+    capture.catch_up()
+    known = capture.node.worker.offsets(capture.name)
+    ((sender,),) = capture.rows("SELECT active_pid FROM pg_replication_slots WHERE active AND database = current_database()")
+    os.kill(int(sender), signal.SIGSTOP)
+    try:
+        visit = "CREATE TABLE p_t_extra PARTITION OF p_t FOR VALUES FROM (3) TO (4); INSERT INTO p_t VALUES (3, 'new')"
+        capture.run(
+            f"BEGIN; {visit}; COMMIT; BEGIN; ALTER TABLE p_t DETACH PARTITION p_t_extra; DELETE FROM p_t_extra; "
+            f"{ATTACH_EXTRA.format(t='p_t')}; COMMIT"
+        )
+        tables = [entry for entry in known if "leaves" in entry["offset"]]
+        capture.wait(lambda: tables[0] not in capture.node.worker.offsets(capture.name))
+    finally:
+        os.kill(int(sender), signal.SIGCONT)
+    capture.node.worker.await_task(capture.name, says=f"{GONE} public.p_t", seconds=20)
 
 
 def test_rows_that_go_after_a_signal_keep_the_warning(capture):

@@ -216,7 +216,13 @@ Status FollowedTables::note_partition(Oid table, Oid partition, uint32_t xid) {
   const auto found = tables_.find(today->name.text());
   if (found == tables_.end() || found->second.oid != table) return {};
   const bool is_new = found->second.leaves.try_emplace(partition, Leaf{.shown_by = xid}).second;
-  return is_new ? context_.store({{to_offset(found->first, &found->second)}}) : Status();
+  if (is_new) return context_.store({{to_offset(found->first, &found->second)}});
+  // A review that is ahead of the stream has seen only its return. age() tells a later id from one that has wrapped around.
+  const CatalogTable* leaf = publication_.find(partition);
+  if (leaf == nullptr || leaf->is_partition_from_birth || !precedes(xid, leaf->attached_xid)) return {};
+  TRY_ASSIGN(const bool has_returned,
+             finds_row(fmt::format("SELECT 1 WHERE age('{}'::xid) >= 0", leaf->attached_xid)));
+  return has_returned ? events_.lost_rows(today->name) : Status();
 }
 
 Status FollowedTables::note_route(Oid oid, const TableName* topic, Lsn commit) {
