@@ -30,20 +30,39 @@ void Consumer::subscribe(client::GroupOptions group, RebalanceListener listener)
 }
 
 Result<std::vector<client::FetchedBatch>> Consumer::poll(int64_t wait_ms, size_t records_max) {
+  TRY_ASSIGN(Polled polled, poll(wait_ms, records_max, false));
+  return std::move(polled.batches);
+}
+
+Result<Consumer::Polled> Consumer::poll_with_origins(int64_t wait_ms, size_t records_max) {
+  return poll(wait_ms, records_max, true);
+}
+
+Result<Consumer::Polled> Consumer::poll(int64_t wait_ms, size_t records_max, bool with_origins) {
   using Batches = std::vector<client::FetchedBatch>;
-  TRY_ASSIGN(Batches batches, session_.wait<Batches>([&](client::Done<Batches> done) {
+  TRY_ASSIGN(Polled polled, session_.wait<Polled>([&](client::Done<Polled> done) {
     consumer_->wake();  // a cancelled poll may still be waiting
-    if (!notices_.empty()) return done(Batches{});
-    consumer_->poll_batches(wait_ms, records_max, std::move(done));
+    if (!notices_.empty()) return done(Polled{});
+    consumer_->poll_batches(wait_ms, records_max, [this, with_origins, done](Result<Batches> batches) {
+      if (!batches.ok()) return done(std::move(batches).error());
+      Polled out{std::move(*batches)};
+      if (!with_origins || out.batches.empty()) return done(std::move(out));
+      out.resets = consumer_->take_resets();
+      for (const client::FetchedBatch& batch : out.batches) {
+        const client::TopicInfo* topic = client_->view().topic(batch.where.topic);
+        out.topic_ids.push_back(topic != nullptr ? topic->id : Uuid());
+      }
+      done(std::move(out));
+    });
   }));
-  if (!batches.empty()) return batches;
+  if (!polled.batches.empty()) return polled;
   std::deque<Notice> due;
   session_.on_loop([&] { due.swap(notices_); });
   for (const Notice& notice : due) {
     if (notice.function) notice.function(notice.partitions);
     if (notice.ready) session_.on_loop(notice.ready);
   }
-  return batches;
+  return polled;
 }
 
 void Consumer::wake() {

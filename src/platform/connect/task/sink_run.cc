@@ -61,14 +61,14 @@ class SinkRun final : public Run {
       return {};
     }
     TRY(place_new_partitions());
-    Result<std::vector<client::FetchedBatch>> batches = consumer_->poll(kSinkPollMs, records_max_);
-    if (!batches.ok()) {
+    Result<blocking::Consumer::Polled> polled = consumer_->poll_with_origins(kSinkPollMs, records_max_);
+    if (!polled.ok()) {
       broken_ = true;
-      return batches.error();
+      return polled.error();
     }
     if (broken_) return unavailable("the task could not go back to its stored offsets");  // in a rebalance
     if (!unplaced_.empty()) return {};  // a poll that assigns partitions has no records
-    if (Status handled = handle(*batches); !handled.ok()) {
+    if (Status handled = handle(*polled); !handled.ok()) {
       go_back();
       show_backlog();
       return handled;
@@ -81,7 +81,7 @@ class SinkRun final : public Run {
       context_.describe("waiting for partitions: its topics do not exist yet, or other tasks have them all",
                         true);
     } else {
-      context_.describe(batches->empty() ? "waiting for new records" : "writing records");
+      context_.describe(polled->batches.empty() ? "waiting for new records" : "writing records");
     }
     const bool is_due = context_.mono_ms() - committed_ms_ >= context_.worker().config.flush_interval_ms;
     if (std::exchange(context_.commit_requested, false) || is_due) TRY(commit());
@@ -273,14 +273,17 @@ class SinkRun final : public Run {
     task_.reset();
   }
 
-  void note_resets() {
-    for (const auto& [where, offset] : consumer_->take_resets()) resets_.try_emplace(where, offset);
+  void note_resets(const blocking::Consumer::Offsets& resets) {
+    resets_.insert(resets.begin(), resets.end());
   }
 
-  Status handle(std::vector<client::FetchedBatch>& batches) {
-    note_resets();
-    // The consumer does not say from which topic of that name a batch is.
-    if (!batches.empty() || !resets_.empty()) {
+  Status handle(blocking::Consumer::Polled& polled) {
+    std::vector<client::FetchedBatch>& batches = polled.batches;
+    note_resets(batches.empty() ? consumer_->take_resets() : polled.resets);
+    const auto is_placed_topic = [this](const client::FetchedBatch& batch, Uuid id) {
+      return histories_.contains(batch.where) && histories_[batch.where].id == id;
+    };
+    if (!resets_.empty() || !std::ranges::equal(batches, polled.topic_ids, is_placed_topic)) {
       TRY_ASSIGN(const bool has_gone_back, restart_recreated_topics());
       if (has_gone_back) return {};
     }
@@ -387,7 +390,7 @@ class SinkRun final : public Run {
     // Without records the positions may have passed transaction markers.
     if (batches.empty()) {
       next = consumer_->positions();
-      note_resets();
+      note_resets(consumer_->take_resets());
     }
     for (const auto& [where, offset] : next) {
       if (histories_.contains(where) && !(batches.empty() && resets_.contains(where))) taken_[where] = offset;
