@@ -105,8 +105,9 @@ Status OffsetTable::claim(const connect::Origin& origin) {
   if (!noted) {
     // Some ODBC drivers count only the rows that an update has changed.
     claim.last.bits = crc32c(as_bytes(token_));
+    TRY_ASSIGN(const Claim earlier, read_row(claim.id));
     TRY(connection_.begin());
-    TRY(write_next(where, claim));
+    TRY(write_next(where, claim, earlier.next));
     TRY(connection_.commit());
     TRY(context_.commit_note(where, origin.fetched->offset, note_prefix() + "0"));
   } else {
@@ -156,21 +157,27 @@ Status OffsetTable::write_owner(const std::string& id) {
   return connection_.commit();
 }
 
-Status OffsetTable::write_next(const client::TopicPartition& where, const Claim& claim) {
-  const std::string next = std::to_string(claim.next), checksum = std::to_string(claim.last.bits);
+Status OffsetTable::write_next(const client::TopicPartition& where, const Claim& claim, int64_t expected) {
+  using Kind = database::Parameter::Kind;
+  const std::string before = std::to_string(expected), next = std::to_string(claim.next),
+                    checksum = std::to_string(claim.last.bits);
+  // The old offset is part of the condition, because a backup that was restored under this connection has the task's
+  // own token.
+  const database::Column columns[] = {columns_[0], columns_[1], columns_[2], columns_[2], columns_[3]};
   const database::Parameter values[] = {text_parameter(claim.id),
                                         text_parameter(token_),
-                                        {database::Parameter::Kind::number, next},
-                                        {database::Parameter::Kind::number, checksum}};
+                                        {Kind::number, before},
+                                        {Kind::number, next},
+                                        {Kind::number, checksum}};
   const database::Parameter* const rows[] = {values};
-  const Result<size_t> found = connection_.write({database::Operation::update, name_, columns_, 2, rows});
+  const Result<size_t> found = connection_.write({database::Operation::update, name_, columns, 3, rows});
   // No record is at fault for this statement.
   if (found.code() == ErrorCode::invalid_record)
     return Error(ErrorCode::invalid_config, found.error().message);
   TRY(found);
   if (*found > 0) return {};
-  return connect::unavailable(
-      fmt::format("another task has claimed {} in {}", to_string(where), name_.text()));
+  return connect::unavailable(fmt::format("another task has claimed {} in {}, or the row has changed",
+                                          to_string(where), name_.text()));
 }
 
 void OffsetTable::release(const client::Partitions& partitions) {
@@ -195,14 +202,7 @@ Status OffsetTable::commit() {
                             connect::Fingerprint::of(*last.fetched)};
   // The rejected records before these offsets are not delivered again.
   TRY(context_.await_dead_letters());
-  for (const auto& [where, claim] : changed) {
-    // A backup that was restored under this connection has the task's own token.
-    TRY_ASSIGN(const Claim before, read_row(claim.id));
-    if (before.next != claims_.at(where).next)
-      return connect::unavailable(
-          fmt::format("the row of {} in {} has changed", to_string(where), name_.text()));
-    TRY(write_next(where, claim));
-  }
+  for (const auto& [where, claim] : changed) TRY(write_next(where, claim, claims_.at(where).next));
   TRY(connection_.commit());
   for (auto& [where, claim] : changed) {
     context_.set_note(where, note_prefix() + std::to_string(claim.next));

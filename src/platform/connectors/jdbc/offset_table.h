@@ -50,7 +50,7 @@ class OffsetTable {
   Status claim(const connect::Origin& origin);
   Result<Claim> read_row(const std::string& id);
   Status write_owner(const std::string& id);
-  Status write_next(const client::TopicPartition& where, const Claim& claim);
+  Status write_next(const client::TopicPartition& where, const Claim& claim, int64_t expected);
 
   const database::TableName name_;
   database::Connection& connection_;
