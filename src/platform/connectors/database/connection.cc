@@ -107,8 +107,9 @@ std::string Connection::values_statement(const Write& write, size_t count) const
   for (size_t i = 1; const Column& column : write.columns) {
     rows += column.type == SqlType::json ? fmt::format("PARSE_JSON(column{})", i)
                                          : fmt::format("CAST(column{} AS {})", i, type_name(column, false));
-    rows +=
-        fmt::format(" AS {}{}", quoted(column.name), i++ < write.columns.size() ? ", " : " FROM (VALUES ");
+    // They are named by position, because an update can have a column both in its key and among its values.
+    rows += fmt::format(" AS c{}{}", i - 1, i < write.columns.size() ? ", " : " FROM (VALUES ");
+    ++i;
   }
   const std::string markers = joined(write.columns, "?");
   for (size_t i = 1; i <= count; ++i) rows += fmt::format("({}){}", markers, i < count ? ", " : ") AS v");
@@ -116,13 +117,14 @@ std::string Connection::values_statement(const Write& write, size_t count) const
   const std::string table = quoted(write.table), names = joined(write.columns, "{0}");
   if (write.operation == Operation::insert) return fmt::format("INSERT INTO {} ({}) {}", table, names, rows);
   std::string sql = fmt::format("MERGE INTO {} AS t USING ({}) AS s ON {}", table, rows,
-                                joined(write.columns.first(write.key_count), "t.{0} = s.{0}", " AND "));
+                                joined(write.columns.first(write.key_count), "t.{0} = s.c{1}", " AND "));
   if (write.operation == Operation::remove) return sql + " WHEN MATCHED THEN DELETE";
   if (write.columns.size() > write.key_count)
-    sql += " WHEN MATCHED THEN UPDATE SET " + joined(write.columns.subspan(write.key_count), "{0} = s.{0}");
+    sql += " WHEN MATCHED THEN UPDATE SET " +
+           joined(write.columns.subspan(write.key_count), "{0} = s.c{1}", ", ", write.key_count);
   if (write.operation == Operation::upsert)
     sql +=
-        fmt::format(" WHEN NOT MATCHED THEN INSERT ({}) VALUES ({})", names, joined(write.columns, "s.{0}"));
+        fmt::format(" WHEN NOT MATCHED THEN INSERT ({}) VALUES ({})", names, joined(write.columns, "s.c{1}"));
   return sql;
 }
 
