@@ -97,7 +97,8 @@ class History:
             f"{copy}; {swap}",
             f"{fill}; DROP TABLE plain; ALTER TABLE _plain_new RENAME TO plain",
             f"RENAME TABLE plain TO _away; {self.change('_away')}; {self.change('_away')}; RENAME TABLE _away TO plain",
-            f"{parts}; INSERT INTO _parts (id, a) VALUES (3, {next(self.numbers)}); ALTER TABLE plain DROP INDEX u;"
+            # MySQL exchanges no table that has had a column added instantly, until FORCE has rebuilt it.
+            f"{parts}; INSERT INTO _parts (id, a) VALUES (3, {next(self.numbers)}); ALTER TABLE plain DROP INDEX u, FORCE;"
             "ALTER TABLE _parts EXCHANGE PARTITION p0 WITH TABLE plain; ALTER TABLE plain ADD UNIQUE u (u); DROP TABLE _parts",
             "TRUNCATE plain",
         ]
