@@ -222,6 +222,23 @@ def test_the_jdbc_source(platform, db, mode):
 
 
 @on_postgres
+def test_a_killed_verification_does_not_block_the_next_one(platform, db):
+    worker = platform.worker
+    produce(platform.bootstrap, "t", [{"value": json.dumps({"id": n})} for n in range(200)])
+    db.run("CREATE TABLE t (id int PRIMARY KEY)")
+    keyed = {"insert.mode": "upsert", "pk.mode": "record_value", "pk.fields": "id"}
+    worker.create("out", {"connector.class": "JdbcSinkConnector", "topics": "t", **keyed, **PLAIN_JSON, **db.login()})
+    path = worker.path("out", "/verification")
+    worker.expect((202,), "POST", path, {"rows_per_second": 1})
+    platform.kill()
+    platform.start()
+    assert eventually(lambda: millrace(platform, "connect", "status", "out", "--url", worker.url)[0] == 0, 60)
+    assert worker.expect((200,), "GET", path)["state"] == "RUNNING", "the stored report is still that of the killed run"
+    assert eventually(lambda: worker.call("POST", path)[0] == 202, 60), "it is not waited for until it counts as abandoned"
+    assert eventually(lambda: worker.expect((200,), "GET", path)["state"] == "EQUAL", 60)
+
+
+@on_postgres
 def test_what_cannot_be_checked_is_not_called_equal(platform, db):
     worker = platform.worker
     db.run("CREATE TABLE t (id int PRIMARY KEY, v decimal(5, 1), at timestamp(0))")
