@@ -104,6 +104,7 @@ class Client {
 
   /// The cluster's metadata as far as they are known now.
   const ClusterView& view() const { return view_; }
+  uint64_t fetch_connections() const { return connections_.fetch_connections(); }
   /// Requests the metadata of `topics`, or of all topics (nullopt). With `create` the broker may create them.
   /// An unknown topic is not an error here: see view().topic_error(). Errors as call().
   void refresh(std::optional<std::vector<std::string>> topics, bool create, int64_t timeout_ms,

@@ -105,10 +105,13 @@ void Connections::reach(const BrokerInfo& broker, Purpose purpose, Done<Link> do
                                       ", which does not answer: " + why.message));
   };
   const uint64_t number = watch({.link = link, .give_up = fail});
-  link->when_ready([this, life = std::weak_ptr(life_), number, link, fail, done](const Status& ready) {
-    if (life.expired() || !unwatch(number)) return;
-    ready.ok() ? done(link) : fail(ready.error());
-  });
+  link->when_ready(
+      [this, life = std::weak_ptr(life_), number, link, purpose, fail, done](const Status& ready) {
+        if (life.expired()) return;
+        if (ready.ok() && purpose == Purpose::fetch) ++fetch_connections_;
+        if (!unwatch(number)) return;
+        ready.ok() ? done(link) : fail(ready.error());
+      });
 }
 
 void Connections::reach_any(bool controller, int64_t deadline_ms, Done<Link> done) {

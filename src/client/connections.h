@@ -74,6 +74,8 @@ class Connections {
   void note_retriable_error();
   /// The next reach_any() probes, however recent the last probe is.
   void probe_again();
+  /// A number that grows whenever a connection for fetches has been opened.
+  uint64_t fetch_connections() const { return fetch_connections_; }
 
  private:
   static constexpr int64_t kNever = INT64_MIN / 2;
@@ -137,6 +139,7 @@ class Connections {
   int64_t last_error_ms_ = kNever;
   std::map<uint64_t, Watched> watched_;
   uint64_t watches_ = 0;
+  uint64_t fetch_connections_ = 0;
   io::TimerId watch_timer_ = 0;
   bool leaving_ = false;  // look_at_overdue() searches for a healthy broker
   bool ever_reached_ = false;

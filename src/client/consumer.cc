@@ -95,6 +95,8 @@ void Consumer::drop_prefetched(Partition& p) {
   p.fetch_offset = p.position();
   p.ready.clear();
   p.ready_bytes = 0;
+  p.connections = 0;
+  if (options_.stops_at_gaps) p.reset_to = -1;
   p.version = ++last_version_;
   p.busy = false;
 }
@@ -207,6 +209,7 @@ void Consumer::answer_poll() {
       const size_t count = std::min(room, next.records.size());
       out.emplace_back(next).records = next.records.first(count);
       next.records = next.records.subspan(count);
+      next.after_reconnect = false;
       room -= count;
       if (!next.records.empty()) break;
       p.ready_bytes -= next.storage_bytes;
@@ -253,10 +256,10 @@ std::map<TopicPartition, int64_t> Consumer::positions() const {
   return out;
 }
 
-std::map<TopicPartition, int64_t> Consumer::take_resets() {
+std::map<TopicPartition, int64_t> Consumer::gaps() const {
   std::map<TopicPartition, int64_t> out;
-  for (auto& [where, p] : partitions_) {
-    if (p.reset_to >= 0) out[where] = std::exchange(p.reset_to, -1);
+  for (const auto& [where, p] : partitions_) {
+    if (p.reset_to >= 0 && p.ready.empty()) out[where] = p.reset_to;
   }
   return out;
 }

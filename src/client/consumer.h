@@ -36,7 +36,9 @@ struct ConsumerOptions {
   size_t inflated_bytes_max = size_t{128} << 20;  // one batch after decompression
   bool read_committed = false;
   StartAt start = StartAt::end;  // without a committed offset, or when the offset is gone
-  bool commit = true;            // in a group: commit offsets
+  /// A partition whose position is out of range waits for a seek(), and gaps() reports it.
+  bool stops_at_gaps = false;
+  bool commit = true;  // in a group: commit offsets
   int64_t commit_interval_ms = 5'000;
   /// If not zero, the consumer fails with unknown_topic_id instead of reading a topic that was created again.
   Uuid same_topic_id{};
@@ -101,9 +103,9 @@ class Consumer {
 
   /// The next offset of each assigned partition, after the last returned record and any gap that follows it.
   std::map<TopicPartition, int64_t> positions() const;
-  /// The partitions whose position was out of range since the last call, with the offsets at which reading has
-  /// continued. For a reader that polls.
-  std::map<TopicPartition, int64_t> take_resets();
+  /// With ConsumerOptions::stops_at_gaps: the partitions whose position is out of range, and whose earlier records
+  /// have all been returned. The offsets are those at which ConsumerOptions::start would continue.
+  std::map<TopicPartition, int64_t> gaps() const;
   /// Whether there is an assignment (perhaps an empty one) and positions() has an offset for each assigned
   /// partition.
   bool assigned() const;
@@ -141,9 +143,10 @@ class Consumer {
     bool busy = false;               // a fetch or a lookup is in flight
     bool paused = false;
     bool revoked = false;
-    int64_t reset_to = -1;  // for take_fetched()
-    bool awaited = false;   // take_fetched() has found no records
-    int64_t taken_ms = 0;   // when it last found some
+    int64_t reset_to = -1;     // for take_fetched() and gaps()
+    uint64_t connections = 0;  // Client::fetch_connections() at the last batch; 0 if that batch was dropped
+    bool awaited = false;      // take_fetched() has found no records
+    int64_t taken_ms = 0;      // when it last found some
     int64_t end_offset = -1;
     int32_t fetched_from = -1;
     int32_t bytes_max = 0;
@@ -194,9 +197,10 @@ class Consumer {
   int32_t fetch_wait_ms(const Partitions& asked) const;
   void fetched(int32_t leader, const std::set<TopicPartition>& asked,
                const std::vector<std::pair<Uuid, std::string>>& names, Result<wire::FetchResponse> response);
-  Status take(const TopicPartition& where, Partition& p, const wire::FetchResponse::PartitionData& data);
+  Status take(const TopicPartition& where, Uuid topic_id, Partition& p,
+              const wire::FetchResponse::PartitionData& data);
   /// Adds the fetched records to `ready` and advances fetch_offset. Errors: corrupt, limit_exceeded.
-  Status read_batches(const TopicPartition& where, Partition& p,
+  Status read_batches(const TopicPartition& where, Uuid topic_id, Partition& p,
                       const wire::FetchResponse::PartitionData& data);
   void note_error(Partition& p, ErrorCode code) const;
 

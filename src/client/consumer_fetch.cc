@@ -80,7 +80,7 @@ void Consumer::pump() {
   bool waiting = false;
   std::set<std::string> leaderless;
   for (auto& [where, p] : partitions_) {
-    if (p.busy || p.revoked) continue;
+    if (p.busy || p.revoked || (options_.stops_at_gaps && p.reset_to >= 0)) continue;
     if (p.not_before_ms > now) {
       waiting = true;
       continue;
@@ -173,7 +173,9 @@ void Consumer::look_up_offsets(const Partitions& asked) {
     for (const TopicPartition& where : end_request(versions)) {
       Partition& p = partitions_[where];
       const ErrorCode code = found.ok() ? (*found)[where].error : found.code();
-      if (code == ErrorCode::none) {
+      if (code == ErrorCode::none && p.fetch_offset >= 0 && options_.stops_at_gaps) {
+        p.reset_to = (*found)[where].offset;
+      } else if (code == ErrorCode::none) {
         if (p.fetch_offset >= 0) p.reset_to = (*found)[where].offset;
         p.begun_at = p.fetch_offset = (*found)[where].offset;
         if (std::exchange(p.commit_start, false)) p.done_with = p.fetch_offset;
@@ -278,7 +280,7 @@ void Consumer::fetched(int32_t leader, const std::set<TopicPartition>& asked,
     for (const auto& data : topic.partitions) {
       const TopicPartition where{name, data.partition_index};
       if (!asked.contains(where)) continue;
-      if (Status taken = take(where, partitions_.at(where), data); !taken.ok())
+      if (Status taken = take(where, topic.topic_id, partitions_.at(where), data); !taken.ok())
         return fail(std::move(taken).error());
     }
   }
@@ -296,7 +298,7 @@ void Consumer::fetched(int32_t leader, const std::set<TopicPartition>& asked,
   if (!life.expired()) pump();
 }
 
-Status Consumer::take(const TopicPartition& where, Partition& p,
+Status Consumer::take(const TopicPartition& where, Uuid topic_id, Partition& p,
                       const wire::FetchResponse::PartitionData& data) {
   const ErrorCode code = error_from_wire(data.error_code);
   note_error(p, code);
@@ -304,7 +306,7 @@ Status Consumer::take(const TopicPartition& where, Partition& p,
     const int64_t end =
         std::max<int64_t>(0, options_.read_committed ? data.last_stable_offset : data.high_watermark);
     if (std::exchange(p.end_offset, end) != end && options_.on_fetched) advanced_ = true;
-    const Status read = read_batches(where, p, data);
+    const Status read = read_batches(where, topic_id, p, data);
     if (!read.ok()) return Error(read.code(), to_string(where) + ": " + read.error().message);
   } else if (code == ErrorCode::offset_out_of_range) {
     if (options_.start == StartAt::fail)
@@ -319,7 +321,7 @@ Status Consumer::take(const TopicPartition& where, Partition& p,
   return {};
 }
 
-Status Consumer::read_batches(const TopicPartition& where, Partition& p,
+Status Consumer::read_batches(const TopicPartition& where, Uuid topic_id, Partition& p,
                               const wire::FetchResponse::PartitionData& data) {
   AbortedFilter filter(data);
   record::BatchIterator batches(data.records.view);
@@ -336,6 +338,9 @@ Status Consumer::read_batches(const TopicPartition& where, Partition& p,
       TRY_ASSIGN(FetchedBatch read, FetchedBatch::read(where, *batch, p.fetch_offset, codecs_,
                                                        options_.inflated_bytes_max, options_.views_max));
       if (!read.records.empty()) {
+        const uint64_t connections = client_.fetch_connections();
+        read.topic_id = topic_id;
+        read.after_reconnect = std::exchange(p.connections, connections) != connections;
         p.ready_bytes += read.storage_bytes;
         p.ready.push_back(std::move(read));
       }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/uuid.h"
 #include "client/topic_partition.h"
 #include "record/batch.h"
 #include "record/codec.h"
@@ -54,6 +55,10 @@ struct FetchedBatch {
   std::shared_ptr<const void> storage;
   size_t storage_bytes = 0;
   UnreadRecords rest{};  ///< behind `records`; empty unless the reader has limited the views
+  Uuid topic_id{};       ///< by which a consumer has fetched it (KIP-516); zero if it is unknown
+  /// The batch may have come through another connection than the partition's previous one. The broker can have
+  /// been restored in between, so that these records do not continue the earlier ones.
+  bool after_reconnect = false;
 
   /// The records of `batch` from offset `from` on. Copies or decompresses the batch once, as a whole.
   /// Errors: corrupt, and those of Codecs::decompress().

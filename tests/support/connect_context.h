@@ -42,9 +42,9 @@ struct TestContext final : SourceContext, SinkContext {
   Status commit_note(const client::TopicPartition&, int64_t, std::string) override { return {}; }
   void set_note(const client::TopicPartition&, std::string) override {}
   std::string note(const client::TopicPartition&) const override { return ""; }
-  Result<bool> is_other_history(const client::TopicPartition&, int64_t,
-                                std::optional<connect::Fingerprint>) override {
-    return false;
+  Result<connect::RecordMatch> match_record(const client::TopicPartition&, int64_t,
+                                            std::optional<connect::Fingerprint>) override {
+    return connect::RecordMatch::same;
   }
   Status await_dead_letters() override { return {}; }
 

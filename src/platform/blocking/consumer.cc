@@ -30,32 +30,13 @@ void Consumer::subscribe(client::GroupOptions group, RebalanceListener listener)
 }
 
 Result<std::vector<client::FetchedBatch>> Consumer::poll(int64_t wait_ms, size_t records_max) {
-  TRY_ASSIGN(Polled polled, poll(wait_ms, records_max, false));
-  return std::move(polled.batches);
-}
-
-Result<Consumer::Polled> Consumer::poll_with_origins(int64_t wait_ms, size_t records_max) {
-  return poll(wait_ms, records_max, true);
-}
-
-Result<Consumer::Polled> Consumer::poll(int64_t wait_ms, size_t records_max, bool with_origins) {
   using Batches = std::vector<client::FetchedBatch>;
-  TRY_ASSIGN(Polled polled, session_.wait<Polled>([&](client::Done<Polled> done) {
+  TRY_ASSIGN(Batches polled, session_.wait<Batches>([&](client::Done<Batches> done) {
     consumer_->wake();  // a cancelled poll may still be waiting
-    if (!notices_.empty()) return done(Polled{});
-    consumer_->poll_batches(wait_ms, records_max, [this, with_origins, done](Result<Batches> batches) {
-      if (!batches.ok()) return done(std::move(batches).error());
-      Polled out{std::move(*batches)};
-      if (!with_origins || out.batches.empty()) return done(std::move(out));
-      out.resets = consumer_->take_resets();
-      for (const client::FetchedBatch& batch : out.batches) {
-        const client::TopicInfo* topic = client_->view().topic(batch.where.topic);
-        out.topic_ids.push_back(topic != nullptr ? topic->id : Uuid());
-      }
-      done(std::move(out));
-    });
+    if (!notices_.empty()) return done(Batches());
+    consumer_->poll_batches(wait_ms, records_max, std::move(done));
   }));
-  if (!polled.batches.empty()) return polled;
+  if (!polled.empty()) return polled;
   std::deque<Notice> due;
   session_.on_loop([&] { due.swap(notices_); });
   for (const Notice& notice : due) {
@@ -103,9 +84,9 @@ Consumer::Offsets Consumer::positions() {
   return out;
 }
 
-Consumer::Offsets Consumer::take_resets() {
+Consumer::Offsets Consumer::gaps() {
   Offsets out;
-  session_.on_loop([&] { out = consumer_->take_resets(); });
+  session_.on_loop([&] { out = consumer_->gaps(); });
   return out;
 }
 

@@ -40,17 +40,7 @@ class Consumer {
   void resume(const client::Partitions& which);
   client::Partitions partitions();
   Offsets positions();
-  Offsets take_resets();
-
-  struct Polled {
-    std::vector<client::FetchedBatch> batches{};
-    /// For each batch, the newest id of its topic that the consumer knows, or zero. Fetches name their topics by id
-    /// (KIP-516), so the batch is not from a later topic of that name.
-    std::vector<Uuid> topic_ids{};
-    Offsets resets{};  ///< those of take_resets(), if there are batches
-  };
-  /// As poll(), for a reader that must notice gaps and recreated topics without a further call for each poll.
-  Result<Polled> poll_with_origins(int64_t wait_ms, size_t records_max);
+  Offsets gaps();
 
   /// For Producer::send_offsets(). Exactly-once processing must end its transaction in on_revoked and abort it in
   /// on_lost. Empty without subscribe().
@@ -74,8 +64,6 @@ class Consumer {
     client::Partitions partitions;
     std::function<void()> ready;
   };
-
-  Result<Polled> poll(int64_t wait_ms, size_t records_max, bool with_origins);
 
   Session& session_;
   // Used on the loop only.

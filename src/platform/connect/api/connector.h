@@ -103,10 +103,9 @@ class SinkContext : public virtual Context {
   /// The partition's latest note, also that of an earlier task; empty if there is none.
   virtual std::string note(const client::TopicPartition& where) const = 0;
   /// Ask this before skipping records that the target claims to have, with the offset and the fingerprint of
-  /// its last one. True if the partition ends before that offset or has something else there, as after a restore of
-  /// the brokers. If compaction has removed the record, true if an earlier one is clearly newer. Errors: the brokers'.
-  virtual Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
-                                        std::optional<Fingerprint> last) = 0;
+  /// its last one. Errors: the brokers'.
+  virtual Result<RecordMatch> match_record(const client::TopicPartition& where, int64_t offset,
+                                           std::optional<Fingerprint> last) = 0;
   /// Waits until the dead letter topic has all rejected records. For a task that stores offsets in its target.
   virtual Status await_dead_letters() = 0;
 };

@@ -25,6 +25,18 @@ inline std::string how_to_set_offsets(std::string_view connector) {
       connector);
 }
 
+/// The failure of a sink whose `target` claims to have the records before `next`, for RecordMatch::compacted.
+inline Error unprovable_history(std::string_view connector, std::string_view target,
+                                const client::TopicPartition& where, int64_t next, std::string_view remedy) {
+  return Error(
+      ErrorCode::offset_out_of_range,
+      fmt::format("{0} has the records of {1} before offset {2}, but the sink has not committed that "
+                  "offset, and compaction has removed the last of them. So the sink cannot check "
+                  "whether the brokers were restored. If they were not, set the offset to {2}. If "
+                  "they were, {3}. {4}",
+                  target, to_string(where), next, remedy, how_to_set_offsets(connector)));
+}
+
 /// The file that `key` names, or "" if it is not set. Error: wrong_setting(), if the worker does not allow it.
 inline Result<std::string> path_setting(const service::Options& options, std::string_view key,
                                         const Context& context) {

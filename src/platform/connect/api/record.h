@@ -65,9 +65,15 @@ struct Fingerprint {
         crc32c(record.value.value_or(ByteView()), crc32c(record.key.value_or(ByteView())));
     return {std::clamp<int64_t>(record.timestamp_ms, 0, INT64_MAX >> 20) << 20 | (checksum & 0xFFFFF)};
   }
-  int64_t timestamp_ms() const { return bits >> 20; }
 
   int64_t bits = 0;
+};
+
+/// What a partition has at the offset of a record that was read earlier.
+enum class RecordMatch : uint8_t {
+  same,
+  other,      ///< another record, or the partition ends before it, as after a restore of the brokers
+  compacted,  ///< compaction has removed that record, or the one that has replaced it
 };
 
 struct Record {

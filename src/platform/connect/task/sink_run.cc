@@ -27,6 +27,7 @@ client::ConsumerOptions consumer_options_of(const service::Options& options) {
           .buffered_bytes_max = 4 << 20,
           .read_committed = options.text("isolation.level") == "read_committed",
           .start = client::StartAt::beginning,
+          .stops_at_gaps = true,
           .commit = false};
 }
 
@@ -47,7 +48,7 @@ class SinkRun final : public Run {
       return skip({"TASK_PUT", &config_.connector.plugin->info}, why, record.origin);
     };
     context_.on_commit_note = std::bind_front(&SinkRun::commit_note, this);
-    context_.on_is_other_history = std::bind_front(&SinkRun::is_other_history, this);
+    context_.on_match_record = std::bind_front(&SinkRun::match_record, this);
     context_.on_await_dead_letters = std::bind_front(&SinkRun::await_dead_letters, this);
     context_.on_retry = std::bind_front(&SinkRun::show_backlog, this);
     context_.on_report = std::bind_front(&SinkRun::report, this);
@@ -61,7 +62,7 @@ class SinkRun final : public Run {
       return {};
     }
     TRY(place_new_partitions());
-    Result<blocking::Consumer::Polled> polled = consumer_->poll_with_origins(kSinkPollMs, records_max_);
+    const Result<std::vector<client::FetchedBatch>> polled = consumer_->poll(kSinkPollMs, records_max_);
     if (!polled.ok()) {
       broken_ = true;
       return polled.error();
@@ -81,7 +82,7 @@ class SinkRun final : public Run {
       context_.describe("waiting for partitions: its topics do not exist yet, or other tasks have them all",
                         true);
     } else {
-      context_.describe(polled->batches.empty() ? "waiting for new records" : "writing records");
+      context_.describe(polled->empty() ? "waiting for new records" : "writing records");
     }
     const bool is_due = context_.mono_ms() - committed_ms_ >= context_.worker().config.flush_interval_ms;
     if (std::exchange(context_.commit_requested, false) || is_due) TRY(commit());
@@ -273,54 +274,77 @@ class SinkRun final : public Run {
     task_.reset();
   }
 
-  void note_resets(const blocking::Consumer::Offsets& resets) {
-    resets_.insert(resets.begin(), resets.end());
-  }
-
-  Status handle(blocking::Consumer::Polled& polled) {
-    std::vector<client::FetchedBatch>& batches = polled.batches;
-    note_resets(batches.empty() ? consumer_->take_resets() : polled.resets);
-    const auto is_placed_topic = [this](const client::FetchedBatch& batch, Uuid id) {
-      return histories_.contains(batch.where) && histories_[batch.where].id == id;
+  Status handle(const std::vector<client::FetchedBatch>& batches) {
+    const auto is_placed_topic = [this](const client::FetchedBatch& batch) {
+      return histories_.contains(batch.where) && histories_[batch.where].id == batch.topic_id;
     };
-    if (!resets_.empty() || !std::ranges::equal(batches, polled.topic_ids, is_placed_topic)) {
+    if (!std::ranges::all_of(batches, is_placed_topic)) {
       TRY_ASSIGN(const bool has_gone_back, restart_recreated_topics());
       if (has_gone_back) return {};
     }
-    for (const client::FetchedBatch& batch : batches)
+    for (const client::FetchedBatch& batch : batches) {
       stored_.try_emplace(batch.where, batch.records.front().offset);
-    if (resets_.empty()) return deliver(batches);
+      if (batch.after_reconnect) TRY(check_continuity(batch.where));
+      const client::FetchedRecord& last = batch.records.back();
+      last_read_[batch.where] = {last.offset, Fingerprint::of(last)};
+    }
+    TRY(deliver(batches));
+    // Also while some partitions are busy, because the others must not wait for a pause.
+    return batches.empty() || context_.mono_ms() >= positions_due_ms_ ? follow_positions() : Status();
+  }
 
-    // Records that were fetched before a gap are delivered first, because they are no longer in the topic.
-    const auto after_gap = std::ranges::find_if(batches, [this](const client::FetchedBatch& batch) {
-      return resets_.contains(batch.where) && batch.records.front().offset >= resets_[batch.where];
-    });
-    const bool is_at_gap = after_gap != batches.end() || batches.empty();
-    const client::TopicPartition where =
-        after_gap != batches.end() ? after_gap->where : resets_.begin()->first;
-    batches.erase(after_gap, batches.end());
-    if (!batches.empty()) TRY(deliver(batches));
-    if (!is_at_gap) return {};
-    TRY(handle_gap(where, resets_[where]));
+  /// A restored partition that has grown past the consumer's position gives no error, but other records.
+  Status check_continuity(const client::TopicPartition& where) {
+    if (!last_read_.contains(where)) return {};
+    const auto [offset, fingerprint] = last_read_[where];
+    TRY_ASSIGN(const RecordMatch match, match_record(where, offset, fingerprint));
+    if (match != RecordMatch::other) return {};
+    TRY_ASSIGN(const client::Partitions recreated, replaced_among({where}, true));
+    if (!recreated.empty()) return unavailable(fmt::format("the topic of {} was deleted", to_string(where)));
+    return refuse_history(where, fmt::format("the sink has read a record at offset {} of {} that the "
+                                             "partition no longer has",
+                                             offset, to_string(where)));
+  }
+
+  /// Passes the transaction markers and aborted records behind the delivered records, and looks for gaps there.
+  Status follow_positions() {
+    positions_due_ms_ = context_.mono_ms() + kSinkPollMs;
+    const blocking::Consumer::Offsets gaps = consumer_->gaps();
+    if (!gaps.empty()) {
+      TRY_ASSIGN(const bool has_gone_back, restart_recreated_topics());
+      if (has_gone_back) return {};
+    }
+    // A sink that begins at the oldest record has not missed those that were deleted before its first fetch.
+    if (!gaps.empty() && !stored_.contains(gaps.begin()->first))
+      return consumer_->seek(gaps.begin()->first, client::kEarliest);
+    for (const auto& [where, offset] : consumer_->positions()) {
+      if (histories_.contains(where)) taken_[where] = offset;
+    }
+    note_stored();
+    if (gaps.empty()) return {};
+    TRY(handle_gap(gaps.begin()->first, gaps.begin()->second));
     go_back();
     return {};
   }
 
-  /// The consumer's position was out of range, and the partition now starts at `log_start`.
+  /// The refusal is stored, because the offset will be in range again when the partition has grown.
+  Status refuse_history(const client::TopicPartition& where, std::string reason) {
+    reason +=
+        ". It has lost records, for example in a restore, and new records get offsets that the sink has "
+        "already stored";
+    TRY(commit());
+    TRY(checkpoints_.store(
+        {{where, {.topic_id = histories_[where].id, .offset = stored_[where], .refusal = reason}}}));
+    return refusal(reason);
+  }
+
+  /// The consumer's position is out of range, and the partition now starts at `log_start`.
   Status handle_gap(const client::TopicPartition& where, int64_t log_start) {
-    if (!stored_.contains(where)) return {};
-    const int64_t next = taken_.contains(where) ? taken_[where] : stored_[where];
-    if (log_start < next) {
-      const std::string reason = fmt::format(
-          "the sink has read {} up to offset {}, but the partition ended before that. It has lost records, "
-          "for example in a restore, and new records get offsets that the sink has already stored",
-          to_string(where), next);
-      // The offset will be in range again when the partition has grown.
-      TRY(commit());
-      TRY(checkpoints_.store(
-          {{where, {.topic_id = histories_[where].id, .offset = stored_[where], .refusal = reason}}}));
-      return refusal(reason);
-    }
+    const int64_t next = taken_[where];
+    if (log_start < next)
+      return refuse_history(where, fmt::format("the sink has read {} up to offset {}, but the partition "
+                                               "ended before that",
+                                               to_string(where), next));
     if (log_start == next) return {};
     drain({where});
     context_.signals().missed += static_cast<uint64_t>(log_start - next);
@@ -387,13 +411,8 @@ class SinkRun final : public Run {
     TRY(task_->put(records_));
     TRY(await_dead_letters());
     context_.signals().records += records_.size();
-    // Without records the positions may have passed transaction markers.
-    if (batches.empty()) {
-      next = consumer_->positions();
-      note_resets(consumer_->take_resets());
-    }
     for (const auto& [where, offset] : next) {
-      if (histories_.contains(where) && !(batches.empty() && resets_.contains(where))) taken_[where] = offset;
+      if (histories_.contains(where)) taken_[where] = offset;
     }
     note_stored();
     if (!converted.ok() && task_->flush().ok()) note_stored();
@@ -484,7 +503,6 @@ class SinkRun final : public Run {
     side_writer_.reset();
     has_side_records_ = false;
     taken_.clear();
-    resets_.clear();
     for (const auto& [where, offset] : stored_) broken_ = broken_ || !consumer_->seek(where, offset).ok();
     (void)commit();  // the error that led here matters more
   }
@@ -535,32 +553,27 @@ class SinkRun final : public Run {
     }
   }
 
-  Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
-                                std::optional<Fingerprint> last) {
+  Result<RecordMatch> match_record(const client::TopicPartition& where, int64_t offset,
+                                   std::optional<Fingerprint> last) {
     TRY_ASSIGN(const int64_t end, client::log_offset(session_, where, client::kLatest));
-    if (offset >= end) return true;
-    if (!last) return false;
+    if (offset >= end) return RecordMatch::other;
+    if (!last) return RecordMatch::same;
     // The consumer would hide markers and aborted records, which can be at that offset in another history.
     const Result<Bytes> bytes = client::batch_at(session_, where, offset);
-    if (!bytes.ok())
-      return bytes.code() == ErrorCode::offset_out_of_range ? Result<bool>(false) : bytes.error();
+    if (bytes.code() == ErrorCode::offset_out_of_range)
+      return RecordMatch::same;  // a gap is reported elsewhere
+    TRY(bytes);
     TRY_ASSIGN(const std::optional<record::BatchView> batch, record::BatchIterator(*bytes).next());
-    if (batch && batch->is_control() && batch->base_offset().v == offset) return true;
+    if (batch && batch->is_control() && batch->base_offset().v == offset) return RecordMatch::other;
     if (batch && !batch->is_control()) {
       record::Codecs codecs;
       TRY_ASSIGN(const client::FetchedBatch found,
                  client::FetchedBatch::read(where, *batch, offset, codecs,
                                             client::ConsumerOptions().inflated_bytes_max, 1));
       if (!found.records.empty() && found.records[0].offset == offset)
-        return Fingerprint::of(found.records[0]).bits != last->bits;
+        return Fingerprint::of(found.records[0]).bits == last->bits ? RecordMatch::same : RecordMatch::other;
     }
-    // Compaction has removed it. Records that were written after a restore are still newer than it was.
-    constexpr int64_t kClockSkewMs = 1'000;
-    TRY_ASSIGN(client::PartitionOffsets newer,
-               client::offsets_at(session_, {{where, last->timestamp_ms() + kClockSkewMs}}));
-    if (newer[where].error != ErrorCode::none)
-      return unavailable("cannot search " + to_string(where) + " by time");
-    return newer[where].offset >= stored_[where] && newer[where].offset < offset;
+    return RecordMatch::compacted;
   }
 
   void give_up(const client::Partitions& partitions, bool may_commit) {
@@ -597,8 +610,9 @@ class SinkRun final : public Run {
     for (const client::TopicPartition& where : partitions) {
       unplaced_.erase(where);
       histories_.erase(where);
+      last_read_.erase(where);
       context_.notes.erase(where);
-      for (auto* offsets : {&taken_, &stored_, &committed_, &unconfirmed_, &resets_}) offsets->erase(where);
+      for (auto* offsets : {&taken_, &stored_, &committed_, &unconfirmed_}) offsets->erase(where);
     }
   }
 
@@ -625,7 +639,8 @@ class SinkRun final : public Run {
   blocking::Consumer::Offsets committed_;
   // From these offsets on, the task may have written after losing the partition.
   blocking::Consumer::Offsets unconfirmed_;
-  blocking::Consumer::Offsets resets_;  // where the consumer continued after a position out of range
+  std::map<client::TopicPartition, std::pair<int64_t, Fingerprint>> last_read_;  // with its offset
+  int64_t positions_due_ms_ = 0;
   int64_t checkpointed_ms_ = 0;
   int64_t committed_ms_ = 0;
   int64_t look_ms_ = 0;

@@ -104,9 +104,9 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::string note(const client::TopicPartition& where) const override {
     return notes.contains(where) ? notes.at(where) : "";
   }
-  Result<bool> is_other_history(const client::TopicPartition& where, int64_t offset,
-                                std::optional<Fingerprint> last) override {
-    return on_is_other_history(where, offset, last);
+  Result<RecordMatch> match_record(const client::TopicPartition& where, int64_t offset,
+                                   std::optional<Fingerprint> last) override {
+    return on_match_record(where, offset, last);
   }
   Status await_dead_letters() override { return on_await_dead_letters(); }
 
@@ -118,8 +118,8 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::function<Status(const Report&)> on_report;
   std::function<Status(const Record&, Error)> on_reject;
   std::function<Status(const client::TopicPartition&, int64_t, std::string)> on_commit_note;
-  std::function<Result<bool>(const client::TopicPartition&, int64_t, std::optional<Fingerprint>)>
-      on_is_other_history;
+  std::function<Result<RecordMatch>(const client::TopicPartition&, int64_t, std::optional<Fingerprint>)>
+      on_match_record;
   std::function<Status()> on_await_dead_letters;
   std::function<void()> on_retry;  ///< may be empty
   bool commit_requested = false;

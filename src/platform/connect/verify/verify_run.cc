@@ -29,7 +29,7 @@ VerifyRun::VerifyRun(const WorkerParts& worker, const ConnectorConfig& config, b
   context_.on_commit_note = [](const client::TopicPartition&, int64_t, const std::string&) {
     return Status();
   };
-  context_.on_is_other_history = [](const auto&...) { return false; };
+  context_.on_match_record = [](const auto&...) { return RecordMatch::same; };
   context_.on_await_dead_letters = [] { return Status(); };
 }
 

@@ -28,8 +28,11 @@ Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
   if (span.end > origin.fetched->offset) {
     std::optional<connect::Fingerprint> last;
     if (const std::optional<int64_t> bits = entry_of(table_.metadata().checksums, span)) last = {*bits};
-    TRY_ASSIGN(const bool is_other, context_.is_other_history(where, span.end - 1, last));
-    if (is_other)
+    TRY_ASSIGN(const connect::RecordMatch match, context_.match_record(where, span.end - 1, last));
+    if (match == connect::RecordMatch::compacted)
+      return connect::unprovable_history(context_.connector(), table_.name(), where, span.end,
+                                         "create a connector with another name");
+    if (match == connect::RecordMatch::other)
       return Error(
           ErrorCode::offset_out_of_range,
           fmt::format(

@@ -113,8 +113,11 @@ Status OffsetTable::claim(const connect::Origin& origin) {
   } else {
     TRY_ASSIGN(claim, read_row(claim.id));
     if (claim.next > origin.fetched->offset) {
-      TRY_ASSIGN(const bool is_other, context_.is_other_history(where, claim.next - 1, claim.last));
-      if (is_other) return other_history(where, claim.next);
+      TRY_ASSIGN(const connect::RecordMatch match, context_.match_record(where, claim.next - 1, claim.last));
+      if (match == connect::RecordMatch::other) return other_history(where, claim.next);
+      if (match == connect::RecordMatch::compacted)
+        return connect::unprovable_history(context_.connector(), "the database", where, claim.next,
+                                           "confirm the present offset");
     }
     if (claim.next < *noted)
       return Error(ErrorCode::offset_out_of_range,

@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import time
 
 import pytest
 from confluent_kafka import TopicPartition
@@ -259,32 +258,33 @@ def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, fold
 @pytest.mark.databases
 @pytest.mark.settings("group.min.session.timeout.ms=1000", "log.cleaner.backoff.ms=100")
 @pytest.mark.parametrize("server", ["postgres"], indirect=True)
-def test_a_restore_is_noticed_after_compaction_has_removed_the_last_stored_offset(platform, db, folder):
-    def send(keys, minutes_ago):
-        at = int(1000 * (time.time() - 60 * minutes_ago))
-        produce(platform.bootstrap, "t", [{"key": str(n), "value": json.dumps({"n": n}), "timestamp": at} for n in keys])
+def test_a_sink_does_not_guess_after_compaction_has_removed_the_last_stored_offset(platform, db, folder):
+    def send(keys):
+        produce(platform.bootstrap, "t", [{"key": str(n), "value": json.dumps({"n": n})} for n in keys])
 
     def is_compacted():
-        send([0], 0)  # rolls the segment
+        send([0])  # rolls the segment
         return 6 not in [message.offset() for message in consume(platform.bootstrap, "t")]
 
     compacted = {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"}
     admin = AdminClient({"bootstrap.servers": platform.bootstrap})
     admin.create_topics([NewTopic("t", 1, config=compacted)])["t"].result(30)
     db.run("CREATE TABLE t (n int)")
-    send(range(2), 2)
+    send(range(2))
     platform.worker.create("out", jdbc_sink(db))
     platform.worker.await_committed("out", 2)
     platform.worker.set_state("out", "pause")
     back_up(platform, folder)
     platform.worker.set_state("out", "resume")
-    send(range(2, 7), 1)
+    send(range(2, 7))
     platform.worker.await_committed("out", 7)
     restore(platform, folder)
-    send([*range(100, 105), 104], 0)
+    send([*range(100, 105), 104])
     assert eventually(is_compacted, 30, 0.2)
     platform.worker.set_state("out", "resume")
-    fails_also_after_a_restart(platform, "out", "that the topic no longer has")
+    fails_also_after_a_restart(platform, "out", "cannot check whether the brokers were restored")
+    set_offset(platform, 2)
+    assert eventually(lambda: {*range(100, 105)} <= {*numbers_in(db)}, 30)
 
 
 @pytest.mark.databases
