@@ -110,7 +110,8 @@ Result<std::optional<Leaf>> find_leaf(std::span<const ThriftValue> schema, const
 }
 
 Value number_of(Physical physical, uint64_t bits) {
-  if (physical == Physical::float32) return Value::real(std::bit_cast<float>(static_cast<uint32_t>(bits)));
+  if (physical == Physical::float32)
+    return Value::real(static_cast<double>(std::bit_cast<float>(static_cast<uint32_t>(bits))));
   if (physical == Physical::float64) return Value::real(std::bit_cast<double>(bits));
   return Value::integer(physical == Physical::int32 ? static_cast<int32_t>(bits)
                                                     : static_cast<int64_t>(bits));
