@@ -60,6 +60,7 @@ void BrokerLink::negotiate(int16_t version) {
   wire::ApiVersionsRequest request;
   request.client_software_name = "millrace";
   request.client_software_version = options_.negotiation->software_version;
+  if (options_.login) request.forwarded_for = options_.login->config().forwarded_for;
   connection_->send(
       version, request, options_.negotiation->timeout_ms,
       [weak = weak_from_this(), version](Result<wire::ApiVersionsResponse> response) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "io/loop.h"
 #include "io/network.h"
@@ -23,6 +24,8 @@ struct ConnectionContext {
   std::string listener;  // the listener's name: replies advertise addresses of the same listener
   io::Endpoint peer;
   io::Endpoint local;
+  /// If the peer acts for a caller: the addresses that ACLs apply to (security/acls/forwarded_addresses.h).
+  std::vector<std::string> caller_addresses;
   /// Set by TLS or SASL before the service gets any request but ApiVersions. Its text never changes afterwards.
   security::Principal principal;
   std::shared_ptr<security::Authorizer> authorizer;  // null until ACLs are first checked for this connection

@@ -252,6 +252,12 @@ const OptionDef kBrokerOptions[] = {
             "these fetches.",
      .min = 0,
      .mode = OptionMode::cluster_wide},
+    {.name = "forwarded.address.secret",
+     .type = ConfigType::password,
+     .doc =
+         "With this secret a service proves the address of its caller, so that an ACL with a host applies to "
+         "that address alone. Without it, both the caller's and the service's address need the right.",
+     .sensitive = true},
     {.name = "group.consumer.assignment.interval.ms",
      .type = ConfigType::int32,
      .default_value = "1000",

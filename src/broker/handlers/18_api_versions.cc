@@ -13,6 +13,7 @@
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
 #include "control/features.h"
+#include "security/acls/forwarded_addresses.h"
 #include "wire/messages/api_versions.h"
 
 namespace millrace::broker {
@@ -75,6 +76,10 @@ void handle(Call call, wire::ApiVersionsRequest& request) {
     if (r.error_code != 0) return call.reply(r);
     call.connection().software_name = bounded_text(request.client_software_name);
     call.connection().software_version = bounded_text(request.client_software_version);
+    if (!request.forwarded_for.empty()) {
+      call.connection().caller_addresses = security::deciding_addresses(
+          request.forwarded_for, call.connection().peer.host, call.broker().config().forwarding_secret);
+    }
     add_features(*call.view().image, call.version(), r);
   }
   const bool internal = on_internal_listener(call.broker().config(), call.connection());

@@ -12,7 +12,7 @@ namespace {
 [[gnu::cold]] security::Authorizer* make_authorizer(const LoopState& state, link::ConnectionContext& client) {
   if (client.listener == kOwnListener) return nullptr;
   client.authorizer = std::make_shared<security::Authorizer>(state.broker.config().authorizer,
-                                                             client.principal.text, client.peer.host);
+                                                             client.principal.text, acl_hosts(client));
   return client.authorizer.get();
 }
 
@@ -72,8 +72,16 @@ std::string budget_user(const Call& call) {
                                                            : bounded_text(call.principal().text);
 }
 
+std::vector<std::string> acl_hosts(const link::ConnectionContext& connection) {
+  return connection.caller_addresses.empty() ? std::vector{connection.peer.host}
+                                             : connection.caller_addresses;
+}
+
 security::AuditLog::Actor actor_of(const link::ConnectionContext& connection) {
-  return {connection.principal.text, connection.peer.host, connection.listener};
+  // A list of one address is the peer, or is proved by a signature.
+  const std::vector<std::string>& forwarded = connection.caller_addresses;
+  return {connection.principal.text, forwarded.size() == 1 ? forwarded[0] : connection.peer.host,
+          connection.listener};
 }
 
 void record_denial(LoopState& state, const link::ConnectionContext& client, std::string_view api,
@@ -88,6 +96,7 @@ std::shared_ptr<link::ConnectionContext> copy_identity(const Call& call) {
   auto copy = std::make_shared<link::ConnectionContext>();
   copy->principal = call.principal();
   copy->peer = call.connection().peer;
+  copy->caller_addresses = call.connection().caller_addresses;
   copy->listener = call.connection().listener;
   return copy;
 }

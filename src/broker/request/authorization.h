@@ -30,6 +30,8 @@ bool from_broker(const Call& call);
 /// brokers.
 std::string budget_user(const Call& call);
 
+/// The addresses to which ACLs with a host apply.
+std::vector<std::string> acl_hosts(const link::ConnectionContext& connection);
 security::AuditLog::Actor actor_of(const link::ConnectionContext& connection);
 /// Counts a denial and writes it to the audit log.
 [[gnu::cold]] void record_denial(LoopState& state, const link::ConnectionContext& client,

@@ -86,8 +86,9 @@ struct BrokerConfig {
   std::shared_ptr<const meta::ConfigValues>
       settings;  // from the properties file, for DescribeConfigs and defaults
   std::vector<meta::ScramCredentialRecord>
-      first_users;           // bootstrap.users.file; see broker/cluster/credentials.h
-  std::string token_secret;  // delegation.token.secret.key; empty: no delegation tokens
+      first_users;                // bootstrap.users.file; see broker/cluster/credentials.h
+  std::string forwarding_secret;  // forwarded.address.secret
+  std::string token_secret;       // delegation.token.secret.key; empty: no delegation tokens
   size_t fetch_bytes_max = 55 * 1024 * 1024;
   MetadataLogSizes metadata_log;
   /// Segment size of every partition. May be below the configurable minimum: simulations use small segments.

@@ -31,9 +31,9 @@ Result<AuthorizerConfig> parse_authorizer_config(std::string_view class_name, st
   return config;
 }
 
-Authorizer::Authorizer(const AuthorizerConfig& config, std::string principal, std::string host)
+Authorizer::Authorizer(const AuthorizerConfig& config, std::string principal, std::vector<std::string> hosts)
     : principal_(std::move(principal)),
-      host_(std::move(host)),
+      hosts_(std::move(hosts)),
       super_user_(config.is_super_user(principal_)),
       allow_if_no_acl_(config.allow_if_no_acl) {}
 
@@ -59,12 +59,15 @@ Operations Authorizer::permitted(const AclSet& acls, const Resource& resource) {
 }
 
 Operations Authorizer::decide(const AclSet& acls, const Resource& resource, size_t position) {
-  const Grants grants = acls.grants(principal_, host_, resource);
   // Whoever may create or describe a user's tokens can log in as that user, so this always needs an ACL.
   const bool gives_login =
       resource.type == ResourceType::user || resource.type == ResourceType::delegation_token;
-  const bool open = allow_if_no_acl_ && !grants.has_acls && !gives_login;
-  const Operations result = open ? ~Operations{0} : grants.allowed & ~grants.denied;
+  Operations result = ~Operations{0};
+  for (const std::string& host : hosts_) {
+    const Grants grants = acls.grants(principal_, host, resource);
+    const bool open = allow_if_no_acl_ && !grants.has_acls && !gives_login;
+    if (!open) result &= grants.allowed & ~grants.denied;
+  }
   const size_t bytes = sizeof(Decision) + resource.name.size();
   if (remembered_bytes_ + bytes > kRememberedBytesMax) {
     forget();
@@ -79,8 +82,11 @@ Operations Authorizer::decide(const AclSet& acls, const Resource& resource, size
 bool Authorizer::may_write_some_topic(const AclSet& acls) {
   // Only wildcard ACLs apply to the empty name, so it stands for the topics without ACLs of their own.
   if ((permitted(acls, Resource::topic("")) & bit_of(Operation::write)) != 0) return true;
-  if (!writes_some_topic_)
-    writes_some_topic_ = acls.allows_some(principal_, host_, Operation::write, ResourceType::topic);
+  if (!writes_some_topic_) {
+    writes_some_topic_ = std::ranges::all_of(hosts_, [&](const std::string& host) {
+      return acls.allows_some(principal_, host, Operation::write, ResourceType::topic);
+    });
+  }
   return *writes_some_topic_;
 }
 

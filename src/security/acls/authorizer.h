@@ -23,13 +23,14 @@ struct AuthorizerConfig {
 Result<AuthorizerConfig> parse_authorizer_config(std::string_view class_name, std::string_view super_users,
                                                  bool allow_if_no_acl);
 
-/// The decisions for one principal at one address. They are remembered until the ACLs change.
+/// The decisions for one principal. They are remembered until the ACLs change.
 class Authorizer {
  public:
   /// Limits the memory for remembered decisions. All are forgotten when it is reached.
   static constexpr size_t kRememberedBytesMax = 16 * 1024;
 
-  Authorizer(const AuthorizerConfig& config, std::string principal, std::string host);
+  /// An operation must be allowed at each of the `hosts` (forwarded_addresses.h), of which there is at least one.
+  Authorizer(const AuthorizerConfig& config, std::string principal, std::vector<std::string> hosts);
 
   /// The operations that the principal may perform on `resource`.
   Operations permitted(const AclSet& acls, const Resource& resource);
@@ -48,7 +49,7 @@ class Authorizer {
   [[gnu::noinline]] Operations decide(const AclSet& acls, const Resource& resource, size_t position);
 
   const std::string principal_;
-  const std::string host_;
+  const std::vector<std::string> hosts_;
   const bool super_user_;
   const bool allow_if_no_acl_;
   std::weak_ptr<const AclSet::Index> version_;  // weak: an idle connection keeps no old ACLs in memory

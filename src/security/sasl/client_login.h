@@ -20,6 +20,8 @@ struct LoginConfig {
   bool delegation_token = false;
   /// OAUTHBEARER: returns the current token. Called on the connection's loop for each login.
   std::function<Result<std::string>()> bearer_token{};
+  /// For a service that logs in as its caller: the caller's addresses (security/acls/forwarded_addresses.h).
+  std::string forwarded_for{};
 };
 
 /// Reads a client's properties; `property` returns an empty string for a key that is not set. Keys:

@@ -65,7 +65,7 @@ TEST_CASE("1,000,000 decisions equal those of a naive model while ACLs come and 
   while (decisions < 1'000'000) {
     const Acl client = random_acl(dice);
     const AuthorizerConfig config{true, dice() % 2 == 0};
-    Authorizer authorizer(config, client.principal, client.host);
+    Authorizer authorizer(config, client.principal, {client.host});
     AclSet acls;
     std::vector<Acl> model;
     for (int step = 0; step < 80; ++step) {
@@ -100,7 +100,7 @@ TEST_CASE("1,000,000 decisions equal those of a naive model while ACLs come and 
 TEST_CASE("decisions stay right when there are too many to remember") {
   AclSet acls;
   acls.insert(topic_acl("1", PatternType::prefixed));
-  Authorizer ann({}, "User:ann", "::1");
+  Authorizer ann({}, "User:ann", {"::1"});
   for (int i = 0; i < 3'000; ++i) {
     const std::string name = std::to_string(i * 7 % 1'000);
     REQUIRE(permits(ann, acls, Operation::write, Resource::topic(name)) == (name[0] == '1'));
@@ -119,8 +119,8 @@ TEST_CASE("an ACL may spell an address as Java does") {
 
 TEST_CASE("writing to some topic needs an allowed pattern that no denial covers") {
   AclSet acls;
-  Authorizer ann({}, "User:ann", "::1");
-  Authorizer lenient({true, true}, "User:ann", "::1");
+  Authorizer ann({}, "User:ann", {"::1"});
+  Authorizer lenient({true, true}, "User:ann", {"::1"});
   const auto after = [&](const Acl& acl) { return acls.insert(acl) && ann.may_write_some_topic(acls); };
   CHECK(lenient.may_write_some_topic(acls));
   CHECK_FALSE(ann.may_write_some_topic(acls));
@@ -174,7 +174,7 @@ TEST_CASE("time of a decision with 10,000 ACLs", "[.]") {
     while (micros.size() < 100'000) {
       const size_t i = dice() % 10'000;
       const std::string topic = name(i);
-      Authorizer fresh({}, "User:service-" + std::to_string(i), "10.0.0.1");
+      Authorizer fresh({}, "User:service-" + std::to_string(i), {"10.0.0.1"});
       const auto start = std::chrono::steady_clock::now();
       const bool result = permits(fresh, acls, Operation::write, Resource::topic(topic));
       micros.push_back(
