@@ -108,20 +108,48 @@ Result<std::set<std::string>> listed_topics(const Json& patterns, const Catalog&
   return topics;
 }
 
+/// How much of one of the server's limits the persistent queries use.
+struct Usage {
+  int64_t all = 0;
+  int64_t own = 0;
+
+  /// One user can have half, and the last quarter is reserved for administrators.
+  bool is_within_share(int64_t limit) const { return own <= limit - limit / 2 && all <= limit - limit / 4; }
+};
+
 /// Also checks the properties of `added` together; so far each was checked alone.
-Status check_caches(const ClientCall& call, const Catalog& catalog, const PersistentQuery& added) {
+Status check_limits(const ClientCall& call, const ServiceState& base, const Catalog& catalog,
+                    const PersistentQuery& added) {
   const ServiceConfig& config = call.engine.config;
-  int64_t sum = 0;
+  Usage queries, cache_bytes;
   for (const auto& [id, query] : catalog.queries) {
     const auto options = runtime_options(config.with(id == added.id ? call.overrides : query->overrides), {});
     if (id == added.id) TRY(options);
-    if (options.ok()) sum += options->state_cache_bytes();
+    const int64_t bytes = options.ok() ? options->state_cache_bytes() : 0;
+    const bool is_own = id == added.id || base.query_owners.at(id) == call.user();
+    queries = {queries.all + 1, queries.own + (is_own ? 1 : 0)};
+    cache_bytes = {cache_bytes.all + bytes, cache_bytes.own + (is_own ? bytes : 0)};
   }
-  if (sum <= config.persistent_cache_bytes_max) return {};
+  const bool is_further = catalog.queries.size() > base.catalog.queries.size();
+  if (cache_bytes.all > config.persistent_cache_bytes_max)
+    return bad_statement(
+        "The caches of the persistent queries would be too large "
+        "(ksql.query.persistent.max.bytes.buffering.total). "
+        "Terminate one, or set a smaller cache.max.bytes.buffering.");
+  if (is_further && queries.all > config.persistent_queries_max)
+    return bad_statement(
+        "There are too many persistent queries (ksql.query.persistent.active.limit). Terminate one first.");
+  if (cache_bytes.is_within_share(config.persistent_cache_bytes_max) &&
+      (!is_further || queries.is_within_share(config.persistent_queries_max)))
+    return {};
+  const Status is_administrator = call.check_administrator();
+  if (is_administrator.code() != ErrorCode::topic_authorization_failed) return is_administrator;
   return bad_statement(
-      "The caches of the persistent queries would be too large "
-      "(ksql.query.persistent.max.bytes.buffering.total). "
-      "Terminate one, or set a smaller cache.max.bytes.buffering.");
+      "This query would exceed your share of the persistent queries or of their caches. One user can have "
+      "half "
+      "of ksql.query.persistent.active.limit and of ksql.query.persistent.max.bytes.buffering.total, and the "
+      "last quarter is reserved for administrators. Terminate a query, or set a smaller "
+      "cache.max.bytes.buffering.");
 }
 
 }  // namespace
@@ -158,12 +186,7 @@ Status check_command(const ClientCall& call, const ServiceState& base, const Pre
       after.sources.size() < before.sources.size();  // its topic may have been the user's last one
   if (prepared.topics_read.empty() && prepared.topics_written.empty() && !prepared.create_topic && !drops)
     TRY(call.caller->check_any());
-  if (prepared.change.query) TRY(check_caches(call, after, *prepared.change.query));
-  if (after.queries.size() > before.queries.size() &&
-      std::ssize(after.queries) > call.engine.config.persistent_queries_max)
-    return bad_statement(
-        "There are too many persistent queries (ksql.query.persistent.active.limit). Terminate one first.");
-  return {};
+  return prepared.change.query ? check_limits(call, base, after, *prepared.change.query) : Status();
 }
 
 Result<Json> run_command(ClientCall& call, const ast::Statement& statement) {

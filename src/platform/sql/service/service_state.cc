@@ -124,6 +124,7 @@ void ServiceState::set_catalog(Catalog next, const std::string& user) {
   catalog = std::move(next);
   update_owners(source_owners, catalog.sources, user);
   update_owners(type_owners, catalog.types, user);
+  update_owners(query_owners, catalog.queries, user);
 }
 
 bool ServiceState::fold(std::string_view record, const FunctionRegistry& functions) {

@@ -54,13 +54,14 @@ struct ServiceState {
   // The users who created them, by name.
   std::map<std::string, std::string> source_owners{};
   std::map<std::string, std::string> type_owners{};
+  std::map<std::string, std::string> query_owners{};              ///< by id
   std::vector<std::shared_ptr<const CommandOutcome>> outcomes{};  ///< of the latest commands
   std::vector<PersistentQueryPtr> ended{};  ///< the latest terminated queries, whose topics may still exist
   std::vector<Uuid> deleted_topics{};       ///< the latest of StoredCommand::deletes
   /// If set, a record could not be applied, and no later one is. Says what to do.
   std::string damage{};
 
-  /// `user` becomes the owner of the new sources and types.
+  /// `user` becomes the owner of the new sources, types and queries.
   void set_catalog(Catalog next, const std::string& user);
   /// False if the record is not a command and was skipped.
   bool fold(std::string_view record, const FunctionRegistry& functions);
