@@ -80,6 +80,12 @@ inline constexpr service::Option kOptions[] = {
     {.name = "schema.registry.url",
      .url_of = "registry",
      .doc = "For converters that need a registry and name none."},
+    {.name = "schema.registry.ssl.*", .secret = true, .doc = "TLS towards that registry."},
+    {.name = "schema.registry.basic.auth.user.info",
+     .secret = true,
+     .doc =
+         "`USER:PASSWORD` at that registry. A converter gets this login and the TLS settings only for that "
+         "address, and only if it has no login, TLS settings or proxy of its own."},
     {.name = "allowed.paths",
      .data_folder = "connect-files",
      .doc = "The folders, separated by commas, in which connectors may read and write files. A relative path "

@@ -91,9 +91,9 @@ class ConnectService final : public service::Service {
     metrics_.gauge(
         "millrace_connect_task_failed", "1 if the task has failed and needs a restart.",
         of_tasks([](const TaskStatus& s, const TaskSignals&) -> Sample { return s.state == State::failed; }));
-    metrics_.gauge(
-        "millrace_connect_task_waiting", "1 while the task waits for a system that is unreachable.",
-        of_tasks([](const TaskStatus&, const TaskSignals& s) -> Sample { return s.waiting || s.retrying; }));
+    metrics_.gauge("millrace_connect_task_waiting",
+                   "1 while the task waits for a system that is unreachable.",
+                   of_tasks([](const TaskStatus& s, const TaskSignals&) -> Sample { return s.waiting; }));
     metrics_.gauge("millrace_connect_task_lag_records",
                    "Records that the task has not moved yet, if it knows.",
                    of_tasks([](const TaskStatus& s, const TaskSignals&) -> Sample { return s.lag; }));

@@ -9,6 +9,10 @@
 #include "platform/connect/api/schemas.h"
 #include "platform/service/budget.h"
 
+namespace millrace::http {
+struct ClientConfig;
+}
+
 namespace millrace::connect {
 
 /// For a failure that may pass, such as a lost connection, a deadlock or HTTP 429. A plug-in need not retry or
@@ -50,6 +54,8 @@ class Context {
   /// The path to open for a path in the settings. Errors: permission_denied (the worker's `allowed.paths` do not
   /// contain it; the message says what to do).
   virtual Result<std::string> allowed_path(std::string_view path) const = 0;
+  /// The worker's own login and TLS settings if `urls` is the address of its schema registry; otherwise null.
+  virtual const http::ClientConfig* registry_login(std::string_view /*urls*/) const { return nullptr; }
   /// For what sinks keep between calls, shared by all tasks of the worker. A task that finds it exhausted must
   /// write out what it holds.
   virtual service::Budget& memory() = 0;

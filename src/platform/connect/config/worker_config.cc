@@ -90,6 +90,7 @@ Result<WorkerConfig> read_worker_config(const service::Settings& settings,
       out.converters[key + "." + name] = value;
   }
   out.registry_url = options.text("schema.registry.url");
+  TRY_ASSIGN(out.registry_login, settings.http_client("schema.registry."));
   TRY_ASSIGN(out.producer, task_client(settings, "producer."));
   TRY_ASSIGN(out.consumer, task_client(settings, "consumer."));
   out.override_policy = options.text("connector.client.config.override.policy");

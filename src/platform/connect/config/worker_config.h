@@ -34,6 +34,7 @@ struct WorkerConfig {
 
   Properties converters;  ///< key.converter, key.converter.* and so on, with their whole names
   std::string registry_url;
+  http::ClientConfig registry_login;
   Properties producer;  ///< the keys of the tasks' clients, without a prefix
   Properties consumer;
   std::string override_policy;

@@ -278,6 +278,12 @@ Result<registry::ClientConfig> registry_client_config(const service::Options& op
     if (key.starts_with("ssl.")) return wrong_setting("schema.registry." + key, "there is no such key");
   }
   TRY_ASSIGN(config.http.proxy, proxy_of(options, {"proxy.host", "proxy.port"}));
+  // With settings of its own, a connector could make the worker's password go elsewhere.
+  const bool has_own =
+      config.http.credentials.has_secret() || !config.http.proxy.url.empty() ||
+      std::ranges::any_of(settings.values(), [](const auto& s) { return s.first.starts_with("ssl."); });
+  if (const http::ClientConfig* shared = context.registry_login(config.urls); shared != nullptr && !has_own)
+    config.http = *shared;
   config.http.connect_timeout_ms = 3'000;
   config.http.timeout_ms = 10'000;
   return config;

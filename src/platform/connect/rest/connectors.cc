@@ -30,10 +30,10 @@ serde::Json shown_settings(Worker& worker, const std::string& name, const Stored
   return shown;
 }
 
-/// Refuses settings that were read from a response and are sent back: they would replace the real secrets.
-Status check_nothing_hidden(const Call& call, const Properties& properties) {
+/// Refuses settings that were copied from a response or from the console: they would replace the real secrets.
+Status check_nothing_hidden(const Properties& properties) {
   for (const auto& [key, value] : properties) {
-    if (call.config().hides_secrets && value.find(kHidden) != std::string::npos)
+    if (value.find(kHidden) != std::string::npos)
       return Error(
           ErrorCode::invalid_argument,
           fmt::format(
@@ -61,6 +61,7 @@ serde::Json json_of_status(const TaskId& id, const TaskStatus& status) {
   if (!status.trace.empty()) out["trace"] = status.trace;
   out["version"] = kVersion;
   if (!status.activity.empty()) out["activity"] = status.activity;
+  if (status.waiting) out["waiting"] = true;
   if (status.lag) out["lag"] = *status.lag;
   return out;
 }
@@ -103,7 +104,7 @@ Status check_task_limit(const Call& call, const Connectors& connectors, const Co
 
 /// `base` is the version that the settings replace: -1 for none, or nothing for any.
 Answer store_connector(const Call& call, const ConnectorDefinition& definition, std::optional<int64_t> base) {
-  TRY(check_nothing_hidden(call, definition.properties));
+  TRY(check_nothing_hidden(definition.properties));
   ConnectorConfig config = ConnectorConfig::read(call.config(), definition.properties, false);
   (void)try_plugins(call.worker.parts(), config, true);  // a system that is unreachable is waited for
   check_beside_others(call, config);
@@ -171,6 +172,10 @@ Answer list_connectors(const Call& call) {
       if (!out.contains(name)) out[name] = serde::Json::object();
       if (part == "info") out[name][part] = connector_info(call.worker, name, connector);
       if (part == "status") out[name][part] = status_document(call.worker, name, connector);
+      if (part == "verification") {
+        out[name][part] = call.worker.verifications().report(name);
+        if (out[name][part].is_object()) out[name][part].erase("differences");
+      }
     }
   }
   return json_response(out);

@@ -13,6 +13,13 @@ Answer describe_worker(const Call& call) {
       {{"version", kVersion}, {"commit", "millrace"}, {"kafka_cluster_id", view.cluster_id()}});
 }
 
+Answer list_own_topics(const Call& call) {
+  const WorkerConfig& config = call.config();
+  return json_response({{"configs", config.config_topic.name},
+                        {"offsets", config.offset_topic.name},
+                        {"statuses", config.status_topic.name}});
+}
+
 serde::Json json_of_level(const LogLevels::Level& level) {
   return {{"level", level.name},
           {"last_modified", level.modified_ms ? serde::Json(*level.modified_ms) : serde::Json()}};
@@ -85,6 +92,7 @@ constexpr Endpoint kEndpoints[] = {
     {"GET", "/connector-plugins", "List the plug-ins", list_plugins, "connectorsOnly"},
     {"GET", "/connector-plugins/{plugin}/config", "The keys of a plug-in", get_plugin_options},
     {"PUT", "/connector-plugins/{plugin}/config/validate", "Check settings and test the connection", validate_config},
+    {"GET", "/admin/topics", "The topics in which the workers keep their own state", list_own_topics},
     {"GET", "/admin/loggers", "List the log levels of tasks", list_loggers},
     {"GET", "/admin/loggers/{logger}", "One log level", get_logger},
     {"PUT", "/admin/loggers/{logger}", "Set a log level", set_logger, "scope"},

@@ -58,8 +58,12 @@ bool StatusStore::apply(std::string_view key, std::optional<std::string_view> va
   const auto* state = std::ranges::find(kStateNames, text("state"));
   statuses_.erase(*id);
   if (state != std::end(kStateNames)) {
-    statuses_[*id] = {static_cast<State>(state - kStateNames), text("worker_id"), text("trace"),
-                      text("activity"), serde::integer_member(*json, "lag")};
+    statuses_[*id] = {static_cast<State>(state - kStateNames),
+                      text("worker_id"),
+                      text("trace"),
+                      text("activity"),
+                      serde::integer_member(*json, "lag"),
+                      serde::boolean_member(*json, "waiting") == true};
   }
   return true;
 }
@@ -91,6 +95,7 @@ Journal::Entry StatusStore::entry(const TaskId& id, const std::optional<TaskStat
                     {"generation", generation},
                     {"version", kVersion}};
   if (!status->activity.empty()) value["activity"] = status->activity;
+  if (status->waiting) value["waiting"] = true;
   if (status->lag) value["lag"] = *status->lag;
   return {std::move(key), serde::dump_json(value)};
 }

@@ -1,7 +1,7 @@
 // What the workers report about their tasks, as Kafka's workers keep it in their topic for statuses:
 //
 //   status-connector-NAME               {"state", "trace", "worker_id", "generation", "version"}
-//   status-task-NAME-N                  the same; we add "activity" and "lag"
+//   status-task-NAME-N                  the same; we add "activity", "lag" and "waiting"
 //   status-topic-TOPIC:connector-NAME   {"topic": {"name", "connector", "task", "discoverTimestamp"}} (KIP-558)
 #pragma once
 
@@ -29,6 +29,7 @@ struct TaskStatus {
   std::string trace{};  ///< why it has failed
   std::string activity{};
   std::optional<int64_t> lag{};  ///< records
+  bool waiting = false;          ///< for a system that is unreachable; `activity` says which
   bool operator==(const TaskStatus&) const = default;
 };
 

@@ -74,6 +74,7 @@ class SinkRun final : public Run {
       show_backlog();
       return handled;
     }
+    context_.signals().lacks_brokers = !trouble_.empty();
     if (!trouble_.empty()) {
       context_.describe("waiting for the brokers: " + trouble_, true);
     } else if (partitions_.empty() && consumer_->identity().generation < 0) {

@@ -45,7 +45,9 @@ void TaskSignals::sleep(int64_t ms) {
 
 TaskStatus TaskSignals::status() const {
   const std::lock_guard lock(mutex_);
-  return status_;
+  TaskStatus out = status_;
+  out.waiting = out.state == State::running && (waiting || retrying || lacks_brokers);
+  return out;
 }
 
 void TaskSignals::set_state(State state, std::string activity, std::string trace) {

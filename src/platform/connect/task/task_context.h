@@ -51,7 +51,8 @@ class TaskSignals {
   std::atomic<uint64_t> skipped{0};  ///< by errors.tolerance
   std::atomic<uint64_t> missed{0};   ///< offsets that were deleted from a topic before the sink had read them
   std::atomic<bool> waiting{false};  ///< for a system that is unreachable
-  std::atomic<bool> retrying{false};  ///< the same within one step; see Context::wait_to_retry()
+  std::atomic<bool> retrying{false};       ///< the same within one step; see Context::wait_to_retry()
+  std::atomic<bool> lacks_brokers{false};  ///< a sink cannot reach the leader of one of its partitions
   /// Those of SourceBatch; -1 if the task has none.
   std::atomic<int64_t> delay_ms{-1}, unread_bytes{-1}, retained_bytes{-1};
 
@@ -85,6 +86,9 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   void sleep(int64_t ms) override { signals_.sleep(ms); }
   void wait_to_retry(std::string_view words, int64_t ms) override;
   Result<std::string> allowed_path(std::string_view path) const override;
+  const http::ClientConfig* registry_login(std::string_view urls) const override {
+    return urls == worker_.config.registry_url ? &worker_.config.registry_login : nullptr;
+  }
   service::Budget& memory() override { return worker_.memory; }
   std::optional<std::string> offset(std::string_view partition) const override;
   std::vector<SourceOffset> stored_offsets() const override;
