@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "cli/units.h"
+#include "io/local_file.h"
 #include "platform/serde/iso_time.h"
 
 namespace millrace::cli {
@@ -112,6 +113,16 @@ Result<ReassignmentSpec> parse_reassignment(std::string_view text) {
     }
   }
   return ReassignmentSpec{std::move(where.first), std::move(where.second), std::move(replicas)};
+}
+
+Result<std::string> read_file_argument(const std::string& path) {
+  constexpr size_t kInputBytesMax = 1 << 20;
+  if (path != "-") return io::read_local_file(path);
+  std::string text(kInputBytesMax + 1, '\0');
+  text.resize(std::fread(text.data(), 1, text.size(), stdin));
+  if (std::ferror(stdin) != 0) return Error(ErrorCode::io_error, "cannot read standard input");
+  if (text.size() > kInputBytesMax) return Error(ErrorCode::limit_exceeded, "the input is larger than 1 MiB");
+  return text;
 }
 
 }  // namespace millrace::cli

@@ -192,6 +192,14 @@ inline void add_at_once(CLI::App* c, int32_t& at_once) {
       ->capture_default_str();
 }
 
+inline void add_throttle(CLI::App* c, int64_t& bytes_per_second) {
+  c->add_option("--throttle", bytes_per_second,
+                "Limit the rate at which each broker sends and fetches data for the moves, such as 50MB")
+      ->type_name("BYTES/S")
+      ->transform(size_in_bytes())
+      ->check(CLI::Range(int64_t{1}, int64_t{1} << 50));
+}
+
 inline void add_pause(CLI::App* c, const std::string& name, double& seconds, const std::string& what) {
   c->add_option(name, seconds, what)
       ->type_name("SECONDS")
@@ -228,6 +236,7 @@ void add_config(CommandTable& table);
 void add_partition(CommandTable& table);
 void add_produce(CommandTable& table);  // records/
 void add_consume(CommandTable& table);
+void add_replay(CommandTable& table);
 void add_schema(CommandTable& table);
 void add_group(CommandTable& table);  // groups/
 void add_transaction(CommandTable& table);

@@ -111,7 +111,7 @@ ExitCode cordon(Work& work, int32_t node) {
 }
 
 /// Cordons `node`, and moves replicas until it has none.
-Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
+Drained empty_broker(Work& work, int32_t node, int32_t at_once, int64_t throttle = 0) {
   if (const ExitCode cordoned = cordon(work, node); cordoned != ExitCode::ok) return {cordoned};
   Drained out;
   while (true) {
@@ -133,8 +133,8 @@ Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
           plan->push_back({partition.topic, partition.partition, move.replicas, move.target()});
       }
     }
-    const auto report =
-        carry_out_with_progress(work.session, *plan, {static_cast<size_t>(at_once), work.deadline_ms});
+    const auto report = carry_out_with_progress(work.session, *plan,
+                                                {static_cast<size_t>(at_once), work.deadline_ms, throttle});
     if (!report.ok()) {
       out.code = stopped_by(report.error());
       return out;
@@ -191,7 +191,7 @@ ExitCode run(const ClusterDrain& options, const CommandContext& context) {
     const auto plan = plan_drain(layout, options.node);
     return plan.ok() ? show_plan(context, *plan, layout) : fail(plan.error());
   }
-  const Drained drained = empty_broker(work, options.node, options.at_once);
+  const Drained drained = empty_broker(work, options.node, options.at_once, options.throttle);
   if (drained.code != ExitCode::ok) return drained.code;
   progress("");
   Json json = Json::object();
@@ -317,8 +317,8 @@ ExitCode run(const ClusterRebalance& options, const CommandContext& context) {
     if (!planned) all.push_back({partition.topic, partition.partition, move.replicas, move.target()});
   }
   if (!all.empty()) {
-    const auto report =
-        carry_out_with_progress(work.session, all, {static_cast<size_t>(options.at_once), work.deadline_ms});
+    const auto report = carry_out_with_progress(
+        work.session, all, {static_cast<size_t>(options.at_once), work.deadline_ms, options.throttle});
     if (!report.ok()) return stopped_by(report.error());
     if (!report->whole()) return complain_about(*report, context.wait_ms);
   }

@@ -11,6 +11,7 @@ namespace millrace::cli {
 struct ClusterDrain {
   int32_t node = -1;
   bool dry_run = false;
+  int64_t throttle = 0;  // bytes per second; 0: none
   int32_t at_once = client::kMovesAtOnce;
 };
 struct ClusterUndrain {
@@ -23,6 +24,7 @@ struct ClusterDecommission {
 };
 struct ClusterRebalance {
   bool dry_run = false;
+  int64_t throttle = 0;  // bytes per second; 0: none
   int32_t at_once = client::kMovesAtOnce;
 };
 struct ClusterReplace {

@@ -35,6 +35,7 @@ void add_cluster(CommandTable& table) {
                                         "Move all replicas away from a broker, and give it no new ones", o);
     add_node(c, o.node);
     c->add_flag("--dry-run", o.dry_run, "Only show what would be moved");
+    add_throttle(c, o.throttle);
     add_at_once(c, o.at_once);
   }
   auto& undrain = table.make_options<ClusterUndrain>();
@@ -53,6 +54,7 @@ void add_cluster(CommandTable& table) {
     CLI::App* c = table.waiting_command(
         *cluster, "rebalance", "Spread replicas and preferred leaders evenly, moving as few as needed", o);
     c->add_flag("--dry-run", o.dry_run, "Only show the plan");
+    add_throttle(c, o.throttle);
     add_at_once(c, o.at_once);
   }
   auto& cluster_features = table.make_options<ClusterFeatures>();

@@ -5,10 +5,10 @@
 #include <thread>
 
 #include "base/text.h"
+#include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
 #include "cli/records/registry_access.h"
-#include "io/local_file.h"
 #include "platform/connect/config/connector_file.h"
 
 namespace millrace::cli {
@@ -31,6 +31,10 @@ Cell number_cell(const Json& object, std::string_view key) {
 
 bool has_failed(const Json& part) {
   return connect_text(part, "state") == "FAILED";
+}
+
+bool is_waiting(const Json& task) {
+  return serde::boolean_member(task, "waiting") == true;
 }
 
 /// Messages of a worker have several lines.
@@ -94,6 +98,8 @@ class ConnectTool {
         return status();
       case Verb::create:
         return create();
+      case Verb::alter:
+        return alter();
       case Verb::validate:
         return validate();
       case Verb::restart:
@@ -153,8 +159,9 @@ class ConnectTool {
     return print(output_ == Output::json ? render_json(answer) : text);
   }
 
-  Status change(const char* method, const std::string& rest, std::string_view verb) const {
-    TRY(ask(method, path_of(command_.name) + rest));
+  Status change(const char* method, const std::string& rest, std::string_view verb,
+                std::string body = "") const {
+    TRY(ask(method, path_of(command_.name) + rest, std::move(body)));
     return show({{"name", command_.name}, {"result", verb}},
                 fmt::format("{} connector {}\n", verb, printable(command_.name)));
   }
@@ -180,8 +187,9 @@ class ConnectTool {
       const std::string name =
           connect_text(connect_member(connect_member(entry.value(), "info"), "config"), "connector.class");
       table.add({entry.key(), connect_text(status, "type"), name.substr(name.rfind('.') + 1),
-                 std::any_of(tasks.begin(), tasks.end(), has_failed)
-                     ? "FAILED"
+                 std::any_of(tasks.begin(), tasks.end(), has_failed) ? "FAILED"
+                 : std::any_of(tasks.begin(), tasks.end(), is_waiting)
+                     ? "WAITING"
                      : connect_text(connect_member(status, "connector"), "state"),
                  running, std::ssize(tasks), lag ? Cell(*lag) : Cell()});
     }
@@ -249,6 +257,21 @@ class ConnectTool {
     return show({{"name", name}, {"result", verb}}, fmt::format("{} connector {}\n", verb, printable(name)));
   }
 
+  /// By PATCH (KIP-477), so the secrets that are not named never pass through here.
+  Status alter() const {
+    Json changes = Json::object();
+    for (std::string_view value : command_.settings) {
+      if (value.find('=') == std::string_view::npos)
+        return Error(ErrorCode::invalid_argument, "--set takes KEY=VALUE");
+      const std::string key(take_until(value, '='));
+      changes[key] = value;
+    }
+    for (const std::string& key : command_.unset) changes[key] = nullptr;
+    if (changes.empty())
+      return Error(ErrorCode::invalid_argument, "specify what to change: --set key=value or --unset key");
+    return change("PATCH", "/config", "changed", serde::dump_json(changes));
+  }
+
   Status validate() const {
     TRY_ASSIGN(const connect::ConnectorDefinition given, definition());
     TRY_ASSIGN(const Json answer,
@@ -279,7 +302,7 @@ class ConnectTool {
       TRY(confirm(command_.yes, "delete the offsets of connector " + command_.name));
       TRY(ask("DELETE", path));
     } else if (!command_.file.empty()) {
-      TRY_ASSIGN(std::string body, io::read_local_file(command_.file));
+      TRY_ASSIGN(std::string body, read_file_argument(command_.file));
       TRY(ask("PATCH", path, std::move(body)));
     }
     TRY_ASSIGN(const Json answer, ask("GET", path));

@@ -12,6 +12,7 @@ struct ConnectCommand {
     list,
     status,
     create,
+    alter,
     validate,
     restart,
     pause,
@@ -27,6 +28,7 @@ struct ConnectCommand {
   std::string name{};  ///< of the connector or the plug-in
   std::string file{};
   std::vector<std::string> settings{};  ///< KEY=VALUE
+  std::vector<std::string> unset{};
   std::string type{};
   int32_t task = -1;
   bool replace = false;

@@ -44,6 +44,10 @@ void add_connect(CommandTable& table) {
                "Show what each task does and how far behind it is; fails if one has failed");
   with_settings(command(Verb::create, "create", "Create a connector"))
       ->add_flag("--replace", o.replace, "If it exists, replace its settings");
+  CLI::App* alter =
+      of_connector(Verb::alter, "alter", "Change some settings of a connector, and keep the others");
+  add_repeated(alter, "--set", o.settings, "Set a key")->type_name("KEY=VALUE");
+  add_repeated(alter, "--unset", o.unset, "Remove a key")->type_name("KEY");
   with_settings(
       command(Verb::validate, "validate", "Check settings and test their connection; create nothing"));
   CLI::App* restart = of_connector(Verb::restart, "restart", "Restart a connector and its tasks");
@@ -57,7 +61,7 @@ void add_connect(CommandTable& table) {
   add_yes(of_connector(Verb::remove, "delete", "Delete a connector; its offsets stay"), o.yes);
   CLI::App* offsets =
       of_connector(Verb::offsets, "offsets", "Show the offsets of a connector, or change them");
-  offsets->add_option("--alter", o.file, "Store the offsets in this file, which is like the output of --json")
+  offsets->add_option("--alter", o.file, "Store the offsets in this file, which is like the output of --json; - is standard input")
       ->type_name("FILE")
       ->excludes(offsets->add_flag("--reset", o.reset, "Delete them all"));
   add_yes(offsets, o.yes);

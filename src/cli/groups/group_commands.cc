@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
@@ -183,15 +184,35 @@ Result<client::OffsetReset> reset_of(const GroupResetOffsets& options, int64_t w
   return client::OffsetReset{Kind::timestamp, timestamp};
 }
 
+Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const GroupResetOffsets& options,
+                                                      const client::GroupOffsets& committed) {
+  if (options.set.empty()) {
+    TRY_ASSIGN(const std::set<TopicPartition> partitions, partitions_to_reset(session, options, committed));
+    TRY_ASSIGN(const client::OffsetReset how, reset_of(options, session.wall_ms()));
+    return client::plan_offset_reset(session, how, partitions, committed);
+  }
+  std::map<TopicPartition, int64_t> offsets;
+  for (std::string_view text : options.set) {
+    TRY_ASSIGN(const auto named, parse_topic_partitions(take_until(text, '=')));
+    const std::optional<int64_t> offset = parse_integer<int64_t>(text, 0);
+    if (!offset || named.second.empty())
+      return Error(ErrorCode::invalid_argument, "--set takes TOPIC:PARTITION=OFFSET, such as orders:0=1001");
+    for (const int32_t partition : named.second) offsets[{named.first, partition}] = *offset;
+  }
+  TRY(client::check_offsets_in_range(session, offsets));
+  return offsets;
+}
+
 }  // namespace
 
 ExitCode run(const GroupResetOffsets& options, const CommandContext& context) {
   const int ways = (options.to_earliest ? 1 : 0) + (options.to_latest ? 1 : 0) +
                    (options.to_offset >= 0 ? 1 : 0) + (options.to_timestamp.empty() ? 0 : 1) +
-                   (options.shifts ? 1 : 0);
+                   (options.shifts ? 1 : 0) + (options.set.empty() ? 0 : 1);
   if (ways != 1) {
-    return fail(Error(ErrorCode::invalid_argument,
-                      "specify one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by"));
+    return fail(
+        Error(ErrorCode::invalid_argument,
+              "specify one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by, --set"));
   }
   if (options.execute) {
     if (const Status s = confirm(options.yes, "resetting offsets"); !s.ok()) return fail(s.error());
@@ -200,11 +221,7 @@ ExitCode run(const GroupResetOffsets& options, const CommandContext& context) {
   if (!session.ok()) return fail(session.error());
   const auto committed = committed_of(**session, options.group);
   if (!committed.ok()) return fail(committed.error());
-  const auto partitions = partitions_to_reset(**session, options, *committed);
-  if (!partitions.ok()) return fail(partitions.error());
-  const auto how = reset_of(options, (*session)->wall_ms());
-  if (!how.ok()) return fail(how.error());
-  const auto offsets = client::plan_offset_reset(**session, *how, *partitions, *committed);
+  const auto offsets = new_offsets(**session, options, *committed);
   if (!offsets.ok()) return fail(offsets.error());
 
   ExitCode code = ExitCode::ok;

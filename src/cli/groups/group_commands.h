@@ -30,6 +30,7 @@ struct GroupResetOffsets {
   std::string to_timestamp;
   bool shifts = false;
   int64_t shift_by = 0;
+  std::vector<std::string> set;  // "topic:0=1001"
   bool execute = false;
   bool yes = false;
 };

@@ -54,6 +54,9 @@ void add_group(CommandTable& table) {
        },
        "Move forward by N offsets, or back if N is negative")
       ->type_name("N");
+  add_repeated(c, "--set", o.set, "To an offset of its own for each partition")
+      ->type_name("TOPIC:PARTITION=OFFSET")
+      ->excludes("--topic", "--all-topics");
   CLI::Option* execute = c->add_flag("--execute", o.execute, "Commit the new offsets");
   c->add_flag("--dry-run", table.make_options<bool>(), "Only show the new offsets (the default)")
       ->excludes(execute);

@@ -140,16 +140,22 @@ Error with_similar_keys(const Error& error, const client::ConfigResource& resour
   return error;
 }
 
-Status alter_configs(Session& session, const client::ConfigResource& resource,
-                     const std::vector<std::string>& set, const std::vector<std::string>& unset,
-                     bool dry_run) {
-  TRY(check_named_once(resource));
+Result<client::ConfigChanges> parse_changes(const std::vector<std::string>& set,
+                                            const std::vector<std::string>& unset) {
   client::ConfigChanges changes;
   for (const std::string& text : set) {
     TRY_ASSIGN(const auto pair, parse_setting(text));
     changes.emplace_back(pair.first, pair.second);
   }
   for (const std::string& key : unset) changes.emplace_back(key, std::nullopt);
+  return changes;
+}
+
+Status alter_configs(Session& session, const client::ConfigResource& resource,
+                     const std::vector<std::string>& set, const std::vector<std::string>& unset,
+                     bool dry_run) {
+  TRY(check_named_once(resource));
+  TRY_ASSIGN(const client::ConfigChanges changes, parse_changes(set, unset));
   const Status changed = change_configs(session, resource, changes, dry_run);
   if (changed.ok()) return changed;
   return with_similar_keys(changed.error(), resource, set.empty() ? unset : set);

@@ -44,5 +44,8 @@ Error with_similar_keys(const Error& error, const client::ConfigResource& resour
 Status alter_configs(Session& session, const client::ConfigResource& resource,
                      const std::vector<std::string>& set, const std::vector<std::string>& unset,
                      bool dry_run);
+/// Those arguments as changes. Error: invalid_argument.
+Result<client::ConfigChanges> parse_changes(const std::vector<std::string>& set,
+                                            const std::vector<std::string>& unset);
 
 }  // namespace millrace::cli

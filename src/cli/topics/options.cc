@@ -56,6 +56,7 @@ void add_topic(CommandTable& table) {
         ->type_name("KEY")
         ->allow_extra_args(false);
     add_dry_run(c, o.dry_run);
+    add_yes(c, o.yes);
   }
   {
     auto& o = table.make_options<TopicDelete>();
@@ -120,11 +121,7 @@ void add_partition(CommandTable& table) {
                   "Partitions and their new brokers, preferred leader first; with --cancel: TOPIC[:0,3]")
         ->type_name("TOPIC:0,3=1,2,3...");
     c->add_flag("--cancel", o.cancel, "Cancel running moves (all, if none are named)");
-    c->add_option("--throttle", o.throttle,
-                  "Limit the rate at which each broker sends and fetches data for the moves, such as 50MB")
-        ->type_name("BYTES/S")
-        ->transform(size_in_bytes())
-        ->check(CLI::Range(int64_t{1}, int64_t{1} << 50));
+    add_throttle(c, o.throttle);
     add_at_once(c, o.at_once);
     add_yes(c, o.yes);
   }

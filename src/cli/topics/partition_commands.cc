@@ -200,12 +200,8 @@ ExitCode run(const PartitionReassign& options, const CommandContext& context) {
     }
     moves.push_back({partition.topic, partition.partition, p->replicas, to});
   }
-  if (options.throttle > 0) {
-    if (const Status s = set_throttle(session, *state, moves, options.throttle); !s.ok())
-      return fail_about("the throttle could not be set", s.error());
-  }
-  const auto report =
-      carry_out_with_progress(session, moves, {static_cast<size_t>(options.at_once), deadline});
+  const auto report = carry_out_with_progress(
+      session, moves, {static_cast<size_t>(options.at_once), deadline, options.throttle});
   if (!report.ok()) {
     if (report.code() == ErrorCode::cancelled)
       complain(
@@ -214,15 +210,8 @@ ExitCode run(const PartitionReassign& options, const CommandContext& context) {
                       options.throttle > 0 ? ", or removes the throttle if they have finished" : ""));
     return fail(report.error());
   }
-  ExitCode code = complain_about(*report, context.wait_ms);
-  if (options.throttle > 0 && report->unfinished == 0) {
-    std::vector<TopicPartition> moved;
-    for (const client::PartitionMove& m : moves) moved.push_back({m.topic, m.partition});
-    if (const Status s = lift_throttle(session, moved); !s.ok()) {
-      const ExitCode bad = fail_about("the throttle could not be removed", s.error());
-      if (code == ExitCode::ok) code = bad;
-    }
-  } else if (options.throttle > 0) {
+  const ExitCode code = complain_about(*report, context.wait_ms);
+  if (options.throttle > 0 && report->unfinished > 0) {
     complain(
         "the throttle is still set; to remove it, repeat the command and let it finish, or use --cancel");
   }

@@ -12,6 +12,7 @@
 #include "cli/units.h"
 #include "client/admin/group_description.h"
 #include "client/admin/records.h"
+#include "client/admin/retention.h"
 #include "client/admin/topics.h"
 
 namespace millrace::cli {
@@ -77,6 +78,27 @@ Result<int64_t> first_kept_offset(Session& session, const client::TopicPartition
   }
   if (offset < 0) return Error(ErrorCode::offset_not_available);
   return offset;
+}
+
+/// Says how many records a shorter retention deletes, where a person reads it. What fails here fails in the change, too.
+Status confirm_deletion(Session& session, const TopicAlter& options) {
+  if (!options.dry_run && confirm(options.yes, "").ok()) return {};
+  TRY_ASSIGN(const client::ConfigChanges changes, parse_changes(options.set, options.unset));
+  const Result<int64_t> deleted = client::offsets_deleted_by(session, options.name, changes, [&] {
+    std::map<int32_t, int64_t> bytes;
+    const Result<ReplicaSizes> sizes = replica_sizes(session, std::nullopt);
+    if (!sizes.ok()) return bytes;
+    for (const auto& [where, replicas] : *sizes) {
+      if (where.topic == options.name)
+        bytes[where.partition] = partition_size(*sizes, where).value_or(INT64_MAX);
+    }
+    return bytes;
+  });
+  if (!deleted.ok() || *deleted == 0) return {};
+  const std::string effect = "this deletes up to " + counted(*deleted, "record");
+  if (!options.dry_run) return confirm(options.yes, effect);
+  complain(effect);
+  return {};
 }
 
 }  // namespace
@@ -250,6 +272,7 @@ ExitCode run(const TopicAlter& options, const CommandContext& context) {
   if (!session.ok()) return fail(session.error());
   client::ConfigResource resource;
   resource.topic = options.name;
+  if (const Status sure = confirm_deletion(**session, options); !sure.ok()) return fail(sure.error());
   const Status done = alter_configs(**session, resource, options.set, options.unset, options.dry_run);
   return done.ok() ? ExitCode::ok : fail_about("topic " + options.name, done.error());
 }

@@ -29,6 +29,7 @@ struct TopicAlter {
   std::vector<std::string> set;    // key=value
   std::vector<std::string> unset;  // key
   bool dry_run = false;
+  bool yes = false;
 };
 struct TopicDelete {
   std::vector<std::string> names;

@@ -82,6 +82,20 @@ Result<std::map<TopicPartition, int64_t>> plan_offset_reset(Session& session, co
   return out;
 }
 
+Status check_offsets_in_range(Session& session, const std::map<TopicPartition, int64_t>& offsets) {
+  Partitions listed;
+  for (const auto& [where, offset] : offsets) listed.push_back(where);
+  TRY_ASSIGN(const auto starts, log_offsets(session, listed, kEarliest));
+  TRY_ASSIGN(const auto ends, log_offsets(session, listed, kLatest));
+  for (const auto& [where, offset] : offsets) {
+    if (offset < starts.at(where) || offset > std::max(starts.at(where), ends.at(where)))
+      return Error(ErrorCode::invalid_argument, "The offset of " + to_string(where) + " must be from " +
+                                                    std::to_string(starts.at(where)) + " to " +
+                                                    std::to_string(ends.at(where)) + ".");
+  }
+  return {};
+}
+
 Result<std::map<TopicPartition, ErrorCode>> set_group_offsets(
     Session& session, const std::string& group, const std::map<TopicPartition, int64_t>& offsets) {
   GroupIdentity identity;

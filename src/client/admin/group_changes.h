@@ -24,6 +24,9 @@ struct OffsetReset {
 Result<std::map<TopicPartition, int64_t>> plan_offset_reset(Session& session, const OffsetReset& how,
                                                             const std::set<TopicPartition>& partitions,
                                                             const GroupOffsets& committed);
+/// Errors: invalid_argument (an offset is before the start of its partition or after its end, so that a consumer would
+/// fall back on auto.offset.reset), and those of log_offsets().
+Status check_offsets_in_range(Session& session, const std::map<TopicPartition, int64_t>& offsets);
 /// Commits for a group without members. Returns the outcome for each partition. Errors: as commit_offsets().
 Result<std::map<TopicPartition, ErrorCode>> set_group_offsets(
     Session& session, const std::string& group, const std::map<TopicPartition, int64_t>& offsets);

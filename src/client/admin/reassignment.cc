@@ -1,5 +1,7 @@
 #include "client/admin/reassignment.h"
 
+#include "client/admin/replication_throttle.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -113,6 +115,17 @@ void look_at(Item& item, const ClusterState& state, int64_t now_ms) {
                      "the move to " + list_of(item.move->to) + " was cancelled or replaced by another");
 }
 
+/// Otherwise `partition reassign --cancel` would only make room for the next moves of a drain.
+void give_up_after_cancellation(std::vector<Item>& items) {
+  constexpr ErrorCode kCancelled = ErrorCode::no_reassignment_in_progress;
+  if (std::ranges::none_of(items, [](const Item& item) { return item.error.code == kCancelled; })) return;
+  for (Item& item : items) {
+    if (item.stage != Stage::pending) continue;
+    item.stage = Stage::failed;
+    item.error = Error(kCancelled, "the move was not started, because another one was cancelled");
+  }
+}
+
 }  // namespace
 
 Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>& moves,
@@ -130,11 +143,14 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
     return static_cast<size_t>(
         std::count_if(items.begin(), items.end(), [stage](const Item& i) { return i.stage == stage; }));
   };
-  while (true) {
+  for (bool needs_throttle = limits.bytes_per_second > 0; true;) {
     const int64_t asked_ms = session.mono_ms();
     TRY_ASSIGN(const ClusterState state,
                with_retries(session, limits.deadline_mono_ms, [&] { return read_cluster(session, topics); }));
+    if (std::exchange(needs_throttle, false))
+      TRY(set_throttle(session, state, moves, limits.bytes_per_second));
     for (Item& item : items) look_at(item, state, session.mono_ms());
+    give_up_after_cancellation(items);
     std::vector<Item*> next;
     size_t moving = count(Stage::moving);
     for (Item& item : items) {
@@ -165,6 +181,13 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
                          count(Stage::moving), (session.mono_ms() - began_ms) / 1000));
     if (open == 0 || session.mono_ms() >= limits.deadline_mono_ms) {
       progress("");
+      if (limits.bytes_per_second > 0 && open == 0) {
+        std::vector<TopicPartition> moved;
+        for (const Item& item : items) moved.push_back(item.partition);
+        if (const Status lifted = lift_throttle(session, moved); !lifted.ok())
+          return Error(lifted.code(), "the moves have ended, but the throttle could not be removed: " +
+                                          lifted.error().message);
+      }
       MoveReport report;
       report.done = done;
       report.unfinished = open;

@@ -18,6 +18,8 @@ inline constexpr int32_t kMovesAtOnce = 20;
 struct MoveLimits {
   size_t at_once = kMovesAtOnce;  // partitions that are moved at the same time
   int64_t deadline_mono_ms = 0;
+  /// If positive, the moves are throttled (replication_throttle.h). That ends when none of them is unfinished.
+  int64_t bytes_per_second = 0;
 };
 
 struct MoveReport {
@@ -29,7 +31,7 @@ struct MoveReport {
 };
 
 /// Starts the moves in order and waits for them. A topic that is deleted meanwhile counts as
-/// done. `progress` gets a status line repeatedly, and an empty one at the end.
+/// done. After somebody has cancelled a move, no further one starts. `progress` gets a status line repeatedly, and an empty one at the end.
 /// Errors: cancelled, and errors for which is_transient() is false.
 Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>& moves,
                              const MoveLimits& limits,
