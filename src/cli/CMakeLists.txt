@@ -11,5 +11,5 @@ target_link_libraries(millrace_cli_options PRIVATE millrace_registry CLI11::CLI1
 millrace_cold(millrace_cli_options)
 millrace_module(cli HOT perf/ EXCLUDE ^sql/ ^command_line /options.cc
   SOURCES $<TARGET_OBJECTS:millrace_cli_sql> $<TARGET_OBJECTS:millrace_cli_options>
-  DEPS base io wire link record log meta raft ledger client check net blocking serde http registry sql connect
+  DEPS base io wire link record log meta raft ledger client check net blocking serde http registry sql connect search
   PRIVATE_LIBS ZLIB::ZLIB OpenSSL::Crypto nlohmann_json::nlohmann_json fmt::fmt)

@@ -79,6 +79,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_topic(*table);
   add_produce(*table);
   add_consume(*table);
+  add_replay(*table);
   add_schema(*table);
   add_connect(*table);
   add_group(*table);

@@ -278,6 +278,7 @@ Result<broker::BrokerConfig> Node::broker_config() {
     TRY_ASSIGN(const std::string text, io::read_local_file(*path));
     TRY_ASSIGN(c.first_users, broker::parse_first_users(text, random_));
   }
+  c.forwarding_secret = config_.value("forwarded.address.secret").text.value_or("");
   c.token_secret = config_.value("delegation.token.secret.key").text.value_or("");
   c.authorizer = config_.authorizer;
   c.fetch_bytes_max = static_cast<size_t>(config_.number("fetch.max.bytes"));
@@ -378,6 +379,7 @@ Status Node::listen_admin() {
   http::Api api{"admin",
                 {admin_route(*control_, "/metrics", "Metrics for Prometheus.", [this] { return metrics(); }),
                  admin_route(*control_, "/health", "Whether the node serves.", [this] { return health(); })}};
+  api.routes.front().realm = http::kMetricsRealm;
   api.routes.back().open = true;  // the probes of orchestrators do not log in
   http::ServerEnvironment environment = http_environment();
   environment.loop = control_.get();

@@ -17,6 +17,7 @@
 #include "cli/topics/topic_names.h"
 #include "client/consumer.h"
 #include "client/offsets.h"
+#include "platform/search/text_search.h"
 
 namespace millrace::cli {
 namespace {
@@ -173,21 +174,31 @@ Result<bool> at_end(Session& session, Reading& reading, const std::optional<Offs
 /// Appends a record as the user wants to see it. False if the record is skipped.
 using RecordRenderer = std::function<Result<bool>(client::ConsumedRecord&, std::string& out)>;
 
+bool has_text(search::TextSearch& wanted, const client::ConsumedRecord& record) {
+  const auto is_in = [&](const std::optional<Bytes>& part) { return part && wanted.is_in(as_text(*part)); };
+  return is_in(record.key) || is_in(record.value) ||
+         std::ranges::any_of(record.headers, [&](const auto& header) {
+           return wanted.is_in(header.first) || is_in(header.second);
+         });
+}
+
 Result<RecordRenderer> make_renderer(const Consume& options, const CommandContext& context) {
   TRY_ASSIGN(const RecordFormat format, RecordFormat::parse(options.format));
   TRY_ASSIGN(const RecordDecoder decode, make_record_decoder(options.schemas, context));
+  TRY_ASSIGN(search::TextSearch wanted, search::TextSearch::of(options.grep));
   RecordPreparer prepare;
   if (::isatty(STDOUT_FILENO) == 1 && !options.raw && context.output == Output::text) {
     TRY_ASSIGN(prepare,
                make_terminal_preparer(!options.schemas.for_keys() && !options.schemas.for_values(), context));
   }
-  return RecordRenderer([&options, &context, format, decode, prepare](client::ConsumedRecord& r,
-                                                                      std::string& out) -> Result<bool> {
+  return RecordRenderer([&options, &context, format, decode, prepare, wanted](
+                            client::ConsumedRecord& r, std::string& out) mutable -> Result<bool> {
     if (const Status decoded = decode(r); !decoded.ok()) {
       if (!options.skip_invalid || decoded.code() != ErrorCode::invalid_record) return decoded.error();
       complain("skipped " + printable(decoded.error().message));
       return false;
     }
+    if (!options.grep.empty() && !has_text(wanted, r)) return false;
     if (context.output == Output::json) {
       out += record_json(r, {.key = options.schemas.for_keys(), .value = options.schemas.for_values()});
     } else {

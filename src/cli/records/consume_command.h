@@ -22,6 +22,7 @@ struct Consume {
   std::string format = "%s\\n";
   bool raw = false;  // a terminal gets the stored bytes, too
   bool read_committed = false;
+  std::string grep;  // empty: all records
   RecordSchemas schemas;
   bool skip_invalid = false;  // records that cannot be read with a schema
 

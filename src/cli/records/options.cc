@@ -4,6 +4,7 @@
 #include "cli/command_table.h"
 #include "cli/records/consume_command.h"
 #include "cli/records/produce_command.h"
+#include "cli/records/replay_command.h"
 #include "cli/records/schema_commands.h"
 
 namespace millrace::cli {
@@ -78,6 +79,7 @@ void add_produce(CommandTable& table) {
   c->add_flag("--keep-partition", o.keep_partition,
               "With --input json: send each record to the partition that it names")
       ->excludes("--partition");
+  c->add_flag("--any-order", o.any_order, "With --input json: accept offsets that fall within a partition");
   CLI::Option* idempotent =
       c->add_flag("--idempotent", o.idempotent, "Retries create no duplicates (the default with --acks all)");
   c->add_flag("--no-idempotent", o.may_repeat, "Use no producer id: retries may create duplicates")
@@ -125,7 +127,28 @@ void add_consume(CommandTable& table) {
   add_record_schemas(
       table, c, o.schemas,
       "Print values as JSON; a file or an id is the schema of records that do not name theirs");
+  c->add_option("--grep", o.grep,
+                "Only records that have this text in their key, value or headers, in any case")
+      ->type_name("TEXT");
   c->add_flag("--skip-invalid", o.skip_invalid, "Report records that cannot be decoded, and continue");
+}
+
+void add_replay(CommandTable& table) {
+  auto& o = table.make_options<Replay>();
+  CLI::App* c = table.broker_command(
+      table.app(), "replay", "Send dead letters back to the topics that they came from, oldest first", o);
+  c->add_option("topic", o.topic, "The dead letter topic")->required()->type_name("TOPIC");
+  c->add_option("--to", o.how.target, "Send all records to this topic instead")->type_name("TOPIC");
+  c->add_option("--grep", o.query.text, "Only records that have this text, in any case")->type_name("TEXT");
+  c->add_option("--where", o.query.where, "Only records for which this SQL condition is true")
+      ->type_name("CONDITION");
+  c->add_option("-k,--key", o.query.key, "Only records with this key")->type_name("KEY");
+  c->add_option("--offsets", o.offsets, "Only these offsets, each up to but without the last: 0:10-500,2:0-7")
+      ->type_name("PARTITION:FROM-UNTIL,...");
+  c->add_flag("--keep-timestamps", o.how.keeps_timestamps,
+              "The records keep their time, instead of getting the present one");
+  c->add_flag("--execute", o.execute, "Send them; without this they are only counted");
+  table.add_registry(c);
 }
 
 void add_schema(CommandTable& table) {
@@ -167,7 +190,7 @@ void add_schema(CommandTable& table) {
   for (CLI::App* c : {get, check, drop})
     c->add_option("--version", o.version, "Only this version")->type_name("N")->check(CLI::PositiveNumber);
   for (CLI::App* c : {add, check}) {
-    c->add_option("file", o.file, "The schema: .avsc, .proto or .json")->required()->type_name("FILE");
+    c->add_option("file", o.file, "The schema: .avsc, .proto or .json; - is standard input")->required()->type_name("FILE");
     add_schema_format(c, o.format, "Whatever its name is, the file is ");
     add_repeated(c, "--reference", o.references,
                  "A type, import or $ref that is registered under another subject")

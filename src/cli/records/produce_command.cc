@@ -16,6 +16,7 @@
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
 #include "cli/records/record_format.h"
+#include "cli/records/registry_access.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
 #include "io/posix_error.h"
@@ -170,7 +171,7 @@ client::ProducerRecord bare_record(const Produce& options) {
   return r;
 }
 
-Status feed_lines(const Produce& options, Session& session, Feed& feed, int descriptor) {
+Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInput json, int descriptor) {
   std::string pending;
   std::string buffer(kReadBytes, '\0');
   int64_t number = 0;
@@ -184,9 +185,9 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, int desc
           "the input comes from \"consume --json\": --input json copies its records, and --input lines "
           "stores each line as a value");
     }
-    auto record = record_of_line(options, line);
+    auto record = record_of_line(options, line, json);
     const Status added = record.ok() ? feed.add(std::move(record).value()) : record.error();
-    if (added.code() != ErrorCode::invalid_argument) return added;
+    if (added.ok() || (record.ok() && added.code() != ErrorCode::invalid_argument)) return added;
     return Error(added.code(), fmt::format("line {}: {}", number, added.error().message));
   };
   while (true) {
@@ -267,10 +268,14 @@ Result<client::ProducerOptions> producer_options(const Produce& options, const C
 
 }  // namespace
 
-Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line) {
+Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line,
+                                              JsonInput& json) {
   client::ProducerRecord r = bare_record(options);
   if (options.input == "json") {
-    TRY_ASSIGN(client::ProducerRecord read, record_of_line(line));
+    TRY_ASSIGN(const Json object, parse_line(line));
+    if (const Status ordered = json.order.check(object); !ordered.ok() && !options.any_order)
+      return Error(ordered.code(), ordered.error().message + "; sort the lines, or use --any-order");
+    TRY_ASSIGN(client::ProducerRecord read, json.reader.read(object));
     if (options.keep_partition && !read.partition)
       return Error(ErrorCode::invalid_argument, "--keep-partition needs the field \"partition\"");
     if (options.keep_partition) r.partition = read.partition;
@@ -306,6 +311,8 @@ ExitCode run(const Produce& options, const CommandContext& context) {
   if (!p.ok()) return fail(p.error());
   const auto encode = make_record_encoder(options.schemas, options.topic, context);
   if (!encode.ok()) return fail(encode.error());
+  const auto schemas = open_registry(context);
+  if (!schemas.ok()) return fail(schemas.error());
   int descriptor = STDIN_FILENO;
   if (!options.file.empty()) {
     descriptor = ::open(options.file.c_str(), O_RDONLY | O_CLOEXEC);
@@ -329,12 +336,13 @@ ExitCode run(const Produce& options, const CommandContext& context) {
   if (options.tombstone && options.has_key) {
     done = feed.add(bare_record(options));
   } else if (options.file.empty() || options.lines || !options.input.empty()) {
-    done = feed_lines(options, **session, feed, descriptor);
+    done = feed_lines(options, **session, feed, {registry::JsonLineReader(schemas->get(), options.topic)},
+                      descriptor);
   } else {
     done = feed_whole(options, feed, descriptor);
   }
   if (descriptor != STDIN_FILENO) ::close(descriptor);
-  // Records before an invalid line are still sent and counted.
+  // Records before an invalid line are still sent and counted, unless their order is wrong.
   if (done.ok() || done.code() == ErrorCode::invalid_argument) {
     const Status flushed = feed.finish();
     if (done.ok() && !flushed.ok()) done = flushed.error();

@@ -8,7 +8,7 @@
 
 #include "cli/context.h"
 #include "cli/records/schema_records.h"
-#include "client/producer.h"
+#include "platform/registry/client/json_lines.h"
 
 namespace millrace::cli {
 
@@ -17,6 +17,7 @@ struct Produce {
   std::string
       input;  // "lines", or "json": as `consume --json` prints them; empty: lines, unless they are such
   bool keep_partition = false;  // of JSON records
+  bool any_order = false;       // their offsets may fall
   std::string key_separator;    // between key and value in a line; empty: the line is the value
   bool has_key = false;
   std::string key;                   // of every record
@@ -35,7 +36,13 @@ struct Produce {
 
 ExitCode run(const Produce& options, const CommandContext& context);
 
-/// The record for one line, given without its newline. Errors: invalid_argument.
-Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line);
+/// What --input json keeps from line to line.
+struct JsonInput {
+  registry::JsonLineReader reader{};
+  registry::OffsetOrder order{};
+};
+
+/// The record for one line, given without its newline. Errors: invalid_argument, and those of JsonInput.
+Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line, JsonInput& json);
 
 }  // namespace millrace::cli

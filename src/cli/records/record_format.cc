@@ -3,7 +3,6 @@
 #include "base/text.h"
 #include "cli/output/json.h"
 #include "cli/output/terminal.h"
-#include "platform/registry/client/record_of_json.h"
 
 namespace millrace::cli {
 namespace {
@@ -21,23 +20,6 @@ void append_bytes(std::string& out, const std::optional<Bytes>& bytes) {
 
 int64_t length_of(const std::optional<Bytes>& bytes) {
   return bytes ? static_cast<int64_t>(bytes->size()) : -1;
-}
-
-void put_bytes(Json& object, const std::string& field, const std::optional<Bytes>& bytes,
-               bool is_json = false) {
-  if (Result<Json> parsed = bytes && is_json ? serde::parse_json(as_text(*bytes)) : ErrorCode::parse_error;
-      parsed.ok()) {
-    const bool ambiguous = parsed->is_string() || parsed->is_null();
-    object[field] = std::move(*parsed);
-    if (ambiguous) object[field + "_encoding"] = "json";
-  } else if (!bytes) {
-    object[field] = nullptr;
-  } else if (is_utf8(as_text(*bytes))) {
-    object[field] = std::string(as_text(*bytes));
-  } else {
-    object[field] = base64(as_text(*bytes));
-    object[field + "_encoding"] = "base64";
-  }
 }
 
 }  // namespace
@@ -146,31 +128,19 @@ void RecordFormat::append(std::string& out, const client::ConsumedRecord& record
   }
 }
 
-std::string record_json(const client::ConsumedRecord& record, JsonParts embedded) {
-  Json object = Json::object();
-  object["topic"] = record.topic;
-  object["partition"] = record.partition;
-  object["offset"] = record.offset;
-  object["timestamp_ms"] = record.timestamp_ms;
-  object["timestamp_type"] =
-      record.timestamp_type == record::TimestampType::log_append_time ? "log_append_time" : "create_time";
-  put_bytes(object, "key", record.key, embedded.key);
-  put_bytes(object, "value", record.value, embedded.value);
-  Json headers = Json::array();
-  for (const auto& [key, value] : record.headers) {
-    Json header = Json::object();
-    put_bytes(header, "key", to_bytes(key));
-    put_bytes(header, "value", value);
-    headers.push_back(std::move(header));
-  }
-  object["headers"] = std::move(headers);
-  return render_json_line(object);
+std::string record_json(const client::ConsumedRecord& record, registry::JsonParts embedded) {
+  return render_json_line(registry::json_of_record(record, embedded));
+}
+
+Result<Json> parse_line(std::string_view line) {
+  Result<Json> object = serde::parse_json(line, {.bytes_max = line.size()});
+  return object.ok() ? std::move(object)
+                     : Error(ErrorCode::invalid_argument, "not JSON: " + object.error().message);
 }
 
 Result<client::ProducerRecord> record_of_line(std::string_view line) {
-  const Result<Json> object = serde::parse_json(line, {.bytes_max = line.size()});
-  if (!object.ok()) return Error(ErrorCode::invalid_argument, "not JSON: " + object.error().message);
-  return registry::record_of_json(*object);
+  TRY_ASSIGN(const Json object, parse_line(line));
+  return registry::JsonLineReader().read(object);
 }
 
 bool is_record_json(std::string_view line) {

@@ -10,7 +10,7 @@
 
 #include "base/result.h"
 #include "client/consumer.h"
-#include "client/producer.h"
+#include "platform/registry/client/json_lines.h"
 
 namespace millrace::cli {
 
@@ -29,16 +29,11 @@ class RecordFormat {
   std::vector<Piece> pieces_;
 };
 
-/// The parts of a record that are JSON text, and are embedded as JSON instead of as strings.
-struct JsonParts {
-  bool key = false;
-  bool value = false;
-};
-
-/// One JSON object on a line; docs/guides/command-line.md has its fields. Bytes that are not valid UTF-8 are written
-/// in base64, with "key_encoding" or "value_encoding" set. An embedded string or null has the encoding "json".
-std::string record_json(const client::ConsumedRecord& record, JsonParts embedded = {});
-/// The reverse. Only "value" is required; topic and offset are not used. Error: invalid_argument.
+/// registry::json_of_record() on one line.
+std::string record_json(const client::ConsumedRecord& record, registry::JsonParts embedded = {});
+/// Error: invalid_argument.
+Result<serde::Json> parse_line(std::string_view line);
+/// The reverse of record_json(), for a line that needs no schema. Error: invalid_argument.
 Result<client::ProducerRecord> record_of_line(std::string_view line);
 /// Whether record_json() has written this line.
 bool is_record_json(std::string_view line);

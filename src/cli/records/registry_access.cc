@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "client/client_properties.h"
-#include "io/local_file.h"
+#include "cli/arguments.h"
 
 namespace millrace::cli {
 namespace {
@@ -60,7 +60,7 @@ Error registry_error(const Error& error, const CommandContext& context) {
 
 Result<registry::SchemaContent> read_schema_file(const std::string& path,
                                                  std::optional<serde::Format> format) {
-  TRY_ASSIGN(std::string text, io::read_local_file(path));
+  TRY_ASSIGN(std::string text, read_file_argument(path));
   if (!format && path.ends_with(".avsc")) format = serde::Format::avro;
   if (!format && path.ends_with(".proto")) format = serde::Format::protobuf;
   if (!format && path.ends_with(".json")) format = serde::Format::json_schema;

@@ -52,7 +52,7 @@ listener.name.controller.ssl.principal.mapping.rules=RULE:^CN=node-[0-9]+$/millr
 authorizer.class.name=standard
 allow.everyone.if.no.acl.found=false
 super.users=User:admin;User:millrace-node{service_user}
-)";
+{forwarding})";
 
 constexpr std::string_view kServiceHeading =
     R"(# Written by `millrace secure-init` for `millrace {role} --config`. Later runs do not change this file.
@@ -60,7 +60,7 @@ bootstrap.servers={brokers}
 # Callers log in as users of the cluster.
 authentication.method=BASIC
 ssl.keystore.location={home}/node.pem
-)";
+{forwarding})";
 
 constexpr std::string_view kRegistryProperties = R"(listeners=https://{registry_bound}
 host.name={host}
@@ -96,6 +96,8 @@ sasl.password=${{file:{home}/sql.secret}}
 ksql.schema.registry.url=https://{registry_address}
 ksql.schema.registry.ssl.truststore.location={home}/ca.pem
 ksql.schema.registry.basic.auth.user.info=millrace-sql:${{file:{home}/sql.secret}}
+ksql.connect.url=https://{connect_address}
+ksql.connect.ssl.truststore.location={home}/ca.pem
 )";
 
 constexpr std::string_view kConnectProperties = R"(listeners=https://{connect_bound}
@@ -109,8 +111,9 @@ sasl.mechanism=SCRAM-SHA-512
 sasl.username=millrace-connect
 sasl.password=${{file:{home}/connect.secret}}
 
-# A converter that uses the registry needs a login and the CA's certificate: see docs/operating/services.md.
 schema.registry.url=https://{registry_address}
+schema.registry.ssl.truststore.location={home}/ca.pem
+schema.registry.basic.auth.user.info=millrace-connect:${{file:{home}/connect.secret}}
 )";
 
 constexpr std::string_view kConsoleProperties = R"(listeners=https://{console_bound}
@@ -150,12 +153,18 @@ struct PlannedNode {
 /// What a later run needs to know. Stored in ca/cluster.properties.
 struct ClusterPlan {
   std::map<int32_t, PlannedNode> nodes;
-  std::map<std::string, std::string> settings;  // node.dir, data.dir, bind, services
+  std::map<std::string, std::string> settings;  // node.dir, data.dir, bind, services, forwarding
 
   bool has_services() const { return settings.contains("services"); }
   /// The plan of an earlier release has fewer services.
   bool has_service(std::string_view role) const {
     return has_services() && contains(split_list(settings.at("services")), role);
+  }
+  /// The names of the files NAME.secret that each node has for its services.
+  std::vector<std::string> service_secrets() const {
+    std::vector<std::string> names = services_with_login();
+    if (settings.contains("forwarding")) names.emplace_back("forwarding");
+    return names;
   }
   /// The services that log in as millrace-ROLE, with the password in ROLE.secret.
   std::vector<std::string> services_with_login() const {
@@ -246,7 +255,8 @@ Result<ClusterPlan> plan_cluster(const std::string& text, const SecureInit& opti
       plan.settings[p.key] = p.value;
     }
   }
-  if (options.services && text.empty()) plan.settings["services"] = "registry,rest,connect,sql,console";
+  if (options.services && text.empty())
+    plan.settings.insert({{"services", "registry,rest,connect,sql,console"}, {"forwarding", "signed"}});
   if (options.services && !plan.has_services())
     return Error(ErrorCode::invalid_argument,
                  "--services is for a new cluster; docs/operating/services.md shows how to add them later");
@@ -278,11 +288,19 @@ FileTexts node_properties(const ClusterPlan& plan, const PlannedNode& node, cons
       setting("bind", host == "localhost" || security::canonical_address(host) ? host : "");
   std::string service_users;
   for (const std::string& role : plan.services_with_login()) service_users += ";User:millrace-" + role;
+  const std::string forwarding =
+      !plan.settings.contains("forwarding")
+          ? ""
+          : fmt::format(
+                "# With this secret, an ACL with a host applies to the address of a service's caller.\n"
+                "forwarded.address.secret=${{file:{}/forwarding.secret}}\n",
+                home);
   FileTexts files;
   files["millrace.properties"] = fmt::format(
-      fmt::runtime(kNodeProperties), fmt::arg("id", node.id), fmt::arg("home", home),
-      fmt::arg("roles", node.voter ? "broker,controller" : "broker"), fmt::arg("service_user", service_users),
-      fmt::arg("voters", fmt::join(voters, ",")), fmt::arg("replicas", std::min<size_t>(3, voters.size())),
+      fmt::runtime(kNodeProperties), fmt::arg("id", node.id), fmt::arg("forwarding", forwarding),
+      fmt::arg("home", home), fmt::arg("roles", node.voter ? "broker,controller" : "broker"),
+      fmt::arg("service_user", service_users), fmt::arg("voters", fmt::join(voters, ",")),
+      fmt::arg("replicas", std::min<size_t>(3, voters.size())),
       fmt::arg("data", setting("data.dir", home == folder ? folder + "/data" : "/var/lib/millrace")),
       fmt::arg("client_bound", host_and_port(bound, node.port)),
       fmt::arg("node_bound", host_and_port(bound, node.port + 1)),
@@ -295,7 +313,8 @@ FileTexts node_properties(const ClusterPlan& plan, const PlannedNode& node, cons
     if (!plan.has_service(role)) continue;
     files[fmt::format("{}.properties", role)] = fmt::format(
         fmt::runtime(std::string(kServiceHeading).append(pattern)), fmt::arg("role", role),
-        fmt::arg("home", home), fmt::arg("host", host), fmt::arg("brokers", fmt::join(brokers, ",")),
+        fmt::arg("forwarding", forwarding), fmt::arg("home", home), fmt::arg("host", host),
+        fmt::arg("brokers", fmt::join(brokers, ",")),
         fmt::arg("registry_bound", host_and_port(http_bound, registry_port)),
         fmt::arg("rest_bound", host_and_port(http_bound, registry_port + 1)),
         fmt::arg("connect_bound", host_and_port(http_bound, node.port + kConnectPortOffset)),
@@ -316,8 +335,9 @@ Result<FileTexts> create_cluster_secrets(const ClusterPlan& plan, const std::str
   TRY_ASSIGN(const CertifiedKey ca, create_authority("Millrace CA " + random_password().substr(0, 8)));
   FileTexts files = {{"ca.key", ca.key}, {"ca.pem", ca.certificate}, {"token.secret", random_password()}};
   std::map<std::string, std::string> passwords = {{"admin", admin_password}};
+  for (const std::string& name : plan.service_secrets()) files[name + ".secret"] = random_password();
   for (const std::string& role : plan.services_with_login())
-    passwords["millrace-" + role] = files[role + ".secret"] = random_password();
+    passwords["millrace-" + role] = files[role + ".secret"];
   for (const auto& [user, password] : passwords) {
     for (const security::ScramMechanism mechanism : security::kScramMechanisms) {
       const auto credential = security::credential_of_password(
@@ -334,8 +354,8 @@ Result<FileTexts> read_cluster_secrets(const ClusterPlan& plan, const std::strin
   for (const char* name : {"ca.key", "ca.pem", "token.secret", "users"}) {
     TRY_ASSIGN(files[name], io::read_local_file(root + "/ca/" + name));
   }
-  for (const std::string& role : plan.services_with_login()) {
-    TRY_ASSIGN(files[role + ".secret"], io::read_local_file(root + "/ca/" + role + ".secret"));
+  for (const std::string& name : plan.service_secrets()) {
+    TRY_ASSIGN(files[name + ".secret"], io::read_local_file(root + "/ca/" + name + ".secret"));
   }
   return files;
 }
@@ -359,8 +379,8 @@ Status prepare_nodes(const SecureInit& options, const std::string& root, const C
     if (node.added) {
       TRY(check_unused(folder));
       for (const char* shared : {"ca.pem", "token.secret", "users"}) files[shared] = secrets.at(shared);
-      for (const std::string& role : plan.services_with_login())
-        files[role + ".secret"] = secrets.at(role + ".secret");
+      for (const std::string& secret : plan.service_secrets())
+        files[secret + ".secret"] = secrets.at(secret + ".secret");
       files.merge(node_properties(plan, node, folder));
     }
     out.report += fmt::format("{}: {} for {}, valid for {}\n", folder,

@@ -5,5 +5,5 @@ add_custom_command(OUTPUT web/assets.cc DEPENDS web/embed ${web} COMMENT "Bundli
 set(assets ${CMAKE_CURRENT_BINARY_DIR}/web/assets.cc)
 set_source_files_properties(${assets} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-millrace_module(console HOT records/ SOURCES ${assets}
-  DEPS serde http service registry client blocking sql connect PRIVATE_LIBS re2::re2)
+millrace_module(console SOURCES ${assets}
+  DEPS serde http service registry client blocking sql connect search)

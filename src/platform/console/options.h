@@ -60,6 +60,39 @@ inline constexpr service::Option kOptions[] = {
     {.name = "path.prefix",
      .doc = "Such as `/kafka`, for a proxy that passes the prefix on. A proxy that removes it needs no "
             "setting."},
+    {.name = "cluster.name",
+     .default_value = "default",
+     .doc = "The name of this cluster in the menu. With further clusters, commands use the profile of this "
+            "name."},
+    {.name = "clusters.*",
+     .secret = true,
+     .doc = "`clusters.NAME.KEY` is a key of this page for [a further "
+            "cluster](../guides/console.md#several-clusters)."},
+    {.name = "oidc.issuer.url",
+     .doc = "The OpenID provider for [single sign-on](../guides/console.md#single-sign-on). Empty: there is "
+            "none."},
+    {.name = "oidc.client.id", .doc = "The console's name at the provider."},
+    {.name = "oidc.client.secret", .secret = true, .doc = "Its secret. Empty for a public client."},
+    {.name = "oidc.console.url",
+     .doc = "The console's address as browsers see it. By default it is taken from each request, which fails "
+            "behind "
+            "a proxy that changes the scheme, the host or the path."},
+    {.name = "oidc.scopes", .default_value = "openid profile email", .doc = "Separated by spaces."},
+    {.name = "oidc.parameters.*",
+     .doc = "Further parameters of the request for a login, such as `oidc.parameters.audience=kafka`."},
+    {.name = "oidc.use.id.token",
+     .type = service::OptionType::flag,
+     .default_value = "false",
+     .doc = "Logs in at the brokers with the ID token, for a provider whose access tokens are no JWTs."},
+    {.name = "oidc.ssl.*", .secret = true, .doc = "TLS towards the provider."},
+    {.name = "lag.growth.ms",
+     .type = service::OptionType::number,
+     .default_value = "180000",
+     .min = 1,
+     .max = 3'000'000,
+     .doc =
+         "A lag that has only grown for so long is a problem. Use at least three times the longest interval "
+         "between the commits of a consumer."},
     {.name = "session.idle.ms",
      .type = service::OptionType::number,
      .default_value = "3600000",

@@ -31,10 +31,11 @@ std::string_view web_file(std::string_view start, std::string_view end) {
   return found->name;
 }
 
-http::Response page(const std::string& prefix, const http::Request& request) {
+http::Response page(const std::string& prefix, const std::string& cluster, const http::Request& request) {
   // The base is relative, so that the page works under a prefix of which the console knows nothing.
   std::string base = prefix.empty() ? "./" : prefix + "/";
   for (auto up = std::ranges::count(request.path(), '/') - 1; prefix.empty() && up > 0; --up) base += "../";
+  if (!cluster.empty()) base += cluster.substr(1) + '/';
   return {200,
           fmt::format(R"(<!doctype html>
 <html lang="en">
@@ -57,14 +58,16 @@ http::Response page(const std::string& prefix, const http::Request& request) {
 
 }  // namespace
 
-void add_pages(const std::string& prefix, std::vector<http::Route>& routes) {
-  routes.push_back(http::static_files_route(prefix + "/assets", web_files()));
+void add_pages(const std::string& prefix, const std::string& cluster, std::vector<http::Route>& routes) {
+  routes.push_back(http::static_files_route(prefix + cluster + "/assets", web_files()));
   for (const std::string_view view : kViews) {
-    routes.push_back({.method = "GET",
-                      .path = prefix + std::string(view),
-                      .summary = "A page",
-                      .immediate = [prefix](const http::Request& request) { return page(prefix, request); },
-                      .open = true});
+    routes.push_back(
+        {.method = "GET",
+         .path = prefix + cluster + std::string(view),
+         .summary = "A page",
+         .immediate = [prefix,
+                       cluster](const http::Request& request) { return page(prefix, cluster, request); },
+         .open = true});
   }
 }
 

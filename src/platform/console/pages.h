@@ -9,6 +9,6 @@ namespace millrace::console {
 std::span<const http::StaticFile> web_files();
 
 /// Every view has the same page, whose script reads the URL. None needs a login: they hold no data.
-void add_pages(const std::string& prefix, std::vector<http::Route>& routes);
+void add_pages(const std::string& prefix, const std::string& cluster, std::vector<http::Route>& routes);
 
 }  // namespace millrace::console

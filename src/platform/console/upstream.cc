@@ -4,8 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "security/crypto.h"
-
 namespace millrace::console {
 namespace {
 
@@ -43,12 +41,7 @@ Result<std::string> Upstream::send(const http::Credentials& user, http::ClientRe
   if (config_.urls.empty())
     return Error(ErrorCode::io_error,
                  fmt::format("The console has no address of {}: set {}.", config_.title, config_.key));
-  if (user.kind == http::Credentials::Kind::basic) {
-    request.headers.emplace_back("authorization",
-                                 "Basic " + security::to_base64(as_bytes(user.user + ':' + user.secret)));
-  } else if (user.kind == http::Credentials::Kind::bearer) {
-    request.headers.emplace_back("authorization", "Bearer " + user.secret);
-  }
+  std::ranges::move(http::login_headers(user), std::back_inserter(request.headers));
   const size_t counted = request.on_piece ? 0 : 1;
   const std::shared_ptr<void> finished(nullptr, [this, counted](void*) { calls_ -= counted; });
   const size_t waiting = calls_ += counted;

@@ -7,15 +7,33 @@
 namespace millrace::console {
 
 Visitor::Visitor(Login& login, const ConsoleConfig& config)
-    : service::Caller(login), credentials_(login.credentials.value_or(http::Credentials())) {
-  if (config.registry.urls.empty()) return;
-  registry::ClientConfig access{.urls = fmt::format("{}", fmt::join(config.registry.urls, ",")),
-                                .http = config.registry.http,
+    : service::Caller(login),
+      credentials_(login.credentials.value_or(http::Credentials())),
+      registry_(config.registry) {}
+
+std::shared_ptr<registry::Client> Visitor::schemas(const http::Credentials& login) {
+  const std::lock_guard lock(mutex_);
+  if (registry_.urls.empty() || (schemas_ && schemas_secret_ == login.secret)) return schemas_;
+  registry::ClientConfig access{.urls = fmt::format("{}", fmt::join(registry_.urls, ",")),
+                                .http = registry_.http,
                                 .retries = 0,
                                 .cache_bytes_max = 2 << 20,
                                 .latest_cache_ms = 0};
-  if (restricted()) access.http.credentials = credentials_;
-  schemas_ = std::make_unique<registry::Client>(std::move(access));
+  if (restricted()) access.http.credentials = login;
+  schemas_secret_ = login.secret;
+  return schemas_ = std::make_shared<registry::Client>(std::move(access));
+}
+
+std::set<std::string> Visitor::connect_topics(const std::function<Result<std::set<std::string>>()>& ask) {
+  constexpr int64_t kAskEveryMs = 60'000;
+  std::unique_lock lock(mutex_);
+  if (session().mono_ms() < connect_topics_due_ms_) return connect_topics_;
+  connect_topics_due_ms_ = session().mono_ms() + kAskEveryMs;
+  lock.unlock();
+  const Result<std::set<std::string>> found = ask();
+  lock.lock();
+  if (found.ok()) connect_topics_ = *found;
+  return connect_topics_;
 }
 
 Status Visitor::check_administrator(std::string_view refusal) {

@@ -17,10 +17,10 @@ class Visitor : public service::Caller {
  public:
   Visitor(Login& login, const ConsoleConfig& config);
 
-  /// For other services. Of the kind `none` without separate logins.
-  const http::Credentials& credentials() const { return credentials_; }
-  /// Null without a registry.
-  registry::Client* schemas() { return schemas_.get(); }
+  /// With which this visitor was made; a token may have been renewed since. Of the kind `none` without separate logins.
+  const http::Credentials& first_credentials() const { return credentials_; }
+  /// Null without a registry. `login` is Call::credentials().
+  std::shared_ptr<registry::Client> schemas(const http::Credentials& login);
   /// Asks the brokers whether this login has Alter on the cluster (KIP-430). Errors: permission_denied
   /// with the message `refusal`, and those of the request.
   Status check_administrator(std::string_view refusal);
@@ -28,13 +28,20 @@ class Visitor : public service::Caller {
   /// Stores the reading, and returns the latest one of that group that is old enough to compare it with.
   std::optional<client::GroupReading> earlier_than(const std::string& group, const client::GroupReading& now);
 
+  /// Calls `ask` at most once a minute, and returns its last result meanwhile.
+  std::set<std::string> connect_topics(const std::function<Result<std::set<std::string>>()>& ask);
+
   History history;
   std::atomic<size_t> streams{0};
 
  private:
   const http::Credentials credentials_;
-  std::unique_ptr<registry::Client> schemas_;
-  std::mutex mutex_;
+  const UpstreamConfig& registry_;
+  std::mutex mutex_;  // guards the members below
+  std::shared_ptr<registry::Client> schemas_;
+  std::string schemas_secret_;  // with which that client logs in
+  std::set<std::string> connect_topics_;
+  int64_t connect_topics_due_ms_ = INT64_MIN;
   std::deque<std::pair<std::string, client::GroupReading>> readings_;  // the oldest first
 };
 

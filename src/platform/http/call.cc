@@ -70,18 +70,25 @@ void ServerCall::start(bool has_body) {
 void ServerCall::log_in(Router::Match match) {
   Sessions* const sessions = front_.api().sessions;
   const bool by_cookie = sessions != nullptr && request_.header("authorization").empty();
-  request_.credentials = by_cookie ? sessions->find(request_).value_or(Credentials())
+  const std::string realm = route_ != nullptr ? route_->realm : "";
+  request_.credentials = by_cookie ? sessions->find(request_, realm).value_or(Credentials())
                                    : parse_credentials(front_.config(), request_.header("authorization"));
   if (request_.credentials.kind == Credentials::Kind::none) return challenge();
+  request_.credentials.realm = realm;
+  request_.credentials.forwarded_for = forwarded_addresses(front_.config(), request_);
   // Somebody who guesses a user's password does not disturb that user's sessions.
   if (sessions != nullptr && !by_cookie && !front_.logins().admits_attempt(request_))
     return refuse(429, "Too many failed logins; wait for a minute", {{"retry-after", "60"}});
   front_.logins().check(request_, [=, this, self = shared_from_this()](const Result<Identity>& identity) {
-    if (identity.code() == ErrorCode::permission_denied && by_cookie) sessions->close(request_);
+    if (identity.code() == ErrorCode::permission_denied && by_cookie)
+      sessions->close(request_.credentials.session);
     if (closed_) return;
     if (identity.code() == ErrorCode::permission_denied) return challenge();
+    if (identity.code() == ErrorCode::cluster_authorization_failed)
+      return refuse(403, "Reading metrics needs DescribeConfigs on the cluster");
     if (!identity.ok()) return refuse(503, "The login cannot be checked now");
     request_.principal = identity->principal;
+    request_.credentials.user = identity->principal.name();
     admit(match);
   });
 }
@@ -104,7 +111,6 @@ void ServerCall::admit(const Router::Match& match) {
   if (const Api& api = front_.api(); route_->method != "GET") {
     if (!api.change_header.empty() && request_.header(api.change_header).empty())
       return refuse(403, "The request needs the header " + api.change_header);
-    if (api.read_only && !route_->harmless) return refuse(403, "This service is read-only");
   }
   if (input_.ended && input_.bytes.empty()) return dispatch();
 

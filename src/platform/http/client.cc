@@ -138,10 +138,8 @@ class Transfer {
     // An empty value removes libcurl's own header.
     add_default("expect", "");
     add_default("content-type", request_.next_piece || !request_.body.empty() ? request_.content_type : "");
-    const Credentials& login = config_.credentials;
-    if (login.kind == Credentials::Kind::bearer) add_default("authorization", "Bearer " + login.secret);
-    if (login.kind == Credentials::Kind::basic)
-      add_default("authorization", "Basic " + security::to_base64(as_bytes(login.user + ":" + login.secret)));
+    if (!find_field(headers, "authorization"))
+      std::ranges::move(login_headers(config_.credentials), std::back_inserter(headers));
     std::vector<std::string> lines;
     for (const auto& [name, value] : headers) {
       if (!is_token(name) || !is_field_value(value))

@@ -43,6 +43,7 @@ Api Front::with_own_routes(Api api, bool with_metrics) {
     api.routes.push_back({"GET", "/metrics", "Metrics for Prometheus.", [this](const Request&) {
                             return Response{200, metrics_->expose(), kPrometheusType};
                           }});
+    api.routes.back().realm = kMetricsRealm;
   }
   if (!api.refusal)
     api.refusal = [](int status, std::string_view why) { return error_response(status, status, why); };

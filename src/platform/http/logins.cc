@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "security/acls/forwarded_addresses.h"
 #include "security/crypto.h"
 
 namespace millrace::http {
@@ -32,6 +33,17 @@ Credentials parse_credentials(const ServerConfig& config, std::string_view autho
   return {Credentials::Kind::basic, std::string(user), std::string(password)};
 }
 
+std::string forwarded_addresses(const ServerConfig& config, const Request& request) {
+  // A proxy appends to X-Forwarded-For. That comes last, so that a caller cannot push it out of the list.
+  std::string received;
+  for (const std::string_view wanted : {kForwardedHeader, std::string_view("x-forwarded-for")}) {
+    for (const auto& [name, value] : request.headers) {
+      if (name == wanted) received.append(",").append(value);
+    }
+  }
+  return security::forward_address(received, request.peer, config.forwarding_secret);
+}
+
 Logins::Logins(std::string service, const ServerEnvironment& environment, io::Loop& loop,
                const io::Clock& clock, std::shared_ptr<Mailbox> mailbox, Offload offload)
     : service_(std::move(service)),
@@ -44,7 +56,9 @@ Logins::Logins(std::string service, const ServerEnvironment& environment, io::Lo
 
 void Logins::check(const Request& request, Done done) {
   // A digest, so that the remembered logins hold no passwords. Equal credentials share one check.
-  const std::string text = request.credentials.user + '\0' + request.credentials.secret;
+  const Credentials& given = request.credentials;
+  const std::string text = given.user + '\0' + given.secret + '\0' + given.realm +
+                           (given.realm == kMetricsRealm ? given.forwarded_for : "");
   const std::string key(as_text(security::digest(security::Hash::sha256, as_bytes(text))));
   if (const auto known = remembered_.find(key); known != remembered_.end()) {
     const Now now = clock_.now();
@@ -61,7 +75,7 @@ void Logins::check(const Request& request, Done done) {
         std::ranges::count_if(checks_, [&](const auto& c) { return c.second.peer == request.peer; });
     if (checks_.size() >= kLoginChecksMax || of_peer >= kLoginChecksPerPeerMax || !offload_(work))
       return done(ErrorCode::limit_exceeded);
-    checks_[key] = {request.peer, request.credentials.user, {}};
+    checks_[key] = {request.peer, given.kind == Credentials::Kind::basic ? given.user : "", {}};
   }
   checks_[key].waiting.push_back(std::move(done));
 }

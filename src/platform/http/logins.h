@@ -15,6 +15,9 @@ namespace millrace::http {
 /// Parses an Authorization header. The kind is `none` if it is malformed or `config` has no such login.
 Credentials parse_credentials(const ServerConfig& config, std::string_view authorization);
 
+/// The value for Credentials::forwarded_for.
+std::string forwarded_addresses(const ServerConfig& config, const Request& request);
+
 class Logins {
  public:
   static constexpr int64_t kRememberMs = 10'000;

@@ -5,6 +5,7 @@
 #include "base/json_string.h"
 #include "base/text.h"
 #include "platform/http/syntax.h"
+#include "security/crypto.h"
 
 namespace millrace::http {
 
@@ -13,6 +14,16 @@ std::optional<std::string_view> find_field(const Fields& fields, std::string_vie
     if (key == name) return value;
   }
   return std::nullopt;
+}
+
+Fields login_headers(const Credentials& credentials) {
+  if (!credentials.has_secret()) return {};
+  Fields headers{{"authorization", credentials.kind == Credentials::Kind::bearer
+                                       ? "Bearer " + credentials.secret
+                                       : "Basic " + security::to_base64(as_bytes(credentials.user + ':' +
+                                                                                 credentials.secret))}};
+  if (!credentials.forwarded_for.empty()) headers.emplace_back(kForwardedHeader, credentials.forwarded_for);
+  return headers;
 }
 
 bool Request::flag(std::string_view name) const {

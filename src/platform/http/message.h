@@ -22,12 +22,22 @@ std::optional<std::string_view> find_field(const Fields& fields, std::string_vie
 struct Credentials {
   enum class Kind : uint8_t { none, basic, bearer, certificate };
   Kind kind = Kind::none;
-  std::string user{};    // basic, certificate
+  std::string user{};    // for a token, it is set once that has been verified
   std::string secret{};  // the password or the token
+  /// Where the caller is, for ACLs with a host (security/acls/forwarded_addresses.h). Never send it to the caller.
+  std::string forwarded_for{};
+  std::string realm{};  ///< that of the route at which they were presented
+  std::string
+      session{};  ///< identifies the browser's session, if they belong to one; it outlives a renewed token
 
   /// Whether another server can be given these credentials.
   bool has_secret() const { return kind == Kind::basic || kind == Kind::bearer; }
 };
+
+/// Carries Credentials::forwarded_for from one service to the next.
+inline constexpr std::string_view kForwardedHeader = "x-millrace-forwarded-for";
+/// The headers with which another server is called as this caller. None without a password or a token.
+Fields login_headers(const Credentials& credentials);
 
 struct Request {
   std::string method{};

@@ -73,8 +73,9 @@ struct Route {
   std::vector<std::string> query{};  // names of the query parameters, for the OpenAPI page
   /// `deferred` runs when the headers have arrived and reads the body, of any length, with Exchange::read().
   bool streams_body = false;
-  bool open = false;      // needs no login
-  bool harmless = false;  // Api::read_only admits it although its method is not GET
+  bool open = false;  // needs no login
+  /// Routes of another realm (RFC 9110, 11.5) have logins of their own. The Authenticator finds it in the credentials.
+  std::string realm{};
 };
 
 struct Api {
@@ -97,8 +98,7 @@ struct Api {
   Sessions* sessions = nullptr;
   /// If set, all methods but GET need this header. A page of another origin cannot send it without CORS.
   std::string change_header{};
-  bool read_only = false;  ///< all routes get 403 that are neither GET nor Route::harmless
-  Fields headers{};        ///< added to each response that lacks them
+  Fields headers{};  ///< added to each response that lacks them
 };
 
 }  // namespace millrace::http

@@ -21,8 +21,12 @@ struct Identity {
 };
 
 /// Verifies basic or bearer credentials. Runs on threads of the server and may block; a success is remembered
-/// for some seconds. The error permission_denied becomes 401, any other 503.
+/// for some seconds. The error permission_denied becomes 401, cluster_authorization_failed 403, and any other 503.
 using Authenticator = std::function<Result<Identity>(const Credentials&)>;
+
+/// Metrics have the names of topics, users, connectors and queries. So in this realm an Authenticator also demands the
+/// right with which a client reads a broker's metrics: DescribeConfigs on the cluster.
+inline constexpr std::string_view kMetricsRealm = "/metrics";
 
 class ServerMetrics;
 

@@ -105,6 +105,7 @@ Result<ServerConfig> server_config_of(const Lookup& value_of, std::string_view d
     config.basic_login |= method == "basic";
     config.bearer_login |= method == "bearer";
   }
+  config.forwarding_secret = value_of("forwarded.address.secret").value_or("");
   config.allowed_hosts = lower_case_list(value_of, "http.allowed.hosts");
   if (const auto own = value_of("host.name")) config.allowed_hosts.push_back(lower_case(*own));
   config.cors_origins = lower_case_list(value_of, "access.control.allow.origin");

@@ -38,6 +38,7 @@ struct ServerConfig {
   // If one of these is set, each request needs such a login or a client certificate.
   bool basic_login = false;
   bool bearer_login = false;
+  std::string forwarding_secret{};  ///< forwarded.address.secret
   /// Names that the Host header may have besides local and private ones (docs/reference/http.md), or "*".
   std::vector<std::string> allowed_hosts{};
   std::vector<std::string> cors_origins{};  // or "*"; empty: CORS is off

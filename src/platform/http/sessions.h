@@ -12,6 +12,9 @@ namespace millrace::http {
 /// A request with this header does not count as activity: a page that refreshes itself sends it.
 inline constexpr std::string_view kBackgroundHeader = "x-background";
 
+/// A browser sends one value for each path that has a cookie of this name.
+std::vector<std::string_view> cookies_named(const Request& request, std::string_view name);
+
 /// Thread-safe.
 class Sessions {
  public:
@@ -23,24 +26,41 @@ class Sessions {
         cookie;  ///< its name; cookies ignore ports, so it should differ between the servers of a host
     int64_t idle_ms = 0;
     int64_t total_ms = 0;
+    bool secure = false;  ///< browsers reach the server by https, whatever a request looks like
   };
 
   Sessions(Policy policy, std::function<int64_t()> mono_ms)
       : policy_(std::move(policy)), mono_ms_(std::move(mono_ms)) {}
 
-  /// Ends the request's session, and starts one for its verified credentials. At a limit, the longest idle session
+  /// For a token that expires. `state` belongs to the caller of open(), and has what it needs to get another token.
+  struct Renewal {
+    int64_t due_ms = INT64_MAX;  ///< monotonic
+    std::string state{};
+  };
+  struct Entry {
+    Credentials credentials{};
+    Renewal renewal{};
+  };
+
+  /// Ends the request's session, and starts one for verified credentials. At a limit, the longest idle session
   /// of the user, else of anybody, ends. Returns the value of Set-Cookie. The cookie is valid for the folder of the
   /// request's path, so a proxy may put any prefix in front of it.
-  std::string open(const Request& request);
-  /// The credentials of the request's session. The caller must verify them: they may have been revoked.
-  std::optional<Credentials> find(const Request& request, bool is_activity = true);
+  std::string open(const Request& request, Entry entry);
+  /// The credentials of the request's session in this realm. The caller must verify them: they may have been revoked.
+  std::optional<Credentials> find(const Request& request, std::string_view realm);
+  /// The session with this Credentials::session, unless it has ended.
+  std::optional<Entry> entry(const std::string& id);
+  /// The sessions of this realm whose renewal is due.
+  std::vector<Entry> due(std::string_view realm);
+  /// Replaces the entry that has the same Credentials::session, unless that has ended. This is no activity.
+  void renew(Entry entry);
+  void close(const std::string& id);
   /// Returns the value of Set-Cookie that removes the cookie.
-  std::string close(const Request& request);
+  std::string removal(const Request& request) const;
 
  private:
   struct Session {
-    Credentials credentials;
-    std::string principal;
+    Entry entry;
     int64_t opened_ms = 0;
     int64_t used_ms = 0;
   };

@@ -37,8 +37,9 @@ std::unique_ptr<blocking::Session> Caller::open(std::shared_ptr<const std::strin
   constexpr auto kBearer = security::SaslMechanism::oauthbearer;
   if (!restricted() || session().client().options().login->config().mechanism != kBearer)
     return session().sibling();
-  return session().with_login(
-      {.mechanism = kBearer, .bearer_token = [token]() -> Result<std::string> { return *token; }});
+  security::LoginConfig login = session().client().options().login->config();
+  login.bearer_token = [token]() -> Result<std::string> { return *token; };
+  return session().with_login(std::move(login));
 }
 
 }  // namespace millrace::rest

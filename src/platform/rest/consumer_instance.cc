@@ -36,10 +36,13 @@ struct ConsumerInstance::Page {
   Offsets first_offsets{};
   Status stopped_by{};  // a record that could not be converted
 
-  void encode(EmbeddedFormat format, registry::Client& schemas, size_t bytes_max) {
+  /// `elsewhere` is the caller if its address is not the one for which the records were fetched.
+  void encode(EmbeddedFormat format, registry::Client& schemas, size_t bytes_max, Caller* elsewhere) {
     JsonReader reader;
     size_t bytes = 0;
     for (client::FetchedBatch& batch : batches) {
+      if (elsewhere != nullptr) stopped_by = elsewhere->check(security::Operation::read, batch.where.topic);
+      if (!stopped_by.ok()) return;
       const std::string head = "{\"topic\":" + json_quoted(batch.where.topic) + ",\"key\":";
       for (; !batch.records.empty(); batch.records = batch.records.subspan(1)) {
         const client::FetchedRecord& r = batch.records.front();
@@ -409,9 +412,14 @@ void ConsumerInstance::encode_page() {
   encoding_ = true;
   page_outdated_ = false;
   const auto page = std::make_shared<Page>(Page{fetched_});
-  std::function<void()> work = [page, format = config_.format, request = *read_, loop = &client_.loop(),
-                                send = guarded([this, page] { send_page(*page); })] {
-    page->encode(format, request.caller->schemas(), request.bytes_max);
+  const auto& login = client_.options().login;
+  const bool has_moved =
+      read_->caller->restricted() &&
+      login->config().forwarded_for != read_->exchange->request().credentials.forwarded_for;
+  std::function<void()> work = [page, has_moved, format = config_.format, request = *read_,
+                                loop = &client_.loop(), send = guarded([this, page] { send_page(*page); })] {
+    page->encode(format, request.caller->schemas(), request.bytes_max,
+                 has_moved ? request.caller.get() : nullptr);
     loop->post(send);
   };
   workers_.offer(work);  // fails only if the proxy is stopping

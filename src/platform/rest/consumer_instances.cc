@@ -18,6 +18,11 @@ Status ConsumerInstances::add(const InstanceName& name, Ptr instance) {
     return problem(Problem::instance_exists, "The group already has a consumer instance of this name.");
   if (std::ssize(slots_) + std::ssize(leaving_) >= config_.instances_max)
     return problem(Problem::overloaded, "too many consumer instances (consumer.instances.max)");
+  const int64_t own =
+      std::ranges::count_if(slots_, [&](const auto& s) { return s.first.principal == name.principal; });
+  if (name.principal != security::kAnonymous && own >= config_.instances_max - std::ssize(slots_))
+    return problem(Problem::overloaded,
+                   "this user has its share of the consumer instances (consumer.instances.max)");
   slots_[name] = {std::move(instance), root_.mono_ms()};
   return {};
 }

@@ -8,6 +8,7 @@ namespace millrace::service {
 namespace {
 
 using security::SaslMechanism;
+using TokenSource = std::function<Result<std::string>()>;
 
 constexpr int64_t kGrantMs = 10'000;
 constexpr size_t kGrantedTopicsMax = 10'000;
@@ -16,11 +17,10 @@ constexpr int64_t kCallerIdleMs = 300'000;
 /// In the order in which to try them: a password does not tell for which mechanism it is stored. The service's own
 /// mechanism is the likeliest.
 std::vector<security::LoginConfig> possible_logins(const blocking::Session& root,
-                                                   const http::Credentials& caller) {
-  if (caller.kind == http::Credentials::Kind::bearer) {
-    const auto token = [secret = caller.secret] { return Result<std::string>(secret); };
+                                                   const http::Credentials& caller,
+                                                   const TokenSource& token) {
+  if (caller.kind == http::Credentials::Kind::bearer)
     return {{.mechanism = SaslMechanism::oauthbearer, .bearer_token = token}};
-  }
   const auto& own_login = root.client().options().login;
   const SaslMechanism own = own_login ? own_login->config().mechanism : SaslMechanism::scram_sha_512;
   std::vector<security::LoginConfig> all;
@@ -40,11 +40,12 @@ Status reach_broker(blocking::Session& session) {
 }
 
 Result<std::unique_ptr<blocking::Session>> first_accepted(
-    const blocking::Session& root, const http::Credentials& credentials,
+    const blocking::Session& root, const http::Credentials& credentials, const TokenSource& token,
     const std::function<Status(blocking::Session&)>& reach) {
   if (!credentials.has_secret())
     return Error(ErrorCode::permission_denied, "The request needs a password or a token.");
-  for (const security::LoginConfig& login : possible_logins(root, credentials)) {
+  for (security::LoginConfig& login : possible_logins(root, credentials, token)) {
+    login.forwarded_for = credentials.forwarded_for;
     std::unique_ptr<blocking::Session> session = root.with_login(login);
     const Status reached = reach(*session);
     if (reached.ok()) return session;
@@ -84,7 +85,7 @@ bool presents_certificate(const security::TlsConfig& tls) {
 
 Result<std::unique_ptr<blocking::Session>> log_in(const blocking::Session& root,
                                                   const http::Credentials& credentials) {
-  return first_accepted(root, credentials, reach_broker);
+  return first_accepted(root, credentials, [token = credentials.secret] { return token; }, reach_broker);
 }
 
 Result<bool> separates_logins(const http::ServerConfig& server, const client::ClientProperties& brokers,
@@ -150,6 +151,21 @@ Result<bool> Caller::may_do_any(const std::map<std::string, security::Operation>
       wanted, [&](const auto& w) { return (allowed[w.first] & security::bit_of(w.second)) != 0; });
 }
 
+/// Connections read it on their loop.
+struct CallerCache::Token {
+  std::string get() {
+    const std::lock_guard lock(mutex);
+    return text;
+  }
+  void set(const std::string& renewed) {
+    const std::lock_guard lock(mutex);
+    text = renewed;
+  }
+
+  std::mutex mutex;
+  std::string text;
+};
+
 CallerCache::CallerCache(const blocking::Session& root, CallerPolicy policy, Make make)
     : own_(make({root.sibling(), std::nullopt})), policy_(policy), make_(std::move(make)) {}
 
@@ -160,14 +176,20 @@ CallerCache::~CallerCache() {
 
 Result<std::shared_ptr<Caller>> CallerCache::find_or_log_in(const http::Credentials& credentials) {
   if (!policy_.separate_logins) return own_;
-  const std::tuple key{credentials.kind, credentials.user, credentials.secret};
+  const bool is_renewable =
+      credentials.kind == http::Credentials::Kind::bearer && !credentials.session.empty();
+  const std::tuple key{credentials.kind, credentials.user,
+                       is_renewable ? credentials.session : credentials.secret, credentials.forwarded_for};
   std::unique_lock lock(mutex_);
   const int64_t now_ms = own_->session().mono_ms();
   if (const auto known = slots_.find(key); known == slots_.end() || now_ms >= known->second.valid_until_ms) {
     // A login takes milliseconds, so other callers do not wait for it. Two requests may log in for the same key.
     lock.unlock();
-    TRY_ASSIGN(auto session, first_accepted(own_->session(), credentials,
-                                            [this](blocking::Session& s) { return try_login(s); }));
+    const auto token = std::make_shared<Token>();
+    if (credentials.kind == http::Credentials::Kind::bearer) token->set(credentials.secret);
+    TRY_ASSIGN(auto session, first_accepted(
+                                 own_->session(), credentials, [token] { return token->get(); },
+                                 [this](blocking::Session& s) { return try_login(s); }));
     lock.lock();
     if (own_->session().cancelled()) return Error(ErrorCode::cancelled, "The service is stopping.");
     // The user may have lost the mechanism of the earlier login, whose connections could then not be opened again.
@@ -176,12 +198,13 @@ Result<std::shared_ptr<Caller>> CallerCache::find_or_log_in(const http::Credenti
         mechanism_of(old->second.caller->session()) != mechanism_of(*session))
       slots_.erase(old);
     if (!slots_.contains(key)) {
-      if (!make_room()) return Error(ErrorCode::limit_exceeded, "Too many users at once.");
-      slots_[key].caller = make_({std::move(session), credentials});
+      if (!make_room(credentials.user)) return Error(ErrorCode::limit_exceeded, "Too many users at once.");
+      slots_[key] = {make_({std::move(session), credentials}), token};
     }
     slots_[key].valid_until_ms = now_ms + policy_.login_valid_ms;
   }
   Slot& found = slots_.at(key);
+  if (is_renewable) found.token->set(credentials.secret);
   found.used_ms = own_->session().mono_ms();
   return found.caller;
 }
@@ -204,22 +227,34 @@ void CallerCache::drop_idle_since(int64_t ms) {
   });
 }
 
-bool CallerCache::make_room() {
+bool CallerCache::make_room(const std::string& user) {
   drop_idle_since(own_->session().mono_ms() - kCallerIdleMs);
-  while (slots_.size() >= policy_.logins_max) {
-    int64_t oldest_ms = INT64_MAX;
-    for (const auto& [key, slot] : slots_) {
-      if (slot.caller.use_count() == 1) oldest_ms = std::min(oldest_ms, slot.used_ms);
-    }
-    if (oldest_ms == INT64_MAX) return !policy_.refuses_when_full;
-    drop_idle_since(oldest_ms);
+  const auto is_own = [&](const auto& slot) { return std::get<1>(slot.first) == user; };
+  while (true) {
+    // One user can have many tokens and claim many addresses, and then replaces only their own logins.
+    const bool has_share = std::ranges::count_if(slots_, is_own) >=
+                           std::max<int64_t>(static_cast<int64_t>(policy_.logins_max) / 2, 1);
+    if (!has_share && slots_.size() < policy_.logins_max) return true;
+    const auto idle_since_ms = [&](const auto& slot) {
+      return slot.second.caller.use_count() == 1 && (!has_share || is_own(slot)) ? slot.second.used_ms
+                                                                                 : INT64_MAX;
+    };
+    const auto oldest = std::ranges::min_element(slots_, {}, idle_since_ms);
+    if (idle_since_ms(*oldest) == INT64_MAX) return !policy_.refuses_when_full;
+    slots_.erase(oldest);
   }
-  return true;
 }
 
 void CallerCache::expire() {
   const std::lock_guard lock(mutex_);
   drop_idle_since(own_->session().mono_ms() - kCallerIdleMs);
+}
+
+void CallerCache::renew(const http::Credentials& credentials) {
+  const std::lock_guard lock(mutex_);
+  for (auto& [key, slot] : slots_) {
+    if (std::get<2>(key) == credentials.session) slot.token->set(credentials.secret);
+  }
 }
 
 void CallerCache::cancel() {

@@ -66,7 +66,7 @@ class Caller {
 
 struct CallerPolicy {
   bool separate_logins = false;  ///< false: all callers use the service's own login
-  size_t logins_max = 200;       ///< beyond it, the longest idle login is replaced
+  size_t logins_max = 200;       ///< beyond it, the longest idle login is replaced; one user can have half
   /// Whether a further login is refused while all are in use. If not, the service must limit its requests.
   bool refuses_when_full = false;
   /// A login is repeated by the first request after this time. Brokers keep the connections of a deleted user open.
@@ -82,6 +82,8 @@ class CallerCache {
 
   /// Closes the connections of the callers that have been idle for five minutes. Each new login does that, too.
   void expire();
+  /// Gives the callers of this Credentials::session their new token, for connections that they open from now on.
+  void renew(const http::Credentials& credentials);
   /// Ends all blocking calls to brokers, and makes later ones fail.
   void cancel();
 
@@ -94,8 +96,10 @@ class CallerCache {
   const std::shared_ptr<Caller> own_;
 
  private:
+  struct Token;
   struct Slot {
     std::shared_ptr<Caller> caller;
+    std::shared_ptr<Token> token;
     int64_t used_ms = 0;
     int64_t valid_until_ms = 0;
   };
@@ -104,23 +108,23 @@ class CallerCache {
   Status try_login(blocking::Session& session);
   /// The next two need the lock.
   void drop_idle_since(int64_t ms);
-  bool make_room();
+  bool make_room(const std::string& user);
 
   const CallerPolicy policy_;
   const Make make_;
   std::mutex mutex_;  // guards the members below
-  std::map<std::tuple<http::Credentials::Kind, std::string, std::string>, Slot> slots_;
+  std::map<std::tuple<http::Credentials::Kind, std::string, std::string, std::string>, Slot> slots_;
   std::set<blocking::Session*> trials_;
 };
 
-/// The callers of a service, one for each user and secret. All their connections run on the loop of `root`.
+/// The callers of a service, one for each user, secret and address. All their connections run on the loop of `root`.
 /// Thread-safe, but not for that loop.
 template <class T = Caller>
 class Callers : public CallerCache {
  public:
   /// Each T is constructed from its Caller::Login and `context`, which must outlive this object.
   template <class... Context>
-  Callers(const blocking::Session& root, CallerPolicy policy, const Context&... context)
+  Callers(const blocking::Session& root, CallerPolicy policy, Context&... context)
       : CallerCache(root, policy, [&context...](Caller::Login login) -> std::shared_ptr<Caller> {
           return std::make_shared<T>(login, context...);
         }) {}

@@ -10,9 +10,9 @@
 #include "platform/console/service.h"
 #include "platform/registry/service.h"
 #include "platform/rest/service.h"
+#include "platform/service/broker_authenticator.h"
 #include "platform/service/service.h"
 #include "platform/sql/service/service.h"
-#include "server/logins/http_logins.h"
 #include "server/node.h"
 
 namespace millrace::server {
@@ -63,6 +63,8 @@ Result<ServiceKeys> completed_keys(const ServiceRole& role, const ServerConfig& 
     if (!option.data_folder.empty() && config.is_node() && !config.log_dirs.empty())
       keys.emplace(option.name, fmt::format("{}/{}", config.log_dirs.front(), option.data_folder));
   }
+  if (const auto secret = config.value("forwarded.address.secret").text; secret && !secret->empty())
+    keys.emplace("forwarded.address.secret", *secret);
   if (!host.bootstrap.empty()) keys.emplace("bootstrap.servers", host.bootstrap);
   const std::string prefix(role.client_prefix);
   if (config.listeners.empty() || keys.contains("bootstrap.servers") ||
@@ -118,7 +120,7 @@ Status Services::start_one(const ServiceRole& role, const ServerConfig& config, 
     environment = host.node->http_environment();
   } else if (listening.needs_login()) {
     TRY_ASSIGN(client::ClientProperties brokers, settings.brokers_for_callers(role.client_prefix));
-    environment.authenticator = broker_authenticator(std::move(brokers));
+    environment.authenticator = service::broker_authenticator(std::move(brokers));
   }
   environment.trace = trace;
   if (host.faults != nullptr) instance->offer(*host.faults);

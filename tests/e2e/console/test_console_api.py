@@ -4,10 +4,11 @@ import gzip
 import json
 import random
 import re
+import urllib.parse
 
 import pytest
 
-from lib.harness import OWN_ENVIRONMENT, ROOT, assert_becomes, eventually
+from lib.harness import OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
 from lib.peers.apache_kafka import Kafka
 from lib.pipelines.connect import consume, produce
 from lib.platform.console import CHANGE, Console, secure_console
@@ -72,6 +73,55 @@ def test_filters_and_formats(site):
         site.api("GET", f"topics/mixed/records?{query}", status=400)
 
 
+def test_text_is_found_in_any_case_here_and_by_the_command_line(site):
+    records = [{"key": "TIMEOUT-1"}, b'{"note": "Payment Timeout at gateway"}', {"headers": [("why", b"\xfftimeout")]}]
+    records += [{"headers": [("Timeout", None)]}, b"time out", json.dumps({"city": "ZÜRICH/Süd"}), "zürich/süd"]
+    fill(site, "notes", records)
+    for text, offsets in {"timeout": [0, 1, 2, 3], "payment TIMEOUT": [1], "Zürich/SÜD": [5, 6], "timeouts": []}.items():
+        assert [r["offset"] for r in site.search("notes", order="oldest", text=text)[0]] == offsets
+        assert millrace(site.node, "consume", "notes", "-e", "-f", "%o ", "--grep", text)[1].split() == [*map(str, offsets)]
+    for where in ("'timeout'", "amount + 1", "UCASE(note)"):
+        assert "no condition" in site.api("GET", f"topics/notes/records?where={urllib.parse.quote(where)}", status=400)["message"]
+
+
+def test_a_replay_that_fails_says_where_to_continue(site):
+    origin = [("__connect.errors.topic", b"small"), ("__connect.errors.partition", b"0")]
+    site.api("POST", "topics/small", {"configs": {"max.message.bytes": "100000"}})
+    values = [str(n) for n in range(1200)]
+    fill(
+        site,
+        "letters",
+        [{"value": v, "headers": origin} for v in [*values[:1000], "x" * 200_000, *values[1000:]]] + ["no origin"],
+    )
+    code, said = millrace(site.node, "replay", "letters", "--execute")
+    assert code != 0 and "offset 1201 of partition 0 does not say" in said and consume(site.servers, "small") == []
+    code, said = millrace(site.node, "replay", "letters", "--offsets", "0:0-1201", "--execute")
+    assert code != 0 and "offset 1000 of partition 0 was rejected" in said and "--offsets 0:1000-1201" in said, said
+    stored = [m.value().decode() for m in consume(site.servers, "small")]
+    assert stored == values[: len(stored)] and len(stored) >= 1000
+    assert (f"{len(stored) - 1000} of the records after it were stored" in said) == (len(stored) > 1000)
+
+
+def test_several_clusters(site, folder):
+    with Broker(folder).start() as other:
+        settings = [
+            "cluster.name=test",
+            f"clusters.live.bootstrap.servers=127.0.0.1:{other.port}",
+            "clusters.live.read.only=true",
+        ]
+        assert millrace(other, "topic", "create", "only-live")[0] == 0
+        with Service(folder, "console", site.servers, settings).start() as console:
+            found = lambda path: console.http.get(f"{path}/api/topics?q=only-live")[1]["total"]  # noqa: E731
+            assert (found(""), found("/clusters/live")) == (0, 1)
+            created = lambda path: console.http.post(f"{path}/api/topics/new-one", {}, headers=CHANGE)[0]  # noqa: E731
+            assert (created(""), created("/clusters/live")) == (200, 403)
+            assert [c["href"] for c in console.http.get("/clusters/live/api/session")[1]["clusters"]] == [
+                "../../",
+                "../../clusters/live/",
+            ]
+            assert '<base href="./../../../clusters/live/">' in console.http.get("/clusters/live/topics/t")[1]
+
+
 def test_records_with_a_schema(site):
     price = {"type": "bytes", "logicalType": "decimal", "precision": 6, "scale": 2}
     schema = {"type": "record", "name": "Sale", "fields": [{"name": "id", "type": "long"}, {"name": "price", "type": price}]}
@@ -82,6 +132,10 @@ def test_records_with_a_schema(site):
     site.api("POST", "topics/sales/records", {"records": [good]})
     (record,) = site.search("sales", where="price > 4")[0]
     assert (record["value"]["format"], record["value"]["text"]) == ("avro", '{"id":9223372036854775807,"price":4.50}')
+    assert len(site.search("sales", text='"PRICE":4.5')[0]) == 1
+    for value, complaint in {'{"id": 1, "price": 1, "prize": 2}': "no field prize", '{"id": 1, "price": 4.567}': "price"}.items():
+        line = {"value": value, "value_encoding": "plain"}
+        assert complaint in site.api("POST", "topics/sales/records", {"records": [line]}, 400)["message"]
 
 
 def test_an_export_can_be_imported_here_and_by_the_command_line(site):
@@ -112,6 +166,9 @@ def test_masks_come_before_filter_export_and_sql(site):
     assert [v["format"] for v in values[1:]] == ["hidden", "hidden"]
     for where in ("card = 4111", "ROWVALUE LIKE '%4111%'", "ROWHEADERS['h'] = '4111'"):
         assert site.search("people", where=where)[0] == []
+    assert [len(site.search("people", text=text)[0]) for text in ("4111", "Mill", "ADA")] == [0, 0, 1]
+    exported = [json.loads(line) for line in site.text("topics/people/export").splitlines()]
+    assert "has hidden parts" in site.api("POST", "topics/people/records", {"records": exported}, 400)["message"]
     for form in ("jsonl", "csv"):
         assert not re.search(r"Mill|\D4111\D", site.text(f"topics/people/export?format={form}"))
     site.node.sql.run("CREATE STREAM folk (card INT) WITH (KAFKA_TOPIC='people', VALUE_FORMAT='JSON');")
@@ -129,6 +186,15 @@ def test_secrets_of_connectors_stay_on_the_server(site):
     assert site.node.worker.post("/connectors", {"name": "c", "config": config, "initial_state": "STOPPED"})[0] == 201
     shown = site.api("GET", "connectors/c")
     assert not re.search("in-the-url|in-a-key", json.dumps([shown, site.api("GET", "connectors?topics=true")]))
+    assert site.api("GET", "topics?q=connect-")["total"] == 0 < site.api("GET", "topics?q=connect-&internal=true")["total"]
+    copied = [{"key": m.key(), "value": m.value()} for m in consume(site.servers, "connect-configs")]
+    fill(site, "a-mirror", copied)
+    for topic in ("connect-configs", "a-mirror"):
+        texts = [site.text(f"topics/{topic}/{rest}") for rest in ("records?whole=true", "export", "export?format=csv")]
+        assert all("JdbcSink" in text and not re.search("in-the-url|in-a-key", text) for text in texts)
+        assert site.search(topic, text="in-a-key")[0] == site.search(topic, where="ROWVALUE LIKE '%in-the-url%'")[0] == []
+    assert "secrets of connectors" in site.lines("sql", {"text": "PRINT 'connect-configs' FROM BEGINNING;"})[-1]["error"]
+    assert site.node.worker.put("/connectors/c/config", shown["config"])[0] == 400
     site.api("PUT", "connectors/c", {"config": {**shown["config"], "topics": "other"}})
     assert site.node.worker.get("/connectors/c/config")[1] == {**config, "name": "c", "topics": "other"}
     moved = shown["config"]["connection.url"].replace(":1/", ":2/")
@@ -148,7 +214,7 @@ def test_many_partitions_large_records_and_many_headers(site):
 
 
 def test_read_only_mode_refuses_every_route_that_changes(site, folder):
-    harmless = r"/api/(session|sql|sql/check|acls/check|moves/preview|groups/x/preview|subjects/x/check)"
+    harmless = r"/api/(session|sql|sql/check|acls/check|moves/preview|groups/x/preview|topics/x/\w+/preview|subjects/x/check)"
     settings = ["read.only=true", "path.prefix=/kafka", f"ksql.url={site.node.sql.url}"]
     with Service(folder, "console", site.servers, settings).start() as alone:
         paths = alone.http.get("/openapi.json")[1]["paths"]

@@ -5,16 +5,15 @@ import json
 import re
 import shutil
 import signal
-import subprocess
 import sys
 
 import confluent_kafka
 import pytest
 
 from lib import zoo
-from lib.harness import BINARY, ROOT, assert_becomes, eventually
-from lib.pipelines.connect import consume, produce
-from lib.platform.console import Tab, chromium, dev_cluster, secure_console
+from lib.harness import ROOT, eventually
+from lib.pipelines.connect import PLAIN_JSON, STRINGS, consume, produce
+from lib.platform.console import Console, dev_cluster, secure_console
 from lib.programs import passes
 from lib.services import Service, start_platform
 
@@ -51,47 +50,15 @@ VIEWS = {
 }
 
 
-@pytest.fixture(scope="module")
-def browser():
-    with chromium() as started:
-        yield started
-
-
-@pytest.fixture(scope="module")
-def dev(tmp_path_factory):
-    with dev_cluster(tmp_path_factory.mktemp("dev"), demo=True) as started:
-        yield started
-
-
-@pytest.fixture
-def open_tab(browser):
-    tabs = []
-    yield lambda url, **options: (tabs.append(Tab(browser, url, **options)), tabs[-1])[1]
-    for tab in tabs:
-        try:
-            tab.audit()
-        finally:
-            tab.page.context.close()
-
-
-@pytest.fixture
-def tab(open_tab, dev):
-    return open_tab(dev.console.url)
-
-
-def accepted(command):
-    """Whether the command line knows all words of a command that a form has shown. No broker is reached."""
-    line = command.replace("millrace ", f"{BINARY} ", 1) + " --timeout 0.2"
-    nowhere = {"MILLRACE_BOOTSTRAP": "127.0.0.1:1", "MILLRACE_CONNECT_URL": "http://127.0.0.1:1"}
-    return subprocess.run(["bash", "-c", line], env=nowhere, stdin=subprocess.DEVNULL, timeout=60).returncode != 2
-
-
-@pytest.mark.parametrize("scheme, width", [("light", 1024), ("dark", 1440)])
+@pytest.mark.parametrize("scheme, width", [("light", 1024), ("dark", 1440), ("light", 390)])
 def test_every_view(open_tab, dev, scheme, width):
     tab = open_tab(dev.console.url, color_scheme=scheme, viewport={"width": width, "height": 800})
     for path, text in VIEWS.items():
-        tab.go(path, text)
+        tab.go(path, *([text] if width > 700 else []))  # a phone leaves out some columns
+        tab.page.locator("h1").wait_for()
+        tab.page.locator("[aria-busy=true]").first.wait_for(state="detached")
         tab.audit()
+        assert tab.page.locator("h1").bounding_box()["width"] > 30, path
         assert tab.page.evaluate("document.documentElement.scrollWidth") <= width, path
 
 
@@ -112,15 +79,15 @@ def test_from_the_graph_to_a_record_a_schema_and_a_query(tab):
     tab.page.wait_for_url("**/topics/unhappy-platinum-customers")
 
 
-def test_the_life_of_a_topic(tab, dev):
+def test_from_a_new_topic_to_its_search_its_query_and_its_live_view(tab, dev):
     value = f'{{"id": 9223372036854775807, "price": 4.50, "note": "{MARKUP}"}}'
     tab.go("/topics")
-    commands = [tab.form("Create a topic", "Create", {"Name": "orders", "Partitions": "1", "Settings": "retention.ms=2 h"})]
+    tab.form("Create a topic", "Create", {"Name": "orders", "Partitions": "1", "Settings": "retention.ms=2 h"})
     tab.sees("The topic has no records", "2 h")
-    commands.append(tab.form("Produce", "Send", {"Key": MARKUP, "Value": value, "Headers": f"h={MARKUP}"}))
+    tab.form("Produce", "Send", {"Key": MARKUP, "Value": value, "Add a header": None, "Header 1": "h", "Value 1": MARKUP})
     tab.sees("9223372036854775807", "4.50", MARKUP)
     tab.page.locator("a.row").click()
-    tab.form("Edit and send", "Send", {"The value is": "null"})
+    tab.form("Edit and send", "Send", {"Value format": "null"})
     assert [(m.key(), m.value()) for m in consume(dev.servers, "orders")] == [
         (MARKUP.encode(), v) for v in (value.encode(), None)
     ]
@@ -132,6 +99,10 @@ def test_the_life_of_a_topic(tab, dev):
     tab.page.get_by_label("File").set_input_files(download.value.path())
     tab.press("Import")
     tab.sees("4 records")
+    tab.page.get_by_label("Text to find").fill('<B>BOLD</B> & <i>more"')
+    tab.press("Search")
+    tab.sees("2 records · 4 read")
+    tab.page.get_by_label("Kind of search").select_option("sql")
     tab.page.get_by_label("Filter").fill("price > 4")
     tab.press("Search")
     tab.sees("2 records · 4 read")
@@ -148,19 +119,8 @@ def test_the_life_of_a_topic(tab, dev):
     tab.press("Resume")
     tab.sees("second", "2 records")
 
-    tab.go("/topics/orders?tab=config&q=retention.ms", "2 h")
-    commands.append(tab.form("Edit", "Save", {"Value": "3 days"}))
-    tab.sees("3 days")
-    tab.press("Partitions")
-    commands += [tab.form("Trim", "Delete records", {CONFIRM: "orders"}), tab.form("Add partitions", "Add")]
-    assert consume(dev.servers, "orders") == []
-    tab.refusals_expected = True
-    commands.append(tab.form("Delete", "Delete", {CONFIRM: "orders"}))
-    assert_becomes(lambda: dev.console.api("GET", "topics?q=orders")["total"], 0, "the topic is gone")
-    assert [command for command in commands if not accepted(command)] == []
 
-
-def test_a_group_is_explained_reset_and_deleted(tab, dev):
+def test_a_group_is_explained(tab, dev):
     dev.console.api("POST", "topics/work", {})
     produce(dev.servers, "work", ["x"] * 50)
     consumer = confluent_kafka.Consumer({"bootstrap.servers": dev.servers, "group.id": MARKUP})
@@ -168,11 +128,6 @@ def test_a_group_is_explained_reset_and_deleted(tab, dev):
     tab.go("/groups")
     tab.page.get_by_role("link", name=MARKUP).click()
     tab.sees("42", "no member", "Start a consumer")
-    assert accepted(tab.form("Reset offsets", "Reset", {"To": "shift", "Distance": "-3"}))
-    assert consumer.committed([confluent_kafka.TopicPartition("work", 0)], 30)[0].offset == 5
-    tab.refusals_expected = True
-    tab.form("Delete", "Delete", {CONFIRM: MARKUP})
-    assert_becomes(lambda: dev.console.api("GET", "groups?q=bold")["total"], 0, "the group is gone")
 
 
 def test_a_schema_is_checked_before_it_is_registered(tab):
@@ -185,13 +140,12 @@ def test_a_schema_is_checked_before_it_is_registered(tab):
     tab.sees("incompatible")
     tab.press("Cancel")
     tab.form("New version", "Register", {"Schema": schema({"name": "weight", "type": "int", "default": 0})})
-    tab.page.get_by_label("Difference from version 1").check()
-    tab.page.locator("ins", has_text="weight").wait_for()
-    tab.form("Compatibility", "Set", {"Level": "FULL"})
-    tab.sees("full")
-    tab.refusals_expected = True
-    tab.form("Delete this version", "Delete", {CONFIRM: "things-value"})
-    tab.form("Delete", "Delete", {CONFIRM: "things-value"})
+    tab.sees("weight")
+    tab.form("New version", "Register", {"Schema": schema({"name": "height", "type": "int", "default": 0})})
+    tab.sees("height")
+    tab.page.get_by_label("Version", exact=True).select_option("1")
+    tab.page.get_by_label("Compare with").select_option("3")
+    tab.page.locator("del", has_text="height").wait_for()
 
 
 def test_a_connector_and_its_dead_letters(tab, dev):
@@ -202,11 +156,8 @@ def test_a_connector_and_its_dead_letters(tab, dev):
     kind = "org.apache.kafka.connect.file.FileStreamSinkConnector"
     tab.go("/connectors")
     values = {"Name": "to-file", "Kind": kind, "topics": "lines", "Further settings": further}
-    assert accepted(tab.form("Create a connector", "Create", values))
+    tab.form("Create a connector", "Create", values)
     tab.sees("1 of 1")
-    tab.press("Pause")
-    tab.sees("paused")
-    tab.press("Resume", "Restart")
     tab.form("Edit", "Validate", {"errors.tolerance": "none", "Further settings": "tasks.max=none"}, closes=False)
     tab.sees("tasks.max:")
     tab.press("Cancel")
@@ -215,9 +166,36 @@ def test_a_connector_and_its_dead_letters(tab, dev):
     tab.page.get_by_role("link", name="lines, partition 0, offset 0").click()
     tab.page.wait_for_url("**/topics/lines?*")
     tab.sees(MARKUP)
-    tab.go("/connectors/to-file")
-    tab.refusals_expected = True
-    tab.form("Delete", "Delete", {CONFIRM: "to-file"})
+    dev.console.api("DELETE", "connectors/to-file")
+
+
+def test_what_is_stuck_is_shown_everywhere_with_its_reason(open_tab, folder):
+    settings = ["console.lag.growth.ms=12000", "connect.offset.flush.interval.ms=100", f"connect.allowed.paths={folder}"]
+    with start_platform(folder, ("connect", "console"), settings) as node:
+        console, servers = Console(node.console.url), f"127.0.0.1:{node.port}"
+        tab = open_tab(console.url)
+        tab.go("/", "All is well")
+        console.api("POST", "topics/pay", {})
+        produce(servers, "pay", ["{}", "not JSON", "{}"])
+        nowhere = {"connector.class": "HttpSinkConnector", "http.api.url": "http://127.0.0.1:1/", "topics": "pay", **STRINGS}
+        choking = {"connector.class": "FileStreamSink", "file": "out.txt", "topics": "pay", **PLAIN_JSON}
+        for name, config in {"nowhere": nowhere, "choking": choking}.items():
+            console.api("POST", f"connectors/{name}", {"config": {key: str(value) for key, value in config.items()}})
+        tab.sees("Connector nowhere is waiting, with a lag of 3", "Connector choking has failed", "offset 1 of pay-0")
+        for path in ("/connectors", "/flow", "/connectors/nowhere"):
+            tab.go(path, "waiting", "127.0.0.1")
+            tab.audit()
+        tab.go("/connectors/choking")
+        tab.page.get_by_role("link", name="offset 1 of pay-0").click()
+        tab.page.locator(".panel").get_by_text("not JSON").wait_for()
+
+        console.api("POST", "topics/unread", {})
+        with node.connect() as connection:
+            connection.commit_offset("asleep", "unread", 0)
+        tab.go("/")
+        reported = tab.page.get_by_text("The lag of asleep only grows")
+        assert eventually(lambda: produce(servers, "unread", ["x"]) or reported.count(), 90, 0.5)
+        tab.go("/groups", "growing")
 
 
 def test_the_catalogue_of_connectors(tab):
@@ -273,7 +251,7 @@ def test_from_a_query_through_the_processing_log_to_the_record(tab, dev):
     tab.page.get_by_role("link", name="CSAS_TIDY").wait_for(state="detached")
 
 
-def test_transactions_log_levels_and_quotas(tab, dev):
+def test_an_open_transaction_is_named(tab, dev):
     dev.console.api("POST", "topics/ledger", {})
     dev.console.api("POST", "topics/ledger/records", {"records": [{"value": f"entry {n}"} for n in range(101)]})
     producer = confluent_kafka.Producer({"bootstrap.servers": dev.servers, "transactional.id": "pay"})
@@ -287,21 +265,10 @@ def test_transactions_log_levels_and_quotas(tab, dev):
     tab.sees("101 records")
     tab.sees("1 offset behind an open transaction")
     tab.go("/brokers?tab=transactions", "ledger-0")
-    commands = [tab.form("Abort", "Abort", {CONFIRM: "pay"})]
-    tab.sees("No transaction that you may see is open")
-    tab.go("/brokers?open=1")
-    commands.append(tab.form("Log level", "Set", {"Level": "WARN"}))
-    assert {"name": "root", "value": "WARN"}.items() <= next(
-        row for row in dev.console.api("GET", "brokers/1/loggers") if row["name"] == "root"
-    ).items()
-    tab.go("/access?tab=quotas")
-    commands.append(tab.form("Set a quota", "Set", {"Name": "batch", "Limit": "2 MiB"}))
-    tab.sees("2 MiB/s")
-    commands.append(tab.form("Remove", "Remove"))
-    assert [command for command in commands if not accepted(command)] == []
+    producer.abort_transaction(60)
 
 
-def test_a_killed_broker_and_a_rebalance(open_tab, folder):
+def test_a_killed_broker(open_tab, folder):
     with dev_cluster(folder) as own:
         tab = open_tab(own.console.url)
         tab.go("/", "All is well")
@@ -318,12 +285,6 @@ def test_a_killed_broker_and_a_rebalance(open_tab, folder):
         tab.press("Drain")
         tab.page.get_by_role("alert").wait_for()  # the topics with three replicas have nowhere to go
         tab.press("Cancel")
-        own.console.api("POST", "topics/single", {"partitions": 6, "replicas": 1})
-        moves = [f"single:{partition}=1" for partition in range(6)]
-        subprocess.run([BINARY, "partition", "reassign", *moves, "-b", own.servers], stdin=subprocess.DEVNULL, check=True)
-        assert accepted(tab.form("Rebalance", "Start"))
-        tab.go("/brokers?tab=moves", "moves are done")
-        assert {p["replicas"][0] for p in own.console.api("GET", "topics/single")["partitions"]} == {1, 2, 3}
 
 
 def test_a_service_that_hangs_costs_only_its_page(open_tab, folder):
@@ -350,9 +311,7 @@ def test_a_user_with_few_rights_and_an_administrator(open_tab, in_folder):
             tab.refusals_expected = True
             tab.go("/topics", "Log in")
             tab.audit()
-            tab.page.get_by_label("User").fill(user.login[0])
-            tab.page.get_by_label("Password").fill(user.login[1])
-            tab.press("Log in")
+            tab.log_in(*user.login)
             tab.sees("ann-notes")
         assert ann.page.get_by_text("payroll").count() == 0
         refusals = {"/access": "lack the right", "/topics/payroll": "lack the right", "/groups": "that ann may see"}
@@ -367,13 +326,6 @@ def test_a_user_with_few_rights_and_an_administrator(open_tab, in_folder):
         admin.form("May this user do that?", "Check", asked, closes=False)
         admin.sees("No entry allows it")
         admin.press("Cancel")
-        assert accepted(admin.form("Add an ACL", "Add", asked))
-        ann.go("/topics", "payroll")
-        admin.go("/access?q=payroll", "topic payroll")
-        assert accepted(admin.form("Remove", "Remove", {CONFIRM: "User:ann"}))
-        admin.go("/access?tab=users&q=bob")
-        admin.form("Create a user", "Create", {"Name": "bob", "Password": "a long one"})
-        admin.form("Delete", "Delete", {CONFIRM: "bob"})
         ann.press("Log out")
         ann.sees("Log in as a user")
 

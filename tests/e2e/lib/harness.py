@@ -409,8 +409,8 @@ def values_of(b):
 
 
 class Connection:
-    def __init__(self, port, timeout=10, host="127.0.0.1", tls=None):
-        self.socket = socket.create_connection((host, port), timeout=timeout)
+    def __init__(self, port, timeout=10, host="127.0.0.1", tls=None, source=None):
+        self.socket = socket.create_connection((host, port), timeout=timeout, source_address=source and (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname=host)

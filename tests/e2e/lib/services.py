@@ -14,20 +14,21 @@ READY_PATH = {"registry": "/subjects", "rest": "/topics", "connect": "/health", 
 
 
 class Http:
-    """A client of one server. `login` is (user, password), `tls` an ssl.SSLContext."""
+    """A client of one server. `login` is (user, password), `tls` an ssl.SSLContext, and `source` the address to call from."""
 
-    def __init__(self, url, login=None, tls=None):
-        self.url, self.login, self.tls = url, login, tls
+    def __init__(self, url, login=None, tls=None, source=None):
+        self.url, self.login, self.tls, self.source = url, login, tls, source
         self.port = urllib.parse.urlsplit(url).port
 
     @contextlib.contextmanager
     def open(self, method, path, body=None, headers=None, timeout=60):
         """Gives the response as a stream. A body other than bytes is sent as JSON."""
         address = urllib.parse.urlsplit(self.url).netloc
+        how = {"timeout": timeout, "source_address": self.source and (self.source, 0)}
         connection = (
-            http.client.HTTPSConnection(address, timeout=timeout, context=self.tls)
+            http.client.HTTPSConnection(address, context=self.tls, **how)
             if self.url.startswith("https")
-            else http.client.HTTPConnection(address, timeout=timeout)
+            else http.client.HTTPConnection(address, **how)
         )
         usual = {} if body is None else {"Content-Type": "application/json"}
         if self.login:

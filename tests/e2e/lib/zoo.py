@@ -366,6 +366,7 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "rsyslog": lambda: install_debian("rsyslog", "rsyslog", "rsyslog-openssl", "libestr0", "libfastjson4"),
     "confluent-go": install_confluent_go,
     "sql": lambda: install_npm("sql"),
+    "oidc": lambda: install_npm("oidc"),
     "hdfs": lambda: install_jars("hdfs"),
     "sqlglot": lambda: install_wheels("sqlglot"),
     "iceberg": install_iceberg,

@@ -149,25 +149,26 @@ TEST_CASE("pairs and lists of partitions") {
 }
 
 TEST_CASE("lines become records") {
+  JsonInput json;
   Produce o;
   o.topic = "t";
-  CHECK(as_text(*record_of_line(o, "a:b")->value) == "a:b");
-  CHECK_FALSE(record_of_line(o, "a:b")->key.has_value());
+  CHECK(as_text(*record_of_line(o, "a:b", json)->value) == "a:b");
+  CHECK_FALSE(record_of_line(o, "a:b", json)->key.has_value());
   o.key_separator = "::";
-  CHECK(as_text(*record_of_line(o, "a::b::c")->key) == "a");
-  CHECK(as_text(*record_of_line(o, "a::b::c")->value) == "b::c");
-  CHECK(record_of_line(o, "::")->value->empty());
-  CHECK(record_of_line(o, "a:b").code() == ErrorCode::invalid_argument);
+  CHECK(as_text(*record_of_line(o, "a::b::c", json)->key) == "a");
+  CHECK(as_text(*record_of_line(o, "a::b::c", json)->value) == "b::c");
+  CHECK(record_of_line(o, "::", json)->value->empty());
+  CHECK(record_of_line(o, "a:b", json).code() == ErrorCode::invalid_argument);
   o.tombstone = true;
-  CHECK(as_text(*record_of_line(o, "a:b")->key) == "a:b");
-  CHECK_FALSE(record_of_line(o, "a::b")->value.has_value());
+  CHECK(as_text(*record_of_line(o, "a:b", json)->key) == "a:b");
+  CHECK_FALSE(record_of_line(o, "a::b", json)->value.has_value());
   Produce keyed;
   keyed.topic = "t";
   keyed.has_key = true;
   keyed.key = "K";
   keyed.headers = {"h=1"};
   keyed.partition = 4;
-  const auto r = record_of_line(keyed, "v");
+  const auto r = record_of_line(keyed, "v", json);
   CHECK(as_text(*r->key) == "K");
   CHECK(r->partition == 4);
   CHECK(r->headers.size() == 1);

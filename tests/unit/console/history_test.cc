@@ -26,6 +26,19 @@ TEST_CASE("a history keeps about an hour, and thins out its older half without c
   CHECK(history.rate({}) == 10 * topics);
 }
 
+TEST_CASE("a lag only grows if the commits of its consumer do not bring it back") {
+  // The consumer commits once a minute, and has then read this share of 100 records a second.
+  const auto [percent, expected] = GENERATE(table<int64_t, bool>({{100, false}, {30, true}, {0, true}}));
+  History history;
+  for (int64_t second = 5; second <= 600; second += 5) {
+    Survey survey{.wall_ms = second * 1000};
+    survey.groups["g"].inputs["t"].lag = 100 * second - percent * (second - second % 60);
+    history.add(std::move(survey));
+    const bool grows = history.only_grows({History::Key::Kind::lag, "g"}, 180'000);
+    if (second < 180 || second > 240) REQUIRE(grows == (expected && second > 240));
+  }
+}
+
 TEST_CASE("a history begins again when the clock is set back") {
   History history;
   survey_for(history, 600, 1);

@@ -5,9 +5,11 @@
 #include "client/admin/nodes.h"
 #include "client/admin/partition_health.h"
 #include "client/admin/reassignment.h"
+#include "client/admin/replication_throttle.h"
 #include "client/admin/transactions.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/console/api/configs.h"
+#include "platform/console/api/connect_secrets.h"
 #include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::console {
@@ -57,6 +59,7 @@ Answer get_cluster(const Call& call) {
     if (broker.alive) requests[id] = {};
   }
   const auto disks = ask_each(session, std::move(requests));
+  const ConnectTopics of_connect(call);
   Json brokers = Json::array();
   for (const auto& [id, broker] : state.brokers) {
     brokers.push_back({{"id", id},
@@ -69,17 +72,19 @@ Answer get_cluster(const Call& call) {
                        {"replicas", replicas[id]},
                        {"directories", disks.contains(id) ? directories_of(disks.at(id)) : Json::array()}});
   }
-  return json_answer(
-      {{"id", state.view.cluster_id()},
-       {"brokers", std::move(brokers)},
-       {"topics",
-        std::ranges::count_if(state.view.topics(), [](const auto& t) { return !is_internal_name(t.first); })},
-       {"partitions", health.partitions},
-       {"leaderless", health.leaderless},
-       {"under_replicated", health.under_replicated},
-       {"not_preferred", health.not_preferred},
-       {"damaged", first_of(health.damaged)},
-       {"refusing", first_of(health.refusing)}});
+  return json_answer({{"id", state.view.cluster_id()},
+                      {"brokers", std::move(brokers)},
+                      {"topics", std::ranges::count_if(state.view.topics(),
+                                                       [&](const auto& t) {
+                                                         return !is_internal_name(t.first) &&
+                                                                !of_connect.contains(t.first);
+                                                       })},
+                      {"partitions", health.partitions},
+                      {"leaderless", health.leaderless},
+                      {"under_replicated", health.under_replicated},
+                      {"not_preferred", health.not_preferred},
+                      {"damaged", first_of(health.damaged)},
+                      {"refusing", first_of(health.refusing)}});
 }
 
 Answer get_traffic(const Call& call) {
@@ -120,13 +125,16 @@ Answer get_moves(const Call& call) {
       rows.push_back(move_json({where.topic, where.partition, from, move.target()}));
   }
   const std::lock_guard lock(call.console.moves.mutex);
-  return json_answer({{"rows", std::move(rows)}, {"report", call.console.moves.report}});
+  return json_answer({{"rows", std::move(rows)},
+                      {"report", call.console.moves.report},
+                      {"running", call.console.moves.running}});
 }
 
 struct MovePlan {
   client::Layout layout;
   std::vector<client::PartitionMove> moves;
   int32_t leaving = -1;  // the broker to drain
+  int64_t bytes_per_second = 0;
 };
 
 /// A drain of the body's `broker`, else a rebalance.
@@ -169,7 +177,9 @@ Result<std::string> move_replicas(client::Session& session, const MovePlan& plan
     if (!line.empty()) job.report = line;
   };
   TRY_ASSIGN(const client::MoveReport report,
-             client::carry_out(session, moves, {.deadline_mono_ms = deadline_ms}, progress));
+             client::carry_out(session, moves,
+                               {.deadline_mono_ms = deadline_ms, .bytes_per_second = plan.bytes_per_second},
+                               progress));
   if (!report.failed.empty())
     return fmt::format("{} of {} moves have failed: {}", report.failed.size(), moves.size(),
                        message_of(report.failed[0].second));
@@ -184,17 +194,19 @@ Result<std::string> move_replicas(client::Session& session, const MovePlan& plan
 Answer start_moves(const Call& call) {
   TRY(call.visitor->check_administrator("Moving replicas needs Alter on the cluster."));
   TRY_ASSIGN(MovePlan plan, plan_moves(call));
+  TRY_ASSIGN(plan.bytes_per_second, call.number("throttle", 0, 1, int64_t{1} << 50));
   TRY_ASSIGN(const int64_t previewed, call.number("moves", std::nullopt));
   if (previewed != std::ssize(plan.moves))
     return bad_request("The cluster has changed since the preview. Look at a new one.");
   ReplicaMoves& job = call.console.moves;
   const std::lock_guard lock(job.mutex);
   if (job.running) return bad_request("An earlier rebalance or drain is still running.");
+  job.session = call.session().sibling();
   job.thread = call.console.root.environment().start_thread(
-      "console-moves", [&job, visitor = call.visitor, plan = std::move(plan)] {
+      "console-moves", [&job, visitor = call.visitor, session = job.session, plan = std::move(plan)] {
         std::string outcome;
         const Status done = blocking::without_exceptions([&]() -> Status {
-          TRY_ASSIGN(outcome, move_replicas(visitor->session(), plan, job));
+          TRY_ASSIGN(outcome, move_replicas(*session, plan, job));
           return {};
         });
         const std::lock_guard ended(job.mutex);
@@ -203,6 +215,36 @@ Answer start_moves(const Call& call) {
       });
   job.running = true;
   job.report = "The moves are starting.";
+  return json_answer();
+}
+
+/// Cancels all moves of the cluster, as `millrace partition reassign --cancel` does.
+Answer cancel_all_moves(const Call& call) {
+  constexpr int64_t kCheckMs = 20;
+  TRY(call.visitor->check_administrator("Cancelling moves needs Alter on the cluster."));
+  ReplicaMoves& job = call.console.moves;
+  const auto stop_job = [&job] {
+    const std::lock_guard lock(job.mutex);
+    if (job.running) job.session->cancel();
+    return !job.running;
+  };
+  while (!stop_job()) TRY(call.session().pause(kCheckMs));
+  TRY_ASSIGN(const client::OngoingMoves moves, client::read_moves(call.session()));
+  client::Partitions moving;
+  for (const auto& [where, move] : moves) moving.push_back(where);
+  if (!moving.empty()) {
+    TRY_ASSIGN(const auto outcomes, client::cancel_moves(call.session(), moving));
+    for (const auto& [where, error] : outcomes) {
+      if (error.code != ErrorCode::none && error.code != ErrorCode::no_reassignment_in_progress)
+        return Error(error.code, fmt::format("The move of {} was not cancelled: {}.", to_string(where),
+                                             message_of(error)));
+    }
+  }
+  TRY(client::lift_throttle(call.session(), {}, true));
+  const std::lock_guard lock(job.mutex);
+  job.report =
+      "The moves were cancelled. A broker that was being drained gets no new replicas until you run "
+      "`millrace cluster undrain`.";
   return json_answer();
 }
 
@@ -283,6 +325,7 @@ void add_broker_routes(Routes& routes) {
   routes.add("GET", "/moves", "The replicas that are being moved", get_moves);
   routes.add("POST", "/moves/preview", "Plan a rebalance or a drain", preview_moves, Effect::none);
   routes.add("POST", "/moves", "Start a rebalance or a drain", start_moves);
+  routes.add("DELETE", "/moves", "Cancel all moves", cancel_all_moves);
   routes.add("GET", "/transactions", "The open transactions", get_transactions);
   routes.add("GET", "/transactions/hanging", "The transactions that no coordinator will end", get_hanging);
   routes.add("POST", "/transactions/abort", "Abort a transaction", abort_transaction);

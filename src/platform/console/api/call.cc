@@ -44,6 +44,14 @@ Result<Call> make_call(Console& console, const http::Request& request) {
   return Call{console, std::move(visitor), request, std::move(body)};
 }
 
+void note_change(const Call& call, ErrorCode outcome) {
+  const http::Request& request = call.request;
+  call.console.trace.info("{} at {}: {} {}: {}", json_quoted(request.principal.text), request.peer,
+                          request.method, json_quoted(bounded_text(request.target)),
+                          outcome == ErrorCode::none ? "done" : error_name(outcome));
+  call.console.surveyor.watch(call.visitor, true);
+}
+
 }  // namespace
 
 std::string message_of(const Error& error) {
@@ -112,8 +120,16 @@ bool Stream::write(std::string piece) {
   return exchange_->write(std::move(piece)) || exchange_->wait_writable();
 }
 
-void Routes::add(http::Route route) {
-  route.path = console.config.prefix + "/api" + route.path;
+void Routes::add(http::Route route, Effect effect) {
+  route.path = console.config.prefix + console.config.path + "/api" + route.path;
+  route.realm = console.config.path;
+  if (console.config.read_only && effect == Effect::changes) {
+    route.blocking = nullptr;
+    route.deferred = nullptr;
+    route.immediate = [](const http::Request&) {
+      return http::error_response(403, 403, "The console is read-only.");
+    };
+  }
   routes_.push_back(std::move(route));
 }
 
@@ -124,31 +140,29 @@ void Routes::add(std::string_view method, std::string_view path, std::string_vie
     const Result<Call> call = make_call(shared, request);
     if (!call.ok()) return refusal_of(call.error());
     Answer answer = handler(*call);
-    if (changes) {
-      shared.trace.info("{} at {}: {} {}: {}", json_quoted(request.principal.text), request.peer,
-                        request.method, json_quoted(bounded_text(request.target)),
-                        answer.ok() ? "done" : error_name(answer.code()));
-      shared.surveyor.watch(call->visitor, true);
-    }
+    if (changes) note_change(*call, answer.code());
     return answer.ok() ? std::move(*answer) : refusal_of(answer.error());
   };
   add({.method = std::string(method),
        .path = std::string(path),
        .summary = std::string(summary),
-       .blocking = run,
-       .harmless = !changes});
+       .blocking = run},
+      changes ? Effect::changes : Effect::none);
 }
 
 void Routes::add_stream(std::string_view method, std::string_view path, std::string_view summary,
-                        Status (*handler)(const Call&, Stream&)) {
-  const auto run = [&shared = console, handler](Stream& stream, const http::Request& request) -> Status {
+                        Status (*handler)(const Call&, Stream&), Effect effect) {
+  const auto run = [&shared = console, handler, effect](Stream& stream,
+                                                        const http::Request& request) -> Status {
     TRY_ASSIGN(const Call call, make_call(shared, request));
     const std::shared_ptr<void> finished(nullptr, [&](void*) { --shared.streams, --call.visitor->streams; });
     const size_t all = ++shared.streams, own = ++call.visitor->streams, most = shared.config.streams_max;
     if (all > most || (call.visitor->restricted() && own > most / 2))
       return Error(ErrorCode::limit_exceeded,
                    "Too many searches and queries are running. Stop one, or raise streams.max.");
-    return handler(call, stream);
+    Status done = handler(call, stream);
+    if (effect == Effect::changes) note_change(call, done.code());
+    return done;
   };
   const auto start = [run](const http::ExchangePtr& exchange) {
     exchange->respond_blocking([run, exchange](const http::Request& request) {
@@ -160,12 +174,11 @@ void Routes::add_stream(std::string_view method, std::string_view path, std::str
       return http::Response();  // is dropped, because the response has begun
     });
   };
-  // A stream that can change something checks read-only mode itself.
   add({.method = std::string(method),
        .path = std::string(path),
        .summary = std::string(summary),
-       .deferred = start,
-       .harmless = true});
+       .deferred = start},
+      effect);
 }
 
 http::Response json_answer(const Json& json) {

@@ -18,6 +18,12 @@ struct Call {
   const Json body;
 
   blocking::Session& session() const { return visitor->session(); }
+  /// For other services. Of the kind `none` without separate logins.
+  http::Credentials credentials() const {
+    return visitor->restricted() ? request.credentials : http::Credentials();
+  }
+  /// Null without a registry.
+  std::shared_ptr<registry::Client> schemas() const { return visitor->schemas(credentials()); }
   /// The path's {name}. A name that a path cannot hold, such as "..", comes in the query.
   std::string name() const { return std::string(request.query("name").value_or(request.param("name"))); }
   std::string query(std::string_view key) const { return std::string(request.query(key).value_or("")); }
@@ -67,9 +73,9 @@ class Routes {
            std::function<Answer(const Call&)> handler, Effect effect = Effect::changes);
   /// After the first piece, an error becomes a last line {"error": MESSAGE}. Streams count towards streams.max.
   void add_stream(std::string_view method, std::string_view path, std::string_view summary,
-                  Status (*handler)(const Call&, Stream&));
+                  Status (*handler)(const Call&, Stream&), Effect effect = Effect::none);
   /// For a handler that needs no visitor.
-  void add(http::Route route);
+  void add(http::Route route, Effect effect = Effect::none);
   std::vector<http::Route> take() { return std::move(routes_); }
 
   Console& console;
@@ -81,6 +87,7 @@ class Routes {
 void add_session_routes(Routes& routes);
 void add_topic_routes(Routes& routes);
 void add_record_routes(Routes& routes);
+void add_produce_routes(Routes& routes);
 void add_group_routes(Routes& routes);
 void add_broker_routes(Routes& routes);
 void add_access_routes(Routes& routes);

@@ -26,13 +26,18 @@ Answer read_configs(const Call& call, const client::ConfigResource& resource) {
   return json_answer(rows);
 }
 
-Answer write_configs(const Call& call, const client::ConfigResource& resource) {
+Result<client::ConfigChanges> changes_in_body(const Call& call) {
   client::ConfigChanges changes;
   for (const auto& change : member(call.body, "changes").items()) {
     if (!change.value().is_string() && !change.value().is_null())
       return bad_request("A value must be text or null.");
     changes.emplace_back(change.key(), serde::string_member(member(call.body, "changes"), change.key()));
   }
+  return changes;
+}
+
+Answer write_configs(const Call& call, const client::ConfigResource& resource) {
+  TRY_ASSIGN(const client::ConfigChanges changes, changes_in_body(call));
   TRY(client::change_configs(call.session(), resource, changes));
   return json_answer();
 }

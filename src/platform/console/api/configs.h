@@ -10,5 +10,7 @@ namespace millrace::console {
 Answer read_configs(const Call& call, const client::ConfigResource& resource);
 /// The body is {"changes": {KEY: VALUE}}; null restores the default.
 Answer write_configs(const Call& call, const client::ConfigResource& resource);
+/// The `changes` that write_configs() would make.
+Result<client::ConfigChanges> changes_in_body(const Call& call);
 
 }  // namespace millrace::console

@@ -2,9 +2,7 @@
 // passed on as they come.
 #include <fmt/core.h>
 
-#include "platform/connect/config/secrets.h"
-#include "platform/console/api/call.h"
-#include "platform/sql/syntax/printer.h"
+#include "platform/console/api/connect_secrets.h"
 
 namespace millrace::console {
 namespace {
@@ -12,63 +10,16 @@ namespace {
 constexpr size_t kConnectorsWithTopicsMax = 300;
 
 Result<Json> from_connect(const Call& call, const std::string& path) {
-  return call.console.connect.get(call.visitor->credentials(), path);
+  return call.console.connect.get(call.credentials(), path);
 }
 
 Result<std::string> to_connect(const Call& call, std::string method, std::string path,
                                const Json& body = Json()) {
-  return call.console.connect.send(call.visitor->credentials(),
+  return call.console.connect.send(call.credentials(),
                                    {.method = std::move(method),
                                     .url = std::move(path),
                                     .body = body.is_null() ? "" : serde::dump_json(body)});
 }
-
-/// The secrets in the settings of one connector.
-class SecretSettings {
- public:
-  /// A key is secret by its name, or because the plug-in says so. Fails if the plug-in cannot be asked.
-  static Result<SecretSettings> of(const Call& call, const Json& settings) {
-    SecretSettings out;
-    const auto plugin = path_segment(serde::string_member(settings, "connector.class").value_or(""));
-    const Result<Json> keys =
-        plugin.ok() ? from_connect(call, "/connector-plugins/" + *plugin + "/config") : ErrorCode::not_found;
-    if (!keys.ok() && keys.code() != ErrorCode::not_found) return keys.error();
-    out.unknown_plugin_ = !keys.ok();
-    for (const Json& key : keys.ok() ? *keys : Json::array()) {
-      if (member(key, "type") != "PASSWORD") continue;
-      for (const char* name : {"name", "older_name"})
-        out.declared_.insert(serde::string_member(key, name).value_or(""));
-    }
-    for (const auto& setting : settings.items()) {
-      const std::string value = serde::string_member(settings, setting.key()).value_or("");
-      if (out.is_secret(setting.key(), value)) out.secrets_.add(value);
-      out.secrets_.add_embedded(value);
-    }
-    return out;
-  }
-
-  std::string shown(const std::string& key, const std::string& value) const {
-    const bool doubtful = unknown_plugin_ && key != "name" && key != "connector.class";
-    return doubtful || is_secret(key, value) ? std::string(connect::kHidden)
-                                             : connect::without_embedded_secrets(value);
-  }
-  std::string cleaned(std::string text) const { return secrets_.remove_from(std::move(text)); }
-
- private:
-  bool is_secret(const std::string& key, const std::string& value) const {
-    const bool reference = value.starts_with("${") && value.find('}') == value.size() - 1;
-    const auto covers = [&key](std::string_view name) {
-      return name == key || (name.ends_with('*') && key.starts_with(name.substr(0, name.size() - 1)));
-    };
-    return !value.empty() && !reference &&
-           (connect::looks_secret(key) || sql::mentions_secret(key) ||
-            std::ranges::any_of(declared_, covers));
-  }
-
-  bool unknown_plugin_ = false;
-  std::set<std::string> declared_;
-  connect::Secrets secrets_;
-};
 
 Result<std::string> connector_path(const Call& call) {
   TRY_ASSIGN(const std::string name, path_segment(call.name()));
@@ -83,27 +34,65 @@ Json topics_of(const Call& call, const std::string& name) {
   return topics.is_array() ? topics : Json::array();
 }
 
-/// What a list may show: no setting that can hold a secret, and no error text.
-Json summary_of(const Json& status, const Json& settings) {
+/// The keys that differ are data of the tables, which not every visitor may see.
+Json verification_of(const Json& report) {
+  if (!report.is_object()) return {};
+  return {{"state", member(report, "state")},
+          {"time_ms", member(report, "updated_ms")},
+          {"equal", member(member(report, "keys"), "equal")},
+          {"different", member(member(report, "keys"), "different")},
+          {"error", member(report, "error")}};
+}
+
+/// Without the settings that can hold a secret. The texts of errors can still have one.
+Json summary_of(const Json& status, const Json& settings, const Json& report) {
   Json tasks = Json::array();
   for (const Json& task : member(status, "tasks"))
     tasks.push_back({{"id", member(task, "id")},
-                     {"state", member(task, "state")},
-                     {"worker", member(task, "worker_id")}});
+                     {"state", member(task, "waiting") == true ? Json("WAITING") : member(task, "state")},
+                     {"worker", member(task, "worker_id")},
+                     {"activity", member(task, "activity")},
+                     {"lag", member(task, "lag")},
+                     {"trace", member(task, "trace")}});
   return {{"type", member(status, "type")},
           {"class", member(settings, "connector.class")},
           {"state", member(member(status, "connector"), "state")},
+          {"trace", member(member(status, "connector"), "trace")},
           {"dead_letters", member(settings, "errors.deadletterqueue.topic.name")},
           {"group", member(settings, "consumer.override.group.id")},
+          {"verification", verification_of(report)},
           {"tasks", std::move(tasks)}};
 }
 
+/// Calls `change` for each text in a summary that comes from an error.
+void change_error_texts(Json& summary, const std::function<std::string(std::string)>& change) {
+  for (auto& entry : summary.items()) {
+    Json& value = entry.value();
+    if (value.is_structured()) change_error_texts(value, change);
+    if (value.is_string() && (entry.key() == "trace" || entry.key() == "activity" || entry.key() == "error"))
+      value = change(value);
+  }
+}
+
 Answer list_connectors(const Call& call) {
-  TRY_ASSIGN(const Json all, from_connect(call, "/connectors?expand=status&expand=info"));
+  TRY_ASSIGN(const Json all, from_connect(call, "/connectors?expand=status&expand=info&expand=verification"));
   std::map<std::string, Json> summaries;
-  for (const auto& entry : all.items())
-    summaries[entry.key()] =
-        summary_of(member(entry.value(), "status"), member(member(entry.value(), "info"), "config"));
+  std::map<Json, Result<SecretSettings::Declared>> plugins;  // by class, so that each is asked for once
+  for (const auto& entry : all.items()) {
+    const Json& settings = member(member(entry.value(), "info"), "config");
+    Json& summary = summaries[entry.key()] =
+        summary_of(member(entry.value(), "status"), settings, member(entry.value(), "verification"));
+    change_error_texts(summary, [&](std::string text) {
+      auto plugin = plugins.find(member(settings, "connector.class"));
+      if (plugin == plugins.end())
+        plugin =
+            plugins.emplace(member(settings, "connector.class"), SecretSettings::declared(call, settings))
+                .first;
+      if (!plugin->second.ok()) return std::string();
+      text = SecretSettings(settings, *plugin->second).cleaned(std::move(text));
+      return text.substr(0, text.find('\n'));
+    });
+  }
   Json rows = Json::array();
   for (auto& [name, summary] : summaries) {
     summary["name"] = name;
@@ -122,25 +111,10 @@ Answer get_connector(const Call& call) {
   if (!found.ok() && found.code() != ErrorCode::not_found) return found.error();
   const Json status = found.ok() ? *found : Json();
   TRY_ASSIGN(const SecretSettings secrets, SecretSettings::of(call, settings));
-  const auto trace_of = [&](const Json& part) {
-    return secrets.cleaned(serde::string_member(part, "trace").value_or(""));
-  };
-
-  Json out = summary_of(status, settings);
-  for (size_t i = 0; const Json& task : member(status, "tasks")) out["tasks"][i++]["trace"] = trace_of(task);
-  out.update({{"trace", trace_of(member(status, "connector"))},
-              {"topics", topics_of(call, call.name())},
-              {"config", Json::object()}});
-  // The keys that differ are data of the tables, which not every visitor may see.
-  if (const Result<Json> report = from_connect(call, path + "/verification"); report.ok())
-    out["verification"] = {{"state", member(*report, "state")},
-                           {"time_ms", member(*report, "updated_ms")},
-                           {"equal", member(member(*report, "keys"), "equal")},
-                           {"different", member(member(*report, "keys"), "different")},
-                           {"error", secrets.cleaned(serde::string_member(*report, "error").value_or(""))}};
-  for (const auto& setting : settings.items())
-    out["config"][setting.key()] =
-        secrets.shown(setting.key(), serde::string_member(settings, setting.key()).value_or(""));
+  const Result<Json> report = from_connect(call, path + "/verification");
+  Json out = summary_of(status, settings, report.ok() ? *report : Json());
+  change_error_texts(out, [&](std::string text) { return secrets.cleaned(std::move(text)); });
+  out.update({{"topics", topics_of(call, call.name())}, {"config", secrets.shown(settings)}});
   return json_answer(out);
 }
 
@@ -229,7 +203,16 @@ auto command_connector(const char* method, const char* rest_of_path) {
   return [=](const Call& call) -> Answer {
     TRY(call.visitor->check_administrator(kConnectorRefusal));  // the worker may have no login of its own
     TRY_ASSIGN(const std::string path, connector_path(call));
-    TRY(to_connect(call, method, path + rest_of_path));
+    if (call.request.body.find(connect::kHidden) != std::string::npos)
+      return bad_request("A part of this is hidden. Use `millrace connect offsets` instead.");
+    const Result<std::string> done =
+        to_connect(call, method, path + rest_of_path, call.body.empty() ? Json() : call.body);
+    if (!done.ok()) {
+      const Result<Json> settings = from_connect(call, path + "/config");
+      TRY_ASSIGN(const SecretSettings secrets,
+                 SecretSettings::of(call, settings.ok() ? *settings : Json::object()));
+      return Error(done.code(), secrets.cleaned(done.error().message));
+    }
     return json_answer();
   };
 }
@@ -275,6 +258,13 @@ void add_connector_routes(Routes& routes) {
              validate_connector);
   routes.add("POST", "/connectors/{name}/pause", "Pause a connector", command_connector("PUT", "/pause"));
   routes.add("POST", "/connectors/{name}/resume", "Resume a connector", command_connector("PUT", "/resume"));
+  routes.add("POST", "/connectors/{name}/stop", "Stop a connector", command_connector("PUT", "/stop"));
+  routes.add("PATCH", "/connectors/{name}/offsets", "Change offsets of a stopped connector",
+             command_connector("PATCH", "/offsets"));
+  routes.add("DELETE", "/connectors/{name}/offsets", "Delete all offsets of a stopped connector",
+             command_connector("DELETE", "/offsets"));
+  routes.add("POST", "/connectors/{name}/verification", "Compare a connector's tables and topics",
+             command_connector("POST", "/verification"));
   routes.add("POST", "/connectors/{name}/restart", "Restart a connector and its tasks",
              command_connector("POST", "/restart?includeTasks=true"));
 }

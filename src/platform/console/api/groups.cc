@@ -10,8 +10,13 @@ std::optional<double> lag_trend(const Call& call, const std::string& group) {
   return call.visitor->history.rate({History::Key::Kind::lag, group});
 }
 
+bool has_growing_lag(const Call& call, const std::string& group) {
+  return call.visitor->history.only_grows({History::Key::Kind::lag, group},
+                                          call.console.config.lag_growth_ms);
+}
+
 Answer list_groups(const Call& call) {
-  constexpr size_t kInputsMax = 50;
+  constexpr size_t kInputsMax = 50, kGrowingMax = 100;
   const auto survey = call.survey();
   TRY_ASSIGN(const client::ClusterView view, call.session().metadata(std::nullopt));
   const GroupList list = groups_of(call.session(), view);
@@ -30,11 +35,14 @@ Answer list_groups(const Call& call) {
   };
   Listing listing(call);
   int64_t active = 0, behind = 0;
+  Json growing = Json::array();
   for (const auto& [name, entry] : list.groups) {
     const Survey::Group figures = figures_of(name);
     if (!topic.empty() && figures.inputs.empty()) continue;
     active += entry.state != "Empty";
     behind += figures.lag() > 0;
+    if (figures.lag() > 0 && growing.size() < kGrowingMax && has_growing_lag(call, name))
+      growing.push_back({{"name", name}, {"lag", *figures.lag()}, {"members", or_null(figures.members)}});
     std::optional<double> rank = 0;
     if (listing.sort == "lag") rank = figures.lag();
     if (listing.sort == "members") rank = figures.members;
@@ -56,11 +64,15 @@ Answer list_groups(const Call& call) {
                 {"members", or_null(figures.members)},
                 {"lag", or_null(figures.lag())},
                 {"trend", or_null(lag_trend(call, name))},
+                {"growing", has_growing_lag(call, name)},
                 {"inputs", std::move(inputs)}});
   });
   out.update({{"groups", list.groups.size()},
               {"active", active},
               {"behind", behind},
+              {"growing", std::move(growing)},
+              {"growth_ms", call.console.config.lag_growth_ms},
+              {"watched_ms", call.visitor->history.watched_ms()},
               {"silent", list.silent},
               {"surveyed_ms", survey->wall_ms}});
   return json_answer(out);
@@ -135,6 +147,7 @@ Answer get_group(const Call& call) {
        {"state", now.group.state},
        {"assignor", now.group.assignor},
        {"trend", or_null(lag_trend(call, call.name()))},
+       {"growing", has_growing_lag(call, call.name())},
        {"history", json_of(call.visitor->history.series({History::Key::Kind::lag, call.name()}))},
        {"reasons", why.reasons},
        {"members", std::move(members)},
@@ -152,9 +165,11 @@ Answer preview_reset(const Call& call) {
   }
   TRY_ASSIGN(const client::GroupReading now, client::read_group_lag(call.session(), call.name()));
   if (now.group.type == "share") return bad_request("The console cannot reset a share group.");
+  TRY_ASSIGN(const int64_t only, call.number("partition", -1));
   std::set<client::TopicPartition> chosen;
   for (const auto& [where, at] : now.partitions) {
-    if (call.text("topic").empty() || call.text("topic") == where.topic) chosen.insert(where);
+    const bool is_in_topic = call.text("topic").empty() || call.text("topic") == where.topic;
+    if (is_in_topic && (only < 0 || only == where.partition)) chosen.insert(where);
   }
   TRY_ASSIGN(const auto plan, client::plan_offset_reset(call.session(), how, chosen, now.group.offsets));
   Json rows = Json::array();
@@ -178,6 +193,7 @@ Answer set_offsets(const Call& call) {
       return bad_request("A row needs a partition and an offset.");
     offsets[{serde::string_member(row, "topic").value_or(""), static_cast<int32_t>(partition)}] = offset;
   }
+  TRY(client::check_offsets_in_range(call.session(), offsets));
   TRY(client::status_of_commit(client::set_group_offsets(call.session(), call.name(), offsets)));
   return json_answer();
 }

@@ -8,7 +8,7 @@ namespace millrace::console {
 namespace {
 
 Result<Json> from_registry(const Call& call, const std::string& path) {
-  return call.console.registry.get(call.visitor->credentials(), path);
+  return call.console.registry.get(call.credentials(), path);
 }
 
 Answer list_subjects(const Call& call) {
@@ -51,7 +51,7 @@ auto forward_to_registry(std::string_view method, std::string_view path) {
     if (!version.empty() && !parse_integer<int32_t>(version, 1))
       return bad_request("A version is a positive number.");
     TRY_ASSIGN(std::string body,
-               call.console.registry.send(call.visitor->credentials(),
+               call.console.registry.send(call.credentials(),
                                           {.method = std::string(method),
                                            .url = fmt::format(fmt::runtime(path), subject, version),
                                            .body = method == "GET" ? "" : call.request.body}));

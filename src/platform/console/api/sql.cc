@@ -4,7 +4,7 @@
 
 #include "base/json_string.h"
 #include "base/text.h"
-#include "platform/console/api/call.h"
+#include "platform/console/api/connect_secrets.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/printer.h"
 
@@ -19,7 +19,7 @@ constexpr size_t kResultLineBytesMax = 16 << 20;
 Result<std::string> run_statement(const Call& call, const std::string& text,
                                   const Json& properties = Json::object(), bool question = true) {
   return call.console.sql.send(
-      call.visitor->credentials(),
+      call.credentials(),
       {.method = "POST",
        .url = "/ksql",
        .body = serde::dump_json({{"ksql", text}, {"streamsProperties", properties}})},
@@ -91,12 +91,19 @@ Status admit(const Call& call, const sql::ast::Statement& statement) {
     return bad_request("Paste the script into the editor instead.");
   if (statement.kind == StatementKind::create_connector || statement.kind == StatementKind::drop_connector)
     TRY(call.visitor->check_administrator(kConnectorRefusal));
-  if (config.masks.empty()) return {};
+  if (config.masks.empty() && config.connect.urls.empty() && statement.kind != StatementKind::print)
+    return {};
+  const ConnectTopics of_connect(call);
   TRY_ASSIGN(const std::set<std::string> topics, topics_read_by(call, statement));
   for (const std::string& topic : topics) {
     if (config.masks.of(topic))
       return Error(ErrorCode::permission_denied,
                    fmt::format("The topic '{}' is masked, so the console runs no SQL on it.", topic));
+    if (of_connect.contains(topic))
+      return Error(
+          ErrorCode::permission_denied,
+          fmt::format("The topic '{}' can have the secrets of connectors, so the console runs no SQL on it.",
+                      topic));
   }
   return {};
 }
@@ -177,10 +184,9 @@ class Script {
   Status query(const sql::ast::Statement& statement) {
     std::string pending;
     bool logged_out = false;
-    const bool by_cookie =
-        call_.request.credentials.has_secret() && call_.request.header("authorization").empty();
+    const std::string& session = call_.request.credentials.session;
     const auto pass_on = [&](std::string_view piece) {
-      logged_out = by_cookie && !call_.console.sessions.find(call_.request, false);
+      logged_out = !session.empty() && !call_.console.site.sessions->entry(session);
       if (logged_out) return false;
       std::string lines;
       while (piece.find('\n') != piece.npos) {
@@ -191,7 +197,7 @@ class Script {
       return pending.size() <= kResultLineBytesMax && stream_.write(std::move(lines));
     };
     const Result<std::string> done = call_.console.sql.send(
-        call_.visitor->credentials(),
+        call_.credentials(),
         {.method = "POST",
          .url = "/query",
          .body = serde::dump_json({{"ksql", statement.text}, {"streamsProperties", properties_}}),

@@ -4,7 +4,9 @@
 #include <fmt/core.h>
 
 #include "client/admin/records.h"
+#include "client/admin/retention.h"
 #include "platform/console/api/configs.h"
+#include "platform/console/api/connect_secrets.h"
 
 namespace millrace::console {
 namespace {
@@ -38,11 +40,12 @@ Answer list_topics(const Call& call) {
     const auto found = survey->topics.find(name);
     return found == survey->topics.end() ? unknown : found->second;
   };
+  const ConnectTopics of_connect(call);
   Listing listing(call);
   int64_t hidden = 0, partitions = 0;
   std::optional<int64_t> bytes;
   for (const auto& [name, topic] : view.topics()) {
-    if (is_internal_name(name) && !call.request.flag("internal")) {
+    if ((is_internal_name(name) || of_connect.contains(name)) && !call.request.flag("internal")) {
       ++hidden;
       continue;
     }
@@ -146,6 +149,23 @@ Answer delete_topic(const Call& call) {
   return json_answer();
 }
 
+/// Also checks the values, so that the user hears of a mistake before confirming it.
+Answer preview_configs(const Call& call) {
+  TRY_ASSIGN(const client::TopicInfo topic, call.topic());
+  TRY_ASSIGN(const client::ConfigChanges changes, changes_in_body(call));
+  TRY(client::change_configs(call.session(), {.topic = topic.name}, changes, true));
+  TRY_ASSIGN(const client::ClusterView view, call.session().metadata(std::vector<std::string>()));
+  TRY_ASSIGN(const int64_t deleted, client::offsets_deleted_by(call.session(), topic.name, changes, [&] {
+               std::map<int32_t, int64_t> bytes;
+               const std::vector<int64_t> sizes = sizes_of(call.session(), view, {&topic})[topic.name];
+               for (size_t i = 0; i < sizes.size(); ++i) {
+                 if (sizes[i] >= 0) bytes[topic.partitions[i].id] = sizes[i];
+               }
+               return bytes;
+             }));
+  return json_answer({{"deleted", deleted}});
+}
+
 /// An empty name would be another resource.
 template <Answer (*Handler)(const Call&, const client::ConfigResource&)>
 Answer topic_configs(const Call& call) {
@@ -162,6 +182,8 @@ void add_topic_routes(Routes& routes) {
   routes.add("DELETE", "/topics/{name}", "Delete a topic", delete_topic);
   routes.add("GET", "/topics/{name}/config", "The settings of a topic", topic_configs<read_configs>);
   routes.add("PATCH", "/topics/{name}/config", "Change settings of a topic", topic_configs<write_configs>);
+  routes.add("POST", "/topics/{name}/config/preview", "Count the records that a change of settings deletes",
+             preview_configs, Effect::none);
   routes.add("POST", "/topics/{name}/partitions", "Add partitions", add_partitions);
   routes.add("POST", "/topics/{name}/trim", "Delete the oldest records", trim_topic);
 }

@@ -1,6 +1,7 @@
 #include "platform/console/survey/history.h"
 
 #include <algorithm>
+#include <array>
 
 namespace millrace::console {
 namespace {
@@ -100,6 +101,28 @@ std::optional<double> History::rate(const Key& key) const {
   const std::lock_guard lock(mutex_);
   const auto line = lines_.find(key);
   return line == lines_.end() || times_.empty() ? std::nullopt : rate_at(line->second, times_.size() - 1);
+}
+
+bool History::only_grows(const Key& key, int64_t window_ms) const {
+  const std::lock_guard lock(mutex_);
+  const auto line = lines_.find(key);
+  if (line == lines_.end() || times_.empty() || !line->second.at(times_.back() - window_ms)) return false;
+  // The lowest value of each third of the window is that after a commit.
+  std::array<int64_t, 3> lowest{INT64_MAX, INT64_MAX, INT64_MAX};
+  int64_t highest_at_first = 0;
+  for (auto time = times_.rbegin(); time != times_.rend(); ++time) {
+    const int64_t age_ms = times_.back() - *time, value = line->second.at(*time).value_or(0);
+    const auto third = static_cast<size_t>(2 - std::min<int64_t>(3 * age_ms / window_ms, 2));
+    lowest[third] = std::min(lowest[third], value);
+    if (third == 0) highest_at_first = std::max(highest_at_first, value);
+    if (age_ms >= window_ms) break;
+  }
+  return lowest[0] < lowest[1] && lowest[1] < lowest[2] && highest_at_first < lowest[2];
+}
+
+int64_t History::watched_ms() const {
+  const std::lock_guard lock(mutex_);
+  return times_.empty() ? 0 : times_.back() - times_.front();
 }
 
 History::Series History::series(const Key& key) const {

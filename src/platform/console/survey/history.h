@@ -33,6 +33,10 @@ class History {
   std::shared_ptr<const Survey> latest() const;
   /// The growth per second within about the last 15 seconds. Unknown until there are two samples.
   std::optional<double> rate(const Key& key) const;
+  /// Whether the value has kept rising for the last `window_ms`, apart from the teeth that a consumer's commits make.
+  bool only_grows(const Key& key, int64_t window_ms) const;
+  /// The time from the oldest sample to the newest.
+  int64_t watched_ms() const;
   Series series(const Key& key) const;
 
  private:

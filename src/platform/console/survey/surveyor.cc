@@ -56,8 +56,9 @@ void Surveyor::keep(const std::shared_ptr<Visitor>& visitor) {
 void Surveyor::forget(const http::Credentials& login) {
   const std::lock_guard lock(mutex_);
   std::erase_if(schedules_, [&](const auto& s) {
-    const http::Credentials& own = s.first->credentials();
-    return !s.second.kept && own.user == login.user && own.secret == login.secret;
+    const http::Credentials& own = s.first->first_credentials();
+    return !s.second.kept && own.user == login.user &&
+           (own.secret == login.secret || own.session == login.session);
   });
 }
 

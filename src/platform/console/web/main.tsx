@@ -1,8 +1,9 @@
 // The login, the navigation, and the choice of the page.
 import { Component, type ComponentChildren as Children, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Session, call } from "./lib/api";
-import { useLocation } from "./lib/location";
+import { type ClusterLink, type Session, call, withQuery } from "./lib/api";
+import { setProfile } from "./lib/format";
+import { here, param, useLocation } from "./lib/location";
 import { SessionContext } from "./lib/shapes";
 import { Access } from "./pages/access";
 import { Brokers } from "./pages/brokers";
@@ -68,6 +69,18 @@ class Guard extends Component<{ children: Children }, { error?: Error }> {
   }
 }
 
+/** Each cluster is a page of its own, so nothing of one is ever shown for another. */
+function ClusterChoice({ clusters, section = "" }: { clusters: ClusterLink[]; section?: string }) {
+  const open = (href: string) => location.assign(new URL(href + section, document.baseURI));
+  return clusters.length > 0 ? (
+    <select aria-label="Cluster" value={clusters.find((c) => c.current)!.href} onChange={(e) => open(e.currentTarget.value)}>
+      {clusters.map((c) => (
+        <option value={c.href}>{c.name}</option>
+      ))}
+    </select>
+  ) : null;
+}
+
 function Shell({ session, logOut }: { session: Session; logOut: () => void }) {
   const [path, name] = useLocation();
   const [finding, setFinding] = useState(false);
@@ -77,22 +90,26 @@ function Shell({ session, logOut }: { session: Session; logOut: () => void }) {
     addEventListener("keydown", pressed);
     return () => removeEventListener("keydown", pressed);
   }, []);
+  setProfile(session.clusters.find((c) => c.current)?.name);
   const { title, List, One, needs } = sections[path] ?? sections[""];
   return (
     <SessionContext.Provider value={session}>
       <nav aria-label="Pages">
         <strong class="brand">Millrace</strong>
+        <ClusterChoice clusters={session.clusters} section={path in sections ? path : ""} />
         <button class="find" onClick={() => setFinding(true)}>
           Find <kbd>Ctrl K</kbd>
         </button>
-        {Object.entries(sections).map(([to, section]) => (
-          <a href={to || "./"} aria-current={to === path ? "page" : undefined}>
-            <svg viewBox="0 0 16 16" aria-hidden="true">
-              <path d={section.icon} />
-            </svg>
-            {section.title}
-          </a>
-        ))}
+        <div class="pages">
+          {Object.entries(sections).map(([to, section]) => (
+            <a href={to || "./"} aria-current={to === path ? "page" : undefined}>
+              <svg viewBox="0 0 16 16" aria-hidden="true">
+                <path d={section.icon} />
+              </svg>
+              {section.title}
+            </a>
+          ))}
+        </div>
         <div class="about">
           {session.read_only && <b>Read-only</b>}
           {session.user && (
@@ -103,7 +120,7 @@ function Shell({ session, logOut }: { session: Session; logOut: () => void }) {
               </button>
             </span>
           )}
-          <span>Version {session.version}</span>
+          <span class="version">Version {session.version}</span>
         </div>
       </nav>
       <main>
@@ -130,11 +147,27 @@ interface Methods {
   needed: boolean;
   password: boolean;
   token: boolean;
+  single_sign_on: boolean;
+  clusters: ClusterLink[];
+}
+
+const loginErrors: Record<string, string> = {
+  expired: "The login has taken too long, or was begun in another browser. Try again.",
+  rejected: "The provider has not confirmed the login. The console's log has the reason.",
+  token:
+    "The cluster does not accept the provider's token. It may be meant for another audience; the log of the brokers has the reason.",
+  unavailable: "The provider or the cluster does not answer. The console's log has the reason.",
+};
+
+function signIn() {
+  const next = here({ login_error: "" }).slice(new URL(document.baseURI).pathname.length);
+  location.assign(new URL(withQuery("api/sign-in", { next }), document.baseURI));
 }
 
 function Login({ methods, done }: { methods: Methods; done: (session: Session) => void }) {
   const [form, bind] = useFields({ user: "", password: "", token: "" });
   const { attempt, busy, error } = useAttempt();
+  const takesToken = methods.token && !methods.single_sign_on;
   const submit = (event: Event) => {
     event.preventDefault();
     const basic = btoa(String.fromCharCode(...new TextEncoder().encode(`${form.user}:${form.password}`)));
@@ -146,13 +179,22 @@ function Login({ methods, done }: { methods: Methods; done: (session: Session) =
       <form class="card fields" onSubmit={submit}>
         <h1 class="brand">Millrace</h1>
         <p class="dim">Log in as a user of the cluster. You act with your own rights.</p>
+        <ClusterChoice clusters={methods.clusters} />
+        {loginErrors[param("login_error")] && <Notice tone="bad">{loginErrors[param("login_error")]}</Notice>}
+        {methods.single_sign_on && (
+          <button type="button" class="primary" onClick={signIn}>
+            Log in with single sign-on
+          </button>
+        )}
         {methods.password && <Field label="User" {...bind("user")} />}
         {methods.password && <Field label="Password" type="password" {...bind("password")} />}
-        {methods.token && <Field label={methods.password ? "Or a token" : "Token"} type="password" {...bind("token")} />}
+        {takesToken && <Field label={methods.password ? "Or a token" : "Token"} type="password" {...bind("token")} />}
         {error && <Notice tone="bad">{error === "Unauthorized" ? "The cluster does not accept this login." : error}</Notice>}
-        <button class="primary" disabled={busy}>
-          Log in
-        </button>
+        {(methods.password || takesToken) && (
+          <button class={methods.single_sign_on ? "" : "primary"} disabled={busy}>
+            Log in
+          </button>
+        )}
       </form>
     </main>
   );
@@ -173,7 +215,9 @@ function App() {
     begin();
     addEventListener("logged-out", begin);
   }, []);
-  const logOut = () => call("DELETE", "session").then(() => location.reload(), begin); // the reload forgets all data
+  // Either way the page is loaded again, which forgets all data.
+  const logOut = () =>
+    call<{ next: string }>("DELETE", "session").then(({ next }) => (next ? location.assign(next) : location.reload()), begin);
   if (state.session) return <Shell session={state.session} logOut={logOut} />;
   if (state.methods) return <Login methods={state.methods} done={(session) => setState({ session })} />;
   return state.error ? (

@@ -2,8 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <cmath>
+#include <nlohmann/json.hpp>
+
 #include "platform/registry/client/client.h"
 #include "platform/serde/json_codec.h"
+#include "platform/serde/json_document.h"
 #include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
@@ -51,6 +55,23 @@ Status append_plain_json(const serde::ParsedSchema& schema, ByteView payload, st
   return serde::append_json(*model, value, out);
 }
 
+Status check_kept(const serde::Json& given, const serde::Json& kept, const std::string& name) {
+  constexpr double kFloatPrecision = 1e-7;
+  if (given.is_number() && kept.is_number() &&
+      std::abs(given.get<double>() - kept.get<double>()) > kFloatPrecision * std::abs(given.get<double>()))
+    return Error(ErrorCode::invalid_record, fmt::format("{} would be stored as {}", name, kept.dump()));
+  for (size_t i = 0; given.is_array() && kept.is_array() && i < std::min(given.size(), kept.size()); ++i)
+    TRY(check_kept(given[i], kept[i], name));
+  if (!given.is_object()) return {};
+  for (const auto& member : given.items()) {
+    const serde::Json* found = serde::find_member(kept, member.key());
+    if (found == nullptr && !member.value().is_null())
+      return Error(ErrorCode::invalid_record, "it has no field " + member.key());
+    if (found != nullptr) TRY(check_kept(member.value(), *found, member.key()));
+  }
+  return {};
+}
+
 }  // namespace
 
 Status RecordWriter::write(std::string_view json, Bytes& out) const {
@@ -60,6 +81,26 @@ Status RecordWriter::write(std::string_view json, Bytes& out) const {
 
 Status RecordWriter::write_untagged(std::string_view json, Bytes& out) const {
   return schema->from_json(json, out, message);
+}
+
+Status RecordWriter::write_plain(std::string_view json, Bytes& out) const {
+  if (schema->format() == serde::Format::json_schema) return write_untagged(json, out);
+  serde::Arena arena;
+  TRY_ASSIGN(const serde::Schema* model, schema->model(message));
+  const std::unique_ptr<serde::Decoder> reader = serde::json_decoder(*model);
+  TRY_ASSIGN(const serde::Value value, reader->decode(as_bytes(json), arena));
+  const size_t start = out.size();
+  TRY_ASSIGN(const auto encoder, schema->encoder(message));
+  TRY(encoder->encode(value, out));
+
+  // The decoder of plain JSON is made for streams, where it skips what does not fit.
+  std::string stored;
+  TRY_ASSIGN(const auto decoder, schema->decoder({}, message));
+  TRY_ASSIGN(const serde::Value again, decoder->decode(ByteView(out).subspan(start), arena));
+  TRY(serde::append_json(*model, again, stored));
+  TRY_ASSIGN(const serde::Json given, serde::parse_json(json));
+  TRY_ASSIGN(const serde::Json kept, serde::parse_json(stored));
+  return check_kept(given, kept, "the value");
 }
 
 Bytes RecordWriter::header_value() const {

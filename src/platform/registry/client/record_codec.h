@@ -42,6 +42,8 @@ struct RecordWriter {
   Status write(std::string_view json, Bytes& out) const;
   /// Appends only the datum. The record also needs the header serde::schema_header_name() with header_value().
   Status write_untagged(std::string_view json, Bytes& out) const;
+  /// As write_untagged(), from plain JSON (platform/serde/json_codec.h). A member that the schema lacks is an error.
+  Status write_plain(std::string_view json, Bytes& out) const;
   Bytes header_value() const;
 };
 

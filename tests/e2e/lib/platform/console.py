@@ -46,6 +46,14 @@ def dev_cluster(folder, demo=False):
     assert dev.start(), (folder / "log").read_text()
     try:
         dev.console = Console(dev.told["web console"])
+        (folder / "client.properties").write_text(f"ksql.url={dev.told['SQL server']}\n")
+        dev.shell = {
+            "MILLRACE_COMMAND_CONFIG": str(folder / "client.properties"),
+            **dev.environment,
+            "MILLRACE_BOOTSTRAP": dev.servers,
+            "MILLRACE_SCHEMA_REGISTRY": dev.told["schema registry"],
+            "MILLRACE_CONNECT_URL": dev.told["Connect worker"],
+        }
         if demo:
             titles = {"REGISTRY": "schema registry", "CONNECT": "Connect worker", "SQL": "SQL server"}
             ports = {f"DEMO_{role}_PORT": str(Http(dev.told[title]).port) for role, title in titles.items()}
@@ -57,8 +65,9 @@ def dev_cluster(folder, demo=False):
 
 
 @contextlib.contextmanager
-def secure_console(folder, roles=("registry", "connect", "sql")):
-    """A node of `secure-init --services`, in the working directory. The user ann may read the topics `ann-*`."""
+def secure_console(folder, roles=("registry", "connect", "sql"), prepare=lambda: None):
+    """A node of `secure-init --services`, in the working directory. The user ann may read the topics `ann-*`. `prepare` can
+    change the files before anything starts."""
     cli = types.SimpleNamespace(port=free_port_groups(1)[0])
 
     def command(words):
@@ -70,6 +79,7 @@ def secure_console(folder, roles=("registry", "connect", "sql")):
         return Console(f"https://127.0.0.1:{cli.port + CONSOLE_OFFSET}", (user, password), tls)
 
     millrace(cli, "secure-init", "s", "--services", "--node", f"127.0.0.1:{cli.port}")
+    prepare()
     with contextlib.ExitStack() as stack:
         more = ["--set", "admin.listener=", "--set", "offsets.topic.num.partitions=1"]
         stack.enter_context(Broker(folder)).spawn(["--config", "s/node-1/millrace.properties", *more])
@@ -80,6 +90,7 @@ def secure_console(folder, roles=("registry", "connect", "sql")):
         for role in (*roles, "console"):
             stack.enter_context(Service(folder, role, "")).spawn(["--config", f"s/node-1/{role}.properties"])
         admin = client("admin", "s/client")
+        admin.broker_port, admin.command = cli.port, command
         assert eventually(lambda: admin.serves("console"), 60)
         for role, path in {"registry": "subjects", "connect": "connectors", "sql": "sql/queries"}.items():
             assert role not in roles or eventually(lambda: admin.get("/api/" + path)[0] == 200, 60), admin.get("/api/" + path)
@@ -98,13 +109,15 @@ def chromium():
 class Tab:
     """A page that collects errors of scripts, violations of the policy, and requests to other hosts."""
 
-    def __init__(self, browser, url, **options):
-        self.url, self.complaints = url, []
+    def __init__(self, browser, url, shell=None, **options):
+        """With `shell`, which is an environment, form() runs the command that a form shows, and does not send the form."""
+        self.url, self.shell, self.complaints = url, shell, []
+        self.hosts = [url]
         self.refusals_expected = False  # Chromium logs each response with an error status
         self.page = browser.new_page(**{"viewport": {"width": 1280, "height": 800}, "ignore_https_errors": True, **options})
         self.page.set_default_timeout(60_000)
         self.page.on("pageerror", lambda error: self.complaints.append(str(error)))
-        self.page.on("request", lambda request: request.url.startswith(url) or self.complaints.append(request.url))
+        self.page.on("request", lambda request: request.url.startswith(tuple(self.hosts)) or self.complaints.append(request.url))
         self.page.on("console", self.on_message)
 
     def on_message(self, message):
@@ -130,20 +143,65 @@ class Tab:
         field.press("Control+a")
         self.page.keyboard.insert_text(text)
 
-    def form(self, opener, verb, values=None, closes=True):
-        """Opens a form, fills the fields by their labels, and sends it. Returns the command that it has shown."""
+    def form(self, opener, verb, values=None, closes=True, given=""):
+        """Opens a form, fills its fields, and sends it. `given` is the input of its command."""
         self.press(opener)
+        self.enter(values or {})
+        self.audit()
+        self.submit(verb, closes, given)
+
+    def enter(self, values):
+        """By the labels of the fields. True ticks a box, and None presses a button."""
         dialog = self.page.locator("dialog[open]")
         dialog.wait_for()
-        for label, value in (values or {}).items():
+        for label, value in values.items():
             field = dialog.get_by_label(label, exact=True)
-            field.select_option(value) if field.evaluate("e => e.tagName") == "SELECT" else self.fill(field, value)
-        self.audit()
-        command = dialog.locator(".code pre").inner_text()
-        self.press(verb)
-        if closes:
+            if value is None:
+                self.press(label)
+            elif value is True:
+                field.check()
+            elif field.evaluate("e => e.tagName") == "SELECT":
+                field.select_option(value)
+            else:
+                self.fill(field, value) if value else field.clear()
+
+    def command(self):
+        return self.page.locator("dialog[open] .code pre").text_content()
+
+    def submit(self, verb, closes=True, given=""):
+        dialog = self.page.locator("dialog[open]")
+        if self.shell is not None:
+            dialog.get_by_role("button", name=verb, exact=True).click(trial=True)  # waits for its preview
+            self.run(self.command(), given)
+        self.press(verb if self.shell is None else "Cancel")
+        if closes or self.shell is not None:
             dialog.wait_for(state="detached")
-        return command
+
+    def act(self, name):
+        """A button without a form has its command as its title."""
+        button = self.page.get_by_role("button", name=name, exact=True).first
+        button.click() if self.shell is None else self.run(button.get_attribute("title"))
+
+    def start(self, verb):
+        """As submit(), for a command that takes long. Returns its process, if there is one."""
+        if self.shell is None:
+            return self.submit(verb)
+        process = self.spawn(self.command())
+        self.press("Cancel")
+        return process
+
+    def spawn(self, command, **how):
+        return subprocess.Popen(["bash", "-c", f'millrace() {{ "{BINARY}" "$@"; }}; {command}'], env=self.shell, text=True, **how)
+
+    def run(self, command, given=""):
+        process = self.spawn(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+        complaints = process.communicate(given, timeout=120)[1]
+        assert process.returncode == 0, (command, complaints)
+
+    def log_in(self, user, password):
+        self.page.get_by_label("User").fill(user)
+        self.page.get_by_label("Password").fill(password)
+        self.press("Log in")
 
     def audit(self):
         """Fails on a finding of axe-core, and on any complaint so far."""

@@ -6,7 +6,15 @@ import { useEffect, useRef, useState } from "preact/hooks";
 export type Long = number | LosslessNumber;
 export type Query = Record<string, string | number | boolean | null | undefined>;
 
+export interface ClusterLink {
+  name: string;
+  href: string;
+  current: boolean;
+}
+
 export interface Session {
+  /** Empty if there is only one. */
+  clusters: ClusterLink[];
   version: string;
   user: string | null;
   read_only: boolean;

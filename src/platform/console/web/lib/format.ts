@@ -42,17 +42,31 @@ export function setting(key: string, value: string) {
 export function plainSetting(key: string, text: string) {
   const [, number, unit] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*$/i.exec(text) ?? [];
   const sizes = { b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30, tib: 2 ** 40 };
-  const times = { ...timeUnits, d: 864e5, day: 864e5 };
+  const words = { second: 1e3, minute: 6e4, hour: 36e5, day: 864e5, week: 6048e5 };
+  const plurals = Object.fromEntries(Object.entries(words).map(([word, ms]) => [word + "s", ms]));
+  const times = { ...timeUnits, ...words, ...plurals, m: 6e4, d: 864e5, w: 6048e5 };
   const factor = ((key.endsWith(".ms") ? times : /byte/.test(key) ? sizes : {}) as Record<string, number>)[unit?.toLowerCase()];
   return factor ? String(Math.round(+number * factor)) : text;
 }
 
-/** A shell command. Words that are not text are left out. */
-export const command = (...words: (string | false | null | undefined | string[])[]) =>
-  ["millrace", ...words.flat()]
-    .filter((word) => typeof word === "string")
-    .map(shellWord)
+let profile: string | undefined;
+/** With several clusters, each command names the one that the page shows. */
+export const setProfile = (name?: string) => (profile = name);
+
+/** A part of a command that is not quoted again. */
+type ShellText = { shell: string };
+type Word = string | ShellText;
+
+/** A shell command. Words that are false or missing are left out. */
+export const command = (...words: (Word | false | null | undefined | Word[])[]) =>
+  ["millrace", ...words.flat(), ...(profile && words[0] !== "dev" ? ["--profile", profile] : [])]
+    .flatMap((word) => (typeof word === "string" ? shellWord(word) : word ? word.shell : []))
     .join(" ");
+/** KEY=VALUE with the value from a variable, because a command is shown and copied. Without the variable, nothing runs. */
+export const secretSetting = (key: string): ShellText => ({
+  shell: `${shellWord(key + "=")}"\${${key.toUpperCase().replace(/\W/g, "_").replace(/^\d/, "_$&")}:?}"`,
+});
+export const piped = (input: string, to: string) => `printf '%s\\n' ${shellWord(input)} | ${to}`;
 export const shellWord = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 /** The option, if it has a value. */
 export const option = (name: string, value: string) => (value ? [name, value] : []);

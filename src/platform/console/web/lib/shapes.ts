@@ -2,6 +2,7 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Long, Session } from "./api";
+import { count, sum } from "./format";
 
 export const SessionContext = createContext<Session>(null!);
 export const useSession = () => useContext(SessionContext);
@@ -48,9 +49,19 @@ export interface GroupRow {
   members: number | null;
   lag: number | null;
   trend: number | null;
+  growing: boolean;
   inputs: { topic: string; lag: number; rate: number | null }[];
 }
-export type Groups = Listed<GroupRow> & { groups: number; active: number; behind: number; silent: number[] };
+export interface Groups extends Listed<GroupRow> {
+  groups: number;
+  active: number;
+  behind: number;
+  silent: number[];
+  /** The groups whose lag has only grown for `growth_ms`. None is known until `watched_ms` has reached that. */
+  growing: { name: string; lag: number; members: number | null }[];
+  growth_ms: number;
+  watched_ms: number;
+}
 export interface Broker {
   id: number;
   address: string;
@@ -79,10 +90,31 @@ export interface Connector {
   dead_letters: string | null;
   group: string | null;
   topics: string[];
-  tasks: { id: number; state: string; worker: string; trace?: string }[];
+  trace: string | null;
+  verification: {
+    state: "RUNNING" | "EQUAL" | "DIFFERENT" | "INCONCLUSIVE" | "FAILED";
+    time_ms: number;
+    equal: number | null;
+    different: number | null;
+    error: string | null;
+  } | null;
+  tasks: { id: number; state: string; worker: string; activity: string | null; lag: number | null; trace: string | null }[];
 }
-/** A connector whose task has failed counts as failed. */
-export const stateOf = (c: Connector) => (c.tasks.some((task) => task.state === "FAILED") ? "FAILED" : (c.state ?? "STARTING"));
+
+/** The worst state of a connector and its tasks. It has a `reason` if it needs attention. */
+export function healthOf(c: Connector): { state: string; reason?: string } {
+  const taskIn = (state: string) => c.tasks.find((task) => task.state === state);
+  if (c.state === "FAILED" || taskIn("FAILED"))
+    return { state: "failed", reason: (c.trace || taskIn("FAILED")?.trace || "It has no error text.").split("\n")[0] };
+  const waiting = c.state === "RUNNING" ? (taskIn("WAITING") ?? taskIn("UNASSIGNED")) : undefined;
+  if (waiting) return { state: "waiting", reason: waiting.activity ?? "waiting for a worker" };
+  if (c.verification?.state === "DIFFERENT")
+    return { state: "differs", reason: `The last verification found ${count(c.verification.different)} keys that differ.` };
+  if (c.verification?.state === "FAILED")
+    return { state: "unverified", reason: `The last verification has failed: ${c.verification.error}` };
+  return { state: (c.state ?? "starting").toLowerCase() };
+}
+export const lagOf = (c: Connector) => (c.tasks.some((task) => task.lag !== null) ? sum(c.tasks.map((task) => task.lag)) : null);
 
 export interface SqlQuery {
   id: string;

@@ -1,7 +1,7 @@
 // ACLs, users and quotas, and the question whether a user may do something.
 import { useState } from "preact/hooks";
 import { call, change, pathOf, usePoll } from "../lib/api";
-import { command, plainSetting, setting } from "../lib/format";
+import { command, option, plainSetting, setting } from "../lib/format";
 import { here } from "../lib/location";
 import type { Listed } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
@@ -17,6 +17,7 @@ const operations: Record<string, string[]> = {
   CLUSTER: ["DESCRIBE", "ALTER", "CREATE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CLUSTER_ACTION"],
 };
 const word = (name: string) => name.toLowerCase().replaceAll("_", " ");
+const principalOf = (user: string) => (user.startsWith("User:") ? user : `User:${user}`);
 const choices = (names: string[]) => Object.fromEntries(names.map((name) => [name, word(name)]));
 
 function aclCommand(verb: string, acl: Acl) {
@@ -45,6 +46,66 @@ const aclColumns: Column<Acl>[] = [
   { title: "Host", width: 110, cell: (a) => a.host },
 ];
 
+/** The entries of `millrace acl add --producer` and `--consumer`, as [type, operation]. */
+const presets: Record<string, string[][]> = {
+  producer: [
+    ["TOPIC", "WRITE"],
+    ["TOPIC", "CREATE"],
+    ["TRANSACTIONAL_ID", "WRITE"],
+  ],
+  consumer: [
+    ["TOPIC", "READ"],
+    ["GROUP", "READ"],
+  ],
+};
+
+function Preset({ topic = "", close }: Close & { topic?: string }) {
+  const [form, bind] = useFields({
+    user: "",
+    role: "consumer",
+    TOPIC: topic,
+    GROUP: "",
+    TRANSACTIONAL_ID: "",
+    pattern: "LITERAL",
+  });
+  const acls = presets[form.role]
+    .map(([type, operation]) => ({ type, operation, resource: form[type as "TOPIC"] }))
+    .filter((acl) => acl.resource)
+    .map((acl) => ({ ...acl, principal: principalOf(form.user), permission: "ALLOW", pattern: form.pattern, host: "*" }));
+  const isConsumer = form.role === "consumer";
+  return (
+    <Form
+      title="Give a client its rights"
+      verb="Add"
+      wide
+      close={close}
+      submit={() => change("POST", "acls", { acls })}
+      command={command(
+        "acl",
+        "add",
+        ["--user", form.user || "NAME", `--${form.role}`, "--topic", form.TOPIC || "TOPIC"],
+        isConsumer ? option("--group", form.GROUP) : option("--transactional-id", form.TRANSACTIONAL_ID),
+        form.pattern === "PREFIXED" && "--prefix",
+      )}
+    >
+      <div class="pair">
+        <Field label="User" required {...bind("user")} />
+        <Field label="Role" options={{ consumer: "Consumer", producer: "Producer" }} {...bind("role")} />
+      </div>
+      <div class="pair">
+        <Field label="Topic" required {...bind("TOPIC")} />
+        {isConsumer ? (
+          <Field label="Group" required {...bind("GROUP")} />
+        ) : (
+          <Field label="Transactional id" placeholder="none" {...bind("TRANSACTIONAL_ID")} />
+        )}
+      </div>
+      <Field label="The names are" options={{ LITERAL: "exact, or *", PREFIXED: "prefixes" }} {...bind("pattern")} />
+      <Table label="New entries" rows={acls} columns={aclColumns} />
+    </Form>
+  );
+}
+
 /** Adds an entry, or asks about one operation. */
 function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking?: boolean }) {
   const [form, bind] = useFields({
@@ -62,7 +123,7 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
   const acl = {
     ...form,
     operation,
-    principal: `User:${form.user}`,
+    principal: principalOf(form.user),
     ...(form.type === "CLUSTER" ? { resource: "kafka-cluster", pattern: "LITERAL" } : {}),
   };
   const ask = async () => (setVerdict({ ...(await call<any>("POST", "acls/check", { body: acl })), form }), "stay");
@@ -77,7 +138,11 @@ function AclForm({ topic = "", asking, close }: Close & { topic?: string; asking
     >
       <div class="pair">
         <Field label="User" required {...bind("user")} />
-        <Field label="From the address" {...bind("host")} />
+        <Field
+          label="From the address"
+          hint={form.host !== "*" && "Through the console and the other services, the address of the caller counts."}
+          {...bind("host")}
+        />
       </div>
       <div class="pair">
         <Field label="Kind of resource" options={choices(Object.keys(operations))} {...bind("type")} />
@@ -131,6 +196,7 @@ export function Acls({ topic }: { topic?: string }) {
           <span class="actions">
             <Action label="May this user do that?" harmless form={(close) => <AclForm topic={topic} asking close={close} />} />
             <Action label="Add an ACL" form={(close) => <AclForm topic={topic} close={close} />} />
+            <Action label="Add a producer or consumer" kind="primary" form={(close) => <Preset topic={topic} close={close} />} />
           </span>
         )}
       </div>

@@ -1,7 +1,7 @@
 // Brokers and their disks, the quorum, moves of replicas, and transactions.
 import { useEffect, useState } from "preact/hooks";
 import { type Long, call, change, usePoll, withQuery } from "../lib/api";
-import { bytes, command, count, duration, plural, sum, time, unknown } from "../lib/format";
+import { bytes, command, count, duration, option, plainSetting, plural, sum, time, unknown } from "../lib/format";
 import { here, param, recordLink } from "../lib/location";
 import { type Broker, type Cluster, useSession } from "../lib/shapes";
 import { Action, type Close, Field, Form, useAttempt, useFields } from "../parts/form";
@@ -33,6 +33,9 @@ const MoveTable = ({ rows, empty }: { rows?: Move[]; empty: string }) => (
 function Moving({ broker, close }: Close & { broker?: number }) {
   type Plan = { moves: number; copies: number; rows: Move[]; brokers: { id: number; replicas: number[]; preferred: number[] }[] };
   const [plan, setPlan] = useState<Plan>();
+  const [limit, setLimit] = useState("");
+  const throttle = plainSetting("bytes", limit.replace(/\/s\s*$/, "")).trim();
+  const badLimit = /^([1-9]\d*)?$/.test(throttle) ? undefined : "Type a size, such as 50 MB.";
   const { attempt, notice } = useAttempt();
   useEffect(() => void attempt(async () => setPlan(await call("POST", "moves/preview", { body: { broker } }))), []);
   return (
@@ -41,17 +44,25 @@ function Moving({ broker, close }: Close & { broker?: number }) {
       verb="Start"
       wide
       close={close}
-      disabled={!plan?.moves}
-      submit={() => change("POST", "moves", { broker, moves: plan!.moves })}
-      command={broker === undefined ? command("cluster", "rebalance") : command("cluster", "drain", `${broker}`)}
+      disabled={!plan?.moves || !!badLimit}
+      submit={() => change("POST", "moves", { broker, throttle, moves: plan!.moves })}
+      command={command("cluster", broker === undefined ? "rebalance" : ["drain", `${broker}`], option("--throttle", throttle))}
     >
       {notice}
       {plan && (
         <>
           <p>
-            {plural(plan.moves, "partition")} to change, {plural(plan.copies, "replica")} to copy. The moves go on when you leave
-            this page.
+            {plural(plan.moves, "partition")} to change, {plural(plan.copies, "replica")} to copy. The moves continue when you
+            leave this page, and the tab Moves can cancel them.
           </p>
+          <Field
+            label="Throttle"
+            placeholder="no limit"
+            hint="How much each broker copies in a second, such as 50 MB."
+            problem={badLimit}
+            value={limit}
+            set={setLimit}
+          />
           <Table
             label="Load"
             rows={plan.brokers}
@@ -205,11 +216,27 @@ function Quorum() {
 }
 
 function Moves() {
-  const moves = usePoll<{ rows: Move[]; report: string }>("moves", 1000);
+  const moves = usePoll<{ rows: Move[]; report: string; running: boolean }>("moves", 1000);
+  const cancel = (close: () => void) => (
+    <Form
+      title="Cancel all moves"
+      verb="Cancel the moves"
+      close={close}
+      submit={() => change("DELETE", "moves")}
+      command={command("partition", "reassign", "--cancel")}
+    >
+      <p>
+        The partitions that are being moved keep their old replicas, and the throttle is removed. Finished moves are not undone.
+      </p>
+    </Form>
+  );
   return (
     <>
       <Failure of={moves} />
       {moves.data?.report && <Notice>{moves.data.report}</Notice>}
+      <div class="bar">
+        {(moves.data?.running || !!moves.data?.rows.length) && <Action label="Cancel all moves" form={cancel} />}
+      </div>
       <MoveTable rows={moves.data?.rows} empty="No replica is being moved." />
     </>
   );
@@ -234,7 +261,7 @@ function Transactions() {
           submit={submit}
           command={command("transaction", "abort", words)}
         >
-          <p>Its records are discarded, and its producer cannot go on.</p>
+          <p>Its records are discarded, and its producer cannot continue.</p>
         </Form>
       )}
     />
@@ -300,7 +327,7 @@ export function Brokers() {
         Partitions: count(data?.partitions),
         "Without a leader": count(data?.leaderless),
         "Under-replicated": count(data?.under_replicated),
-        "Not led by the preferred": count(data?.not_preferred),
+        "Not on the preferred leader": count(data?.not_preferred),
       }}
     >
       <Failure of={cluster} />

@@ -1,22 +1,15 @@
 // Connectors, their tasks and errors, and a form that is made from the keys of the plug-in.
 import { useState } from "preact/hooks";
-import { call, change, pathOf, usePoll, withQuery } from "../lib/api";
-import { command, count, unknown } from "../lib/format";
-import { go, link, param } from "../lib/location";
-import { type Connector, stateOf, useSession } from "../lib/shapes";
-import { Action, type Close, Field, Form, pairsOf, useAttempt } from "../parts/form";
+import { call, change, pathOf, readData, usePoll, withQuery, writeJson } from "../lib/api";
+import { command, count, indented, piped, secretSetting, unknown } from "../lib/format";
+import { go, link, param, recordLink } from "../lib/location";
+import { type Connector, healthOf, lagOf, useSession } from "../lib/shapes";
+import { Action, Check, type Close, Field, Form, pairsOf, useAttempt } from "../parts/form";
 import { Facts, Failure, JsonText, Nothing, Notice, Page, Search, State, Tabs } from "../parts/layout";
 import { RowLink, Table } from "../parts/table";
 
 type Config = Record<string, string>;
-interface Verification {
-  state: "RUNNING" | "EQUAL" | "DIFFERENT" | "INCONCLUSIVE" | "FAILED";
-  time_ms: number;
-  equal: number | null;
-  different: number | null;
-  error: string;
-}
-type Described = Connector & { config: Config; trace: string; verification?: Verification };
+type Described = Connector & { config: Config };
 interface Plugin {
   class: string;
   type: string;
@@ -37,7 +30,7 @@ interface Key {
 }
 
 const shortName = (plugin: string | null) => plugin?.split(".").at(-1) ?? unknown;
-const verificationText = (v: Verification) =>
+const verificationText = (v: NonNullable<Connector["verification"]>) =>
   ({
     RUNNING: "is running",
     EQUAL: `${v.equal} keys are equal, and none differs`,
@@ -51,11 +44,14 @@ const topicLinks = (names: string[]) =>
       {name}
     </a>
   ));
+const runningTasks = (c: Connector) => `${c.tasks.filter((t) => t.state === "RUNNING").length} of ${c.tasks.length}`;
 const withoutMarkdown = (text: string) => text.replace(/\[([^\]]*)\]\([^)]*\)/g, "$1").replaceAll("`", "");
 
 function Edit({ name: known, config: stored, close }: Close & { name?: string; config?: Config }) {
   const [name, setName] = useState(known ?? "");
-  const [config, setConfig] = useState<Config>(stored ?? {});
+  // Only what the user has typed is kept here, so that saving undoes no change that somebody else has made meanwhile.
+  const [typed, setConfig] = useState<Config>({});
+  const config = { ...stored, ...typed };
   const [further, setFurther] = useState("");
   const [all, setAll] = useState(false);
   const [problems, setProblems] = useState<{ key: string; message: string }[]>();
@@ -104,8 +100,11 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
     (await validate())
       ? change(known ? "PUT" : "POST", pathOf("connectors", name), body).then(() => go(link("connectors", name)))
       : "stay";
-  const isSecret = (key: string) => declared.some((k) => k.name === key && k.type === "PASSWORD");
-  const words = given.flatMap(([key, value]) => ["--set", `${key}=${isSecret(key) ? "[hidden]" : value}`]);
+  const isSecret = (key: string) => declared.some((k) => k.name === key && k.type === "PASSWORD") || stored?.[key] === "[hidden]";
+  const words = Object.entries(body.config)
+    .filter(([key, value]) => stored?.[key] !== value)
+    .flatMap(([key, value]) => ["--set", isSecret(key) ? secretSetting(key) : `${key}=${value}`]);
+  const removed = Object.keys(stored ?? {}).filter((key) => key !== "name" && !(key in body.config));
   return (
     <Form
       title={known ? `Settings of ${known}` : "Create a connector"}
@@ -115,7 +114,17 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
       disabled={!plugin}
       submit={save}
       others={{ Validate: validate }}
-      command={command("connect", "create", "--name", name || "NAME", !!known && "--replace", words)}
+      command={
+        known
+          ? command(
+              "connect",
+              "alter",
+              name,
+              words,
+              removed.flatMap((key) => ["--unset", key]),
+            )
+          : command("connect", "create", "--name", name || "NAME", words)
+      }
     >
       <Failure of={plugins.error ? plugins : keys} />
       {!known && (
@@ -166,9 +175,9 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
         <Field key={key} label={key} value={config[key]} set={set(key)} problem={problemOf(key)} />
       ))}
       {plugin && (
-        <label class="check">
-          <input type="checkbox" checked={all} onChange={() => setAll(!all)} /> Show all {declared.length} keys
-        </label>
+        <Check checked={all} set={setAll}>
+          Show all {declared.length} keys
+        </Check>
       )}
       {plugin && <Field label="Further settings" lines={2} placeholder="transforms=route" value={further} set={setFurther} />}
       {!!problems?.length && (
@@ -196,8 +205,8 @@ export function Connectors() {
       figures={{
         Sources: counted((c) => c.type === "source"),
         Sinks: counted((c) => c.type === "sink"),
-        Running: counted((c) => stateOf(c) === "RUNNING"),
-        Failed: counted((c) => stateOf(c) === "FAILED"),
+        Running: counted((c) => healthOf(c).state === "running"),
+        "Need attention": counted((c) => !!healthOf(c).reason),
       }}
     >
       <div class="bar">
@@ -210,27 +219,83 @@ export function Connectors() {
         empty={<Nothing of="connectors" />}
         columns={[
           { title: "Name", cell: (c) => <RowLink href={link("connectors", c.name)}>{c.name}</RowLink> },
-          { title: "State", width: 110, cell: (c) => <State is={stateOf(c)} /> },
-          {
-            title: "Tasks",
-            width: 70,
-            number: true,
-            cell: (c) => `${c.tasks.filter((t) => t.state === "RUNNING").length} of ${c.tasks.length}`,
-          },
-          { title: "Type", width: 80, cell: (c) => c.type },
-          { title: "Kind", cell: (c) => shortName(c.class) },
-          { title: "Topics", cell: (c) => topicLinks(c.topics) },
+          { title: "State", width: 100, cell: (c) => <State is={healthOf(c).state} /> },
+          { title: "Lag", width: 84, number: true, cell: (c) => count(lagOf(c)) },
+          { title: "Reason or activity", minor: true, width: 340, cell: (c) => healthOf(c).reason ?? c.tasks[0]?.activity },
+          { title: "Tasks", minor: true, width: 70, number: true, cell: runningTasks },
+          { title: "Kind", minor: true, cell: (c) => shortName(c.class) },
+          { title: "Topics", minor: true, cell: (c) => topicLinks(c.topics) },
         ]}
       />
     </Page>
   );
 }
 
-function Offsets({ name }: { name: string }) {
-  const offsets = usePoll<{ partition: string; offset: string }[]>(pathOf("connectors", name, "/offsets"));
+/** Both are JSON. */
+type StoredOffset = { partition: string; offset: string };
+
+function EditOffset({ name, of, isSink, close }: Close & { name: string; of: StoredOffset; isSink: boolean }) {
+  const [text, setText] = useState(isSink ? String(readData(of.offset)?.kafka_offset ?? "") : indented(of.offset));
+  let body: unknown;
+  try {
+    body = {
+      offsets: [{ partition: readData(of.partition), offset: isSink ? { kafka_offset: readData(text) } : readData(text) }],
+    };
+  } catch {
+    // The field says so.
+  }
+  return (
+    <Form
+      title="Change the offset"
+      verb="Change"
+      confirm={name}
+      close={close}
+      disabled={!body}
+      submit={() => change("PATCH", pathOf("connectors", name, "/offsets"), body)}
+      command={piped(writeJson(body), command("connect", "offsets", name, "--alter", "-"))}
+    >
+      <p class="mono">{of.partition}</p>
+      <Field
+        label="Offset"
+        lines={isSink ? undefined : 6}
+        value={text}
+        set={setText}
+        hint={
+          isSink
+            ? "The sink continues with the record at this offset. It never stores the records that it skips."
+            : "The source continues after this position."
+        }
+        problem={body ? undefined : isSink ? "An offset is a number." : "This is not JSON."}
+      />
+    </Form>
+  );
+}
+
+function Offsets({ name, connector }: { name: string; connector: Connector }) {
+  const offsets = usePoll<StoredOffset[]>(pathOf("connectors", name, "/offsets"));
+  const isStopped = connector.state === "STOPPED";
+  const reset = (close: () => void) => (
+    <Form
+      title="Delete all offsets"
+      verb="Delete"
+      confirm={name}
+      close={close}
+      submit={() => change("DELETE", pathOf("connectors", name, "/offsets"))}
+      command={command("connect", "offsets", name, "--reset")}
+    >
+      <p>When the connector is resumed, it starts as a new one does, and can repeat all that it has done.</p>
+    </Form>
+  );
   return (
     <>
       <Failure of={offsets} />
+      <div class="bar">
+        {isStopped ? (
+          <Action label="Delete all offsets" form={reset} />
+        ) : (
+          <span class="dim">Stop the connector to change its offsets.</span>
+        )}
+      </div>
       <Table
         label="Offsets"
         rows={offsets.data}
@@ -238,9 +303,51 @@ function Offsets({ name }: { name: string }) {
         columns={[
           { title: "Partition", mono: true, cell: (o) => <JsonText text={o.partition} /> },
           { title: "Offset", mono: true, cell: (o) => <JsonText text={o.offset} /> },
+          isStopped && {
+            title: "Change",
+            width: 84,
+            cell: (o) => (
+              <Action
+                key={o.partition}
+                label="Change"
+                kind="plain"
+                form={(close) => <EditOffset name={name} of={o} isSink={connector.type === "sink"} close={close} />}
+              />
+            ),
+          },
         ]}
       />
     </>
+  );
+}
+
+/** An error, in which each record that it names is a link. */
+const Trace = ({ text }: { text: string }) => (
+  <Notice tone="bad">
+    <pre tabIndex={0}>
+      {text.split(/(offset \d+ of [\w.-]+-\d+)/).map((piece) => {
+        const [, offset, topic, partition] = /^offset (\d+) of ([\w.-]+)-(\d+)$/.exec(piece) ?? [];
+        return topic ? <a href={recordLink(topic, partition, offset)}>{piece}</a> : piece;
+      })}
+    </pre>
+  </Notice>
+);
+
+function Verify({ name, close }: Close & { name: string }) {
+  const [repair, setRepair] = useState(false);
+  return (
+    <Form
+      title="Verify the connector"
+      verb="Start"
+      close={close}
+      submit={() => change("POST", pathOf("connectors", name, "/verification"), { repair })}
+      command={command("connect", "verify", name, repair && "--repair")}
+    >
+      <p>This compares the connector's tables with the latest record of each key, while it runs. It reads all of both.</p>
+      <Check checked={repair} set={setRepair}>
+        Send the keys that differ again
+      </Check>
+    </Form>
   );
 }
 
@@ -276,13 +383,13 @@ export function ConnectorPage({ name }: { name: string }) {
     <Page
       title={name}
       parent="Connectors"
-      badge={c && <State is={stateOf(c)} />}
+      badge={c && <State is={healthOf(c).state} />}
       figures={
         c && {
           Type: c.type ?? unknown,
           Kind: shortName(c.class),
-          "Running tasks": `${c.tasks.filter((t) => t.state === "RUNNING").length} of ${c.tasks.length}`,
-          Topics: count(c.topics.length),
+          "Running tasks": runningTasks(c),
+          Lag: count(lagOf(c)),
         }
       }
       actions={
@@ -290,7 +397,9 @@ export function ConnectorPage({ name }: { name: string }) {
           <>
             <a href={withQuery("flow", { around: `${c.type}:${name}` })}>Show in the flow</a>
             {button(c.state === "PAUSED" || c.state === "STOPPED" ? "Resume" : "Pause")}
+            {c.state !== "STOPPED" && button("Stop")}
             {button("Restart")}
+            <Action label="Verify" form={(close) => <Verify name={name} close={close} />} />
             <Action label="Delete" form={remove} />
             <Action label="Edit" kind="primary" form={(close) => <Edit name={name} config={c.config} close={close} />} />
           </>
@@ -308,10 +417,9 @@ export function ConnectorPage({ name }: { name: string }) {
                   .filter(Boolean)
                   .slice(0, 3)
                   .map((trace) => (
-                    <Notice tone="bad">
-                      <pre tabIndex={0}>{trace}</pre>
-                    </Notice>
+                    <Trace text={trace!} />
                   ))}
+                {healthOf(c).state === "waiting" && <Notice tone="warn">{healthOf(c).reason}</Notice>}
                 {c.verification?.state === "DIFFERENT" && (
                   <Notice tone="bad">
                     The tables and the topics differ. <code>millrace connect verify --last</code> lists the keys, and{" "}
@@ -332,8 +440,10 @@ export function ConnectorPage({ name }: { name: string }) {
                   empty="The connector has no tasks."
                   columns={[
                     { title: "Task", width: 80, cell: (t) => t.id },
-                    { title: "State", width: 140, cell: (t) => <State is={t.state} /> },
-                    { title: "Worker", mono: true, cell: (t) => t.worker },
+                    { title: "State", width: 110, cell: (t) => <State is={t.state} /> },
+                    { title: "Lag", width: 100, number: true, cell: (t) => count(t.lag) },
+                    { title: "Activity", minor: true, cell: (t) => t.activity },
+                    { title: "Worker", minor: true, width: 220, mono: true, cell: (t) => t.worker },
                   ]}
                 />
               </>
@@ -343,12 +453,12 @@ export function ConnectorPage({ name }: { name: string }) {
                 label="Settings"
                 rows={Object.entries(c.config)}
                 columns={[
-                  { title: "Key", width: 340, mono: true, cell: ([key]) => key },
+                  { title: "Key", mono: true, cell: ([key]) => key },
                   { title: "Value", mono: true, cell: ([, value]) => value },
                 ]}
               />
             ),
-            Offsets: () => <Offsets name={name} />,
+            Offsets: () => <Offsets name={name} connector={c} />,
           }}
         />
       )}

@@ -11,9 +11,9 @@ import {
   type Listed,
   type SqlCatalog,
   type TopicRow,
+  healthOf,
   queriesOf,
   sourcesOf,
-  stateOf,
   topicsOf,
   useSession,
 } from "../lib/shapes";
@@ -29,7 +29,8 @@ export interface FlowNode {
   name: string;
   href: string;
   note: string;
-  trouble: boolean;
+  /** Why it needs attention. */
+  trouble?: string;
 }
 export interface FlowEdge {
   from: string;
@@ -41,7 +42,7 @@ export interface FlowEdge {
 function graphOf(topics: TopicRow[], groups: GroupRow[], connectors: Connector[], catalog?: SqlCatalog) {
   const nodes = new Map<string, FlowNode>();
   const edges: FlowEdge[] = [];
-  const add = (kind: string, name: string, href: string, note: string, trouble = false) => {
+  const add = (kind: string, name: string, href: string, note: string, trouble?: string) => {
     const id = `${kind}:${name}`;
     nodes.set(id, { id, kind, name, href, note, trouble });
     return id;
@@ -50,18 +51,21 @@ function graphOf(topics: TopicRow[], groups: GroupRow[], connectors: Connector[]
     const row = topics.find((t) => t.name === name);
     const source = sourcesOf(catalog).find((s) => s.topic === name);
     const note = [source?.type.toLowerCase(), row?.trouble || (row?.rate != null && rate(row.rate))].filter(Boolean).join(" · ");
-    return add("topic", name, link("topics", name), note, !!row?.trouble);
+    return add("topic", name, link("topics", name), note, row?.trouble && `A partition is ${row.trouble}.`);
   };
   const unclaimed = new Map(groups.map((group) => [group.name, group]));
+  const growing = new Set(groups.filter((group) => group.growing).map((group) => group.name));
   const reads = (to: string, names: string[], group?: string) => {
     const inputs = unclaimed.get(group!)?.inputs ?? [];
     unclaimed.delete(group!);
+    const node = nodes.get(to)!;
+    if (growing.has(group!) && !node.trouble) Object.assign(node, { note: "lag grows", trouble: "Its lag only grows." });
     for (const name of new Set(names)) edges.push({ ...inputs.find((input) => input.topic === name), from: topic(name), to });
   };
   const writes = (from: string, names: string[]) => names.forEach((name) => edges.push({ from, to: topic(name) }));
 
   for (const c of connectors) {
-    const id = add(c.type ?? "connector", c.name, link("connectors", c.name), stateOf(c).toLowerCase(), stateOf(c) === "FAILED");
+    const id = add(c.type ?? "connector", c.name, link("connectors", c.name), healthOf(c).state, healthOf(c).reason);
     if (c.type === "sink")
       reads(
         id,
@@ -71,7 +75,13 @@ function graphOf(topics: TopicRow[], groups: GroupRow[], connectors: Connector[]
     writes(id, c.type !== "sink" ? c.topics : c.dead_letters ? [c.dead_letters] : []);
   }
   for (const q of queriesOf(catalog).filter((q) => q.queryType === "PERSISTENT")) {
-    const id = add("query", q.id, withQuery("sql", { tab: "queries", open: q.id }), q.state.toLowerCase(), q.state === "ERROR");
+    const id = add(
+      "query",
+      q.id,
+      withQuery("sql", { tab: "queries", open: q.id }),
+      q.state.toLowerCase(),
+      q.state === "ERROR" ? (q.queryErrors.at(-1)?.errorMessage ?? "It has failed.") : undefined,
+    );
     reads(id, topicsOf(q.sources, catalog), q.consumerGroupId);
     writes(id, topicsOf(q.sinks, catalog));
   }
@@ -101,7 +111,11 @@ function Drawing({ nodes, edges }: { nodes: FlowNode[]; edges: FlowEdge[] }) {
   const [placed, setPlaced] = useState<Placement>();
   // Only a change of the shape moves anything.
   const shape = [nodes.map((n) => n.id), edges.map((e) => e.from + e.to).sort()].join();
-  useEffect(() => void import("./flow_layout").then(({ place }) => setPlaced(place(nodes, edges))), [shape]);
+  useEffect(() => {
+    let isCurrent = true; // two imports can finish in either order
+    import("./flow_layout").then(({ place }) => isCurrent && setPlaced(place(nodes, edges)));
+    return () => void (isCurrent = false);
+  }, [shape]);
   if (!placed) return null;
   const { width, height } = placed;
   return (
@@ -139,7 +153,7 @@ function Drawing({ nodes, edges }: { nodes: FlowNode[]; edges: FlowEdge[] }) {
         return (
           at && (
             <a key={node.id} href={node.href} class={`node ${node.kind} ${node.trouble ? "trouble" : ""}`}>
-              <title>{node.name}</title>
+              <title>{node.trouble ? `${node.name}: ${node.trouble}` : node.name}</title>
               <rect x={at.x} y={at.y} width={at.width} height={at.height} rx={node.kind === "topic" ? 3 : 12} />
               {at.lines.map((line, i) => (
                 <text x={at.x + 11} y={at.y + 21 + 16 * i} class="name">
@@ -201,6 +215,14 @@ export function Flow() {
       {[topics, connectors, catalog].map((part) => (
         <Failure of={part} />
       ))}
+      {nodes
+        .filter((n) => n.trouble)
+        .slice(0, 3)
+        .map((n) => (
+          <Notice tone="warn">
+            <a href={n.href}>{n.name}</a>: {n.trouble}
+          </Notice>
+        ))}
       {!focus && centre && <Notice>The graph has more than {nodesMax} nodes, so it shows the neighbours of one.</Notice>}
       {(groups.data?.total ?? 0) > rowsMax && <Notice>Only the {rowsMax} groups with the most members are drawn.</Notice>}
       <div class="flow" tabIndex={0} role="group" aria-label="Flow">

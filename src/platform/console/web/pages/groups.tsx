@@ -1,13 +1,13 @@
 // Groups of all types, and one group with the reasons for its lag.
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Long, type Polled, call, change, pathOf, usePoll } from "../lib/api";
+import { type Long, type Polled, change, pathOf, readData, usePoll } from "../lib/api";
 import { command, count, duration, rate, sum, unknown } from "../lib/format";
 import { go, link, recordLink } from "../lib/location";
-import type { Groups, Series } from "../lib/shapes";
-import { Action, type Close, Field, Form, useFields } from "../parts/form";
+import type { GroupRow, Groups, Series } from "../lib/shapes";
+import { Action, type Close, Field, Form, useFields, usePreview } from "../parts/form";
 import { Failure, Nothing, Notice, Page, Search, State, Tabs } from "../parts/layout";
-import { Listing, RowLink, Table, useListing } from "../parts/table";
+import { Listing, RowLink, Table, phone, useListing } from "../parts/table";
 import { Chart } from "../parts/widgets";
 
 interface Group {
@@ -15,6 +15,7 @@ interface Group {
   state: string;
   assignor: string;
   trend: number | null;
+  growing: boolean;
   history: Series;
   reasons: Record<string, string>;
   members: { id: string; instance: string | null; client: string; host: string; partitions: string[] }[];
@@ -38,7 +39,8 @@ export const GroupLink = ({ name }: { name: string }) => (
   <RowLink href={link("groups", name)}>{name.replace(/^_confluent-ksql-.*?query_/, "…query_")}</RowLink>
 );
 
-export function trendOf({ lag, trend }: { lag: number | null; trend: number | null }) {
+export function trendOf({ lag, trend, growing }: Pick<GroupRow, "lag" | "trend" | "growing">) {
+  if (growing) return <State is="growing" />;
   if (lag === null || trend === null) return unknown;
   if (lag === 0 || Math.abs(trend) < 0.5) return <span class="dim">{lag === 0 ? "caught up" : "steady"}</span>;
   return trend > 0 ? `↑ ${rate(trend)}` : `↓ at 0 in ${duration(Math.max((lag / -trend) * 1000, 1000))}`;
@@ -56,15 +58,17 @@ export const GroupTable = ({ of, empty }: { of: Polled<Groups>; empty: Children 
       columns={[
         { title: "Name", sort: "name", cell: (g) => <GroupLink name={g.name} /> },
         {
+          minor: true,
           title: "Type",
           width: 90,
           cell: (g) => (g.type === "classic" && g.protocol && g.protocol !== "consumer" ? g.protocol : g.type),
         },
-        { title: "State", width: 130, cell: (g) => <State is={g.state} /> },
-        { title: "Members", sort: "members", width: 94, number: true, cell: (g) => count(g.members) },
-        { title: "Lag", sort: "lag", width: 110, number: true, cell: (g) => count(g.lag) },
-        { title: "Trend", sort: "trend", width: 140, cell: trendOf },
+        { minor: true, title: "State", width: 130, cell: (g) => <State is={g.state} /> },
+        { minor: true, title: "Members", sort: "members", width: 94, number: true, cell: (g) => count(g.members) },
+        { title: "Lag", sort: "lag", width: phone.matches ? 76 : 110, number: true, cell: (g) => count(g.lag) },
+        { title: "Trend", sort: "trend", width: phone.matches ? 96 : 140, cell: trendOf },
         {
+          minor: true,
           title: "Topics",
           width: 200,
           cell: (g) =>
@@ -100,37 +104,45 @@ export function GroupsPage() {
   );
 }
 
-function Reset({ name, group, close }: Close & { name: string; group: Group }) {
+/** With `skips`, it begins as a reset that skips the next record of this partition. */
+function Reset({ name, group, skips, close }: Close & { name: string; group: Group; skips?: Group["partitions"][0] }) {
   type Row = { topic: string; partition: number; from: Long | null; to: Long; end: Long | null };
-  const [form, bind] = useFields({ to: "earliest", topic: "", number: "", time: "" });
-  const [preview, setPreview] = useState<{ rows?: Row[]; error?: string }>({});
+  const [form, bind] = useFields({
+    to: skips ? "shift" : "earliest",
+    topic: skips?.topic ?? "",
+    partition: String(skips?.partition ?? ""),
+    number: skips ? "1" : "",
+    time: "",
+  });
   const value = { time: form.time && String(new Date(form.time).getTime()), offset: form.number, shift: form.number }[form.to];
-  useEffect(() => {
-    setPreview({});
-    if (value === "" || value === "-") return;
-    const running = new AbortController();
-    call<Row[]>("POST", pathOf("groups", name, "/preview"), { body: { ...form, value }, signal: running.signal }).then(
-      (rows) => setPreview({ rows }),
-      (error) => running.signal.aborted || setPreview({ error: error.message }),
-    );
-    return () => running.abort();
-  }, [form]);
-  const flag = { time: "--to-timestamp", shift: "--shift-by" }[form.to] ?? `--to-${form.to}`;
+  const preview = usePreview<Row[]>(
+    pathOf("groups", name, "/preview"),
+    value === "" || value === "-" ? null : { ...form, value },
+  );
+  const [typed, setTyped] = useState<Record<string, string>>({});
+  useEffect(() => setTyped({}), [form]);
+  const placeOf = (row: Row) => `${row.topic}:${row.partition}`;
+  const offsetOf = (row: Row) => (typed[placeOf(row)] ?? String(row.to)).trim();
+  const chosen = preview.data?.filter(offsetOf) ?? [];
+  const isValid = chosen.length > 0 && chosen.every((row) => /^(0|[1-9]\d*)$/.test(offsetOf(row)));
+  const partitions = group.partitions.filter((p) => !form.topic || p.topic === form.topic).map((p) => `${p.partition}`);
   return (
     <Form
       title="Reset offsets"
       verb="Reset"
       wide
       close={close}
-      disabled={!preview.rows?.length}
-      submit={() => change("PUT", pathOf("groups", name, "/offsets"), { offsets: preview.rows })}
+      disabled={!isValid}
+      submit={() =>
+        change("PUT", pathOf("groups", name, "/offsets"), {
+          offsets: chosen.map((row) => ({ ...row, to: readData(offsetOf(row)) })),
+        })
+      }
       command={command(
         "group",
         "reset-offsets",
         name,
-        form.topic ? ["--topic", form.topic] : "--all-topics",
-        flag,
-        value,
+        chosen.flatMap((row) => ["--set", `${placeOf(row)}=${offsetOf(row)}`]),
         "--execute",
       )}
     >
@@ -142,38 +154,58 @@ function Reset({ name, group, close }: Close & { name: string; group: Group }) {
           {...bind("topic")}
         />
         <Field
+          label="Partition"
+          options={{ "": "All partitions", ...Object.fromEntries(partitions.map((id) => [id, id])) }}
+          {...bind("partition")}
+        />
+      </div>
+      <div class="pair">
+        <Field
           label="To"
           options={{
             earliest: "The oldest record",
             latest: "The end",
             time: "A time",
             offset: "An offset",
-            shift: "A distance from now",
+            shift: "Forward or back by a number of offsets",
           }}
           {...bind("to")}
         />
+        {form.to === "time" ? (
+          <Field label="Time" type="datetime-local" {...bind("time")} />
+        ) : (
+          value !== undefined && <Field label={form.to === "shift" ? "Number of offsets" : "Offset"} {...bind("number")} />
+        )}
       </div>
-      {form.to === "time" ? (
-        <Field label="Time" type="datetime-local" {...bind("time")} />
-      ) : (
-        value !== undefined && <Field label={form.to === "shift" ? "Distance" : "Offset"} {...bind("number")} />
-      )}
       {preview.error && <Notice tone="bad">{preview.error}</Notice>}
       <Table
         label="Preview"
-        rows={preview.rows}
+        rows={preview.data}
         columns={[
           { title: "Partition", cell: (r) => `${r.topic}-${r.partition}` },
-          { title: "Now", number: true, cell: (r) => count(r.from) },
-          { title: "After", number: true, cell: (r) => <b>{count(r.to)}</b> },
-          { title: "End", number: true, cell: (r) => count(r.end) },
+          { title: "Now", width: 80, number: true, cell: (r) => count(r.from) },
+          {
+            title: "After",
+            number: true,
+            cell: (r) => (
+              <input
+                aria-label={`Offset of ${r.topic}-${r.partition}`}
+                inputMode="numeric"
+                placeholder="unchanged"
+                value={typed[placeOf(r)] ?? String(r.to)}
+                onInput={(e) => setTyped({ ...typed, [placeOf(r)]: e.currentTarget.value })}
+              />
+            ),
+          },
+          { title: "End", minor: true, number: true, cell: (r) => count(r.end) },
         ]}
       />
+      <p class="dim">You can type an offset for each partition. A partition with an empty field is not changed.</p>
     </Form>
   );
 }
 
-const Lags = ({ group }: { group: Group }) => (
+const Lags = ({ name, group }: { name: string; group: Group }) => (
   <>
     <Chart label="Lag in offsets" lines={{ Lag: group.history }} />
     {Object.entries(group.reasons).map(([reason, advice]) => (
@@ -196,22 +228,36 @@ const Lags = ({ group }: { group: Group }) => (
         },
         {
           title: "Reason",
-          width: 130,
+          width: 116,
           cell: (p) => (p.reason === null ? <span class="dim">watching…</span> : <State is={p.reason || "keeping up"} />),
         },
-        { title: "Lag", width: 90, number: true, cell: (p) => count(p.lag) },
+        { title: "Lag", width: 70, number: true, cell: (p) => count(p.lag) },
         {
+          minor: true,
           title: "Oldest unread",
           width: 110,
           number: true,
           cell: (p) =>
             p.lag_ms === null ? unknown : <a href={recordLink(p.topic, p.partition, p.committed)}>{duration(p.lag_ms)}</a>,
         },
-        { title: "Committed", width: 110, number: true, cell: (p) => count(p.committed) },
-        { title: "End", width: 100, number: true, cell: (p) => count(p.end) },
-        { title: "Written", width: 76, number: true, cell: (p) => rate(p.produced) },
-        { title: "Read", width: 76, number: true, cell: (p) => rate(p.consumed) },
-        { title: "Client", cell: (p) => p.client },
+        { minor: true, title: "Committed", width: 110, number: true, cell: (p) => count(p.committed) },
+        { minor: true, title: "End", width: 100, number: true, cell: (p) => count(p.end) },
+        { minor: true, title: "Written", width: 76, number: true, cell: (p) => rate(p.produced) },
+        { minor: true, title: "Read", width: 76, number: true, cell: (p) => rate(p.consumed) },
+        { title: "Client", minor: true, cell: (p) => p.client },
+        group.type !== "share" && {
+          title: "Change",
+          width: 78,
+          cell: (p) =>
+            !!p.lag && (
+              <Action
+                key={`${p.topic}-${p.partition}`}
+                label="Skip"
+                kind="plain"
+                form={(close) => <Reset name={name} group={group} skips={p} close={close} />}
+              />
+            ),
+        },
       ]}
     />
   </>
@@ -253,7 +299,7 @@ export function GroupPage({ name }: { name: string }) {
         group && {
           Lag: count(lag),
           "Oldest unread": duration(waits.length ? Math.max(...waits) : null),
-          Trend: trendOf({ lag, trend: group.trend }),
+          Trend: trendOf({ ...group, lag }),
           Members: count(group.members.length),
           Type: group.type,
         }
@@ -263,7 +309,7 @@ export function GroupPage({ name }: { name: string }) {
       {group && (
         <Tabs
           tabs={{
-            Lag: () => <Lags group={group} />,
+            Lag: () => <Lags name={name} group={group} />,
             Members: () => (
               <Table
                 label="Members"

@@ -1,6 +1,6 @@
 // One sentence on health, then what is wrong; traffic, the largest lags, and the addresses for clients.
 import { usePoll, withQuery } from "../lib/api";
-import { bytes, command, count, plural, rate, unknown } from "../lib/format";
+import { bytes, command, count, duration, plural, rate, unknown } from "../lib/format";
 import { link } from "../lib/location";
 import {
   type Cluster,
@@ -9,7 +9,8 @@ import {
   type Series,
   type SqlCatalog,
   queriesOf,
-  stateOf,
+  healthOf,
+  lagOf,
   useSession,
 } from "../lib/shapes";
 import { Card, Code, Copy, Facts, Failure, Nothing, Page, State } from "../parts/layout";
@@ -108,10 +109,18 @@ export function Overview() {
     ["Connect", connectors, "connectors"],
     ["SQL", catalog, "sql"],
   ] as const) {
-    if (/^(No answer|HTTP 5)/.test(error ?? "")) problems.push(["unavailable", `${name} does not answer`, error!, href]);
+    if (/^(No answer|HTTP 5|Too many calls)/.test(error ?? ""))
+      problems.push(["unavailable", `${name} does not answer`, error!, href]);
   }
-  for (const c of connectors.data?.filter((c) => stateOf(c) === "FAILED") ?? [])
-    problems.push(["failed", `Connector ${c.name} has failed`, "Its page has the error.", link("connectors", c.name)]);
+  const explained = new Set<string>(); // the groups of connectors and queries that are listed already
+  for (const c of connectors.data ?? []) {
+    const { state, reason } = healthOf(c);
+    if (!reason) continue;
+    const what = { failed: "has failed", waiting: "is waiting", differs: "has wrong data" }[state] ?? "could not be verified";
+    const lag = lagOf(c) ? `, with a lag of ${count(lagOf(c))}` : "";
+    problems.push([state, `Connector ${c.name} ${what}${lag}`, reason, link("connectors", c.name)]);
+    if (state === "failed" || state === "waiting") explained.add(c.group ?? `connect-${c.name}`);
+  }
   for (const q of queriesOf(catalog.data).filter((q) => q.state === "ERROR"))
     problems.push([
       "error",
@@ -119,6 +128,21 @@ export function Overview() {
       q.queryErrors.at(-1)?.errorMessage ?? "",
       withQuery("sql", { tab: "queries", open: q.id }),
     ]);
+  for (const g of groups.data?.growing.filter((g) => !explained.has(g.name)) ?? [])
+    problems.push([
+      "growing",
+      `The lag of ${g.name} only grows, and is ${count(g.lag)} now`,
+      g.members === 0 ? "The group has no members." : "Its page says which partitions fall behind, and why.",
+      link("groups", g.name),
+    ]);
+  // "All is well" must not stand for what was not looked at.
+  const parts = { groups, ...(session.connect && { connectors }), ...(session.sql && { queries: catalog }) };
+  const isLoading = Object.values(parts).some((part) => !part.data && !part.error);
+  const unchecked = Object.entries(parts).flatMap(([name, part]) =>
+    part.error ? `The ${name} were not checked: ${part.error}` : [],
+  );
+  if (groups.data?.silent.length) unchecked.push(`The groups of broker ${groups.data.silent.join(", ")} were not checked.`);
+  const isEarly = groups.data && groups.data.behind > 0 && groups.data.watched_ms < groups.data.growth_ms;
 
   const brokers = cluster.data?.brokers ?? [];
   const alive = brokers.filter((b) => b.state === "alive").length;
@@ -129,7 +153,7 @@ export function Overview() {
         <code>{text}</code> <Copy text={text} />
       </>
     );
-  const healthy = `All is well: ${alive === 1 ? "the broker runs" : `all ${alive} brokers run`}, and every replica is in sync.`;
+  const healthy = `${unchecked.length ? "No problem is known" : "All is well"}: ${alive === 1 ? "the broker runs" : `all ${alive} brokers run`}, and every replica is in sync.`;
   return (
     <Page
       title="Overview"
@@ -147,7 +171,11 @@ export function Overview() {
           <Failure of={cluster} />
           {cluster.data && !cluster.error && (
             <p class="health">
-              {problems.length ? `${plural(problems.length, "thing needs", "things need")} attention.` : healthy}
+              {problems.length
+                ? `${plural(problems.length, "thing needs", "things need")} attention.`
+                : isLoading
+                  ? "Checking…"
+                  : healthy}
             </p>
           )}
           <ul class="problems">
@@ -156,7 +184,17 @@ export function Overview() {
                 <State is={state} /> <a href={href}>{what}</a> <span class="dim">{why}</span>
               </li>
             ))}
+            {problems.length > 20 && <li class="dim">And {count(problems.length - 20)} more.</li>}
           </ul>
+          {unchecked.map((sentence) => (
+            <p class="dim">{sentence}</p>
+          ))}
+          {isEarly && (
+            <p class="dim">
+              Lags have been watched for {duration(groups.data!.watched_ms)}. One that only grows is reported after{" "}
+              {duration(groups.data!.growth_ms)}.
+            </p>
+          )}
         </Card>
         {cluster.data?.topics === 0 && !session.user && <FirstSteps />}
         <Card title="Traffic" more={<span class="dim">offsets per second, without internal topics</span>}>
@@ -173,8 +211,8 @@ export function Overview() {
               empty={<Nothing of="groups" />}
               columns={[
                 { title: "Group", cell: (g) => <GroupLink name={g.name} /> },
-                { title: "Lag", width: 90, number: true, cell: (g) => count(g.lag) },
-                { title: "Trend", width: 150, cell: trendOf },
+                { title: "Lag", width: 84, number: true, cell: (g) => count(g.lag) },
+                { title: "Trend", width: 120, cell: trendOf },
               ]}
             />
           </Card>

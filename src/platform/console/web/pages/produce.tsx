@@ -1,61 +1,160 @@
 // Writing records: one from a form, or many from a file of JSON lines.
 import { useState } from "preact/hooks";
-import { call, change, pathOf, readData, refresh, writeJson } from "../lib/api";
-import { command, indented, plural, shellWord } from "../lib/format";
+import { call, change, pathOf, readData, refresh, usePoll, writeJson } from "../lib/api";
+import { command, indented, piped, plural, shellWord } from "../lib/format";
 import type { Topic } from "../lib/shapes";
-import { type Close, Field, Form, pairsOf, useFields } from "../parts/form";
+import { Check, type Close, Field, Form } from "../parts/form";
 import { Notice } from "../parts/layout";
-import type { KafkaRecord, Part } from "./record";
+import { type KafkaRecord, type Part, deadLetterOf, isErrorHeader } from "./record";
 
-const encodingOf = (part: Part) => (part.format === "null" ? "null" : part.editable ? "schema" : part.base64 ? "base64" : "text");
-const textOf = (part: Part) => (part.editable ? indented(part.editable) : (part.base64 ?? part.text ?? ""));
+/** A key, a value or a header's value as it is in the form. */
+interface Draft {
+  text: string;
+  as: keyof typeof encodings;
+}
+const encodings = {
+  text: "Text",
+  escaped: "Text with \\n escapes",
+  base64: "Base64",
+  plain: "JSON, by the latest schema",
+  schema: "The format's own JSON",
+  null: "Null",
+};
 
-/** The members of an exported line. */
-const members = (name: string, encoding: string, text: string) =>
-  encoding === "null"
-    ? { [name]: null }
-    : encoding === "text"
-      ? { [name]: text }
-      : { [name]: text, [`${name}_encoding`]: encoding };
+/** A browser changes the line ends in a field, so a text that has the wrong ones is shown with escapes. */
+function draftOf(part: Part, lineEnds = /\r/): Draft {
+  if (part.format === "null") return { text: "", as: "null" };
+  if (part.editable) return { text: indented(part.editable), as: "schema" };
+  if (part.base64 !== undefined) return { text: part.base64, as: "base64" };
+  return lineEnds.test(part.text!)
+    ? { text: writeJson(part.text).slice(1, -1), as: "escaped" }
+    : { text: part.text!, as: "text" };
+}
 
-export function Produce({ topic, schemas, record, close }: Close & { topic: Topic; schemas: string[]; record?: KafkaRecord }) {
-  const [initial] = useState({
-    key: record ? textOf(record.key) : "",
-    keyAs: record ? encodingOf(record.key) : schemas.includes("key") ? "schema" : "text",
-    value: record ? textOf(record.value) : "",
-    valueAs: record ? encodingOf(record.value) : schemas.includes("value") ? "schema" : "text",
-    headers: record?.headers.map(({ key, value }) => `${key}=${textOf(value)}`).join("\n") ?? "",
-    partition: record ? String(record.partition) : "",
-  });
-  const [form, bind] = useFields(initial);
-  // What the user has not changed keeps its bytes.
-  const part = (name: "key" | "value") => {
-    const [encoding, stored] = [form[`${name}As`], record?.[name].base64];
-    if (stored && form[name] === initial[name] && encoding === initial[`${name}As`]) return members(name, "base64", stored);
-    return members(name, name === "key" && !record && !form.key ? "null" : encoding, form[name]);
+const isSame = (a: Draft, b: Draft) => a.text === b.text && a.as === b.as;
+
+function unescaped(text: string): string | undefined {
+  try {
+    return readData(`"${text.replaceAll("\n", "\\n")}"`);
+  } catch {
+    return undefined;
+  }
+}
+const problemOf = (draft: Draft) =>
+  draft.as === "escaped" && unescaped(draft.text) === undefined ? 'Write a backslash as \\\\ and a quote as \\".' : undefined;
+
+/** The members of a line in the format of `millrace produce --input json`. */
+function membersOf(name: string, draft: Draft, stored?: Part): Record<string, unknown> {
+  const encoded = (text: string, encoding: string) => ({ [name]: text, [`${name}_encoding`]: encoding });
+  if (stored?.editable && isSame(draft, draftOf(stored))) return encoded(stored.base64!, "base64");
+  if (draft.as === "null") return { [name]: null };
+  if (draft.as === "text" || draft.as === "escaped") return { [name]: draft.as === "text" ? draft.text : unescaped(draft.text) };
+  const own = draft.as === "schema" ? { [`${name}_schema_id`]: stored?.schema_id, [`${name}_message`]: stored?.message } : {};
+  return { ...encoded(draft.text, draft.as), ...own };
+}
+
+interface DraftProps {
+  label: string;
+  draft: Draft;
+  set: (draft: Draft) => void;
+  hasSchema?: boolean;
+  lines?: number;
+  placeholder?: string;
+}
+
+function DraftFields({ label, draft, set, hasSchema, ...rest }: DraftProps) {
+  const offered = Object.entries(encodings).filter(([as]) => hasSchema || as === draft.as || !/plain|schema/.test(as));
+  return (
+    <>
+      <Field
+        label={label}
+        value={draft.text}
+        set={(text) => set({ text, as: draft.as !== "null" ? draft.as : hasSchema ? "plain" : "text" })}
+        problem={problemOf(draft)}
+        {...rest}
+      />
+      <Field
+        label={`${label} format`}
+        options={Object.fromEntries(offered)}
+        value={draft.as}
+        set={(as) => set({ text: as === "null" ? "" : draft.text, as: as as Draft["as"] })}
+      />
+    </>
+  );
+}
+
+interface HeaderDraft {
+  name: string;
+  /** The bytes of a name that a field cannot hold, until the user changes it. */
+  stored?: Record<string, string>;
+  value: Draft;
+}
+
+function headerDraftOf({ key, key_base64, value }: KafkaRecord["headers"][0]): HeaderDraft {
+  const stored: Record<string, string> = key_base64 ? { key: key_base64, key_encoding: "base64" } : { key };
+  return { name: key, stored, value: draftOf(value, /[\r\n]/) };
+}
+
+function Headers({ headers, set }: { headers: HeaderDraft[]; set: (headers: HeaderDraft[]) => void }) {
+  return (
+    <>
+      {headers.map((header, i) => (
+        <div class="header">
+          <Field
+            label={`Header ${i + 1}`}
+            value={header.name}
+            set={(name) => set(headers.with(i, { name, value: header.value }))}
+          />
+          <DraftFields
+            label={`Value ${i + 1}`}
+            draft={header.value}
+            set={(value) => set(headers.with(i, { ...header, value }))}
+          />
+          <button type="button" aria-label={`Remove header ${i + 1}`} onClick={() => set(headers.toSpliced(i, 1))}>
+            ✕
+          </button>
+        </div>
+      ))}
+      <div>
+        <button type="button" onClick={() => set([...headers, { name: "", value: { text: "", as: "text" } }])}>
+          Add a header
+        </button>
+      </div>
+    </>
+  );
+}
+
+/** With `record`, everything that the user does not change keeps its bytes. A dead letter goes back to its origin. */
+export function Produce({ topic, record, close }: Close & { topic: Topic; record?: KafkaRecord }) {
+  const origin = record && deadLetterOf(record);
+  const home = origin ?? { topic: topic.name, partition: record?.partition };
+  const [target, setTarget] = useState(home.topic);
+  const examples = usePoll<{ key?: string; value?: string }>(!!target && pathOf("topics", target, "/examples"), Infinity).data;
+  const [edited, setEdited] = useState<{ key?: Draft; value?: Draft; partition?: string }>({});
+  const [headers, setHeaders] = useState(record?.headers.filter((h) => !isErrorHeader(h.key)).map(headerDraftOf) ?? []);
+  const [keepsTime, setKeepsTime] = useState(false);
+
+  const initial = (name: "key" | "value"): Draft =>
+    record
+      ? draftOf(record[name])
+      : examples?.[name]
+        ? { text: indented(examples[name]), as: "plain" }
+        : { text: "", as: name === "key" ? "null" : "text" };
+  const [key, value] = [edited.key ?? initial("key"), edited.value ?? initial("value")];
+  // The other records of a new key are in another partition.
+  const staysHome = target === home.topic && isSame(key, initial("key"));
+  const partition = edited.partition ?? (staysHome ? String(home.partition ?? "") : "");
+  const badPartition = /^\d{0,9}$/.test(partition) ? undefined : "A partition is a number.";
+  const line = {
+    ...membersOf("key", key, record?.key),
+    ...membersOf("value", value, record?.value),
+    headers: headers.map((header) => ({ ...(header.stored ?? { key: header.name }), ...membersOf("value", header.value) })),
+    partition: partition ? +partition : undefined,
+    timestamp_ms: keepsTime ? record!.time : undefined,
   };
-  const headers =
-    record && form.headers === initial.headers
-      ? record.headers.map(({ key, value }) => ({ key, ...members("value", encodingOf(value), textOf(value)) }))
-      : pairsOf(form.headers).map(([key, value]) => ({ key, value }));
-  const line: Record<string, unknown> = {
-    ...part("key"),
-    ...part("value"),
-    headers,
-    ...(form.partition ? { partition: +form.partition } : {}),
-  };
-
-  const bySchema = ["key", "value"].filter((name) => line[`${name}_encoding`] === "schema");
-  const forCommand = Object.fromEntries(Object.entries(line).filter(([, value]) => value !== "schema" || !bySchema.length));
-  const options = [
-    ...bySchema.flatMap((name) => [`--${name}-schema`, "registry"]),
-    ...(form.partition ? ["--keep-partition"] : []),
-  ];
-  const encodings = (name: string) => ({
-    text: "Text",
-    ...(schemas.includes(name) || initial[`${name as "key"}As`] === "schema" ? { schema: "JSON for the latest schema" } : {}),
-    base64: "Base64",
-    null: "Null",
+  const draftProps = (name: "key" | "value") => ({
+    hasSchema: !!(examples?.[name] || record?.[name].editable),
+    set: (draft: Draft) => setEdited((old) => ({ ...old, [name]: draft })),
   });
   return (
     <Form
@@ -63,42 +162,78 @@ export function Produce({ topic, schemas, record, close }: Close & { topic: Topi
       verb="Send"
       wide
       close={close}
-      submit={() => change("POST", pathOf("topics", topic.name, "/records"), { records: [line] })}
-      command={`printf '%s\\n' ${shellWord(writeJson(forCommand))} | ${command("produce", topic.name, "--input", "json", options)}`}
+      disabled={!target || !!badPartition || [key, value, ...headers.map((header) => header.value)].some(problemOf)}
+      submit={() => change("POST", pathOf("topics", target, "/records"), { records: [line] })}
+      command={piped(writeJson(line), command("produce", target, "--input", "json", !!partition && "--keep-partition"))}
     >
       <div class="pair">
-        <Field label="Key" lines={1} placeholder={record ? "" : "none"} {...bind("key")} />
-        <Field label="The key is" options={encodings("key")} {...bind("keyAs")} />
-      </div>
-      <Field label="Value" lines={7} {...bind("value")} />
-      <div class="pair">
-        <Field label="The value is" options={encodings("value")} {...bind("valueAs")} />
+        <Field
+          label="Topic"
+          value={target}
+          set={setTarget}
+          hint={origin && `This dead letter came from ${origin.topic}. The headers that describe its error are left out.`}
+        />
         <Field
           label="Partition"
-          options={{ "": "By the key", ...Object.fromEntries(topic.partitions.map(({ id }) => [id, `${id}`])) }}
-          {...bind("partition")}
+          placeholder="chosen by the key"
+          value={partition}
+          set={(text) => setEdited({ ...edited, partition: text.trim() })}
+          problem={badPartition}
         />
       </div>
-      <Field label="Headers" lines={2} placeholder="name=value" {...bind("headers")} />
+      <div class="draft">
+        <DraftFields label="Key" lines={key.text.includes("\n") ? 3 : 1} draft={key} {...draftProps("key")} />
+      </div>
+      <div class="draft">
+        <DraftFields
+          label="Value"
+          lines={Math.min(Math.max(initial("value").text.split("\n").length, 5), 14)}
+          draft={value}
+          {...draftProps("value")}
+        />
+      </div>
+      <Headers headers={headers} set={setHeaders} />
+      {record && (
+        <Check checked={keepsTime} set={setKeepsTime}>
+          Keep the record's timestamp
+        </Check>
+      )}
     </Form>
   );
+}
+
+/** The records of a file. As `millrace produce` does, it rejects offsets that fall within a partition. */
+function recordsOf(lines: string[], anyOrder: boolean) {
+  const lastOffsets = new Map<string, bigint>();
+  return lines.map((line, i) => {
+    try {
+      const record = readData(line);
+      if (!("value" in record)) throw new Error(record.error ?? "it has no member 'value'");
+      if (anyOrder || record.offset == null || record.partition == null) return record;
+      const [where, offset] = [`${record.topic} ${record.partition}`, BigInt(String(record.offset))];
+      if (offset < (lastOffsets.get(where) ?? offset))
+        throw new Error(
+          `offset ${offset} of partition ${record.partition} comes after offset ${lastOffsets.get(where)}, so an older value ` +
+            "could replace a newer one. Sort the lines, or accept any order.",
+        );
+      lastOffsets.set(where, offset);
+      return record;
+    } catch (error) {
+      throw new Error(`Nothing was sent. Line ${i + 1}: ${(error as Error).message}`);
+    }
+  });
 }
 
 export function Import({ topic, close }: Close & { topic: Topic }) {
   const [file, setFile] = useState<File>();
   const [keep, setKeep] = useState(false);
+  const [anyOrder, setAnyOrder] = useState(false);
   const [sent, setSent] = useState(0);
   const submit = async () => {
-    const lines = (await file!.text()).split("\n").filter((line) => line.trim());
-    const records = lines.map((line, i) => {
-      try {
-        const record = readData(line);
-        if (!("value" in record)) throw new Error(record.error ?? "it has no member 'value'");
-        return keep ? record : { ...record, partition: null };
-      } catch (error) {
-        throw new Error(`Nothing was sent. Line ${i + 1}: ${(error as Error).message}`);
-      }
-    });
+    // File.text() would replace bytes that are not UTF-8 without a word.
+    const text = new TextDecoder("utf-8", { fatal: true }).decode(await file!.arrayBuffer());
+    const lines = text.split("\n").filter((line) => line.trim());
+    const records = recordsOf(lines, anyOrder).map((record) => (keep ? record : { ...record, partition: null }));
     // After a failure, a second attempt continues behind what is known to be stored.
     for (let next = sent; next < records.length; setSent(next)) {
       const first = next;
@@ -107,6 +242,7 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
     }
     refresh();
   };
+  const produce = command("produce", topic.name, "--input", "json", keep && "--keep-partition", anyOrder && "--any-order");
   return (
     <Form
       title="Import records"
@@ -114,16 +250,19 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
       close={close}
       submit={submit}
       disabled={!file}
-      command={`${command("produce", topic.name, "--input", "json", keep && "--keep-partition")} < ${shellWord(file?.name ?? "FILE")}`}
+      command={`${produce} < ${shellWord(file?.name ?? "FILE")}`}
     >
       <p>
         A file of JSON lines, as the export and <code>millrace consume --json</code> write it. Keys, headers, times and bytes are
         kept.
       </p>
       <input type="file" aria-label="File" onChange={(e) => (setFile(e.currentTarget.files?.[0]), setSent(0))} />
-      <label class="check">
-        <input type="checkbox" checked={keep} onChange={() => setKeep(!keep)} /> Keep the partitions
-      </label>
+      <Check checked={keep} set={setKeep}>
+        Keep the partitions
+      </Check>
+      <Check checked={anyOrder} set={setAnyOrder}>
+        Accept any order of the offsets
+      </Check>
       {sent > 0 && <Notice>{plural(sent, "record")} stored.</Notice>}
     </Form>
   );

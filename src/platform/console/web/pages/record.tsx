@@ -7,6 +7,7 @@ import type { Topic } from "../lib/shapes";
 import { Action } from "../parts/form";
 import { Copy, Facts, JsonText, Notice, Panel } from "../parts/layout";
 import { Produce } from "./produce";
+import { Replay } from "./replay";
 
 /** A key, a value or a header's value. */
 export interface Part {
@@ -16,7 +17,11 @@ export interface Part {
   base64?: string;
   /** The JSON from which a part with a schema can be written again. */
   editable?: string;
+  /** The Protobuf message that it was written as. */
+  message?: string;
   cut?: boolean;
+  /** The text is not what is stored, because that has secrets. */
+  redacted?: boolean;
   schema_id?: number;
   problem?: string;
 }
@@ -26,7 +31,7 @@ export interface KafkaRecord {
   time: Long;
   key: Part;
   value: Part;
-  headers: { key: string; value: Part }[];
+  headers: { key: string; key_base64?: string; value: Part }[];
 }
 
 export const placeOf = (record: KafkaRecord) => `${record.partition}:${record.offset}`;
@@ -64,6 +69,7 @@ function PartView({ title, part, subject }: { title: string; part: Part; subject
         {!!(part.text || binary) && <Copy text={part.text ?? part.base64!} label={binary ? "Copy as base64" : "Copy"} />}
       </h3>
       {part.problem && <Notice tone="warn">Not decoded: {part.problem}</Notice>}
+      {part.redacted && <Notice>The secrets in it are hidden.</Notice>}
       <pre class="data">
         {binary ? (
           dump
@@ -79,12 +85,22 @@ function PartView({ title, part, subject }: { title: string; part: Part; subject
   );
 }
 
+const errorHeaders = "__connect.errors.";
+export const isErrorHeader = (name: string) => name.startsWith(errorHeaders);
+
+/** Where a dead letter of Connect came from, and why (KIP-298). */
+export function deadLetterOf(record: KafkaRecord) {
+  const header = (name: string) => record.headers.findLast((h) => h.key === errorHeaders + name)?.value.text;
+  const topic = header("topic");
+  return topic
+    ? { topic, partition: header("partition"), offset: header("offset"), error: header("exception.message") }
+    : undefined;
+}
+
 /** The record that an entry of a dead letter topic or of the processing log is about. */
 function originOf(record: KafkaRecord): unknown[] | undefined {
-  const inHeaders = ["topic", "partition", "offset"].map(
-    (name) => record.headers.find((h) => h.key === `__connect.errors.${name}`)?.value.text,
-  );
-  if (inHeaders.every(Boolean)) return inHeaders;
+  const letter = deadLetterOf(record);
+  if (letter?.offset) return [letter.topic, letter.partition, letter.offset];
   if (!record.value.text?.includes('"logger"') || !isJson(record.value)) return;
   const entry: any = Object.values(readData(record.value.text).message ?? {}).find((part: any) => part?.topic && part.offset);
   return entry && [entry.topic, entry.partition, entry.offset];
@@ -119,12 +135,20 @@ export function RecordPanel({ topic, schemas, place }: { topic: Topic; schemas: 
     <Panel
       title={`Partition ${partition}, offset ${offset}`}
       actions={
-        record &&
-        !topic.masked && (
-          <Action
-            label="Edit and send"
-            form={(close) => <Produce topic={topic} schemas={schemas} record={record} close={close} />}
-          />
+        record && (
+          <>
+            {!topic.masked && !record.key.redacted && !record.value.redacted && (
+              <Action label="Edit and send" form={(close) => <Produce topic={topic} record={record} close={close} />} />
+            )}
+            {record.headers.some((header) => isErrorHeader(header.key)) && (
+              <Action
+                label="Replay"
+                form={(close) => (
+                  <Replay topic={topic.name} query={{ cursor: `${place}-${BigInt(offset) + 1n}` }} close={close} />
+                )}
+              />
+            )}
+          </>
         )
       }
     >
@@ -138,6 +162,7 @@ export function RecordPanel({ topic, schemas, place }: { topic: Topic; schemas: 
                   {time(record.time)} <span class="dim">{String(record.time)}</span>
                 </>
               ),
+              Error: deadLetterOf(record)?.error,
               "Failed record": origin && (
                 <a
                   href={recordLink(String(origin[0]), origin[1], origin[2])}

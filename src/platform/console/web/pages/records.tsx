@@ -4,9 +4,11 @@ import { type Query, pathOf, stream, usePoll, withQuery } from "../lib/api";
 import { bytes, count, plural, time } from "../lib/format";
 import { here, param, setParams } from "../lib/location";
 import { type SqlCatalog, type Topic, sourcesOf, useSession } from "../lib/shapes";
+import { Action } from "../parts/form";
 import { Notice, Switch } from "../parts/layout";
-import { RowLink, Table } from "../parts/table";
-import { type KafkaRecord, PartCell, RecordPanel, placeOf } from "./record";
+import { RowLink, Table, phone } from "../parts/table";
+import { type KafkaRecord, PartCell, RecordPanel, deadLetterOf, placeOf } from "./record";
+import { Replay } from "./replay";
 import { statementsFor } from "./sql_of_topic";
 
 const keptMax = 10_000;
@@ -81,10 +83,12 @@ function useSearch(path: string, live: boolean) {
 }
 
 function Filter({ topic, restart }: { topic: Topic; restart: () => void }) {
-  const keys = ["where", "key", "offset"];
+  const keys = ["text", "where", "key", "offset"];
+  const [isSql, setIsSql] = useState(!!param("where"));
   const initial = () => Object.fromEntries(keys.map((key) => [key, param(key)]));
   const [form, setForm] = useState(initial);
-  useEffect(() => setForm(initial), keys.map(param));
+  useEffect(() => (setForm(initial), setIsSql(param("where") ? true : param("text") ? false : isSql)), keys.map(param));
+  const switchMode = () => (setForm({ ...form, text: "", where: "" }), setIsSql(!isSql));
   const apply = (changes: Query) => setParams({ ...form, ...changes, open: "" }, false);
   const submit = (event: Event) => (
     event.preventDefault(),
@@ -103,8 +107,13 @@ function Filter({ topic, restart }: { topic: Topic; restart: () => void }) {
   return (
     <form class="filter" onSubmit={submit}>
       <div class="bar">
-        <span class="dim mono">WHERE</span>
-        {input("where", "Filter", "stars < 3 AND customer->city = 'Leeds'   or   ROWVALUE LIKE '%text%'")}
+        <select aria-label="Kind of search" value={isSql ? "sql" : "text"} onChange={switchMode}>
+          <option value="text">Text</option>
+          <option value="sql">SQL condition</option>
+        </select>
+        {isSql
+          ? input("where", "Filter", "stars < 3 AND customer->city = 'Leeds'")
+          : input("text", "Text to find", "Text in a key, a value or a header, in any case")}
         <button>Search</button>
       </div>
       <div class="bar">
@@ -140,7 +149,7 @@ function Remarks({ progress: p, finished }: { progress: Progress; finished: bool
   const remarks = [
     p.unavailable.length > 0 && `Not searched, because no leader answers: partition ${p.unavailable.join(", ")}.`,
     p.undecided > 0 && `${plural(p.undecided, "offset")} behind an open transaction are not shown.`,
-    p.failed > 0 && `The filter failed for ${plural(p.failed, "record")}: ${p.failure}`,
+    p.failed > 0 && `The search failed for ${plural(p.failed, "record")}: ${p.failure}`,
     finished && p.records > 0 && p.unseen.length > 0 && `No record had a value for ${p.unseen.join(", ")}.`,
   ].filter(Boolean);
   return remarks.length > 0 ? <Notice tone="warn">{remarks.join(" ")}</Notice> : null;
@@ -148,7 +157,7 @@ function Remarks({ progress: p, finished }: { progress: Progress; finished: bool
 
 export function Records({ topic, schemas }: { topic: Topic; schemas: string[] }) {
   const query = Object.fromEntries(
-    ["order", "partition", "offset", "time", "key", "where", "uncommitted"].map((key) => [key, param(key)]),
+    ["order", "partition", "offset", "time", "text", "key", "where", "uncommitted"].map((key) => [key, param(key)]),
   );
   const live = query.order === "live";
   const search = useSearch(withQuery(pathOf("topics", topic.name, "/records"), query), live);
@@ -185,22 +194,33 @@ export function Records({ topic, schemas }: { topic: Topic; schemas: string[] })
           columns={[
             {
               title: "Time",
-              width: 204,
+              width: phone.matches ? 84 : 204,
               mono: true,
-              cell: (r) => <RowLink href={here({ open: placeOf(r) })}>{time(r.time)}</RowLink>,
+              cell: (r) => (
+                <RowLink href={here({ open: placeOf(r) })}>
+                  {phone.matches ? time(r.time).slice(11, 19) || time(r.time) : time(r.time)}
+                </RowLink>
+              ),
             },
             !param("open") && {
               title: "Partition:offset",
+              minor: true,
               width: 120,
               number: true,
               cell: (r) => <span class="dim">{placeOf(r)}</span>,
             },
-            { title: "Key", width: param("open") ? 80 : 150, mono: true, cell: (r) => <PartCell part={r.key} /> },
+            {
+              title: "Key",
+              width: param("open") || phone.matches ? 80 : 150,
+              mono: true,
+              cell: (r) => <PartCell part={r.key} />,
+            },
             {
               title: formats.length ? `Value (${formats.join(", ")})` : "Value",
               mono: true,
               cell: (r) => <PartCell part={r.value} tombstone={compacted} />,
             },
+            !param("open") && records.some(deadLetterOf) && { title: "Error", minor: true, cell: (r) => deadLetterOf(r)?.error },
           ]}
         />
         <div class="bar status">
@@ -216,6 +236,13 @@ export function Records({ topic, schemas }: { topic: Topic; schemas: string[] })
             (live || !!progress?.left) && <button onClick={search.more}>{live ? "Resume" : "Load more"}</button>
           )}
           <span class="actions">
+            {!live && !query.uncommitted && (
+              <Action
+                label={filtered ? "Replay the matches" : "Replay all"}
+                kind="plain"
+                form={(close) => <Replay topic={topic.name} query={query} close={close} />}
+              />
+            )}
             {sql && <a href={sql}>Open in SQL</a>}
             <a href={exported("jsonl")} download>
               Export JSON lines

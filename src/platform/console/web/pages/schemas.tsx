@@ -1,11 +1,11 @@
 // Subjects, their versions and differences, and what a new version would do before it is registered.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { call, change, pathOf, readData, usePoll, withQuery } from "../lib/api";
-import { command, count, indented, unknown } from "../lib/format";
+import { command, count, indented, piped, unknown } from "../lib/format";
 import { go, here, link, param } from "../lib/location";
 import { type Groups, type Listed, type SqlCatalog, queriesOf, topicsOf, useSession } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
-import { Copy, Facts, Failure, JsonText, Nothing, Notice, Page, Search, State, Switch } from "../parts/layout";
+import { Copy, Facts, Failure, JsonText, Nothing, Notice, Page, Search, State } from "../parts/layout";
 import { Listing, RowLink, useListing } from "../parts/table";
 import { Editor } from "../parts/widgets";
 
@@ -26,8 +26,9 @@ const useVersion = (name: string, version?: number) =>
   usePoll<Version>(!!version && pathOf("subjects", name, `/versions/${version}`), Infinity);
 
 function Difference({ from, to }: { from: string; to: string }) {
-  const [parts, setParts] = useState<{ added: boolean; removed: boolean; value: string }[]>([]);
-  useEffect(() => void import("diff").then(({ diffLines }) => setParts(diffLines(from + "\n", to + "\n"))), [from, to]);
+  const [diff, setDiff] = useState<typeof import("diff")>();
+  useEffect(() => void import("diff").then(setDiff), []);
+  const parts = useMemo(() => diff?.diffLines(from + "\n", to + "\n") ?? [], [diff, from, to]);
   return (
     <>
       {parts.map(({ added, removed, value }) => {
@@ -92,7 +93,7 @@ export function Register({ name = "", latest, close }: Close & { name?: string; 
   };
   const check = async () =>
     setChecked({ ...(await call<any>("POST", pathOf("subjects", form.name, "/check"), { body })), text: form.text });
-  const file = { AVRO: "schema.avsc", PROTOBUF: "schema.proto" }[form.type] ?? "schema.json";
+  const format = { AVRO: "--avro", PROTOBUF: "--protobuf" }[form.type] ?? "--json-schema";
   const register = () =>
     change("POST", pathOf("subjects", form.name, "/versions"), body).then(() => go(link("schemas", form.name)));
   return (
@@ -103,12 +104,16 @@ export function Register({ name = "", latest, close }: Close & { name?: string; 
       close={close}
       submit={read_only ? () => check().then(() => "stay") : register}
       others={read_only ? {} : { Check: check }}
-      command={command(
-        "schema",
-        read_only ? "check" : "register",
-        form.name || "SUBJECT",
-        file,
-        references.flatMap((r) => ["--reference", r]),
+      command={piped(
+        form.text,
+        command(
+          "schema",
+          read_only ? "check" : "register",
+          form.name || "SUBJECT",
+          "-",
+          format,
+          references.flatMap((r) => ["--reference", r]),
+        ),
       )}
     >
       {!latest && (
@@ -145,8 +150,8 @@ export function Subject({ name }: { name: string }) {
   const versions = found.data?.versions ?? [];
   const chosen = +param("version") || versions.at(-1);
   const shown = useVersion(name, chosen);
-  const before = versions.findLast((version) => version < chosen!);
-  const earlier = useVersion(name, param("diff") ? before : undefined).data;
+  const other = versions.find((version) => version === +param("diff") && version !== chosen);
+  const earlier = useVersion(name, other).data;
   const remove = (close: () => void) => (
     <Form
       title={`Delete version ${chosen}`}
@@ -176,7 +181,14 @@ export function Subject({ name }: { name: string }) {
               ))}
             </select>
             <span class="dim">id {shown.data.id}</span>
-            {before && <Switch name="diff">Difference from version {before}</Switch>}
+            {versions.length > 1 && (
+              <select aria-label="Compare with" value={other ?? ""} onChange={(e) => go(here({ diff: e.currentTarget.value }))}>
+                <option value="">No comparison</option>
+                {versions
+                  .toReversed()
+                  .map((version) => version !== chosen && <option value={version}>Difference from version {version}</option>)}
+              </select>
+            )}
             {shown.data.references?.map((r) => (
               <a class="tag" title={r.name} href={link("schemas", r.subject, { version: r.version })}>
                 uses {r.subject} {r.version}

@@ -1,12 +1,12 @@
 // The list of topics, and one topic.
 import { change, pathOf, usePoll, withQuery } from "../lib/api";
-import { bytes, command, count, option, plainSetting, rate, setting, sum, unknown } from "../lib/format";
+import { bytes, command, count, option, plainSetting, plural, rate, setting, sum, unknown } from "../lib/format";
 import { go, link, param } from "../lib/location";
 import { type Groups, type Listed, type Topic, type TopicRow, useSession } from "../lib/shapes";
 import { Action, type Close, Field, Form, pairsOf, useFields } from "../parts/form";
-import { Empty, Failure, Nothing, Page, Search, State, Switch, Tabs } from "../parts/layout";
-import { Settings } from "../parts/settings";
-import { Listing, RowLink, Table, useListing } from "../parts/table";
+import { Empty, Failure, Nothing, Notice, Page, Search, State, Switch, Tabs } from "../parts/layout";
+import { SettingButton, Settings } from "../parts/settings";
+import { Listing, RowLink, Table, phone, useListing } from "../parts/table";
 import { Chart } from "../parts/widgets";
 import { Acls } from "./access";
 import { GroupTable } from "./groups";
@@ -82,7 +82,7 @@ export function Topics() {
     >
       <div class="bar">
         <Search label="Search topics" />
-        <Switch name="internal">Show names that begin with _{data?.hidden ? ` (${count(data.hidden)})` : ""}</Switch>
+        <Switch name="internal">Show internal topics{data?.hidden ? ` (${count(data.hidden)})` : ""}</Switch>
       </div>
       <Listing
         label="Topics"
@@ -90,9 +90,9 @@ export function Topics() {
         empty={<Nothing of="topics" />}
         columns={[
           { title: "Name", sort: "name", cell: (t) => <RowLink href={link("topics", t.name)}>{t.name}</RowLink> },
-          { title: "State", sort: "trouble", width: 130, cell: (t) => <State is={t.trouble || "ok"} /> },
-          { title: "Partitions", sort: "partitions", width: 96, number: true, cell: (t) => count(t.partitions) },
-          { title: "Replicas", width: 74, number: true, cell: (t) => t.replicas },
+          { title: "State", sort: "trouble", width: phone.matches ? 84 : 130, cell: (t) => <State is={t.trouble || "ok"} /> },
+          { minor: true, title: "Partitions", sort: "partitions", width: 96, number: true, cell: (t) => count(t.partitions) },
+          { minor: true, title: "Replicas", width: 74, number: true, cell: (t) => t.replicas },
           {
             title: "Size",
             sort: "bytes",
@@ -100,10 +100,10 @@ export function Topics() {
             number: true,
             cell: (t) => <span title={`${count(t.bytes)} bytes in one replica`}>{bytes(t.bytes)}</span>,
           },
-          { title: "Written", sort: "rate", width: 84, number: true, cell: (t) => rate(t.rate) },
-          { title: "Readers", sort: "readers", width: 84, number: true, cell: (t) => count(t.readers) },
-          { title: "Retention", width: 130, cell: retentionOf },
-          { title: "Schema", width: 100, cell: (t) => schemaLinks(t.name) },
+          { minor: true, title: "Written", sort: "rate", width: 84, number: true, cell: (t) => rate(t.rate) },
+          { minor: true, title: "Readers", sort: "readers", width: 84, number: true, cell: (t) => count(t.readers) },
+          { minor: true, title: "Retention", width: 130, cell: retentionOf },
+          { minor: true, title: "Schema", width: 100, cell: (t) => schemaLinks(t.name) },
         ]}
       />
     </Page>
@@ -126,8 +126,21 @@ function AddPartitions({ topic, close }: Close & { topic: Topic }) {
   );
 }
 
-function Trim({ name, close }: Close & { name: string }) {
+/** The offsets of these partitions that come before `limit`. */
+const offsetsIn = (partitions: Topic["partitions"], limit = Infinity) =>
+  sum(partitions.map((p) => Math.max(Math.min(sum([p.end]), limit) - sum([p.start]), 0)));
+
+const Deletion = ({ of, limit }: { of: Topic["partitions"]; limit?: number }) => (
+  <Notice tone="warn">
+    {of.some((p) => p.start === null || p.end === null)
+      ? "A partition does not answer, so the number of records is not known."
+      : `This deletes up to ${plural(offsetsIn(of, limit), "record")}, and cannot be undone.`}
+  </Notice>
+);
+
+function Trim({ topic: { name, partitions }, close }: Close & { topic: Topic }) {
   const [form, bind] = useFields({ partition: "", offset: "" });
+  const chosen = partitions.filter((p) => !form.partition.trim() || p.id === +form.partition);
   return (
     <Form
       title="Delete the oldest records"
@@ -141,6 +154,7 @@ function Trim({ name, close }: Close & { name: string }) {
         <Field label="Partition" placeholder="all" {...bind("partition")} />
         <Field label="Before the offset" placeholder="the end: all records" {...bind("offset")} />
       </div>
+      <Deletion of={chosen} limit={/^\s*\d+\s*$/.test(form.offset) ? +form.offset : Infinity} />
     </Form>
   );
 }
@@ -150,7 +164,7 @@ const Partitions = ({ topic }: { topic: Topic }) => (
     <Chart label="Offsets written per second" lines={{ "Written per second": topic.history }} />
     <div class="bar">
       <Action label="Add partitions" form={(close) => <AddPartitions topic={topic} close={close} />} />
-      <Action label="Trim" form={(close) => <Trim name={topic.name} close={close} />} />
+      <Action label="Trim" form={(close) => <Trim topic={topic} close={close} />} />
     </div>
     <Table
       label="Partitions"
@@ -201,7 +215,7 @@ export function TopicPage({ name }: { name: string }) {
       command={command("topic", "delete", name)}
       submit={() => change("DELETE", pathOf("topics", name)).then(() => go("topics"))}
     >
-      <p>All its records are deleted for good.</p>
+      <Deletion of={partitions} />
     </Form>
   );
   const schema = () =>
@@ -243,7 +257,7 @@ export function TopicPage({ name }: { name: string }) {
             <a href={withQuery("flow", { around: `topic:${name}` })}>Show in the flow</a>
             <Action label="Import" form={(close) => <Import topic={topic} close={close} />} />
             <Action label="Delete" form={remove} />
-            <Action label="Produce" kind="primary" form={(close) => <Produce topic={topic} schemas={own} close={close} />} />
+            <Action label="Produce" kind="primary" form={(close) => <Produce topic={topic} close={close} />} />
           </>
         )
       }
@@ -251,12 +265,16 @@ export function TopicPage({ name }: { name: string }) {
         topic && {
           Partitions: count(partitions.length),
           Replicas: count(partitions[0]?.replicas.length),
-          Offsets: count(
-            known.length === partitions.length ? sum(known.map((p) => p.end)) - sum(known.map((p) => p.start)) : null,
-          ),
+          Offsets: count(known.length === partitions.length ? offsetsIn(known) : null),
           Size: bytes(partitions.some((p) => p.bytes !== null) ? sum(partitions.map((p) => p.bytes)) : null),
           Written: rate(topic.rate),
-          Retention: retentionOf(topic),
+          Retention: (
+            <SettingButton
+              topic={name}
+              name={topic["cleanup.policy"] === "compact" ? "cleanup.policy" : "retention.ms"}
+              label={retentionOf(topic)}
+            />
+          ),
         }
       }
     >

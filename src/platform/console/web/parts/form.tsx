@@ -1,6 +1,7 @@
 // Forms in dialogs. Each shows the command that does the same.
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
+import { call, writeJson } from "../lib/api";
 import { useSession } from "../lib/shapes";
 import { Code, Notice } from "./layout";
 
@@ -66,16 +67,18 @@ interface FormProps extends Close {
   /** The user must type this name. */
   confirm?: string;
   disabled?: boolean;
+  /** Its work is done, and it only shows the result. */
+  done?: boolean;
   wide?: boolean;
   /** Further buttons. They do not close the dialog. */
   others?: Record<string, () => Promise<unknown>>;
   children?: Children;
 }
 
-export function Form({ title, verb, command, submit, close, confirm, disabled, wide, others = {}, children }: FormProps) {
+export function Form({ title, verb, command, submit, close, confirm, disabled, done, wide, others = {}, children }: FormProps) {
   const { busy, attempt, notice } = useAttempt();
   const [typed, setTyped] = useState("");
-  const ready = !busy && !disabled && (confirm === undefined || typed === confirm);
+  const ready = !busy && !disabled && !done && (confirm === undefined || typed === confirm);
   const send = (event: Event) => {
     event.preventDefault();
     if (ready) attempt(async () => (await submit()) === "stay" || close());
@@ -90,10 +93,10 @@ export function Form({ title, verb, command, submit, close, confirm, disabled, w
         </div>
         {notice}
         <h3>The same in a terminal</h3>
-        <Code text={command} />
+        <Code text={command} folds />
         <div class="buttons">
           <button type="button" onClick={close}>
-            Cancel
+            {done ? "Close" : "Cancel"}
           </button>
           {Object.entries(others).map(([label, work]) => (
             <button type="button" disabled={busy} onClick={() => attempt(work)}>
@@ -160,6 +163,28 @@ export function Field({ label, value, set, hint, problem, type = "text", options
       )}
     </div>
   );
+}
+
+export const Check = ({ checked, set, children }: { checked: boolean; set: (checked: boolean) => void; children: Children }) => (
+  <label class="check">
+    <input type="checkbox" checked={checked} onChange={() => set(!checked)} /> {children}
+  </label>
+);
+
+/** Asks what a form would do, whenever `body` changes. Null asks nothing. */
+export function usePreview<T>(path: string, body: unknown): { data?: T; error?: string } {
+  const asked = body === null ? "" : writeJson(body);
+  const [state, setState] = useState<{ asked?: string; data?: T; error?: string }>({});
+  useEffect(() => {
+    if (!asked) return;
+    const running = new AbortController();
+    call<T>("POST", path, { body, signal: running.signal }).then(
+      (data) => setState({ asked, data }),
+      (error) => running.signal.aborted || setState({ asked, error: error.message }),
+    );
+    return () => running.abort();
+  }, [path, asked]);
+  return state.asked === asked ? state : {};
 }
 
 /** The values of a form, and the props that tie a Field to one of them. */

@@ -109,8 +109,8 @@ export const Facts = ({ of }: { of: Record<string, Children> }) => (
 );
 
 const tones = {
-  bad: /^(failed|error|offline|fenced|dead|unavailable|full|deny|hanging|incompatible|unresponsive)$/,
-  warn: /^(under-replicated|silent|unassigned|restarting|isolated|.*rebalanc.*|no member|not polling|slow|throttled|hot partition|open transaction)$/,
+  bad: /^(failed|error|offline|fenced|dead|unavailable|full|deny|hanging|incompatible|unresponsive|differs)$/,
+  warn: /^(under-replicated|waiting|growing|unverified|silent|unassigned|restarting|isolated|.*rebalanc.*|no member|not polling|slow|throttled|hot partition|open transaction)$/,
   good: /^(running|alive|stable|ok|leader|allow|compatible|keeping up|catching up)$/,
 };
 
@@ -188,12 +188,22 @@ export function Copy({ text, label = "Copy" }: { text: string; label?: string })
   );
 }
 
-export const Code = ({ text }: { text: string }) => (
-  <div class="code">
-    <pre tabIndex={0}>{text}</pre>
-    <Copy text={text} />
-  </div>
-);
+/** With `folds`, a long text takes one line until the user opens it. */
+export function Code({ text, folds }: { text: string; folds?: boolean }) {
+  const [open, setOpen] = useState(false);
+  const isLong = folds && (text.length > 150 || text.includes("\n"));
+  return (
+    <div class={isLong && !open ? "code folded" : "code"}>
+      <pre tabIndex={0}>{text}</pre>
+      {isLong && (
+        <button type="button" class="plain" aria-expanded={open} onClick={() => setOpen(!open)}>
+          {open ? "Fold" : "Show all"}
+        </button>
+      )}
+      <Copy text={text} />
+    </div>
+  );
+}
 
 /** JSON with colours. The tokens are text nodes, like all data on these pages. */
 export function JsonText({ text }: { text: string }) {

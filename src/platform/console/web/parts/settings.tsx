@@ -1,10 +1,11 @@
 // The settings of a topic or a broker: changed keys first, each with its unit, source and description.
 import { useState } from "preact/hooks";
-import { change, usePoll } from "../lib/api";
-import { command, plainSetting, setting } from "../lib/format";
+import { change, pathOf, usePoll } from "../lib/api";
+import { command, plainSetting, plural, setting } from "../lib/format";
 import { param } from "../lib/location";
-import { Action, type Close, Field, Form } from "./form";
-import { Failure, Search } from "./layout";
+import { useSession } from "../lib/shapes";
+import { Action, type Close, Field, Form, Modal, usePreview } from "./form";
+import { Failure, Notice, Search } from "./layout";
 import { Table } from "./table";
 
 interface Setting {
@@ -16,36 +17,68 @@ interface Setting {
   doc: string;
 }
 
-function Edit({ path, topic, of, close }: Close & { path: string; topic: string; of: Setting }) {
+/** With `resets`, it removes the topic's own value. */
+function EditSetting({ topic, of, resets, close }: Close & { topic: string; of: Setting; resets?: boolean }) {
+  const path = pathOf("topics", topic, "/config");
   const [text, setText] = useState(of.value ?? "");
-  const value = plainSetting(of.name, text);
-  const save = (value: string | null) => change("PATCH", path, { changes: { [of.name]: value } });
-  const inherited =
-    of.source === "topic" && of.otherwise && ` Without it: ${setting(of.otherwise.name, of.otherwise.value ?? "")}.`;
+  const value = resets ? null : plainSetting(of.name, text);
+  const hasUnit = /\.ms$|bytes/.test(of.name);
+  const units = of.name.endsWith("ms") ? "90 min, 12 hours or 2 weeks" : "500 MiB or 2 GB";
+  const isUnderstood = !hasUnit || value === null || /^-?\d+$/.test(value);
+  const body = { changes: { [of.name]: value } };
+  const preview = usePreview<{ deleted: number }>(pathOf("topics", topic, "/config/preview"), isUnderstood ? body : null);
+  const deleted = preview.data?.deleted;
   return (
     <Form
       title={of.name}
-      verb="Save"
+      verb={resets ? "Use the default" : "Save"}
       close={close}
-      submit={() => save(value)}
-      command={command("topic", "alter", topic, "--set", `${of.name}=${value}`)}
-      others={of.source === "topic" ? { "Use the default": () => save(null).then(close) } : {}}
+      disabled={!preview.data}
+      confirm={deleted ? topic : undefined}
+      submit={() => change("PATCH", path, body)}
+      command={command("topic", "alter", topic, resets ? ["--unset", of.name] : ["--set", `${of.name}=${value}`])}
     >
-      <p>
-        {of.doc}
-        {inherited}
-      </p>
-      <Field
-        label="Value"
-        value={text}
-        set={setText}
-        hint={
-          /\.ms$|bytes/.test(of.name) &&
-          `${setting(of.name, value)}. You can type a unit: ${of.name.endsWith("ms") ? "12 h, 7 days" : "500 MiB, 2 GB"}.`
-        }
-      />
+      <p>{of.doc}</p>
+      {resets ? (
+        of.otherwise && (
+          <p>
+            Without the topic's own value, {of.otherwise.name} applies: {setting(of.otherwise.name, of.otherwise.value ?? "")}.
+          </p>
+        )
+      ) : (
+        <Field
+          label="Value"
+          value={text}
+          set={setText}
+          hint={hasUnit && `This is ${setting(of.name, value!)}. You can type a unit, as in ${units}.`}
+          problem={isUnderstood ? preview.error : `Type a whole number, or one with a unit, as in ${units}.`}
+        />
+      )}
+      {resets && preview.error && <Notice tone="bad">{preview.error}</Notice>}
+      {!!deleted && <Notice tone="warn">This deletes up to {plural(deleted, "record")}, and cannot be undone.</Notice>}
     </Form>
   );
+}
+
+/** A button that opens the form of one setting of a topic. */
+export function SettingButton({ topic, name, label }: { topic: string; name: string; label: string }) {
+  const isReadOnly = useSession().read_only;
+  return isReadOnly ? (
+    label
+  ) : (
+    <Action label={label} kind="plain" form={(close) => <FetchedSetting topic={topic} name={name} close={close} />} />
+  );
+}
+
+function FetchedSetting({ topic, name, close }: Close & { topic: string; name: string }) {
+  const all = usePoll<Setting[]>(pathOf("topics", topic, "/config"), Infinity);
+  const of = all.data?.find((s) => s.name === name);
+  if (of) return <EditSetting topic={topic} of={of} close={close} />;
+  return all.error ? (
+    <Modal label={name} close={close}>
+      <Failure of={all} />
+    </Modal>
+  ) : null;
 }
 
 /** Only the settings of a `topic` can be edited. */
@@ -69,18 +102,27 @@ export function Settings({ path, topic }: { path: string; topic?: string }) {
         columns={[
           { title: "Key", width: 300, mono: true, cell: (s) => (s.source === "default" ? s.name : <b>{s.name}</b>) },
           { title: "Value", width: 170, mono: true, cell: (s) => <span title={s.value ?? ""}>{shown(s)}</span> },
-          { title: "Source", width: 80, cell: (s) => <span class={s.source === "default" ? "dim" : ""}>{s.source}</span> },
-          { title: "Description", cell: (s) => s.doc },
+          {
+            title: "Source",
+            minor: true,
+            width: 80,
+            cell: (s) => <span class={s.source === "default" ? "dim" : ""}>{s.source}</span>,
+          },
+          { title: "Description", minor: true, cell: (s) => s.doc },
           topic !== undefined && {
             title: "Change",
-            width: 70,
+            width: 120,
             cell: (s) => (
-              <Action
-                key={s.name}
-                label="Edit"
-                kind="plain"
-                form={(close) => <Edit path={path} topic={topic} of={s} close={close} />}
-              />
+              <span key={s.name}>
+                <Action label="Edit" kind="plain" form={(close) => <EditSetting topic={topic} of={s} close={close} />} />
+                {s.source === "topic" && (
+                  <Action
+                    label="Reset"
+                    kind="plain"
+                    form={(close) => <EditSetting topic={topic} of={s} resets close={close} />}
+                  />
+                )}
+              </span>
             ),
           },
         ]}

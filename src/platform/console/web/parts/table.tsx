@@ -9,6 +9,7 @@ import { Empty, Failure } from "./layout";
 
 const rowHeight = 30;
 const pageRows = 50;
+export const phone = matchMedia("(max-width: 700px)"); // as in style.css
 
 export interface Column<Row> {
   title: string;
@@ -18,6 +19,8 @@ export interface Column<Row> {
   /** Aligned right. */
   number?: boolean;
   mono?: boolean;
+  /** Left out on a phone. */
+  minor?: boolean;
   /** The server's name for this order. */
   sort?: string;
 }
@@ -65,7 +68,7 @@ function stepRow(event: KeyboardEvent) {
 }
 
 export function Table<Row>({ label, columns: offered, rows, empty, selected, keyOf, window }: TableProps<Row>) {
-  const columns = offered.filter((column) => column !== false);
+  const columns = offered.filter((column) => column !== false).filter((column) => !column.minor || !phone.matches);
   const total = window?.total ?? rows?.length ?? 0;
   const scroller = useRef<HTMLDivElement>(null);
   const [, redraw] = useState({});

@@ -1,11 +1,13 @@
-#include "platform/console/records/scan.h"
+#include "platform/search/scan.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <deque>
 
-namespace millrace::console {
+#include "base/text.h"
+
+namespace millrace::search {
 namespace {
 
 constexpr int64_t kReportMs = 200;
@@ -19,8 +21,9 @@ constexpr size_t kRecordsPerClockReading = 64;
 
 /// A record that has outlived its batch.
 struct HeldRecord {
-  explicit HeldRecord(const client::FetchedRecord& from) : record(from) {
-    storage.reserve(bytes_of(from) + 1);
+  HeldRecord(const client::FetchedRecord& from, record::TimestampType type)
+      : record(from), timestamp_type(type) {
+    storage.reserve(payload_bytes(from) + 1);
     const auto keep = [this](ByteView view) {
       storage.insert(storage.end(), view.begin(), view.end());
       return ByteView(storage).last(view.size());
@@ -31,12 +34,8 @@ struct HeldRecord {
   }
   HeldRecord(const HeldRecord&) = delete;
 
-  static size_t bytes_of(const client::FetchedRecord& r) {
-    return r.key.value_or(ByteView()).size() + r.value.value_or(ByteView()).size() +
-           r.headers.encoded().size();
-  }
-
   client::FetchedRecord record;
+  record::TimestampType timestamp_type;
   Bytes storage;
 };
 
@@ -119,7 +118,8 @@ class Scanner {
           awaited.push_back(&lane);
       }
       if (first == nullptr || (!all && !awaited.empty())) return most_urgent(std::move(awaited));
-      scan_.found(first->partition, next_of(*first));
+      const HeldRecord& next = backwards_ ? first->held.back() : first->held.front();
+      scan_.found({first->partition, next.record, next.timestamp_type});
       release(*first, backwards_);
       if (++found_ % kRecordsPerClockReading == 0 && !report_if_due()) return {};
     }
@@ -202,7 +202,7 @@ class Scanner {
         lane.frontier_ms = lane.held.front().record.timestamp_ms;
         release(lane, false);
       }
-      const size_t bytes = lane.held.emplace_back(record).storage.size();
+      const size_t bytes = lane.held.emplace_back(record, batch.timestamp_type).storage.size();
       lane.held_bytes += bytes;
       held_bytes_ += bytes;
       if (!backwards_ && is_full(lane)) lane.window.end = record.offset + 1;
@@ -234,7 +234,8 @@ class Scanner {
       TRY_ASSIGN(const auto batches, consumer_.poll(kReportMs, 10'000));
       for (const client::FetchedBatch& batch : batches) {
         for (const client::FetchedRecord& record : batch.records.first(end_ ? 0 : batch.records.size())) {
-          if (scan_.matches(batch.where.partition, record)) scan_.found(batch.where.partition, record);
+          if (scan_.matches(batch.where.partition, record))
+            scan_.found({batch.where.partition, record, batch.timestamp_type});
           lanes_.at(batch.where.partition).unread.begin = record.offset + 1;
           count(record);
           if (end_) break;
@@ -247,7 +248,7 @@ class Scanner {
 
   /// Returns the record's bytes. A filter can be slow, so this also watches the time.
   int64_t count(const client::FetchedRecord& record) {
-    const auto bytes = static_cast<int64_t>(HeldRecord::bytes_of(record)) + 1;
+    const auto bytes = static_cast<int64_t>(payload_bytes(record)) + 1;
     progress_.bytes += bytes;
     if (static_cast<size_t>(++progress_.records) % kRecordsPerClockReading == 0) watch_time();
     return bytes;
@@ -296,8 +297,30 @@ class Scanner {
 
 }  // namespace
 
+std::string format_ranges(const OffsetRanges& ranges) {
+  std::string out;
+  for (const auto& [partition, range] : ranges)
+    out += fmt::format("{}{}:{}-{}", out.empty() ? "" : ",", partition, range.begin, range.end);
+  return out;
+}
+
+Result<OffsetRanges> parse_ranges(std::string_view text, const client::TopicInfo& topic) {
+  OffsetRanges ranges;
+  for (std::string_view item : split_list(text)) {
+    const auto partition = parse_integer<int32_t>(take_until(item, ':'));
+    const auto begin = parse_integer<int64_t>(take_until(item, '-'), 0),
+               end = parse_integer<int64_t>(item, 0);
+    if (!partition || !begin || !end || topic.partition(*partition) == nullptr ||
+        !ranges.emplace(*partition, OffsetRange{*begin, *end}).second)
+      return Error(
+          ErrorCode::invalid_argument,
+          "Offsets are written like 0:10-500,2:0-7, with at most one range for each partition of the topic.");
+  }
+  return ranges;
+}
+
 Result<Scan::End> run_scan(blocking::Session& session, const Scan& scan) {
   return Scanner(session, scan).run();
 }
 
-}  // namespace millrace::console
+}  // namespace millrace::search

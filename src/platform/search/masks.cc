@@ -1,4 +1,4 @@
-#include "platform/console/records/masks.h"
+#include "platform/search/masks.h"
 
 #include <fmt/core.h>
 #include <re2/re2.h>
@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "platform/serde/json_codec.h"
 
-namespace millrace::console {
+namespace millrace::search {
 namespace {
 
 /// Copies valid JSON token by token, because a parser would turn 4.50 into 4.5 and drop repeated members.
@@ -119,4 +119,4 @@ std::optional<Mask> Masks::of(const std::string& topic) const {
   return all;
 }
 
-}  // namespace millrace::console
+}  // namespace millrace::search

@@ -1,4 +1,4 @@
-#include "platform/console/records/record_filter.h"
+#include "platform/search/record_filter.h"
 
 #include <algorithm>
 
@@ -11,7 +11,7 @@
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/printer.h"
 
-namespace millrace::console {
+namespace millrace::search {
 namespace {
 
 using serde::Kind;
@@ -65,7 +65,7 @@ class DynamicFilter final : public RecordFilter {
     row_.resize(paths_.size());
     types_.resize(paths_.size());
     if (!fields_.fields.empty()) decoder_ = serde::json_decoder(fields_, {}, {.ignore_case = true});
-    return {};
+    return check_is_condition();
   }
 
   Result<bool> matches(int32_t partition, const client::FetchedRecord& record, RecordText& text) override {
@@ -104,6 +104,23 @@ class DynamicFilter final : public RecordFilter {
     bool array = false;
     auto operator<=>(const FoundType&) const = default;
   };
+
+  /// A field can have any type, so this rejects only what is a value whenever it is anything.
+  Status check_is_condition() {
+    bool is_value = false;
+    for (const TypeId assumed : {TypeId::null, TypeId::boolean, TypeId::bigint, TypeId::string}) {
+      std::ranges::fill(types_, FoundType{assumed});
+      const Result<sql::Expression> compiled = sql::compile(syntax_, scope());
+      if (!compiled.ok() && paths_.empty()) return compiled.error();
+      if (compiled.ok() && (compiled->type() == TypeId::boolean || compiled->type() == TypeId::null))
+        return {};
+      is_value = is_value || compiled.ok();
+    }
+    if (!is_value) return {};
+    return sql::error_at(
+        syntax_.position,
+        "This is a value, and no condition. Compare it with something, or search for text instead.");
+  }
 
   /// Finds the paths, and refuses what would fail for every record.
   Status collect(Syntax& syntax) {
@@ -250,14 +267,16 @@ class DynamicFilter final : public RecordFilter {
   Result<sql::Expression>& compiled_for_types() {
     if (const auto known = compiled_.find(types_); known != compiled_.end()) return known->second;
     if (compiled_.size() >= kCompiledMax) compiled_.clear();
-    const auto resolve = [this](const Syntax& syntax) -> Result<std::optional<sql::Slot>> {
-      const std::optional<size_t> slot = slot_of(syntax);
-      if (!slot) return std::optional<sql::Slot>();
-      const FoundType type = types_[*slot];
-      return std::optional(sql::Slot{*slot, type.array ? sql::SqlType::array(type.id) : type.id});
-    };
-    return compiled_.emplace(types_, sql::compile_as(syntax_, TypeId::boolean, {&functions_, resolve}))
-        .first->second;
+    return compiled_.emplace(types_, sql::compile_as(syntax_, TypeId::boolean, scope())).first->second;
+  }
+
+  sql::Scope scope() const {
+    return {&functions_, [this](const Syntax& syntax) -> Result<std::optional<sql::Slot>> {
+              const std::optional<size_t> slot = slot_of(syntax);
+              if (!slot) return std::optional<sql::Slot>();
+              const FoundType type = types_[*slot];
+              return std::optional(sql::Slot{*slot, type.array ? sql::SqlType::array(type.id) : type.id});
+            }};
   }
 
   Syntax syntax_;
@@ -287,4 +306,4 @@ Result<std::unique_ptr<RecordFilter>> RecordFilter::parse(std::string_view where
   return std::unique_ptr<RecordFilter>(std::move(filter));
 }
 
-}  // namespace millrace::console
+}  // namespace millrace::search

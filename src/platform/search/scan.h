@@ -3,7 +3,7 @@
 
 #include "platform/blocking/consumer.h"
 
-namespace millrace::console {
+namespace millrace::search {
 
 /// The offsets of a partition that are still to be looked at: from `begin` to before `end`.
 struct OffsetRange {
@@ -11,6 +11,22 @@ struct OffsetRange {
   int64_t end = 0;
 };
 using OffsetRanges = std::map<int32_t, OffsetRange>;
+
+/// "0:10-500,2:0-7"
+std::string format_ranges(const OffsetRanges& ranges);
+/// The reverse. Error: invalid_argument, also for a partition that the topic does not have.
+Result<OffsetRanges> parse_ranges(std::string_view text, const client::TopicInfo& topic);
+
+struct FoundRecord {
+  int32_t partition = 0;
+  const client::FetchedRecord& record;
+  record::TimestampType timestamp_type = record::TimestampType::create_time;
+};
+
+/// Of its key, value and headers.
+inline size_t payload_bytes(const client::FetchedRecord& r) {
+  return r.key.value_or(ByteView()).size() + r.value.value_or(ByteView()).size() + r.headers.encoded().size();
+}
 
 struct ScanProgress {
   OffsetRanges left{};  ///< a scan of these continues this one, without a gap or a repeat
@@ -35,7 +51,7 @@ struct Scan {
   int64_t ms_max = 0;
 
   std::function<bool(int32_t partition, const client::FetchedRecord&)> matches{};
-  std::function<void(int32_t partition, const client::FetchedRecord&)> found{};
+  std::function<void(const FoundRecord&)> found{};
   /// Called between the calls of `found`, some times a second and at the end. False stops the scan.
   std::function<bool(const ScanProgress&)> progress{};
 };
@@ -43,4 +59,4 @@ struct Scan {
 /// A partition's records keep the order of their offsets. Errors: leader_not_available, and those of Consumer::poll().
 Result<Scan::End> run_scan(blocking::Session& session, const Scan& scan);
 
-}  // namespace millrace::console
+}  // namespace millrace::search

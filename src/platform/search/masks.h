@@ -13,7 +13,7 @@ namespace re2 {
 class RE2;
 }
 
-namespace millrace::console {
+namespace millrace::search {
 
 /// The hidden fields of one topic.
 struct Mask {
@@ -40,4 +40,4 @@ class Masks {
   std::vector<std::pair<std::shared_ptr<const re2::RE2>, Mask>> rules_;
 };
 
-}  // namespace millrace::console
+}  // namespace millrace::search

@@ -2,9 +2,9 @@
 // expression is compiled once for each combination of types. docs/guides/console.md has the pseudo columns.
 #pragma once
 
-#include "platform/console/records/record_text.h"
+#include "platform/search/record_text.h"
 
-namespace millrace::console {
+namespace millrace::search {
 
 /// For one thread. It has only the built-in functions, and the work for one record is bounded.
 class RecordFilter {
@@ -19,4 +19,4 @@ class RecordFilter {
   virtual std::vector<std::string> unseen_fields() const = 0;
 };
 
-}  // namespace millrace::console
+}  // namespace millrace::search

@@ -2,12 +2,14 @@
 // exports all get their text from here, so none of them can see what a mask hides.
 #pragma once
 
+#include <functional>
+
 #include "client/fetched_batch.h"
-#include "platform/console/records/masks.h"
 #include "platform/registry/client/client.h"
+#include "platform/search/masks.h"
 #include "platform/serde/framing.h"
 
-namespace millrace::console {
+namespace millrace::search {
 
 /// A header can take two bytes in the log and hundreds here. A record with more cannot be opened or exported.
 inline constexpr int32_t kHeadersMax = 10'000;
@@ -15,9 +17,10 @@ inline constexpr int32_t kHeadersMax = 10'000;
 struct PartText {
   enum class Kind : uint8_t {
     null,
-    plain,    ///< the bytes as they are; format_of() tells more
-    decoded,  ///< JSON, by the schema that the record names
-    hidden,   ///< by a mask
+    plain,     ///< the bytes as they are; format_of() tells more
+    decoded,   ///< JSON, by the schema that the record names
+    hidden,    ///< by a mask
+    redacted,  ///< other text than the stored bytes, from the Redactor
   };
   Kind kind = Kind::null;
   std::string_view text{};
@@ -25,20 +28,25 @@ struct PartText {
   std::string_view problem{};                          ///< why data that names a schema is not decoded
 };
 
+/// Gives the text that is shown instead of a key or value with secrets, and nullopt for one without.
+using Redactor = std::function<std::optional<std::string>(const client::FetchedRecord&, serde::RecordPart)>;
+
 /// For one thread and one topic.
 class RecordText {
  public:
-  /// `schemas` can be null.
-  RecordText(registry::Client* schemas, std::optional<Mask> mask);
+  /// `schemas` and `redactor` can be null. Unless `redacts_all` is set, the redactor gets only the values that begin
+  /// like those of Connect's topic for configs, which can be mirrored or copied under any name.
+  RecordText(registry::Client* schemas, std::optional<Mask> mask, Redactor redactor = nullptr,
+             bool redacts_all = false);
 
   bool masked() const { return mask_.has_value(); }
   /// Valid until the next call for that part. Blocks on the registry once for each schema.
   PartText of(const client::FetchedRecord& record, serde::RecordPart part) {
     const record::OptionalBytes& data = part == serde::RecordPart::key ? record.key : record.value;
     if (!data) return {};
-    if (!mask_ && record.headers.empty() && (data->empty() || data->front() > 1))
+    if (!mask_ && record.headers.empty() && (data->empty() || data->front() > 1) && !may_have_secrets(*data))
       return {PartText::Kind::plain, as_text(*data)};
-    return decode_and_mask(*data, record.headers, part);
+    return decode_and_mask(record, part);
   }
   /// "null", "hidden", "avro", "protobuf", "json-schema", "json", "text" or "binary".
   std::string_view format_of(const PartText& part);
@@ -48,12 +56,18 @@ class RecordText {
     std::string decoded, masked, problem;
   };
 
-  PartText decode_and_mask(ByteView data, record::HeaderRange headers, serde::RecordPart part);
+  bool may_have_secrets(ByteView data) const {
+    return redacts_all_ || as_text(data).starts_with(R"({"properties":)") ||
+           as_text(data).starts_with(R"({"key":)");
+  }
+  PartText decode_and_mask(const client::FetchedRecord& record, serde::RecordPart part);
   Result<const registry::RegisteredSchema*> decode(const serde::Frame& frame, std::string& out);
   bool is_json_document(std::string_view text);
 
   registry::Client* const schemas_;
   const std::optional<Mask> mask_;
+  const Redactor redactor_;
+  const bool redacts_all_;
   const std::unique_ptr<serde::Decoder> json_;
   serde::Arena arena_;
   Buffers buffers_[2];
@@ -69,4 +83,4 @@ record::OptionalBytes schema_header(record::HeaderRange headers, serde::RecordPa
 /// UTF-8 without control characters other than tabs and line ends.
 bool is_readable(std::string_view text);
 
-}  // namespace millrace::console
+}  // namespace millrace::search

@@ -1,4 +1,4 @@
-#include "platform/console/records/record_text.h"
+#include "platform/search/record_text.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 #include "base/utf8.h"
 #include "platform/serde/json_codec.h"
 
-namespace millrace::console {
+namespace millrace::search {
 namespace {
 
 // Binary data can begin like a schema id by chance, and each such id costs a request.
@@ -14,14 +14,22 @@ constexpr size_t kSchemaLookupsMax = 500;
 
 }  // namespace
 
-RecordText::RecordText(registry::Client* schemas, std::optional<Mask> mask)
-    : schemas_(schemas), mask_(std::move(mask)), json_(serde::schemaless_json_decoder()) {}
+RecordText::RecordText(registry::Client* schemas, std::optional<Mask> mask, Redactor redactor,
+                       bool redacts_all)
+    : schemas_(schemas),
+      mask_(std::move(mask)),
+      redactor_(std::move(redactor)),
+      redacts_all_(redacts_all),
+      json_(serde::schemaless_json_decoder()) {}
 
-PartText RecordText::decode_and_mask(ByteView data, record::HeaderRange headers, serde::RecordPart part) {
+PartText RecordText::decode_and_mask(const client::FetchedRecord& record, serde::RecordPart part) {
+  const ByteView data = *(part == serde::RecordPart::key ? record.key : record.value);
   Buffers& buffers = buffers_[static_cast<size_t>(part)];
   PartText out{PartText::Kind::plain, as_text(data)};
-  const record::OptionalBytes header = schema_header(headers, part);
-  if (header || (!data.empty() && data.front() <= 1)) {
+  const record::OptionalBytes header = schema_header(record.headers, part);
+  if (auto redacted = redactor_ && may_have_secrets(data) ? redactor_(record, part) : std::nullopt) {
+    out = {PartText::Kind::redacted, buffers.decoded = std::move(*redacted)};
+  } else if (header || (!data.empty() && data.front() <= 1)) {
     buffers.decoded.clear();
     const Result<serde::Frame> frame = serde::Frame::read(data, header);
     const auto schema = frame.ok() ? decode(*frame, buffers.decoded) : ErrorCode::not_found;
@@ -94,6 +102,7 @@ std::string_view RecordText::format_of(const PartText& part) {
     case PartText::Kind::hidden:
       return "hidden";
     case PartText::Kind::plain:
+    case PartText::Kind::redacted:
       return is_json_document(part.text) ? "json" : is_readable(part.text) ? "text" : "binary";
     case PartText::Kind::decoded:
       break;
@@ -118,4 +127,4 @@ bool is_readable(std::string_view text) {
          });
 }
 
-}  // namespace millrace::console
+}  // namespace millrace::search

@@ -1,0 +1,116 @@
+// Writing records: from a form, from a file, and from a dead letter topic.
+#include <fmt/format.h>
+
+#include "platform/blocking/producer.h"
+#include "platform/console/api/record_search.h"
+#include "platform/registry/client/json_lines.h"
+#include "platform/search/replay.h"
+#include "platform/serde/example.h"
+
+namespace millrace::console {
+namespace {
+
+constexpr size_t kProducedRecordsMax = 5'000;
+
+Result<client::ProducerRecord> read_line(registry::JsonLineReader& reader, const Json& json,
+                                         const client::TopicInfo& topic) {
+  // `millrace consume` writes such lines with a schema option. To store their text would lose the schema.
+  for (const std::string field : {"key", "value"}) {
+    const Json& part = member(json, field);
+    if (member(json, field + "_encoding") == "json" || !(part.is_null() || part.is_string()))
+      return bad_request("this line has decoded JSON; export the records without decoding them");
+  }
+  TRY_ASSIGN(client::ProducerRecord out, reader.read(json));
+  if (out.partition >= std::ssize(topic.partitions)) return bad_request("the topic has no such partition");
+  out.topic = topic.name;
+  return out;
+}
+
+/// Sends nothing unless all records can be read.
+Answer produce_records(const Call& call) {
+  TRY_ASSIGN(const client::TopicInfo topic, call.topic());
+  TRY(call.visitor->check(security::Operation::write, topic.name));
+  if (member(call.body, "records").size() > kProducedRecordsMax)
+    return bad_request("A request can have 5,000 records.");
+  std::vector<client::ProducerRecord> records;
+  const std::shared_ptr<registry::Client> schemas = call.schemas();
+  for (registry::JsonLineReader reader(schemas.get(), topic.name);
+       const Json& json : member(call.body, "records")) {
+    Result<client::ProducerRecord> record = read_line(reader, json, topic);
+    if (!record.ok())
+      return Error(record.code(), fmt::format("Record {}: {}{}", records.size() + 1, record.error().message,
+                                              record.error().message.ends_with('?') ? "" : "."));
+    records.push_back(std::move(*record));
+  }
+  if (records.empty()) return bad_request("There is no record to send.");
+  const int64_t timeout_ms = call.console.config.timeout_ms;
+  blocking::Producer producer(call.session(), {.idempotent = true,
+                                               .delivery_timeout_ms = 3 * timeout_ms,
+                                               .request_timeout_ms = timeout_ms,
+                                               .create_topics = false,
+                                               .seed = static_cast<uint64_t>(call.session().wall_ms())});
+  const blocking::Deliveries deliveries = producer.send(records);
+  const auto failed = std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); });
+  if (failed == deliveries.end())
+    return json_answer({{"partition", deliveries.back()->partition}, {"offset", deliveries.back()->offset}});
+  const auto stored = std::ranges::count_if(deliveries, [](const auto& d) { return d.ok(); });
+  const bool unknown = client::is_temporary(failed->code()) || failed->code() == ErrorCode::timed_out;
+  return Error(failed->code(), fmt::format("{} of {} were stored. Record {} {}: {} ({}).", stored,
+                                           records.size(), failed - deliveries.begin() + 1,
+                                           unknown ? "may or may not be stored" : "was refused",
+                                           failed->error().message, error_name(failed->code())));
+}
+
+/// {"key": ..., "value": ...}: plain JSON for the latest schema of each part that has one.
+Answer get_examples(const Call& call) {
+  const std::shared_ptr<registry::Client> schemas = call.schemas();
+  Json out = Json::object();
+  for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
+    const auto writer = schemas ? registry::make_record_writer(*schemas, {.topic = call.name(), .part = part})
+                                : ErrorCode::not_found;
+    if (writer.code() == ErrorCode::not_found) continue;
+    TRY(writer);
+    const Result<const serde::Schema*> model = writer->schema->model();
+    out[serde::part_name(part)] = model.ok() ? serde::example_json(**model, call.session().wall_ms()) : "{}";
+  }
+  return json_answer(out);
+}
+
+/// Lines of {"by_topic", "left"} and the remarks of the search, then {"end"}. The first `left` has all chosen offsets.
+template <auto Work>
+Status replay_records(const Call& call, Stream& stream) {
+  RecordSearch chosen(call);
+  TRY(chosen.prepare());
+  TRY(chosen.check_complete());
+  if (!chosen.scan.read_committed) return bad_request("Uncommitted records cannot be replayed.");
+  const search::ReplayOptions options{call.text("to"), member(call.body, "keep_timestamps") == true};
+  if (chosen.text.masked() && !options.target.empty())
+    return Error(ErrorCode::permission_denied,
+                 "The records of a masked topic can only go back to where they came from.");
+  search::ReplayReport report{.left = chosen.scan.ranges};
+  const auto write_report = [&] {
+    Json line = chosen.remarks();
+    line.update({{"by_topic", report.by_topic}, {"left", search::format_ranges(report.left)}});
+    return stream.write_line(line);
+  };
+  write_report();
+  const Status done = Work(call.session(), chosen.scan, options, report, write_report);
+  write_report();
+  TRY(done);
+  stream.write_line({{"end", "finished"}});
+  return {};
+}
+
+}  // namespace
+
+void add_produce_routes(Routes& routes) {
+  routes.add("POST", "/topics/{name}/records", "Produce records", produce_records);
+  routes.add("GET", "/topics/{name}/examples", "An example of a key and a value, from the schemas",
+             get_examples);
+  routes.add_stream("POST", "/topics/{name}/replay/preview",
+                    "Count the dead letters that a replay would send", replay_records<search::count_replay>);
+  routes.add_stream("POST", "/topics/{name}/replay", "Send the matching dead letters back",
+                    replay_records<search::replay>, Effect::changes);
+}
+
+}  // namespace millrace::console

@@ -1,0 +1,57 @@
+// Records as lines of JSON: the one format of `millrace consume --json`, `millrace produce --input json`, and the
+// console's export, import and forms. docs/guides/command-line.md has its fields.
+#pragma once
+
+#include <map>
+
+#include "client/fetched_batch.h"
+#include "client/producer.h"
+#include "platform/registry/client/record_codec.h"
+#include "platform/serde/json_document.h"
+
+namespace millrace::registry {
+
+/// The parts of a record that are JSON text, and are embedded as JSON instead of as strings.
+struct JsonParts {
+  bool key = false;
+  bool value = false;
+};
+
+/// Bytes that are not valid UTF-8 are written in base64, with "key_encoding" or "value_encoding" set. An embedded
+/// string or null has the encoding "json".
+serde::Json json_of_record(const client::ConsumedRecord& record, JsonParts embedded = {});
+
+/// Reads the lines for one topic. For one thread.
+class JsonLineReader {
+ public:
+  /// Without `schemas`, lines that need a schema are rejected.
+  explicit JsonLineReader(Client* schemas = nullptr, std::string topic = "")
+      : schemas_(schemas), topic_(std::move(topic)) {}
+
+  /// Only "value" is required; topic and offset are not used. Can block on the registry. Errors: invalid_argument,
+  /// also for an unknown field, and those of make_record_writer().
+  Result<client::ProducerRecord> read(const serde::Json& object);
+
+ private:
+  Result<std::optional<Bytes>> read_part(const serde::Json& object, serde::RecordPart part,
+                                         const client::ProducerRecord& record);
+  Result<const RecordWriter*> writer_for(const serde::Json& object, serde::RecordPart part,
+                                         const std::optional<Bytes>& header);
+
+  Client* const schemas_;
+  const std::string topic_;
+  std::map<std::string, RecordWriter> writers_;
+};
+
+/// Notices lines that are not in the order in which their records were written, so that an older value of a key would
+/// replace a newer one.
+class OffsetOrder {
+ public:
+  /// Error: invalid_record, if the offset is lower than the previous one of its topic and partition.
+  Status check(const serde::Json& object);
+
+ private:
+  std::map<std::pair<std::string, int64_t>, int64_t> last_;
+};
+
+}  // namespace millrace::registry

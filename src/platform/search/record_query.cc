@@ -1,0 +1,54 @@
+#include "platform/search/record_query.h"
+
+#include "base/json_string.h"
+#include "base/text.h"
+
+namespace millrace::search {
+
+Result<RecordQuery> RecordQuery::of(const Terms& terms) {
+  RecordQuery out;
+  out.key_ = terms.key;
+  if (!terms.text.empty()) {
+    TRY_ASSIGN(out.text_, TextSearch::of(terms.text));
+  }
+  if (!trim(terms.where).empty()) {
+    TRY_ASSIGN(out.filter_, RecordFilter::parse(terms.where));
+  }
+  return out;
+}
+
+bool RecordQuery::matches(int32_t partition, const client::FetchedRecord& record, RecordText& text) {
+  if (!key_.empty()) {
+    const PartText key = text.of(record, serde::RecordPart::key);
+    if (key.text != key_ && (key.kind != PartText::Kind::decoded || key.text != json_quoted(key_)))
+      return false;
+  }
+  if (text_ && !has_text(record, text)) return false;
+  if (!filter_) return true;
+  const Result<bool> result = filter_->matches(partition, record, text);
+  if (!result.ok()) note_failure(result.error().message);
+  return result.ok() && *result;
+}
+
+bool RecordQuery::has_text(const client::FetchedRecord& record, RecordText& text) {
+  const PartText value = text.of(record, serde::RecordPart::value);
+  if (text_->is_in(value.text) || text_->is_in(text.of(record, serde::RecordPart::key).text)) return true;
+  for (const record::Header& header : record.headers) {
+    if (text_->is_in(as_text(header.key)) ||
+        (header.value && !text.masked() && text_->is_in(as_text(*header.value))))
+      return true;
+  }
+  if (!value.problem.empty())
+    note_failure("only its bytes were searched (" + std::string(value.problem) + ")");
+  return false;
+}
+
+void RecordQuery::note_failure(std::string_view why) {
+  if (failures_++ == 0) first_failure_ = why;
+}
+
+std::vector<std::string> RecordQuery::unseen_fields() const {
+  return filter_ ? filter_->unseen_fields() : std::vector<std::string>();
+}
+
+}  // namespace millrace::search

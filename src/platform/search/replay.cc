@@ -1,0 +1,171 @@
+#include "platform/search/replay.h"
+
+#include <fmt/core.h>
+
+#include "base/text.h"
+#include "platform/blocking/producer.h"
+
+namespace millrace::search {
+namespace {
+
+constexpr std::string_view kErrorHeaders = "__connect.errors.";
+constexpr size_t kChunkRecordsMax = 500;
+constexpr size_t kChunkBytesMax = 4 << 20;
+constexpr size_t kBatchBytesMax =
+    16 << 10;  // as in Java, so that a low max.message.bytes rejects no small record
+constexpr size_t kTargetsMax = 1'000;
+constexpr int64_t kNoLimitMs = INT64_MAX / 2;
+
+/// The last header counts, as a record that has failed twice has two.
+std::string_view error_header(const client::FetchedRecord& record, std::string_view name) {
+  std::string_view found;
+  for (const record::Header& header : record.headers) {
+    if (std::string_view key = as_text(header.key); take_prefix(key, kErrorHeaders) && key == name)
+      found = as_text(header.value.value_or(ByteView()));
+  }
+  return found;
+}
+
+class Replayer {
+ public:
+  Replayer(blocking::Session& session, const ReplayOptions& options, ReplayReport& report, bool sends)
+      : session_(session), options_(options), report_(report) {
+    if (sends)
+      producer_.emplace(session, client::ProducerOptions{.idempotent = true,
+                                                         .batch_bytes_max = kBatchBytesMax,
+                                                         .delivery_timeout_ms = 3 * session.timeout_ms(),
+                                                         .request_timeout_ms = session.timeout_ms(),
+                                                         .create_topics = false,
+                                                         .seed = static_cast<uint64_t>(session.wall_ms())});
+  }
+
+  Status run(Scan scan, const ReplayProgress& progress) {
+    source_ = scan.topic;
+    report_ = {.left = scan.ranges};
+    scan.order = Scan::Order::oldest_first;
+    scan.read_committed = true;
+    scan.records_max = INT32_MAX;
+    scan.bytes_max = INT64_MAX;
+    scan.ms_max = kNoLimitMs;
+    Status status;
+    scan.found = [&](const FoundRecord& found) {
+      if (status.ok()) status = add(found);
+    };
+    scan.progress = [&](const ScanProgress& reached) {
+      if (status.ok()) status = send();
+      if (status.ok()) report_.left = reached.left;
+      return status.ok() && progress();
+    };
+    const Result<Scan::End> end = run_scan(session_, scan);
+    std::erase_if(report_.left, [](const auto& entry) { return entry.second.begin >= entry.second.end; });
+    TRY(status);
+    TRY(end);
+    return report_.left.empty() ? Status() : Error(ErrorCode::cancelled, "The replay was stopped.");
+  }
+
+ private:
+  Status add(const FoundRecord& found) {
+    const client::FetchedRecord& record = found.record;
+    const std::string_view origin = error_header(record, "topic");
+    client::ProducerRecord out;
+    out.topic = options_.target.empty() ? origin : options_.target;
+    if (out.topic.empty())
+      return Error(
+          ErrorCode::invalid_argument,
+          fmt::format(
+              "The record at offset {} of partition {} does not say which topic it came from. Name the "
+              "topic to send to, or set errors.deadletterqueue.context.headers.enable=true in the connector.",
+              record.offset, found.partition));
+    TRY_ASSIGN(const int32_t partitions, partitions_of(out.topic));
+    if (!producer_) {
+      ++report_.by_topic[out.topic];
+      return {};
+    }
+    if (out.topic == origin)
+      out.partition = parse_integer<int32_t>(error_header(record, "partition"), 0, partitions - 1);
+    if (record.key) out.key.emplace(record.key->begin(), record.key->end());
+    if (record.value) out.value.emplace(record.value->begin(), record.value->end());
+    if (options_.keeps_timestamps) out.timestamp_ms = record.timestamp_ms;
+    for (const record::Header& header : record.headers) {
+      if (as_text(header.key).starts_with(kErrorHeaders)) continue;
+      auto& copy = out.headers.emplace_back(as_text(header.key), std::nullopt);
+      if (header.value) copy.second.emplace(header.value->begin(), header.value->end());
+    }
+    chunk_bytes_ += payload_bytes(record);
+    chunk_.push_back(std::move(out));
+    places_.emplace_back(found.partition, record.offset);
+    return chunk_.size() < kChunkRecordsMax && chunk_bytes_ < kChunkBytesMax ? Status() : send();
+  }
+
+  Result<int32_t> partitions_of(const std::string& topic) {
+    if (const auto known = partitions_.find(topic); known != partitions_.end()) return known->second;
+    if (topic == source_)
+      return Error(ErrorCode::invalid_argument, "The records would be sent to the topic that they are in.");
+    if (partitions_.size() == kTargetsMax)
+      return Error(ErrorCode::limit_exceeded, "The records name more than 1,000 topics.");
+    TRY_ASSIGN(const client::ClusterView view, session_.metadata(std::vector{topic}));
+    if (view.topic(topic) == nullptr)
+      return Error(view.topic_error(topic),
+                   fmt::format("The records cannot be sent to the topic '{}' ({}).", bounded_text(topic),
+                               error_name(view.topic_error(topic))));
+    return partitions_[topic] = static_cast<int32_t>(view.topic(topic)->partitions.size());
+  }
+
+  Status send() {
+    if (chunk_.empty()) return {};
+    const std::vector<client::ProducerRecord> records = std::exchange(chunk_, {});
+    const auto places = std::exchange(places_, {});
+    chunk_bytes_ = 0;
+    const blocking::Deliveries deliveries = producer_->send(records);
+    const auto failed = static_cast<size_t>(
+        std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); }) - deliveries.begin());
+    int64_t repeated = 0;
+    for (size_t i = 0; i < records.size(); ++i) {
+      if (i < failed) report_.left[places[i].first].begin = places[i].second + 1;
+      if (!deliveries[i].ok()) continue;
+      ++report_.by_topic[records[i].topic];
+      repeated += i > failed ? 1 : 0;
+    }
+    if (failed == records.size()) return {};
+    const Error& why = deliveries[failed].error();
+    const bool is_unknown = client::is_temporary(why.code) || why.code == ErrorCode::timed_out ||
+                            why.code == ErrorCode::cancelled;
+    std::string message = fmt::format(
+        "The record at offset {} of partition {} {}: {} ({}).", places[failed].second, places[failed].first,
+        is_unknown ? "may or may not be stored" : "was rejected", why.message, error_name(why.code));
+    if (repeated > 0)
+      message +=
+          fmt::format(" {} of the records after it were stored, and continuing sends them again.", repeated);
+    return Error(why.code, message);
+  }
+
+  blocking::Session& session_;
+  const ReplayOptions& options_;
+  ReplayReport& report_;
+  std::optional<blocking::Producer> producer_;  // none while counting
+  std::string source_;
+  std::map<std::string, int32_t> partitions_;  // their number, by topic
+  std::vector<client::ProducerRecord> chunk_;
+  std::vector<std::pair<int32_t, int64_t>> places_;  // of the chunk's records in the source
+  size_t chunk_bytes_ = 0;
+};
+
+}  // namespace
+
+int64_t ReplayReport::total() const {
+  int64_t sum = 0;
+  for (const auto& [topic, records] : by_topic) sum += records;
+  return sum;
+}
+
+Status count_replay(blocking::Session& session, const Scan& scan, const ReplayOptions& options,
+                    ReplayReport& report, const ReplayProgress& progress) {
+  return Replayer(session, options, report, false).run(scan, progress);
+}
+
+Status replay(blocking::Session& session, const Scan& scan, const ReplayOptions& options,
+              ReplayReport& report, const ReplayProgress& progress) {
+  return Replayer(session, options, report, true).run(scan, progress);
+}
+
+}  // namespace millrace::search

@@ -1,0 +1,37 @@
+// Sends dead letters back to the topics that they came from. Kafka Connect names that place in the headers
+// __connect.errors.topic and __connect.errors.partition (KIP-298).
+//
+// A record keeps the bytes of its key, its value and its own headers, and loses the headers that describe the error. It
+// returns to its old partition, because its producer may have used another partitioner than ours.
+#pragma once
+
+#include "platform/search/scan.h"
+
+namespace millrace::search {
+
+struct ReplayOptions {
+  std::string target{};  ///< empty: the topic that each record names
+  /// By default a record gets the present time. With its old one, retention may delete it before it is read.
+  bool keeps_timestamps = false;
+};
+
+struct ReplayReport {
+  std::map<std::string, int64_t> by_topic{};  ///< records that were counted, or acknowledged
+  OffsetRanges left{};                        ///< a replay of these continues this one, and skips no record
+
+  int64_t total() const;
+};
+
+/// Called some times a second, when the report has changed. False stops the work with `cancelled`.
+using ReplayProgress = std::function<bool()>;
+
+/// Counts what replay() would send. Of `scan`, it uses `topic`, `ranges` and `matches`. Errors: invalid_argument (a
+/// record names no topic, or the target is the source), unknown_topic_or_partition, and those of run_scan().
+Status count_replay(blocking::Session& session, const Scan& scan, const ReplayOptions& options,
+                    ReplayReport& report, const ReplayProgress& progress);
+/// Oldest first, and each record once unless the error says otherwise. `report` is valid after an error, too. Errors:
+/// those of count_replay(), and the first of the brokers, with the offset of its record.
+Status replay(blocking::Session& session, const Scan& scan, const ReplayOptions& options,
+              ReplayReport& report, const ReplayProgress& progress);
+
+}  // namespace millrace::search
