@@ -45,7 +45,7 @@ struct ConsumerOptions {
   /// Set by a reader that uses take_fetched() instead of polls. Called when there are new records or offsets, or
   /// an error; it must not use the consumer. A partition is fetched again when its records have been taken.
   std::function<void()> on_fetched{};
-  /// Only for take_fetched(): the records of a batch beyond this many are left in FetchedBatch::rest.
+  /// For take_fetched(), and for poll_batches() without a limit: the records of a batch beyond this many are left in FetchedBatch::rest.
   size_t views_max = SIZE_MAX;
 };
 

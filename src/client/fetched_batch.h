@@ -34,6 +34,8 @@ class UnreadRecords {
   UnreadRecords(const record::BatchView& batch, ByteView bytes, int64_t from);
 
   bool empty() const { return count_ == 0 && bytes_.empty(); }
+  /// The unread records as the log has them.
+  ByteView bytes() const { return bytes_; }
   /// Returns the part of `views` that it has filled: all, unless no record is left. Error: corrupt.
   Result<std::span<const FetchedRecord>> read(std::span<FetchedRecord> views);
 

@@ -94,8 +94,9 @@ Status confirm_deletion(Session& session, const TopicAlter& options) {
     }
     return bytes;
   });
-  if (!deleted.ok() || *deleted == 0) return {};
-  const std::string effect = "this deletes up to " + counted(*deleted, "record");
+  if (deleted.ok() ? *deleted == 0 : deleted.code() == ErrorCode::unknown_topic_or_partition) return {};
+  const std::string effect = deleted.ok() ? "this deletes up to " + counted(*deleted, "record")
+                                          : "this may delete records, which cannot be counted now";
   if (!options.dry_run) return confirm(options.yes, effect);
   complain(effect);
   return {};

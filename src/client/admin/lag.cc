@@ -61,7 +61,7 @@ struct LagEvidence {
     if (reached(first.end < 0 ? second.end : first.end)) return nullptr;
     if (first.owners != second.owners || (rebalancing && (!moved || second.owners.empty())))
       return &kLagRebalancing;
-    if (second.owners.empty() && !moved) return &kLagNoMember;
+    if (second.owners.empty() && second.committed <= first.committed) return &kLagNoMember;
     if (second.last_stable >= 0 && second.last_stable < first.end && second.committed <= second.last_stable &&
         reached(second.last_stable))
       return &kLagOpenTransaction;

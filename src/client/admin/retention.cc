@@ -12,17 +12,33 @@ namespace {
 
 using RetentionValues = std::map<std::string, std::string>;
 
+/// Brokers accept a plus sign, as Java does.
+int64_t limit_of(std::string_view text) {
+  text = trim(text);
+  take_prefix(text, "+");
+  return parse_integer<int64_t>(text, 0).value_or(INT64_MAX);
+}
+
 /// The effect of a topic's settings. A limit that does not apply is INT64_MAX.
 struct Retention {
   explicit Retention(RetentionValues values) {
     const std::vector<std::string_view> policy = split_list(values["cleanup.policy"]);
     compacts = contains(policy, "compact");
+    compaction_lag_ms = limit_of(values["min.compaction.lag.ms"]);
+    tombstone_ms = limit_of(values["delete.retention.ms"]);
     if (!contains(policy, "delete")) return;
-    ms = parse_integer<int64_t>(trim(values["retention.ms"]), 0).value_or(INT64_MAX);
-    bytes = parse_integer<int64_t>(trim(values["retention.bytes"]), 0).value_or(INT64_MAX);
+    ms = limit_of(values["retention.ms"]);
+    bytes = limit_of(values["retention.bytes"]);
+  }
+
+  bool compacts_more_than(const Retention& other) const {
+    return compacts && (!other.compacts || compaction_lag_ms < other.compaction_lag_ms ||
+                        tombstone_ms < other.tombstone_ms);
   }
 
   bool compacts = false;
+  int64_t compaction_lag_ms = 0;
+  int64_t tombstone_ms = 0;
   int64_t ms = INT64_MAX;
   int64_t bytes = INT64_MAX;
 };
@@ -45,7 +61,8 @@ std::string inherited_value(const wire::DescribeConfigsResponse::DescribeConfigs
 
 Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, const ConfigChanges& changes,
                                    const PartitionBytes& sizes) {
-  const std::vector<std::string> keys = {"cleanup.policy", "retention.ms", "retention.bytes"};
+  const std::vector<std::string> keys = {"cleanup.policy", "retention.ms", "retention.bytes",
+                                         "min.compaction.lag.ms", "delete.retention.ms"};
   if (std::ranges::none_of(changes, [&](const auto& change) { return contains(keys, change.first); }))
     return 0;
   TRY_ASSIGN(const auto described, describe_configs(session, {.topic = topic}, keys));
@@ -76,7 +93,7 @@ Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, c
   int64_t total = 0;
   for (const auto& [where, start] : starts) {
     const int64_t all = std::max<int64_t>(ends.at(where) - start, 0);
-    int64_t deleted = after.compacts && !before.compacts ? all : 0;
+    int64_t deleted = after.compacts_more_than(before) ? all : 0;
     if (const auto kept = first_kept.find(where); kept != first_kept.end())
       deleted = std::max(deleted, kept->second.error == ErrorCode::none && kept->second.offset >= 0
                                       ? kept->second.offset - start
