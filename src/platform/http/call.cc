@@ -2,6 +2,7 @@
 
 #include "base/json_string.h"
 #include "base/text.h"
+#include "base/user_budget.h"
 #include "platform/http/browser_rules.h"
 #include "platform/http/sessions.h"
 #include "platform/http/syntax.h"
@@ -10,6 +11,7 @@ namespace millrace::http {
 namespace {
 
 constexpr size_t kBacklogBytesMax = 64 << 20;
+constexpr size_t kMemoryShareFactor = 3;  // one user leaves a quarter
 constexpr size_t kCompressBytesMin = 4 << 10;
 constexpr size_t kCompressBytesMax = 64 << 20;
 constexpr int kClientLeft = 499;  // as in nginx; never sent
@@ -40,7 +42,7 @@ ServerCall::ServerCall(Connection& connection, StreamId id, Request request)
       waiting_since_ms_(begun_ns_ / 1'000'000) {}
 
 ServerCall::~ServerCall() {
-  mailbox_->request_bytes -= held_bytes_;
+  give_back(held_bytes_);
 }
 
 // From the headers to the handler.
@@ -79,18 +81,22 @@ void ServerCall::log_in(Router::Match match) {
   // Somebody who guesses a user's password does not disturb that user's sessions.
   if (sessions != nullptr && !by_cookie && !front_.logins().admits_attempt(request_))
     return refuse(429, "Too many failed logins; wait for a minute", {{"retry-after", "60"}});
-  front_.logins().check(request_, [=, this, self = shared_from_this()](const Result<Identity>& identity) {
-    if (identity.code() == ErrorCode::permission_denied && by_cookie)
-      sessions->close(request_.credentials.session);
-    if (closed_) return;
-    if (identity.code() == ErrorCode::permission_denied) return challenge();
-    if (identity.code() == ErrorCode::cluster_authorization_failed)
-      return refuse(403, "Reading metrics needs DescribeConfigs on the cluster");
-    if (!identity.ok()) return refuse(503, "The login cannot be checked now");
-    request_.principal = identity->principal;
-    request_.credentials.user = identity->principal.name();
-    admit(match);
-  });
+  const Front::Runtime& runtime = front_.runtime();
+  const Offload& threads =
+      runtime.realm_logins.contains(realm) ? runtime.realm_logins.at(realm) : runtime.logins;
+  front_.logins().check(request_, threads,
+                        [=, this, self = shared_from_this()](const Result<Identity>& identity) {
+                          if (identity.code() == ErrorCode::permission_denied && by_cookie)
+                            sessions->close(request_.credentials.session);
+                          if (closed_) return;
+                          if (identity.code() == ErrorCode::permission_denied) return challenge();
+                          if (identity.code() == ErrorCode::cluster_authorization_failed)
+                            return refuse(403, "Reading metrics needs DescribeConfigs on the cluster");
+                          if (!identity.ok()) return refuse(503, "The login cannot be checked now");
+                          request_.principal = identity->principal;
+                          request_.credentials.user = identity->principal.name();
+                          admit(match);
+                        });
 }
 
 void ServerCall::challenge() {
@@ -111,6 +117,11 @@ void ServerCall::admit(const Router::Match& match) {
   if (const Api& api = front_.api(); route_->method != "GET") {
     if (!api.change_header.empty() && request_.header(api.change_header).empty())
       return refuse(403, "The request needs the header " + api.change_header);
+  }
+  if (!request_.principal.anonymous()) {
+    user_bytes_ = front_.request_bytes_of(request_);
+    *user_bytes_ += held_bytes_;
+    if (!hold(0)) return;
   }
   if (input_.ended && input_.bytes.empty()) return dispatch();
 
@@ -139,9 +150,17 @@ void ServerCall::admit(const Router::Match& match) {
 bool ServerCall::hold(size_t bytes) {
   held_bytes_ += bytes;
   const size_t total = mailbox_->request_bytes += bytes;
-  if (total <= front_.limits().memory_bytes_max) return true;
-  refuse(503, "The requests in progress exceed http.memory.max.bytes");
+  const size_t own = user_bytes_ ? *user_bytes_ += bytes : 0, limit = front_.limits().memory_bytes_max;
+  if (within_share(own, total, limit, kMemoryShareFactor)) return true;
+  refuse(503, total > limit ? "The requests in progress exceed http.memory.max.bytes"
+                            : "Your requests in progress exceed your share of http.memory.max.bytes");
   return false;
+}
+
+void ServerCall::give_back(size_t bytes) {
+  held_bytes_ -= bytes;
+  mailbox_->request_bytes -= bytes;
+  if (user_bytes_) *user_bytes_ -= bytes;
 }
 
 void ServerCall::on_body(std::string_view piece, bool last) {
@@ -168,8 +187,7 @@ std::optional<std::string> ServerCall::take_input() {
     piece.swap(input_.bytes);
   }
   const size_t taken = before - input_.bytes.size();
-  held_bytes_ -= taken;
-  mailbox_->request_bytes -= taken;
+  give_back(taken);
   if (taken > 0) connection_.framing().release(id_, taken);
   if (closed_) return std::nullopt;
   return piece;

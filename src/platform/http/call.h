@@ -57,8 +57,9 @@ class ServerCall final : public Exchange, public std::enable_shared_from_this<Se
   void log_in(Router::Match match);
   void challenge();
   void admit(const Router::Match& match);
-  /// Counts memory against the server's limit. False if the request was refused for it.
+  /// Counts memory against the server's limit and the user's share. False if the request was refused for it.
   bool hold(size_t bytes);
+  void give_back(size_t bytes);
   /// Takes the next decoded bytes from `input_`. nullopt if the request was refused.
   std::optional<std::string> take_input();
   void collect_body();
@@ -90,6 +91,7 @@ class ServerCall final : public Exchange, public std::enable_shared_from_this<Se
   Stage stage_ = Stage::admission;
   int64_t waiting_since_ms_;
   size_t held_bytes_ = 0;
+  std::shared_ptr<std::atomic<size_t>> user_bytes_;  // of all requests of its user; null without a login
   Input input_;
   Output output_;
   std::vector<std::function<void()>> on_close_;

@@ -24,7 +24,7 @@ Front::Front(ServerConfig config, Api api, const ServerEnvironment& environment,
       mailbox_(std::make_shared<Mailbox>(runtime_.loop)),
       metrics_(environment.metrics ? environment.metrics : std::make_shared<ServerMetrics>()),
       connections_gauge_(metrics_->connections(api_.name)),
-      logins_(api_.name, environment, runtime_.loop, runtime_.clock, mailbox_, runtime_.logins) {
+      logins_(api_.name, environment, runtime_.loop, runtime_.clock, mailbox_) {
   metrics_->include(api_.name, api_.metrics);
 }
 
@@ -93,6 +93,15 @@ void Front::drain(std::function<void()> done) {
 void Front::end_drain() {
   // Posted, because the callback may destroy this object.
   if (drained_) runtime_.loop.post(std::exchange(drained_, nullptr));
+}
+
+std::shared_ptr<std::atomic<size_t>> Front::request_bytes_of(const Request& request) {
+  const std::string user = request.credentials.realm + ' ' + request.principal.text;
+  if (auto known = request_bytes_by_user_[user].lock()) return known;
+  const auto bytes = std::make_shared<std::atomic<size_t>>(0);
+  request_bytes_by_user_[user] = bytes;
+  std::erase_if(request_bytes_by_user_, [](const auto& entry) { return entry.second.expired(); });
+  return bytes;
 }
 
 void Front::count_unsent(size_t before, size_t after) {

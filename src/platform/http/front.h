@@ -21,6 +21,8 @@ class Front {
     const io::Clock& clock;
     Offload handlers;
     Offload logins;
+    /// Replace `logins`, so that a realm whose checks hang delays no other one.
+    std::map<std::string, Offload> realm_logins{};
   };
 
   Front(ServerConfig config, Api api, const ServerEnvironment& environment, Runtime runtime);
@@ -40,6 +42,8 @@ class Front {
   const Trace& trace() const { return trace_; }
   const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
   Logins& logins() { return logins_; }
+  /// The part of Mailbox::request_bytes that belongs to the request's user.
+  std::shared_ptr<std::atomic<size_t>> request_bytes_of(const Request& request);
   int64_t now_ms() const { return runtime_.clock.mono_ns() / 1'000'000; }
   /// The value of the Date header.
   const std::string& date();
@@ -65,6 +69,7 @@ class Front {
   std::atomic<size_t>& connections_gauge_;
   std::map<std::pair<const Route*, int>, ServerMetrics::OfRoute> cells_;  // by route and status
   Logins logins_;
+  std::map<std::string, std::weak_ptr<std::atomic<size_t>>> request_bytes_by_user_;
   std::unordered_map<const Connection*, std::unique_ptr<Connection>> connections_;
   size_t unsent_bytes_ = 0;
   bool check_scheduled_ = false;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kRememberedLoginsMax = 10'000;
 constexpr size_t kLoginChecksMax = 256;
-constexpr ptrdiff_t kLoginChecksPerPeerMax = 32;
+constexpr size_t kLoginChecksPerPeerMax = 32;
 constexpr int64_t kFailureWindowMs = 60'000;
 constexpr size_t kFailuresPerUserMax = 10;
 constexpr size_t kFailuresPerPeerMax = 100;
@@ -41,20 +41,22 @@ std::string forwarded_addresses(const ServerConfig& config, const Request& reque
       if (name == wanted) received.append(",").append(value);
     }
   }
-  return security::forward_address(received, request.peer, config.forwarding_secret);
+  const auto own = config.realm_forwarding_secrets.find(request.credentials.realm);
+  return security::forward_address(
+      received, request.peer,
+      own == config.realm_forwarding_secrets.end() ? config.forwarding_secret : own->second);
 }
 
 Logins::Logins(std::string service, const ServerEnvironment& environment, io::Loop& loop,
-               const io::Clock& clock, std::shared_ptr<Mailbox> mailbox, Offload offload)
+               const io::Clock& clock, std::shared_ptr<Mailbox> mailbox)
     : service_(std::move(service)),
       authenticator_(environment.authenticator),
       loop_(loop),
       clock_(clock),
       mailbox_(std::move(mailbox)),
-      offload_(std::move(offload)),
       audit_(environment.trace) {}
 
-void Logins::check(const Request& request, Done done) {
+void Logins::check(const Request& request, const Offload& offload, Done done) {
   // A digest, so that the remembered logins hold no passwords. Equal credentials share one check.
   const Credentials& given = request.credentials;
   const std::string text = given.user + '\0' + given.secret + '\0' + given.realm +
@@ -71,11 +73,14 @@ void Logins::check(const Request& request, Done done) {
                        credentials = request.credentials] {
       mailbox->post([this, key, outcome = verify(credentials)] { checked(key, outcome); });
     };
-    const auto of_peer =
-        std::ranges::count_if(checks_, [&](const auto& c) { return c.second.peer == request.peer; });
-    if (checks_.size() >= kLoginChecksMax || of_peer >= kLoginChecksPerPeerMax || !offload_(work))
+    size_t of_realm = 0, of_peer = 0;
+    for (const auto& [other_key, other] : checks_) {
+      of_realm += other.realm == given.realm ? 1U : 0U;
+      of_peer += other.realm == given.realm && other.peer == request.peer ? 1U : 0U;
+    }
+    if (of_realm >= kLoginChecksMax || of_peer >= kLoginChecksPerPeerMax || !offload(work))
       return done(ErrorCode::limit_exceeded);
-    checks_[key] = {request.peer, given.kind == Credentials::Kind::basic ? given.user : "", {}};
+    checks_[key] = {given.realm, request.peer, given.kind == Credentials::Kind::basic ? given.user : "", {}};
   }
   checks_[key].waiting.push_back(std::move(done));
 }

@@ -25,9 +25,9 @@ class Logins {
   using Done = std::function<void(const Result<Identity>&)>;
 
   Logins(std::string service, const ServerEnvironment& environment, io::Loop& loop, const io::Clock& clock,
-         std::shared_ptr<Mailbox> mailbox, Offload offload);
+         std::shared_ptr<Mailbox> mailbox);
   /// Checks Request::credentials. `done` may run at once. Errors: the Authenticator's, limit_exceeded.
-  void check(const Request& request, Done done);
+  void check(const Request& request, const Offload& offload, Done done);
   /// False if, in this minute, 10 logins of the user have failed at the request's address, or 100 of any users.
   bool admits_attempt(const Request& request);
 
@@ -37,6 +37,7 @@ class Logins {
     int64_t until_ms = 0;  // monotonic
   };
   struct Check {
+    std::string realm;
     std::string peer;
     std::string claimed_user;  // empty for a token
     std::vector<Done> waiting;
@@ -50,7 +51,6 @@ class Logins {
   io::Loop& loop_;
   const io::Clock& clock_;
   const std::shared_ptr<Mailbox> mailbox_;
-  const Offload offload_;
   security::AuditLog audit_;
   // By the hash of the credentials.
   std::map<std::string, Remembered> remembered_;

@@ -23,10 +23,11 @@ class TcpServer final : public Server {
         own_loop_(environment.loop ? nullptr
                                    : std::make_unique<net::LoopThread>(net::LoopOptions{"http-" + name_, 0})),
         loop_(environment.loop ? *environment.loop : *own_loop_) {
-    front_ =
-        std::make_unique<Front>(config_, std::move(api), environment,
-                                Front::Runtime{loop_, clock_, offload_to(handlers_, config_.limits.threads),
-                                               offload_to(logins_, kLoginThreads)});
+    Front::Runtime runtime{loop_, clock_, offload_to(handlers_, config_.limits.threads),
+                           offload_to(logins_[""], kLoginThreads)};
+    for (const Route& route : api.routes)
+      runtime.realm_logins[route.realm] = offload_to(logins_[route.realm], kLoginThreads);
+    front_ = std::make_unique<Front>(config_, std::move(api), environment, std::move(runtime));
     if (own_loop_) own_loop_->start();
   }
   ~TcpServer() override { stop(); }
@@ -57,7 +58,7 @@ class TcpServer final : public Server {
     outcome.wait();
     abandoned_ = true;
     handlers_.reset();
-    logins_.reset();
+    logins_.clear();
     if (own_loop_) own_loop_->stop();
   }
 
@@ -120,11 +121,11 @@ class TcpServer final : public Server {
   net::LoopThread& loop_;
   std::shared_ptr<net::TlsContext> tls_;
   std::atomic<bool> reload_failing_{false};
-  // Two pools, so that wrong passwords cannot delay the requests of users who have logged in.
+  // Separate pools, so that wrong passwords cannot delay the requests of users who have logged in.
   std::optional<io::WorkerPool> handlers_;
-  std::optional<io::WorkerPool> logins_;
-  bool lacks_threads_ = false;          // it has been logged
-  std::atomic<bool> abandoned_{false};  // queued work is skipped
+  std::map<std::string, std::optional<io::WorkerPool>> logins_;  // by realm
+  bool lacks_threads_ = false;                                   // it has been logged
+  std::atomic<bool> abandoned_{false};                           // queued work is skipped
   std::unique_ptr<Front> front_;
   std::vector<std::unique_ptr<io::Listener>> listeners_;
   std::vector<ListenerUrl> bound_;

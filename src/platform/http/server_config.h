@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,7 +39,8 @@ struct ServerConfig {
   // If one of these is set, each request needs such a login or a client certificate.
   bool basic_login = false;
   bool bearer_login = false;
-  std::string forwarding_secret{};  ///< forwarded.address.secret
+  std::string forwarding_secret{};                                ///< forwarded.address.secret
+  std::map<std::string, std::string> realm_forwarding_secrets{};  ///< replace it for the routes of a realm
   /// Names that the Host header may have besides local and private ones (docs/reference/http.md), or "*".
   std::vector<std::string> allowed_hosts{};
   std::vector<std::string> cors_origins{};  // or "*"; empty: CORS is off

@@ -37,7 +37,8 @@ std::string Sessions::open(const Request& request, Entry opened) {
   const std::lock_guard lock(mutex_);
   std::erase_if(sessions_, [&](const auto& entry) { return has_expired(entry.second, now_ms); });
   const auto is_own = [&](const auto& entry) {
-    return entry.second.entry.credentials.user == opened.credentials.user;
+    const Credentials& other = entry.second.entry.credentials;
+    return other.user == opened.credentials.user && other.realm == opened.credentials.realm;
   };
   const bool own_limit = static_cast<size_t>(std::ranges::count_if(sessions_, is_own)) >= kOfOneUserMax;
   if (own_limit || sessions_.size() >= kCountMax) {
