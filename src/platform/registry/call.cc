@@ -6,6 +6,7 @@
 
 #include "base/json_string.h"
 #include "base/text.h"
+#include "base/user_budget.h"
 #include "platform/registry/client/contract.h"
 #include "platform/serde/framing.h"
 
@@ -143,9 +144,15 @@ Checked<> RegistryCall::check_writable(const std::string& name) const {
 Checked<> RegistryCall::check_storable(const std::string& name) const {
   if (!is_valid_subject(name))
     return Refusal{Code::invalid_subject, fmt::format("The subject '{}' is not valid.", bounded_text(name))};
-  if (store.bytes() < policy.store_bytes_max || name.empty()) return {};
-  return Refusal{Code::not_permitted,
-                 "The registry is full: delete schemas permanently, or raise store.max.bytes."};
+  if (name.empty() || store.bytes() < policy.store_bytes_max / 2) return {};
+  // Schemas have no owner, but rights belong to subjects. So it is a subject that has a share.
+  const bool is_full = store.bytes() >= policy.store_bytes_max;
+  if (!is_full && within_share(store.bytes_of_subject(name), store.bytes(), policy.store_bytes_max))
+    return {};
+  return Refusal{
+      Code::not_permitted,
+      fmt::format("{}: delete schemas permanently, or raise store.max.bytes.",
+                  is_full ? "The registry is full" : "This subject has used its share of the registry")};
 }
 
 Checked<serde::ParsedSchemaPtr> RegistryCall::parse(const std::string& name, const Version& found) const {

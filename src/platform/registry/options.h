@@ -69,7 +69,8 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "1073741824",
      .min = 1,
      .max = INT64_MAX,
-     .doc = "New schemas are refused when the stored ones take about this much memory."},
+     .doc = "New schemas are refused when the stored ones take about this much memory. One subject can take "
+            "as much as stays free."},
 };
 
 }  // namespace millrace::registry

@@ -104,6 +104,12 @@ void Store::fold(const SchemaRecord& record) {
   highest = std::max(highest, added.id);
 }
 
+size_t Store::bytes_of_subject(const std::string& subject) const {
+  size_t bytes = 0;
+  for (const Version& each : versions(subject)) bytes += bytes_of(subject, *each.content);
+  return bytes;
+}
+
 void Store::remove(const SubjectVersion& place) {
   if (const auto& opaque = opaque_versions(place.subject); opaque.contains(place.version)) {
     unlist(opaque_ids_, opaque.at(place.version), place);

@@ -55,6 +55,8 @@ class Store {
   const WriterClaim& claim() const { return claim_; }
   /// An estimate of the memory that versions and settings take.
   size_t bytes() const { return bytes_; }
+  /// The part of that which the versions of this subject take.
+  size_t bytes_of_subject(const std::string& subject) const;
 
  private:
   template <class Value>

@@ -1,6 +1,7 @@
 #include "platform/serde/example.h"
 
 #include <algorithm>
+#include <set>
 
 #include "platform/serde/json_codec.h"
 
@@ -77,7 +78,11 @@ class ExampleMaker {
     if (ends_at(schema)) return {};
     open_.push_back(&schema);
     std::vector<Value> fields;
-    for (const Field& field : schema.fields) fields.push_back(value_of(*field.schema));
+    std::set<std::string> oneofs;  // only the first field of each gets a value
+    for (const Field& field : schema.fields) {
+      const std::string* oneof = find_property(field.properties, "protobuf.oneof");
+      fields.push_back(oneof == nullptr || oneofs.insert(*oneof).second ? value_of(*field.schema) : Value());
+    }
     open_.pop_back();
     return Value::record(copy(fields));
   }

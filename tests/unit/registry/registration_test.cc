@@ -37,6 +37,14 @@ TEST_CASE("contents with the same MD5 get their own ids and GUIDs") {
   CHECK(log.store.at({"b", 1}).guid != log.store.at({"a", 1}).guid);
 }
 
+TEST_CASE("one subject leaves room for the others") {
+  MemoryLog log;
+  CHECK(log.post("a", R"("int")") == 1);
+  log.policy.store_bytes_max = log.store.bytes() * 3 / 2;
+  CHECK(log.post("a", R"("long")") == 42205);
+  CHECK(log.post("b", R"("long")") == 2);
+}
+
 TEST_CASE("a registry that is full or out of ids refuses new schemas") {
   MemoryLog log;
   CHECK(log.post("a", R"("int")") == 1);

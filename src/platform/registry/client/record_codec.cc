@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cfloat>
 #include <cmath>
 #include <nlohmann/json.hpp>
 
@@ -55,10 +56,16 @@ Status append_plain_json(const serde::ParsedSchema& schema, ByteView payload, st
   return serde::append_json(*model, value, out);
 }
 
+/// `kept` is the shortest text of the stored number, so 0.1 counts as kept although no float has that value.
+bool is_same_number(const serde::Json& given, const serde::Json& kept) {
+  const auto typed = given.get<long double>(), shown = kept.get<long double>();
+  return typed == shown ||
+         (kept.is_number_float() && std::abs(shown) <= FLT_MAX &&
+          typed == static_cast<long double>(static_cast<float>(shown)) && given.is_number_integer());
+}
+
 Status check_kept(const serde::Json& given, const serde::Json& kept, const std::string& name) {
-  constexpr double kFloatPrecision = 1e-7;
-  if (given.is_number() && kept.is_number() &&
-      std::abs(given.get<double>() - kept.get<double>()) > kFloatPrecision * std::abs(given.get<double>()))
+  if (given.is_number() && kept.is_number() && !is_same_number(given, kept))
     return Error(ErrorCode::invalid_record, fmt::format("{} would be stored as {}", name, kept.dump()));
   for (size_t i = 0; given.is_array() && kept.is_array() && i < std::min(given.size(), kept.size()); ++i)
     TRY(check_kept(given[i], kept[i], name));
