@@ -313,8 +313,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Connector {{ $labels.connector }} waits for a system that is away."
-          description: "`millrace connect status` names it. The connector goes on by itself when it is back."
+          summary: "Connector {{ $labels.connector }} waits for a system, or for its topic, table or file."
+          description: "`millrace connect status` names it. The connector resumes by itself when it is available."
 
       - alert: MillraceCaptureBehind
         expr: max by (job, connector) (millrace_connect_task_delay_seconds) > 5 * 60

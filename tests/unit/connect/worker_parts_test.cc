@@ -10,7 +10,8 @@ namespace {
 TEST_CASE("passwords are found inside URLs and connection strings") {
   for (const char* value :
        {"jdbc:postgresql://db/x?user=me&password=h%40sh1&ssl=true", "http://me:h@sh1@es:9200",
-        "http://a:1,http://me:h%40sh1@es:9200", "Driver=x;PWD={h@sh1};UID=me",
+        "http://a:1,http://me:h%40sh1@es:9200", "https://api/x?api_key=h%40sh1",
+        "https://api/x?a=1&key=h%40sh1", "Driver=x;PWD={h@sh1};UID=me",
         R"(PlainLoginModule required username="me" password="h@sh1";)"}) {
     CAPTURE(value);
     Secrets secrets;

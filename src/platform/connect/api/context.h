@@ -41,6 +41,8 @@ class Context {
 
   /// Says in the status what the task is doing or waiting for: "reading table orders". Cheap.
   virtual void set_activity(std::string_view words) = 0;
+  /// Whether a table, file or topic that the settings name is missing. The task then counts as waiting.
+  virtual void set_lacks_input(bool /*lacks*/) {}
   /// Becomes true when the task must end. Pass it to HTTP requests; check it in long loops.
   virtual const std::atomic<bool>& stopping() const = 0;
   /// Returns early if the task must end.

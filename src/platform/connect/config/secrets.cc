@@ -32,7 +32,7 @@ std::vector<std::string_view> embedded_passwords(std::string_view value) {
   // Latin-1, so that the expressions match any bytes. A password may contain '@', so the last one ends it.
   static const RE2 kUserInfo(R"(//[^/:@\s]*:([^\s,]+)@)", RE2::Latin1);
   static const RE2 kParameter(
-      R"re((?i)(?:password|pwd|secret|token)\s*=\s*(?:"([^"]*)"|'([^']*)'|\{([^}]*)\}|([^&;]*)))re",
+      R"re((?i)(?:password|pwd|secret|token|(?:api|access|account)[-_.]?key|[?&](?:key|sig|signature))\s*=\s*(?:"([^"]*)"|'([^']*)'|\{([^}]*)\}|([^&;]*)))re",
       RE2::Latin1);
   std::vector<std::string_view> passwords;
   const auto keep = [&](re2::StringPiece part) {

@@ -80,7 +80,8 @@ class SinkRun final : public Run {
     } else if (partitions_.empty() && consumer_->identity().generation < 0) {
       context_.describe("waiting for the brokers: joining consumer group " + group_, true);
     } else if (partitions_.empty()) {
-      context_.describe("waiting for partitions: its topics do not exist yet, or other tasks have them all",
+      context_.describe(context_.signals().lacks_input ? "waiting for partitions: its topics do not exist yet"
+                                                       : "waiting for partitions: other tasks have them all",
                         true);
     } else {
       context_.describe(polled->empty() ? "waiting for new records" : "writing records");
@@ -106,6 +107,7 @@ class SinkRun final : public Run {
       topics_ = std::move(topics);
       if (!topics_.empty()) subscribe();
     }
+    context_.set_lacks_input(partitions_.empty() && lacks_all_topics());
     TRY(measure_lag());
     if (!partitions_.empty() && trouble_.empty()) {
       (void)restart_recreated_topics();  // after an error, the next look finds the same
@@ -114,6 +116,13 @@ class SinkRun final : public Run {
     }
     look_ms_ = context_.mono_ms() + kSinkLookMs;
     return {};
+  }
+
+  bool lacks_all_topics() {
+    if (topics_.empty()) return true;
+    const Result<client::ClusterView> view = session_.metadata(topics_);
+    return view.ok() && std::ranges::none_of(
+                            topics_, [&](const std::string& name) { return view->topic(name) != nullptr; });
   }
 
   void subscribe() {

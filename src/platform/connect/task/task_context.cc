@@ -46,7 +46,7 @@ void TaskSignals::sleep(int64_t ms) {
 TaskStatus TaskSignals::status() const {
   const std::lock_guard lock(mutex_);
   TaskStatus out = status_;
-  out.waiting = out.state == State::running && (waiting || retrying || lacks_brokers);
+  out.waiting = out.state == State::running && (waiting || retrying || lacks_brokers || lacks_input);
   return out;
 }
 

@@ -53,6 +53,7 @@ class TaskSignals {
   std::atomic<bool> waiting{false};  ///< for a system that is unreachable
   std::atomic<bool> retrying{false};       ///< the same within one step; see Context::wait_to_retry()
   std::atomic<bool> lacks_brokers{false};  ///< a sink cannot reach the leader of one of its partitions
+  std::atomic<bool> lacks_input{false};    ///< see Context::set_lacks_input()
   /// Those of SourceBatch; -1 if the task has none.
   std::atomic<int64_t> delay_ms{-1}, unread_bytes{-1}, retained_bytes{-1};
 
@@ -82,6 +83,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   int64_t wall_ms() const override { return worker_.session.wall_ms(); }
   int64_t mono_ms() const { return worker_.session.mono_ms(); }
   void set_activity(std::string_view words) override;
+  void set_lacks_input(bool lacks) override { signals_.lacks_input = lacks; }
   const std::atomic<bool>& stopping() const override { return signals_.stopping(); }
   void sleep(int64_t ms) override { signals_.sleep(ms); }
   void wait_to_retry(std::string_view words, int64_t ms) override;

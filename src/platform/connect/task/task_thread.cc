@@ -40,7 +40,7 @@ TaskThread::~TaskThread() {
 void TaskThread::run() {
   const Status worked = blocking::without_exceptions([this] { return work(); });
   if (!worked.ok() && !signals_.stopping()) signals_.set_state(State::failed, "", worked.error().message);
-  signals_.waiting = signals_.retrying = signals_.lacks_brokers = false;
+  signals_.waiting = signals_.retrying = signals_.lacks_brokers = signals_.lacks_input = false;
   std::unique_lock lock(mutex_);
   std::unique_ptr<blocking::Session> session = std::move(session_);
   lock.unlock();

@@ -147,6 +147,7 @@ class FileSource final : public connect::SourceTask {
     // A pipe would block in open(); pread() then refuses it.
     const int fd = ::open(path_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0 && errno != ENOENT) return io::posix_error(errno, "open", path_);
+    context_.set_lacks_input(fd < 0);
     if (fd < 0) context_.set_activity(fmt::format("waiting for {} to be created", path_));
     if (fd < 0) return {};
     file_.emplace(fd);

@@ -189,6 +189,7 @@ class JdbcSourceTask final : public connect::SourceTask {
     const std::string state = is_held && !horizon_.holder().empty() ? "held back by " + horizon_.holder()
                               : readers_.empty()                    ? "has no table to read"
                                                                     : "waiting for the next poll";
+    context_.set_lacks_input(!missing_.empty() || (readers_.empty() && context_.task_count() == 1));
     context_.set_activity(state + missing_ + warning_ + replaced_);
   }
 
