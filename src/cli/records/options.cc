@@ -79,6 +79,8 @@ void add_produce(CommandTable& table) {
   c->add_flag("--keep-partition", o.keep_partition,
               "With --input json: send each record to the partition that it names")
       ->excludes("--partition");
+  c->add_flag("--no-create", o.needs_topic,
+              "Fail if the topic does not exist, instead of letting the broker create it");
   c->add_flag("--any-order", o.any_order, "With --input json: accept offsets that fall within a partition");
   CLI::Option* idempotent =
       c->add_flag("--idempotent", o.idempotent, "Retries create no duplicates (the default with --acks all)");
@@ -145,6 +147,8 @@ void add_replay(CommandTable& table) {
   c->add_option("-k,--key", o.query.key, "Only records with this key")->type_name("KEY");
   c->add_option("--offsets", o.offsets, "Only these offsets, each up to but without the last: 0:10-500,2:0-7")
       ->type_name("PARTITION:FROM-UNTIL,...");
+  c->add_option("--topic-id", o.topic_id, "Fail if the topic has another id, because it was created again")
+      ->type_name("ID");
   c->add_flag("--keep-timestamps", o.how.keeps_timestamps,
               "The records keep their time, instead of getting the present one");
   c->add_flag("--execute", o.execute, "Send them; without this they are only counted");
@@ -190,7 +194,9 @@ void add_schema(CommandTable& table) {
   for (CLI::App* c : {get, check, drop})
     c->add_option("--version", o.version, "Only this version")->type_name("N")->check(CLI::PositiveNumber);
   for (CLI::App* c : {add, check}) {
-    c->add_option("file", o.file, "The schema: .avsc, .proto or .json; - is standard input")->required()->type_name("FILE");
+    c->add_option("file", o.file, "The schema: .avsc, .proto or .json; - is standard input")
+        ->required()
+        ->type_name("FILE");
     add_schema_format(c, o.format, "Whatever its name is, the file is ");
     add_repeated(c, "--reference", o.references,
                  "A type, import or $ref that is registered under another subject")

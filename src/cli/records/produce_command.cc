@@ -19,6 +19,7 @@
 #include "cli/records/registry_access.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
+#include "client/admin/configs.h"
 #include "io/posix_error.h"
 
 namespace millrace::cli {
@@ -307,7 +308,7 @@ Result<client::ProducerRecord> record_of_line(const Produce& options, std::strin
 }
 
 ExitCode run(const Produce& options, const CommandContext& context) {
-  const auto p = producer_options(options, context);
+  auto p = producer_options(options, context);
   if (!p.ok()) return fail(p.error());
   const auto encode = make_record_encoder(options.schemas, options.topic, context);
   if (!encode.ok()) return fail(encode.error());
@@ -323,6 +324,11 @@ ExitCode run(const Produce& options, const CommandContext& context) {
   }
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
+  if (options.needs_topic) {
+    if (const auto topic = topic_named(**session, options.topic); !topic.ok()) return fail(topic.error());
+    p->create_topics = false;
+    p->batch_bytes_max = client::batch_bytes_for(**session, options.topic);
+  }
   Feed feed(**session, *p, *encode);
   std::optional<ProgressLine> line;
   if (::isatty(descriptor) != 1) {  // it would overwrite what the user types

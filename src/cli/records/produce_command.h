@@ -18,6 +18,7 @@ struct Produce {
       input;  // "lines", or "json": as `consume --json` prints them; empty: lines, unless they are such
   bool keep_partition = false;  // of JSON records
   bool any_order = false;       // their offsets may fall
+  bool needs_topic = false;     // it is not created
   std::string key_separator;    // between key and value in a line; empty: the line is the value
   bool has_key = false;
   std::string key;                   // of every record

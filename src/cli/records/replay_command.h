@@ -10,7 +10,8 @@ namespace millrace::cli {
 struct Replay {
   std::string topic;
   search::RecordQuery::Terms query;
-  std::string offsets;  // see search::parse_ranges(); empty: all committed records
+  std::string offsets;   // see search::parse_ranges(); empty: all committed records
+  std::string topic_id;  // to which the offsets belong; empty: any
   search::ReplayOptions how;
   bool execute = false;
 };

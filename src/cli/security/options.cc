@@ -72,8 +72,8 @@ void add_secure_init(CommandTable& table) {
       ->capture_default_str();
   c->add_flag(
       "--services", o.services,
-      "First run only: also configure a schema registry, a REST proxy, a Connect worker and a SQL server for "
-      "each node, "
+      "First run only: also configure a schema registry, a REST proxy, a Connect worker, a SQL server and a "
+      "console for each node, "
       "as processes of their own, on 8081, 8082, 8083, 8088 and 9021 (moved by as much as PORT differs from "
       "9092)");
   c->add_flag("--renew", o.renew, "Give all nodes new keys and certificates");

@@ -39,7 +39,7 @@ struct Console {
   blocking::Session root;
   service::Callers<Visitor> visitors;
   Upstream registry, connect, sql;
-  std::atomic<size_t> streams{0};
+  UserSlots streams{config.streams_max, 1};
   Surveyor surveyor;
   ReplicaMoves moves;
   std::optional<SingleSignOn> single_sign_on;

@@ -106,8 +106,8 @@ Result<ConsoleConfig> config_of_cluster(const service::Settings& settings) {
 
 /// A further cluster inherits all keys but the addresses and logins of the first one.
 Result<ConsoleConfig> config_of_further_cluster(const service::Settings& settings, const std::string& name) {
-  constexpr std::string_view kOfOneCluster[] = {"bootstrap.", "client.", "schema.registry.", "connect.",
-                                                "ksql."};
+  constexpr std::string_view kOfOneCluster[] = {"bootstrap.", "client.", "schema.registry.",
+                                                "connect.",   "ksql.",   "forwarded."};
   constexpr std::string_view kInherited[] = {"read.only", "mask.", "oidc.", "lag.", "scan.", "streams."};
   const auto is_among = [](const std::string& key, std::span<const std::string_view> prefixes) {
     return std::ranges::any_of(prefixes, [&](std::string_view prefix) { return key.starts_with(prefix); });
@@ -124,11 +124,20 @@ Result<ConsoleConfig> config_of_further_cluster(const service::Settings& setting
   }
   if (!keys.contains("bootstrap.servers") && !keys.contains("client.bootstrap.servers"))
     return invalid("bootstrap.servers is missing");
+  // What belongs to one provider, or to one client of it, must not reach another.
+  const bool has_provider = keys.contains("oidc.issuer.url"), has_client = keys.contains("oidc.client.id");
   for (const auto& [key, value] : settings.values()) {
+    if (key.starts_with("oidc.") && key != "oidc.console.url" && has_provider) continue;
+    if (key == "oidc.client.secret" && has_client) continue;
     if (!is_among(key, kOfOneCluster) && !key.starts_with("clusters.")) keys.emplace(key, value);
   }
   const service::Settings own(std::move(keys));
   Result<ConsoleConfig> config = config_of_cluster(own);
+  if (!config.ok() && !own.values().contains("client.security.protocol") &&
+      settings.find("client.security.protocol"))
+    return invalid(
+        fmt::format("{} (it does not inherit the keys client.*: set clusters.{}.client.security.protocol)",
+                    config.error().message, name));
   if (!config.ok()) return invalid(config.error().message);
   for (const std::string& key : own.unread()) {
     if (settings.values().contains(fmt::format("clusters.{}.{}", name, key)))
@@ -158,6 +167,7 @@ Result<std::vector<ConsoleConfig>> console_configs_of(const service::Settings& s
     names.insert(key.substr(0, key.find('.')));
   for (const std::string& name : names) {
     TRY_ASSIGN(all.emplace_back(), config_of_further_cluster(settings, name));
+    all.front().server.realm_forwarding_secrets[all.back().path] = all.back().server.forwarding_secret;
   }
   http::Limits& limits = all.front().server.limits;
   // Streams and services that hang hold threads. The pages of the brokers keep those of http.threads.

@@ -42,10 +42,8 @@ Result<std::string> Upstream::send(const http::Credentials& user, http::ClientRe
     return Error(ErrorCode::io_error,
                  fmt::format("The console has no address of {}: set {}.", config_.title, config_.key));
   std::ranges::move(http::login_headers(user), std::back_inserter(request.headers));
-  const size_t counted = request.on_piece ? 0 : 1;
-  const std::shared_ptr<void> finished(nullptr, [this, counted](void*) { calls_ -= counted; });
-  const size_t waiting = calls_ += counted;
-  if (waiting > kCallsMax && counted > 0)
+  const std::shared_ptr<void> slot = request.on_piece ? nullptr : calls_.take(user.user);
+  if (!slot && !request.on_piece)
     return Error(ErrorCode::limit_exceeded, fmt::format("Too many calls wait for {}.", config_.title));
 
   const bool changes = request.method != "GET" && !question && !request.on_piece;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "platform/console/console_config.h"
+#include "platform/console/user_slots.h"
 #include "platform/serde/json_document.h"
 
 namespace millrace::console {
@@ -12,7 +13,7 @@ namespace millrace::console {
 class Upstream {
  public:
   /// Calls that are not streams, at once. A service that hangs can hold only so many threads.
-  static constexpr size_t kCallsMax = 8;
+  static constexpr size_t kCallsMax = 12;
 
   /// Both must outlive this object. `stopping` ends all calls.
   Upstream(const UpstreamConfig& config, const std::atomic<bool>& stopping);
@@ -29,7 +30,7 @@ class Upstream {
   const UpstreamConfig& config_;
   const std::atomic<bool>& stopping_;
   const http::Client quick_, slow_, endless_;
-  std::atomic<size_t> calls_{0};
+  UserSlots calls_{kCallsMax, 2};  // one user can have eight
 };
 
 /// `name` as one segment of a path. Error: invalid_argument (it is empty, "." or "..", which would be another path).

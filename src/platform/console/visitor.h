@@ -32,7 +32,6 @@ class Visitor : public service::Caller {
   std::set<std::string> connect_topics(const std::function<Result<std::set<std::string>>()>& ask);
 
   History history;
-  std::atomic<size_t> streams{0};
 
  private:
   const http::Credentials credentials_;

@@ -21,6 +21,10 @@ class RecordQuery {
   static Result<RecordQuery> of(const Terms& terms);
 
   bool matches(int32_t partition, const client::FetchedRecord& record, RecordText& text);
+  /// For Scan::rules_out.
+  bool rules_out(ByteView records, const RecordText& text) const {
+    return text_ && !text.masked() && text_->is_absent_from(as_text(records));
+  }
 
   /// The records for which the condition could not be evaluated, or that had to be decoded and could not be.
   int64_t failures() const { return failures_; }

@@ -57,8 +57,11 @@ class RecordText {
   };
 
   bool may_have_secrets(ByteView data) const {
-    return redacts_all_ || as_text(data).starts_with(R"({"properties":)") ||
-           as_text(data).starts_with(R"({"key":)");
+    constexpr std::string_view kSettings = R"({"properties":)", kSessionKey = R"({"key":)";
+    const auto begins = [text = as_text(data)](std::string_view start) {
+      return text.size() > 2 && text[2] == start[2] && text.starts_with(start);
+    };
+    return redacts_all_ || begins(kSettings) || begins(kSessionKey);
   }
   PartText decode_and_mask(const client::FetchedRecord& record, serde::RecordPart part);
   Result<const registry::RegisteredSchema*> decode(const serde::Frame& frame, std::string& out);
@@ -80,6 +83,15 @@ class RecordText {
 
 /// The value of the record's header that names the schema of this part.
 record::OptionalBytes schema_header(record::HeaderRange headers, serde::RecordPart part);
+/// False if neither the key nor the value can begin with a schema tag, or have one in a header.
+inline bool may_name_schema(const client::FetchedRecord& record) {
+  const auto has_tag = [](const record::OptionalBytes& data) {
+    return data && !data->empty() && data->front() <= 1;
+  };
+  return has_tag(record.key) || has_tag(record.value) ||
+         (!record.headers.empty() && (schema_header(record.headers, serde::RecordPart::key) ||
+                                      schema_header(record.headers, serde::RecordPart::value)));
+}
 /// UTF-8 without control characters other than tabs and line ends.
 bool is_readable(std::string_view text);
 

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/text.h"
+#include "client/admin/records.h"
 #include "platform/blocking/producer.h"
 
 namespace millrace::search {
@@ -26,6 +27,38 @@ std::string_view error_header(const client::FetchedRecord& record, std::string_v
   return found;
 }
 
+bool has_unknown_outcome(ErrorCode code) {
+  return client::is_temporary(code) || code == ErrorCode::timed_out || code == ErrorCode::cancelled;
+}
+
+/// A replay must not report success for records that it could not read.
+Status check_readable(blocking::Session& session, const std::string& topic, const OffsetRanges& ranges) {
+  client::Partitions partitions;
+  for (const auto& [partition, range] : ranges) {
+    if (range.begin < range.end) partitions.push_back({topic, partition});
+  }
+  if (partitions.empty()) return {};
+  TRY_ASSIGN(const auto starts, client::log_offsets(session, partitions, client::kEarliest));
+  TRY_ASSIGN(const auto ends, client::log_offsets(session, partitions, client::kLatest, true));
+  for (const client::TopicPartition& where : partitions) {
+    const OffsetRange range = ranges.at(where.partition);
+    if (range.begin < starts.at(where))
+      return Error(
+          ErrorCode::offset_out_of_range,
+          fmt::format("The offsets {} to {} of partition {} have been deleted, so they cannot be replayed. "
+                      "The partition begins at offset {} now.",
+                      range.begin, std::min(range.end, starts.at(where)) - 1, where.partition,
+                      starts.at(where)));
+    if (range.end > ends.at(where))
+      return Error(
+          ErrorCode::offset_out_of_range,
+          fmt::format(
+              "Partition {} can be replayed only before offset {}, where it ends or has an open transaction.",
+              where.partition, ends.at(where)));
+  }
+  return {};
+}
+
 class Replayer {
  public:
   Replayer(blocking::Session& session, const ReplayOptions& options, ReplayReport& report, bool sends)
@@ -42,6 +75,8 @@ class Replayer {
   Status run(Scan scan, const ReplayProgress& progress) {
     source_ = scan.topic;
     report_ = {.left = scan.ranges};
+    TRY(check_readable(session_, source_, scan.ranges));
+    scan.fails_at_gaps = true;
     scan.order = Scan::Order::oldest_first;
     scan.read_committed = true;
     scan.records_max = INT32_MAX;
@@ -59,6 +94,7 @@ class Replayer {
     const Result<Scan::End> end = run_scan(session_, scan);
     std::erase_if(report_.left, [](const auto& entry) { return entry.second.begin >= entry.second.end; });
     TRY(status);
+    if (end.code() == ErrorCode::offset_out_of_range) TRY(check_readable(session_, source_, report_.left));
     TRY(end);
     return report_.left.empty() ? Status() : Error(ErrorCode::cancelled, "The replay was stopped.");
   }
@@ -74,7 +110,8 @@ class Replayer {
           ErrorCode::invalid_argument,
           fmt::format(
               "The record at offset {} of partition {} does not say which topic it came from. Name the "
-              "topic to send to, or set errors.deadletterqueue.context.headers.enable=true in the connector.",
+              "topic to send to. Dead letters name it if their connector has "
+              "errors.deadletterqueue.context.headers.enable=true.",
               record.offset, found.partition));
     TRY_ASSIGN(const int32_t partitions, partitions_of(out.topic));
     if (!producer_) {
@@ -119,23 +156,26 @@ class Replayer {
     const blocking::Deliveries deliveries = producer_->send(records);
     const auto failed = static_cast<size_t>(
         std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); }) - deliveries.begin());
-    int64_t repeated = 0;
+    int64_t repeated = 0, uncertain = 0;
     for (size_t i = 0; i < records.size(); ++i) {
       if (i < failed) report_.left[places[i].first].begin = places[i].second + 1;
+      uncertain += i > failed && has_unknown_outcome(deliveries[i].code()) ? 1 : 0;
       if (!deliveries[i].ok()) continue;
       ++report_.by_topic[records[i].topic];
       repeated += i > failed ? 1 : 0;
     }
     if (failed == records.size()) return {};
     const Error& why = deliveries[failed].error();
-    const bool is_unknown = client::is_temporary(why.code) || why.code == ErrorCode::timed_out ||
-                            why.code == ErrorCode::cancelled;
     std::string message = fmt::format(
         "The record at offset {} of partition {} {}: {} ({}).", places[failed].second, places[failed].first,
-        is_unknown ? "may or may not be stored" : "was rejected", why.message, error_name(why.code));
+        has_unknown_outcome(why.code) ? "may or may not be stored" : "was rejected", why.message,
+        error_name(why.code));
     if (repeated > 0)
       message +=
           fmt::format(" {} of the records after it were stored, and continuing sends them again.", repeated);
+    if (uncertain > 0)
+      message += fmt::format(" {} of the records after it may be stored, and continuing sends them again.",
+                             uncertain);
     return Error(why.code, message);
   }
 

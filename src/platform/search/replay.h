@@ -25,8 +25,9 @@ struct ReplayReport {
 /// Called some times a second, when the report has changed. False stops the work with `cancelled`.
 using ReplayProgress = std::function<bool()>;
 
-/// Counts what replay() would send. Of `scan`, it uses `topic`, `ranges` and `matches`. Errors: invalid_argument (a
-/// record names no topic, or the target is the source), unknown_topic_or_partition, and those of run_scan().
+/// Counts what replay() would send. Of `scan`, it uses `topic`, `topic_id`, `ranges` and `matches`. Errors:
+/// invalid_argument (a record names no topic, or the target is the source), offset_out_of_range (a range has been
+/// deleted or is not committed), unknown_topic_or_partition, and those of run_scan().
 Status count_replay(blocking::Session& session, const Scan& scan, const ReplayOptions& options,
                     ReplayReport& report, const ReplayProgress& progress);
 /// Oldest first, and each record once unless the error says otherwise. `report` is valid after an error, too. Errors:

@@ -3,9 +3,11 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 
 #include "base/text.h"
+#include "platform/search/record_text.h"
 
 namespace millrace::search {
 namespace {
@@ -68,7 +70,9 @@ class Scanner {
                             .buffered_bytes_max = 8 << 20,
                             .inflated_bytes_max = 32 << 20,
                             .read_committed = scan.read_committed,
-                            .start = client::StartAt::beginning}),
+                            .start = scan.fails_at_gaps ? client::StartAt::fail : client::StartAt::beginning,
+                            .same_topic_id = scan.topic_id,
+                            .views_max = 1}),
         held_max_(
             std::clamp<size_t>(2 * scan.records_max / std::max<size_t>(scan.ranges.size(), 1), 4, 10'000)) {
     for (const auto& [partition, range] : scan.ranges) {
@@ -171,7 +175,8 @@ class Scanner {
       if (session_.mono_ms() - active_ms > std::max(kStallMs, session_.timeout_ms()))
         return Error(ErrorCode::leader_not_available,
                      fmt::format("The leader of partition {} does not answer.", *reading_.begin()));
-      for (const client::FetchedBatch& batch : batches) read_batch(lanes_.at(batch.where.partition), batch);
+      for (const client::FetchedBatch& batch : batches)
+        TRY(read_batch(lanes_.at(batch.where.partition), batch));
       client::Partitions complete;
       for (const auto& [where, position] : consumer_.positions()) {
         Lane& lane = lanes_.at(where.partition);
@@ -190,13 +195,28 @@ class Scanner {
     return {};
   }
 
-  void read_batch(Lane& lane, const client::FetchedBatch& batch) {
-    for (const client::FetchedRecord& record : batch.records) {
-      if (end_ || record.offset >= lane.window.end) return;
-      if (record.offset < lane.window.begin) continue;
+  /// Calls `visit(record, may_match)` for each record until that returns false. It makes a few views at a time, so
+  /// that they stay in the processor's cache.
+  Status visit_records(const client::FetchedBatch& batch, const auto& visit) {
+    std::span<const client::FetchedRecord> records = batch.records;
+    client::UnreadRecords rest = batch.rest;
+    for (std::optional<bool> is_ruled_out; true;) {
+      for (const client::FetchedRecord& record : records) {
+        if (!visit(record, is_ruled_out != true || may_name_schema(record))) return {};
+      }
+      if (rest.empty()) return {};
+      if (!is_ruled_out) is_ruled_out = scan_.rules_out && scan_.rules_out(rest.bytes());
+      TRY_ASSIGN(records, rest.read(views_));
+    }
+  }
+
+  Status read_batch(Lane& lane, const client::FetchedBatch& batch) {
+    return visit_records(batch, [&](const client::FetchedRecord& record, bool may_match) {
+      if (end_ || record.offset >= lane.window.end) return false;
+      if (record.offset < lane.window.begin) return true;
       lane.window_bytes += count(record);
       if (!backwards_ || !lane.frontier_ms) lane.frontier_ms = record.timestamp_ms;
-      if (!scan_.matches(lane.partition, record)) continue;
+      if (!may_match || !scan_.matches(lane.partition, record)) return true;
       while (backwards_ && is_full(lane)) {
         lane.dropped_until = lane.held.front().record.offset + 1;
         lane.frontier_ms = lane.held.front().record.timestamp_ms;
@@ -206,7 +226,8 @@ class Scanner {
       lane.held_bytes += bytes;
       held_bytes_ += bytes;
       if (!backwards_ && is_full(lane)) lane.window.end = record.offset + 1;
-    }
+      return true;
+    });
   }
 
   void finish_window(Lane& lane, int64_t lanes) {
@@ -231,15 +252,16 @@ class Scanner {
     }
     consumer_.assign(starts);
     while (!end_) {
-      TRY_ASSIGN(const auto batches, consumer_.poll(kReportMs, 10'000));
+      TRY_ASSIGN(const auto batches, consumer_.poll(kReportMs));
       for (const client::FetchedBatch& batch : batches) {
-        for (const client::FetchedRecord& record : batch.records.first(end_ ? 0 : batch.records.size())) {
-          if (scan_.matches(batch.where.partition, record))
+        TRY(visit_records(batch, [&](const client::FetchedRecord& record, bool may_match) {
+          if (end_) return false;
+          if (may_match && scan_.matches(batch.where.partition, record))
             scan_.found({batch.where.partition, record, batch.timestamp_type});
           lanes_.at(batch.where.partition).unread.begin = record.offset + 1;
           count(record);
-          if (end_) break;
-        }
+          return true;
+        }));
       }
       if (report_if_due() && session_.mono_ms() >= deadline_ms_) end_ = Scan::End::time;
     }
@@ -285,6 +307,7 @@ class Scanner {
   const bool backwards_;
   const int64_t deadline_ms_;
   blocking::Consumer consumer_;
+  std::array<client::FetchedRecord, 64> views_;
   const size_t held_max_;  // records in one lane
   std::map<int32_t, Lane> lanes_;
   std::set<int32_t> reading_;  // the lanes whose window is not complete
@@ -317,6 +340,12 @@ Result<OffsetRanges> parse_ranges(std::string_view text, const client::TopicInfo
           "Offsets are written like 0:10-500,2:0-7, with at most one range for each partition of the topic.");
   }
   return ranges;
+}
+
+Status check_topic_id(const client::TopicInfo& topic, std::string_view expected) {
+  if (expected.empty() || expected == topic.id.to_string()) return {};
+  return Error(ErrorCode::invalid_argument,
+               "The topic has been deleted and created again since these records were chosen.");
 }
 
 Result<Scan::End> run_scan(blocking::Session& session, const Scan& scan) {

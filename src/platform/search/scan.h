@@ -17,6 +17,9 @@ std::string format_ranges(const OffsetRanges& ranges);
 /// The reverse. Error: invalid_argument, also for a partition that the topic does not have.
 Result<OffsetRanges> parse_ranges(std::string_view text, const client::TopicInfo& topic);
 
+/// Offsets that were chosen earlier belong to the topic with the id `expected`, which can be empty. Error: invalid_argument.
+Status check_topic_id(const client::TopicInfo& topic, std::string_view expected);
+
 struct FoundRecord {
   int32_t partition = 0;
   const client::FetchedRecord& record;
@@ -51,6 +54,10 @@ struct Scan {
   int64_t ms_max = 0;
 
   std::function<bool(int32_t partition, const client::FetchedRecord&)> matches{};
+  Uuid topic_id{};  ///< unless it is zero, a topic that is created again ends the scan with an error
+  bool fails_at_gaps = false;  ///< else offsets that have been deleted meanwhile are passed over
+  /// Optional. Gets many records as the log has them. True means that none of them matches, unless it names a schema.
+  std::function<bool(ByteView)> rules_out{};
   std::function<void(const FoundRecord&)> found{};
   /// Called between the calls of `found`, some times a second and at the end. False stops the scan.
   std::function<bool(const ScanProgress&)> progress{};

@@ -22,6 +22,10 @@ class TextSearch {
   bool is_in(std::string_view bytes) {
     return is_literally_in(bytes) || (may_be_escaped_ && is_escaped_in(bytes));
   }
+  /// For bytes that join many inputs. If this is true, none of them has the text.
+  bool is_absent_from(std::string_view joined) const {
+    return !is_literally_in(joined) && !(may_be_escaped_ && joined.find('\\') != joined.npos);
+  }
 
  private:
   bool is_literally_in(std::string_view bytes) const;

@@ -4,11 +4,14 @@ import gzip
 import json
 import random
 import re
+import signal
+import subprocess
 import urllib.parse
 
+import confluent_kafka
 import pytest
 
-from lib.harness import OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
 from lib.peers.apache_kafka import Kafka
 from lib.pipelines.connect import consume, produce
 from lib.platform.console import CHANGE, Console, secure_console
@@ -80,6 +83,10 @@ def test_text_is_found_in_any_case_here_and_by_the_command_line(site):
     for text, offsets in {"timeout": [0, 1, 2, 3], "payment TIMEOUT": [1], "Zürich/SÜD": [5, 6], "timeouts": []}.items():
         assert [r["offset"] for r in site.search("notes", order="oldest", text=text)[0]] == offsets
         assert millrace(site.node, "consume", "notes", "-e", "-f", "%o ", "--grep", text)[1].split() == [*map(str, offsets)]
+    fill(site, "haystack", [f"{n} needle" if n % 977 == 0 else str(n) for n in range(20_000)], partitions=3)
+    for order in ("newest", "oldest"):
+        found = site.search("haystack", order=order, text="NEEDLE")[0]
+        assert sorted(int(r["value"]["text"].split()[0]) for r in found) == list(range(0, 20_000, 977))
     for where in ("'timeout'", "amount + 1", "UCASE(note)"):
         assert "no condition" in site.api("GET", f"topics/notes/records?where={urllib.parse.quote(where)}", status=400)["message"]
 
@@ -100,6 +107,99 @@ def test_a_replay_that_fails_says_where_to_continue(site):
     stored = [m.value().decode() for m in consume(site.servers, "small")]
     assert stored == values[: len(stored)] and len(stored) >= 1000
     assert (f"{len(stored) - 1000} of the records after it were stored" in said) == (len(stored) > 1000)
+
+
+def test_a_replay_leaves_out_no_record_without_saying_so(site):
+    fill(site, "source", ["a", "b", "c"])
+    fill(site, "target", [])
+    replay = lambda *words: millrace(site.node, "replay", "source", "--to", "target", "--execute", *words)  # noqa: E731
+    first_id = site.search("source")[1]["topic_id"]
+    producer = confluent_kafka.Producer({"bootstrap.servers": site.servers, "transactional.id": "open"})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce("source", "undecided")
+    producer.flush(60)
+    assert millrace(site.node, "topic", "delete-records", "source", "--before", "1")[0] == 0
+    for offsets, reason in {"0:0-3": "0 to 0 of partition 0 have been deleted", "0:1-4": "only before offset 3"}.items():
+        code, said = replay("--offsets", offsets)
+        assert code != 0 and reason in said, said
+        assert reason in site.lines(f"topics/source/replay?cursor={offsets}", {"to": "target"})[-1]["error"]
+    code, said = replay("--topic-id", first_id)
+    assert code == 0 and "1 offset is behind an open transaction" in said and "sent 2 records" in said, said
+    producer.abort_transaction(60)
+
+    site.api("DELETE", "topics/source")
+    fill(site, "source", ["new"] * 3)
+    assert "created again" in replay("--offsets", "0:1-3", "--topic-id", first_id)[1]
+    site.api("POST", f"topics/source/replay?cursor=0:1-3&topic_id={first_id}", {"to": "target"}, 400)
+    assert [m.value() for m in consume(site.servers, "target")] == [b"b", b"c"]
+
+
+@pytest.mark.parametrize("disturbance", ["interrupt", "trim"])
+def test_a_disturbed_replay_fails_and_tells_what_it_has_sent(site, disturbance):
+    count, target = 120_000, disturbance + "-target"
+    lines = "".join(f"{n:0200}\n" for n in range(count))
+    assert millrace(site.node, "produce", disturbance, given=lines)[0] == 0
+    fill(site, target, [])
+    stored = lambda: int(site.api("GET", f"topics/{target}")["partitions"][0]["end"])  # noqa: E731
+    words = [BINARY, "replay", disturbance, "--to", target, "--execute", "-b", site.servers]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        while stored() == 0:
+            assert process.poll() is None, process.stdout.read()
+        process.send_signal(signal.SIGSTOP)
+        if disturbance == "trim":
+            assert millrace(site.node, "topic", "delete-records", disturbance, "--before", count - 10)[0] == 0
+        else:
+            process.send_signal(signal.SIGINT)
+        process.send_signal(signal.SIGCONT)
+        said = process.communicate(timeout=120)[0]
+    assert process.returncode != 0 and ("have been deleted" in said) == (disturbance == "trim"), said
+    next_offset = int(re.search(rf"--offsets 0:(\d+)-{count}", said)[1])
+    assert next_offset == stored() or (next_offset < stored() and "may or may not be stored" in said), said
+
+
+def test_an_edit_and_an_example_of_protobuf(site):
+    schema = 'syntax = "proto2"; message M { optional int32 a = 1; optional int32 b = 2 [default = 5]; '
+    schema += "oneof choice { float c = 3; string d = 4; } }"
+    fill(site, "proto2", [])
+    schema_id = site.api("POST", "subjects/proto2-value/versions", {"schema": schema, "schemaType": "PROTOBUF"})["id"]
+    tag = b"\0" + schema_id.to_bytes(4, "big") + b"\0"
+    produce(site.servers, "proto2", [tag + b"\x08\x01", tag + b"\x08\x01\x78\x01"])
+    plain, with_unknown_field = [r["value"] for r in site.search("proto2", order="oldest", whole="true")[0]]
+    assert "inexact" not in plain and with_unknown_field["inexact"]
+
+    def send(text, encoding, status=200):
+        return site.api("POST", "topics/proto2/records", {"records": [{"value": text, "value_encoding": encoding}]}, status)
+
+    send(plain["editable"].replace("1", "2"), "schema")
+    assert consume(site.servers, "proto2")[-1].value() == tag + b"\x08\x02"
+    for text in (site.api("GET", "topics/proto2/examples")["value"], '{"c": 0.1}', '{"c": 1073741824}'):
+        send(text, "plain")
+    assert "would be stored as" in send('{"c": 123456789}', "plain", 400)["message"]
+
+
+def test_each_setting_that_deletes_records_counts_them(site):
+    configs = {"cleanup.policy": "compact,delete", "min.compaction.lag.ms": "864000000"}
+    site.api("POST", "topics/kept", {"configs": configs})
+    produce(site.servers, "kept", [{"key": "k", "value": "v"}] * 3)
+    for setting in ("min.compaction.lag.ms=0", "delete.retention.ms=0", "retention.ms=+0", "retention.bytes= 0"):
+        assert "up to 3 records" in millrace(site.node, "topic", "alter", "kept", "--set", setting, "--dry-run")[1], setting
+    assert "up to" not in millrace(site.node, "topic", "alter", "kept", "--set", "delete.retention.ms=999000000", "--dry-run")[1]
+
+
+def test_a_connector_without_its_input_is_waiting(site):
+    kinds = {
+        "no-topic": {"connector.class": "FileStreamSink", "file": "unused", "topics": "comes-later"},
+        "no-file": {"connector.class": "FileStreamSource", "file": "missing", "topic": "unused"},
+    }
+    state = lambda name: [task["state"] for task in site.api("GET", f"connectors/{name}")["tasks"]]  # noqa: E731
+    for name, config in kinds.items():
+        site.api("POST", f"connectors/{name}", {"config": config})
+        assert_becomes(lambda name=name: state(name), ["WAITING"], name, 60)
+    fill(site, "comes-later", [])
+    assert_becomes(lambda: state("no-topic"), ["RUNNING"], "the sink", 60)
+    for name in kinds:
+        site.api("DELETE", f"connectors/{name}")
 
 
 def test_several_clusters(site, folder):
@@ -132,7 +232,8 @@ def test_records_with_a_schema(site):
     site.api("POST", "topics/sales/records", {"records": [good]})
     (record,) = site.search("sales", where="price > 4")[0]
     assert (record["value"]["format"], record["value"]["text"]) == ("avro", '{"id":9223372036854775807,"price":4.50}')
-    assert len(site.search("sales", text='"PRICE":4.5')[0]) == 1
+    site.api("POST", "topics/sales/records", {"records": [good] * 3})
+    assert len(site.search("sales", text='"PRICE":4.5')[0]) == 4
     for value, complaint in {'{"id": 1, "price": 1, "prize": 2}': "no field prize", '{"id": 1, "price": 4.567}': "price"}.items():
         line = {"value": value, "value_encoding": "plain"}
         assert complaint in site.api("POST", "topics/sales/records", {"records": [line]}, 400)["message"]
@@ -194,6 +295,7 @@ def test_secrets_of_connectors_stay_on_the_server(site):
         assert all("JdbcSink" in text and not re.search("in-the-url|in-a-key", text) for text in texts)
         assert site.search(topic, text="in-a-key")[0] == site.search(topic, where="ROWVALUE LIKE '%in-the-url%'")[0] == []
     assert "secrets of connectors" in site.lines("sql", {"text": "PRINT 'connect-configs' FROM BEGINNING;"})[-1]["error"]
+    site.api("POST", "topics/connect-configs/replay", {"to": "a-mirror"}, 403)
     assert site.node.worker.put("/connectors/c/config", shown["config"])[0] == 400
     site.api("PUT", "connectors/c", {"config": {**shown["config"], "topics": "other"}})
     assert site.node.worker.get("/connectors/c/config")[1] == {**config, "name": "c", "topics": "other"}
@@ -278,7 +380,10 @@ def test_users_log_in_and_have_only_their_own_rights(in_folder):
         browser = {"cookie": cookie, **CHANGE}
         assert nobody.get("/api/session", headers=browser)[1]["user"] == "ann"
         assert nobody.post("/api/session", headers=browser)[0] == 400
-        assert nobody.delete("/api/session", headers=browser)[0] == 200
+        with nobody.open("GET", "/api/topics/ann-notes/records?order=live", headers=browser) as live:
+            assert nobody.delete("/api/session", headers=browser)[0] == 200
+            admin.api("POST", "topics/ann-notes/records", {"records": [{"value": "after the logout"}]})
+            assert b"after the logout" not in live.read()
         assert nobody.get("/api/session", headers=browser)[0] == 401
 
 

@@ -119,6 +119,37 @@ def test_an_export_keeps_the_order_of_a_key(tab, dev, name, in_folder):
     assert stored(dev, name + "-copy") == stored(dev, name)
 
 
+def test_an_import_that_is_repeated_stores_no_line_twice(open_tab, dev, in_folder):
+    fill(dev, "narrow", [], configs={"max.message.bytes": "30000"})
+    values = [f"{n:0100}" for n in range(5010)]
+    values[5005] = "x" * 40_000
+    (in_folder / "lines").write_text("\n" + "".join(json.dumps({"value": value}) + "\n" for value in values))
+    tab = open_tab(dev.console.url)
+    tab.go("/topics/narrow")
+    tab.press("Import")
+    tab.page.get_by_label("File").set_input_files("lines")
+    tab.press("Import")
+    tab.sees("Line 5007 was rejected")
+    assert millrace(dev, "topic", "alter", "narrow", "--set", "max.message.bytes=100000")[0] == 0
+    assert_becomes(lambda: setting(dev, "narrow", "max.message.bytes"), "100000", "the limit")
+    tab.submit("Import")
+    assert sorted(value.decode() for _, value, _ in stored(dev, "narrow")) == sorted(values)
+
+
+def test_a_mistyped_topic_is_not_created(tab, dev, name):
+    fill(dev, name, [])
+    tab.go(f"/topics/{name}")
+    tab.press("Produce")
+    tab.enter({"Topic": name + "x"})
+    if tab.shell is None:
+        tab.press("Send")
+        tab.sees("There is no topic")
+    else:
+        with pytest.raises(AssertionError, match="there is no topic"):
+            tab.run(tab.command())
+    assert dev.console.api("GET", f"topics?q={name}")["total"] == 1
+
+
 def test_a_tombstone_gets_a_value_and_a_new_key_its_partition(tab, dev, name):
     fill(dev, name, [{"key": "a", "value": None, "partition": 0}], partitions=6)
     for values in ({"Value": "schema"}, {"Key": "b"}):
@@ -230,7 +261,9 @@ def test_dead_letters(tab, dev, name):
     assert {m.partition() for m in consume(dev.servers, name)} == {2} and len(stored(dev, dead)) == 6
 
 
-def test_groups(tab, dev, name):
+@pytest.mark.parametrize("beginning", ["", "--"])
+def test_groups(tab, dev, name, beginning):
+    name = beginning + name + str(len(beginning))
     fill(dev, name, [{"value": "x", "partition": n % 3} for n in range(30)], partitions=3)
     consumer = confluent_kafka.Consumer({"bootstrap.servers": dev.servers, "group.id": name})
     partitions = [confluent_kafka.TopicPartition(name, n, 5) for n in range(3)]

@@ -1,10 +1,13 @@
 """Every way to a topic's data gives the same answer as the broker, for each kind of ACL and each address of the caller. The
 cluster is that of `secure-init --services`."""
 
+import base64
+import contextlib
 import itertools
 import json
 import os
 import pathlib
+import socket
 import types
 
 import pytest
@@ -185,6 +188,26 @@ def test_one_user_leaves_persistent_queries_for_the_others(site):
     refusals = [create(site.ann, f"h{n}") for n in range(9)]
     assert refusals[:8] == [""] * 8 and "your share" in refusals[8]
     assert create(site.admin, "urgent") == ""
+
+
+def test_one_user_leaves_streams_for_the_others_whatever_address_she_names(site):
+    with contextlib.ExitStack() as stack:
+        live = "/api/topics/ann-notes/records?order=live"
+        views = [stack.enter_context(site.ann.open("GET", live, headers={"x-forwarded-for": f"10.0.0.{n}"})) for n in range(16)]
+        assert [view.status for view in views] == [200] * 8 + [429] * 8
+        assert site.admin.search("payroll")[2] == "finished"
+
+
+def test_one_user_leaves_memory_for_the_others(site):
+    head = "POST /api/sql/check HTTP/1.1\r\nHost: 127.0.0.1\r\nx-millrace-console: 1\r\nContent-Type: application/json\r\n"
+    head += f"Authorization: Basic {base64.b64encode(':'.join(site.ann.login).encode()).decode()}\r\n"
+    with contextlib.ExitStack() as stack:
+        for size in [16 << 20] * 16 + [1 << power for power in range(23, 6, -1)]:
+            plain = socket.create_connection(("127.0.0.1", site.ann.port))
+            unfinished = stack.enter_context(site.ann.tls.wrap_socket(plain, server_hostname="127.0.0.1"))
+            with contextlib.suppress(OSError):
+                unfinished.sendall(f"{head}Content-Length: {size}\r\n\r\n".encode() + b" " * (size - 1))
+        site.admin.api("POST", "topics/payroll/records", {"records": [{"value": "x" * 500_000}]})
 
 
 def test_the_services_reach_each_other(site):

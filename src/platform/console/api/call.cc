@@ -155,9 +155,8 @@ void Routes::add_stream(std::string_view method, std::string_view path, std::str
   const auto run = [&shared = console, handler, effect](Stream& stream,
                                                         const http::Request& request) -> Status {
     TRY_ASSIGN(const Call call, make_call(shared, request));
-    const std::shared_ptr<void> finished(nullptr, [&](void*) { --shared.streams, --call.visitor->streams; });
-    const size_t all = ++shared.streams, own = ++call.visitor->streams, most = shared.config.streams_max;
-    if (all > most || (call.visitor->restricted() && own > most / 2))
+    const std::shared_ptr<void> slot = shared.streams.take(call.credentials().user);
+    if (!slot)
       return Error(ErrorCode::limit_exceeded,
                    "Too many searches and queries are running. Stop one, or raise streams.max.");
     Status done = handler(call, stream);

@@ -22,6 +22,10 @@ struct Call {
   http::Credentials credentials() const {
     return visitor->restricted() ? request.credentials : http::Credentials();
   }
+  /// For a stream, which can outlast the session that has begun it.
+  bool has_logged_out() const {
+    return !request.credentials.session.empty() && !console.site.sessions->entry(request.credentials.session);
+  }
   /// Null without a registry.
   std::shared_ptr<registry::Client> schemas() const { return visitor->schemas(credentials()); }
   /// The path's {name}. A name that a path cannot hold, such as "..", comes in the query.

@@ -1,7 +1,9 @@
 // Writing records: from a form, from a file, and from a dead letter topic.
 #include <fmt/format.h>
 
+#include "client/admin/configs.h"
 #include "platform/blocking/producer.h"
+#include "platform/console/api/connect_secrets.h"
 #include "platform/console/api/record_search.h"
 #include "platform/registry/client/json_lines.h"
 #include "platform/search/replay.h"
@@ -26,7 +28,15 @@ Result<client::ProducerRecord> read_line(registry::JsonLineReader& reader, const
   return out;
 }
 
-/// Sends nothing unless all records can be read.
+/// An import gives the number of each record's line in its file.
+std::string name_of_record(const Call& call, size_t index) {
+  const Json& lines = member(call.body, "lines");
+  return lines.is_array() && index < lines.size() ? "Line " + lines[index].dump()
+                                                  : fmt::format("Record {}", index + 1);
+}
+
+/// Sends nothing unless all records can be read. If the brokers store only some, an import gets {"problem", "unsent"}
+/// with the indexes of the others, so that it repeats none.
 Answer produce_records(const Call& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   TRY(call.visitor->check(security::Operation::write, topic.name));
@@ -38,27 +48,37 @@ Answer produce_records(const Call& call) {
        const Json& json : member(call.body, "records")) {
     Result<client::ProducerRecord> record = read_line(reader, json, topic);
     if (!record.ok())
-      return Error(record.code(), fmt::format("Record {}: {}{}", records.size() + 1, record.error().message,
-                                              record.error().message.ends_with('?') ? "" : "."));
+      return Error(record.code(),
+                   fmt::format("{}: {}{}", name_of_record(call, records.size()), record.error().message,
+                               record.error().message.ends_with('?') ? "" : "."));
     records.push_back(std::move(*record));
   }
   if (records.empty()) return bad_request("There is no record to send.");
   const int64_t timeout_ms = call.console.config.timeout_ms;
-  blocking::Producer producer(call.session(), {.idempotent = true,
-                                               .delivery_timeout_ms = 3 * timeout_ms,
-                                               .request_timeout_ms = timeout_ms,
-                                               .create_topics = false,
-                                               .seed = static_cast<uint64_t>(call.session().wall_ms())});
+  blocking::Producer producer(call.session(),
+                              {.idempotent = true,
+                               .batch_bytes_max = client::batch_bytes_for(call.session(), topic.name),
+                               .delivery_timeout_ms = 3 * timeout_ms,
+                               .request_timeout_ms = timeout_ms,
+                               .create_topics = false,
+                               .seed = static_cast<uint64_t>(call.session().wall_ms())});
   const blocking::Deliveries deliveries = producer.send(records);
   const auto failed = std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); });
   if (failed == deliveries.end())
     return json_answer({{"partition", deliveries.back()->partition}, {"offset", deliveries.back()->offset}});
-  const auto stored = std::ranges::count_if(deliveries, [](const auto& d) { return d.ok(); });
+  const auto first = static_cast<size_t>(failed - deliveries.begin());
+  std::vector<size_t> unsent;
+  for (size_t i = first; i < deliveries.size(); ++i) {
+    if (!deliveries[i].ok()) unsent.push_back(i);
+  }
   const bool unknown = client::is_temporary(failed->code()) || failed->code() == ErrorCode::timed_out;
-  return Error(failed->code(), fmt::format("{} of {} were stored. Record {} {}: {} ({}).", stored,
-                                           records.size(), failed - deliveries.begin() + 1,
-                                           unknown ? "may or may not be stored" : "was refused",
-                                           failed->error().message, error_name(failed->code())));
+  std::string problem = fmt::format("{} {}: {} ({}).", name_of_record(call, first),
+                                    unknown ? "may or may not be stored" : "was rejected",
+                                    failed->error().message, error_name(failed->code()));
+  if (const size_t later = deliveries.size() - first - unsent.size(); later > 0)
+    problem += fmt::format(" {} of the records after it were stored.", later);
+  if (!call.body.contains("lines")) return Error(failed->code(), problem);
+  return json_answer({{"problem", problem}, {"unsent", unsent}});
 }
 
 /// {"key": ..., "value": ...}: plain JSON for the latest schema of each part that has one.
@@ -87,6 +107,9 @@ Status replay_records(const Call& call, Stream& stream) {
   if (chosen.text.masked() && !options.target.empty())
     return Error(ErrorCode::permission_denied,
                  "The records of a masked topic can only go back to where they came from.");
+  if (ConnectTopics(call).contains(call.name()))
+    return Error(ErrorCode::permission_denied,
+                 "This topic has secrets of connectors, so it cannot be replayed.");
   search::ReplayReport report{.left = chosen.scan.ranges};
   const auto write_report = [&] {
     Json line = chosen.remarks();

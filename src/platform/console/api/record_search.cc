@@ -33,6 +33,9 @@ Status RecordSearch::prepare() {
           .matches = [this](int32_t partition, const client::FetchedRecord& record) {
             return query_.matches(partition, record, text);
           }};
+  TRY(search::check_topic_id(topic, call_.query("topic_id")));
+  scan.topic_id = topic.id;
+  scan.rules_out = [this](ByteView records) { return query_.rules_out(records, text); };
   TRY(find_ranges(topic));
   if (call_.query("cursor").empty()) return {};
   TRY_ASSIGN(search::OffsetRanges left, search::parse_ranges(call_.query("cursor"), topic));
@@ -49,7 +52,8 @@ Status RecordSearch::prepare() {
 }
 
 Json RecordSearch::remarks() const {
-  return {{"unavailable", unavailable_},
+  return {{"topic_id", scan.topic_id.to_string()},
+          {"unavailable", unavailable_},
           {"undecided", undecided_},
           {"failed", query_.failures()},
           {"failure", query_.first_failure()},

@@ -7,7 +7,7 @@
 
 namespace millrace::console {
 
-/// The query has `order` (newest, oldest or live), `partition`, `offset`, `time`, `cursor`, `text`, `key`, `where` and
+/// The query has `order` (newest, oldest or live), `partition`, `offset`, `time`, `cursor`, `topic_id`, `text`, `key`, `where` and
 /// `uncommitted`. `offset` and `time` are the place at which the search begins, in its direction.
 class RecordSearch {
  public:

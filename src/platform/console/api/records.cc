@@ -45,7 +45,8 @@ Json part_json(RecordText& text, const PartText& part, size_t size, bool whole) 
   return out;
 }
 
-/// Adds what is needed to write a part with a schema again, after it was edited or not.
+/// Adds what is needed to write a part with a schema again, after it was edited or not. "inexact" means that the JSON
+/// does not lead back to the stored bytes, as with unknown fields of Protobuf.
 void add_editable(registry::Client& schemas, const PartText& part, ByteView data,
                   record::OptionalBytes header, Json& json) {
   json["base64"] = security::to_base64(data);
@@ -53,9 +54,16 @@ void add_editable(registry::Client& schemas, const PartText& part, ByteView data
   std::vector<int32_t> message;
   const serde::ParsedSchema& schema = *part.schema->parsed;
   const Result<serde::Frame> frame = serde::Frame::read(data, header);
-  if (!frame.ok() || !frame->payload(schema.format(), message).ok() ||
-      !registry::record_to_json(schemas, data, header, own).ok())
-    return;
+  const Result<ByteView> payload = frame.ok() ? frame->payload(schema.format(), message) : frame.error();
+  if (!payload.ok() || !registry::record_to_json(schemas, data, header, own).ok()) return;
+  const auto is_exact = [&](std::string_view text) {
+    Bytes again;
+    return schema.format() == serde::Format::json_schema ||
+           (schema.from_json(text, again, message).ok() && std::ranges::equal(again, *payload));
+  };
+  // Protobuf's own JSON has defaults for the absent fields of proto2, where plain JSON has null.
+  if (!is_exact(own) && is_exact(part.text)) own = part.text;
+  if (!is_exact(own)) json["inexact"] = true;
   json["editable"] = own;
   if (schema.format() == serde::Format::protobuf) json["message"] = schema.name(message);
 }
@@ -108,6 +116,7 @@ Status search_records(const Call& call, Stream& stream) {
   Status shown;
   scan.records_max = static_cast<size_t>(limit.value_or(100));
   scan.found = [&](const FoundRecord& found) {
+    if (call.has_logged_out()) return;
     if (live && ++since_report > kLiveRecordsPerReport) {
       ++skipped;
     } else if (whole && found.record.headers.size() > kHeadersMax) {
@@ -127,10 +136,11 @@ Status search_records(const Call& call, Stream& stream) {
                  {"left", left},
                  {"skipped", skipped},
                  {"cursor", search::format_ranges(progress.left)}});
-    return stream.write_line({{"progress", std::move(json)}});
+    return stream.write_line({{"progress", std::move(json)}}) && !call.has_logged_out();
   };
   TRY_ASSIGN(const Scan::End end, run_scan(call.session(), scan));
   TRY(shown);
+  if (call.has_logged_out()) return Error(ErrorCode::sasl_authentication_failed, "The session has ended.");
   stream.write_line({{"end", kEnds[static_cast<size_t>(end)]}});
   return {};
 }

@@ -64,10 +64,11 @@ void add_session_routes(Routes& routes) {
                        console.site.sessions->open(request, {request.credentials}));
   };
   const auto log_out = [&console](const http::Request& request) {
-    console.surveyor.forget(request.credentials);
     http::Sessions& sessions = *console.site.sessions;
-    const std::optional<http::Sessions::Entry> ended = sessions.entry(request.credentials.session);
-    sessions.close(request.credentials.session);
+    const http::Credentials login = sessions.find(request, console.config.path).value_or(http::Credentials());
+    const std::optional<http::Sessions::Entry> ended = sessions.entry(login.session);
+    sessions.close(login.session);
+    if (ended) console.surveyor.forget(login);
     const std::string next =
         ended && console.single_sign_on ? console.single_sign_on->log_out(request, *ended) : "";
     return with_cookie(json_answer({{"next", next}}), sessions.removal(request));
@@ -83,7 +84,9 @@ void add_session_routes(Routes& routes) {
               .immediate = log_in});
   routes.add({"GET", "/session", "The user and the services",
               [&console](const http::Request& request) { return describe_session(console, request); }});
-  routes.add({.method = "DELETE", .path = "/session", .summary = "Log out", .blocking = log_out});
+  // Open, because a logout must work while no broker can check the login.
+  routes.add(
+      {.method = "DELETE", .path = "/session", .summary = "Log out", .blocking = log_out, .open = true});
   if (!console.single_sign_on) return;
   SingleSignOn* const single_sign_on = &*console.single_sign_on;
   routes.add({.method = "GET",

@@ -184,9 +184,8 @@ class Script {
   Status query(const sql::ast::Statement& statement) {
     std::string pending;
     bool logged_out = false;
-    const std::string& session = call_.request.credentials.session;
     const auto pass_on = [&](std::string_view piece) {
-      logged_out = !session.empty() && !call_.console.site.sessions->entry(session);
+      logged_out = call_.has_logged_out();
       if (logged_out) return false;
       std::string lines;
       while (piece.find('\n') != piece.npos) {

@@ -57,11 +57,17 @@ export const setProfile = (name?: string) => (profile = name);
 type ShellText = { shell: string };
 type Word = string | ShellText;
 
+/** The name of a topic, group or the like as an argument. One that looks like an option goes to the end, after "--". */
+export const named = (name: string) => (name.startsWith("-") ? { last: name } : name);
+
 /** A shell command. Words that are false or missing are left out. */
-export const command = (...words: (Word | false | null | undefined | Word[])[]) =>
-  ["millrace", ...words.flat(), ...(profile && words[0] !== "dev" ? ["--profile", profile] : [])]
-    .flatMap((word) => (typeof word === "string" ? shellWord(word) : word ? word.shell : []))
+export function command(...words: (Word | { last: string } | false | null | undefined | Word[])[]) {
+  const all = ["millrace", ...words.flat(), ...(profile && words[0] !== "dev" ? ["--profile", profile] : [])];
+  const last = all.flatMap((word) => (word && typeof word === "object" && "last" in word ? ["--", word.last] : []));
+  return [...all, ...last]
+    .flatMap((word) => (typeof word === "string" ? shellWord(word) : word && "shell" in word ? word.shell : []))
     .join(" ");
+}
 /** KEY=VALUE with the value from a variable, because a command is shown and copied. Without the variable, nothing runs. */
 export const secretSetting = (key: string): ShellText => ({
   shell: `${shellWord(key + "=")}"\${${key.toUpperCase().replace(/\W/g, "_").replace(/^\d/, "_$&")}:?}"`,

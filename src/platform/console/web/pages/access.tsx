@@ -1,12 +1,12 @@
 // ACLs, users and quotas, and the question whether a user may do something.
 import { useState } from "preact/hooks";
 import { call, change, pathOf, usePoll } from "../lib/api";
-import { command, option, plainSetting, setting } from "../lib/format";
+import { command, named, option, plainSetting, setting } from "../lib/format";
 import { here } from "../lib/location";
 import type { Listed } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
 import { Failure, Nothing, Notice, Page, Search, State, Tabs } from "../parts/layout";
-import { type Column, Listing, Table, useListing } from "../parts/table";
+import { type Column, Listing, Table, useListing, phone } from "../parts/table";
 
 type Acl = Record<"principal" | "permission" | "operation" | "type" | "pattern" | "resource" | "host", string>;
 
@@ -38,13 +38,20 @@ function aclCommand(verb: string, acl: Acl) {
   );
 }
 
-const aclColumns: Column<Acl>[] = [
-  { title: "Principal", cell: (a) => a.principal },
-  { title: "Effect", width: 80, cell: (a) => <State is={a.permission} /> },
-  { title: "Operation", width: 130, cell: (a) => word(a.operation) },
-  { title: "Resource", cell: (a) => `${word(a.type)} ${a.resource}${a.pattern === "PREFIXED" ? "…" : ""}` },
-  { title: "Host", width: 110, cell: (a) => a.host },
-];
+const resourceOf = (a: Acl) => `${word(a.type)} ${a.resource}${a.pattern === "PREFIXED" ? " (prefix)" : ""}`;
+const sentenceOf = (a: Acl) =>
+  `${a.principal} ${a.permission === "DENY" ? "may not" : "may"} ${word(a.operation)} ${resourceOf(a)}` +
+  (a.host === "*" ? "" : ` from ${a.host}`);
+
+const aclColumns: Column<Acl>[] = phone.matches
+  ? [{ title: "Entry", cell: (a) => <span class="two-lines">{sentenceOf(a)}</span> }]
+  : [
+      { title: "Principal", cell: (a) => a.principal },
+      { title: "Effect", width: 80, cell: (a) => <State is={a.permission} /> },
+      { title: "Operation", width: 130, cell: (a) => word(a.operation) },
+      { title: "Resource", cell: resourceOf },
+      { title: "Host", width: 110, cell: (a) => a.host },
+    ];
 
 /** The entries of `millrace acl add --producer` and `--consumer`, as [type, operation]. */
 const presets: Record<string, string[][]> = {
@@ -204,7 +211,7 @@ export function Acls({ topic }: { topic?: string }) {
         label="ACLs"
         of={list}
         empty={list.data?.disabled ?? <Nothing of="ACLs" />}
-        columns={[...aclColumns, { title: "Change", width: 84, cell: remove }]}
+        columns={[...aclColumns, { title: "Change", width: 96, cell: remove }]}
       />
     </>
   );
@@ -240,7 +247,7 @@ function Users() {
             verb="Delete"
             confirm={name}
             close={close}
-            command={command("user", "delete", name)}
+            command={command("user", "delete", named(name))}
             submit={() => change("DELETE", pathOf("users", name))}
           >
             <p>The user's ACLs and quotas remain.</p>

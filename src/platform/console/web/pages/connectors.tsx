@@ -1,7 +1,7 @@
 // Connectors, their tasks and errors, and a form that is made from the keys of the plug-in.
 import { useState } from "preact/hooks";
 import { call, change, pathOf, readData, usePoll, withQuery, writeJson } from "../lib/api";
-import { command, count, indented, piped, secretSetting, unknown } from "../lib/format";
+import { command, count, indented, named, piped, secretSetting, unknown } from "../lib/format";
 import { go, link, param, recordLink } from "../lib/location";
 import { type Connector, healthOf, lagOf, useSession } from "../lib/shapes";
 import { Action, Check, type Close, Field, Form, pairsOf, useAttempt } from "../parts/form";
@@ -119,7 +119,7 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
           ? command(
               "connect",
               "alter",
-              name,
+              named(name),
               words,
               removed.flatMap((key) => ["--unset", key]),
             )
@@ -252,7 +252,7 @@ function EditOffset({ name, of, isSink, close }: Close & { name: string; of: Sto
       close={close}
       disabled={!body}
       submit={() => change("PATCH", pathOf("connectors", name, "/offsets"), body)}
-      command={piped(writeJson(body), command("connect", "offsets", name, "--alter", "-"))}
+      command={piped(writeJson(body), command("connect", "offsets", named(name), "--alter", "-"))}
     >
       <p class="mono">{of.partition}</p>
       <Field
@@ -281,7 +281,7 @@ function Offsets({ name, connector }: { name: string; connector: Connector }) {
       confirm={name}
       close={close}
       submit={() => change("DELETE", pathOf("connectors", name, "/offsets"))}
-      command={command("connect", "offsets", name, "--reset")}
+      command={command("connect", "offsets", named(name), "--reset")}
     >
       <p>When the connector is resumed, it starts as a new one does, and can repeat all that it has done.</p>
     </Form>
@@ -341,7 +341,7 @@ function Verify({ name, close }: Close & { name: string }) {
       verb="Start"
       close={close}
       submit={() => change("POST", pathOf("connectors", name, "/verification"), { repair })}
-      command={command("connect", "verify", name, repair && "--repair")}
+      command={command("connect", "verify", named(name), repair && "--repair")}
     >
       <p>This compares the connector's tables with the latest record of each key, while it runs. It reads all of both.</p>
       <Check checked={repair} set={setRepair}>
@@ -360,7 +360,7 @@ export function ConnectorPage({ name }: { name: string }) {
     !read_only && (
       <button
         disabled={busy}
-        title={command("connect", verb.toLowerCase(), name)}
+        title={command("connect", verb.toLowerCase(), named(name))}
         onClick={() => attempt(() => change("POST", pathOf("connectors", name, `/${verb.toLowerCase()}`)))}
       >
         {verb}
@@ -372,7 +372,7 @@ export function ConnectorPage({ name }: { name: string }) {
       verb="Delete"
       confirm={name}
       close={close}
-      command={command("connect", "delete", name)}
+      command={command("connect", "delete", named(name))}
       submit={() => change("DELETE", pathOf("connectors", name)).then(() => go("connectors"))}
     >
       <p>Its offsets stay, so a new connector of this name continues where it has stopped.</p>

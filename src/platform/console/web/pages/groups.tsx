@@ -2,7 +2,7 @@
 import type { ComponentChildren as Children } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Long, type Polled, change, pathOf, readData, usePoll } from "../lib/api";
-import { command, count, duration, rate, sum, unknown } from "../lib/format";
+import { command, count, duration, named, rate, sum, unknown } from "../lib/format";
 import { go, link, recordLink } from "../lib/location";
 import type { GroupRow, Groups, Series } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields, usePreview } from "../parts/form";
@@ -141,7 +141,7 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
       command={command(
         "group",
         "reset-offsets",
-        name,
+        named(name),
         chosen.flatMap((row) => ["--set", `${placeOf(row)}=${offsetOf(row)}`]),
         "--execute",
       )}
@@ -191,7 +191,7 @@ function Reset({ name, group, skips, close }: Close & { name: string; group: Gro
               <input
                 aria-label={`Offset of ${r.topic}-${r.partition}`}
                 inputMode="numeric"
-                placeholder="unchanged"
+                placeholder="as now"
                 value={typed[placeOf(r)] ?? String(r.to)}
                 onInput={(e) => setTyped({ ...typed, [placeOf(r)]: e.currentTarget.value })}
               />
@@ -274,7 +274,7 @@ export function GroupPage({ name }: { name: string }) {
       verb="Delete"
       confirm={name}
       close={close}
-      command={command("group", "delete", name)}
+      command={command("group", "delete", named(name))}
       submit={() => change("DELETE", pathOf("groups", name)).then(() => go("groups"))}
     >
       <p>Its offsets are deleted. A consumer that joins it later starts as auto.offset.reset says.</p>

@@ -1,7 +1,7 @@
 // Writing records: one from a form, or many from a file of JSON lines.
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { call, change, pathOf, readData, refresh, usePoll, writeJson } from "../lib/api";
-import { command, indented, piped, plural, shellWord } from "../lib/format";
+import { command, indented, named, piped, plural, shellWord } from "../lib/format";
 import type { Topic } from "../lib/shapes";
 import { Check, type Close, Field, Form } from "../parts/form";
 import { Notice } from "../parts/layout";
@@ -164,7 +164,10 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
       close={close}
       disabled={!target || !!badPartition || [key, value, ...headers.map((header) => header.value)].some(problemOf)}
       submit={() => change("POST", pathOf("topics", target, "/records"), { records: [line] })}
-      command={piped(writeJson(line), command("produce", target, "--input", "json", !!partition && "--keep-partition"))}
+      command={piped(
+        writeJson(line),
+        command("produce", named(target), "--no-create", "--input", "json", !!partition && "--keep-partition"),
+      )}
     >
       <div class="pair">
         <Field
@@ -192,6 +195,15 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
           {...draftProps("value")}
         />
       </div>
+      {(["key", "value"] as const).map(
+        (name) =>
+          record?.[name].inexact && (
+            <Notice tone="warn">
+              This JSON is not an exact copy of the stored {name}, which may have fields that its schema does not know. If you
+              edit it, only what you see here is written. If you leave it as it is, its bytes are kept.
+            </Notice>
+          ),
+      )}
       <Headers headers={headers} set={setHeaders} />
       {record && (
         <Check checked={keepsTime} set={setKeepsTime}>
@@ -205,7 +217,7 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
 /** The records of a file. As `millrace produce` does, it rejects offsets that fall within a partition. */
 function recordsOf(lines: string[], anyOrder: boolean) {
   const lastOffsets = new Map<string, bigint>();
-  return lines.map((line, i) => {
+  const read = (line: string, i: number) => {
     try {
       const record = readData(line);
       if (!("value" in record)) throw new Error(record.error ?? "it has no member 'value'");
@@ -221,7 +233,8 @@ function recordsOf(lines: string[], anyOrder: boolean) {
     } catch (error) {
       throw new Error(`Nothing was sent. Line ${i + 1}: ${(error as Error).message}`);
     }
-  });
+  };
+  return lines.flatMap((line, i) => (line.trim() ? { number: i + 1, size: line.length, record: read(line, i) } : []));
 }
 
 export function Import({ topic, close }: Close & { topic: Topic }) {
@@ -229,20 +242,35 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
   const [keep, setKeep] = useState(false);
   const [anyOrder, setAnyOrder] = useState(false);
   const [sent, setSent] = useState(0);
+  const stored = useRef(new Set<number>()); // lines that a second attempt must not repeat
   const submit = async () => {
     // File.text() would replace bytes that are not UTF-8 without a word.
     const text = new TextDecoder("utf-8", { fatal: true }).decode(await file!.arrayBuffer());
-    const lines = text.split("\n").filter((line) => line.trim());
-    const records = recordsOf(lines, anyOrder).map((record) => (keep ? record : { ...record, partition: null }));
-    // After a failure, a second attempt continues behind what is known to be stored.
-    for (let next = sent; next < records.length; setSent(next)) {
+    const lines = recordsOf(text.split("\n"), anyOrder).filter((line) => !stored.current.has(line.number));
+    for (let next = 0; next < lines.length;) {
       const first = next;
-      for (let size = 0; next < records.length && size < 2 << 20 && next - first < 5000;) size += lines[next++].length;
-      await call("POST", pathOf("topics", topic.name, "/records"), { body: { records: records.slice(first, next) } });
+      for (let size = 0; next < lines.length && size < 2 << 20 && next - first < 5000;) size += lines[next++].size;
+      const chunk = lines.slice(first, next);
+      const records = chunk.map(({ record }) => (keep ? record : { ...record, partition: null }));
+      const answer: { problem?: string; unsent?: number[] } = await call("POST", pathOf("topics", topic.name, "/records"), {
+        body: { records, lines: chunk.map((line) => line.number) },
+      });
+      const unsent = new Set(answer.unsent);
+      chunk.forEach((line, i) => unsent.has(i) || stored.current.add(line.number));
+      setSent(stored.current.size);
+      if (answer.problem) throw new Error(`${answer.problem} Another attempt leaves out the lines that are stored.`);
     }
     refresh();
   };
-  const produce = command("produce", topic.name, "--input", "json", keep && "--keep-partition", anyOrder && "--any-order");
+  const produce = command(
+    "produce",
+    named(topic.name),
+    "--no-create",
+    "--input",
+    "json",
+    keep && "--keep-partition",
+    anyOrder && "--any-order",
+  );
   return (
     <Form
       title="Import records"
@@ -256,7 +284,11 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
         A file of JSON lines, as the export and <code>millrace consume --json</code> write it. Keys, headers, times and bytes are
         kept.
       </p>
-      <input type="file" aria-label="File" onChange={(e) => (setFile(e.currentTarget.files?.[0]), setSent(0))} />
+      <input
+        type="file"
+        aria-label="File"
+        onChange={(e) => (setFile(e.currentTarget.files?.[0]), stored.current.clear(), setSent(0))}
+      />
       <Check checked={keep} set={setKeep}>
         Keep the partitions
       </Check>

@@ -17,6 +17,8 @@ export interface Part {
   base64?: string;
   /** The JSON from which a part with a schema can be written again. */
   editable?: string;
+  /** `editable` does not lead back to the stored bytes. */
+  inexact?: boolean;
   /** The Protobuf message that it was written as. */
   message?: string;
   cut?: boolean;

@@ -1,7 +1,7 @@
 // Sending dead letters back. The preview fixes the offsets, so the replay sends exactly the records that it has counted.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Query, pathOf, stream, withQuery } from "../lib/api";
-import { command, count, option, plural, sum } from "../lib/format";
+import { command, count, named, option, plural, sum } from "../lib/format";
 import { link } from "../lib/location";
 import { Check, type Close, Field, Form } from "../parts/form";
 import { Notice } from "../parts/layout";
@@ -12,6 +12,8 @@ interface Report {
   left: string;
   failed: number;
   failure: string;
+  topic_id: string;
+  undecided: number;
 }
 const totalOf = (report?: Report) => sum(Object.values(report?.by_topic ?? {}));
 
@@ -23,8 +25,11 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
   const [preview, setPreview] = useState<{ report?: Report; complete?: boolean; error?: string }>({});
   const [sent, setSent] = useState<{ report?: Report; state?: "sending" | "stopped" | "done" }>({});
   const sending = useRef(new AbortController());
+  const topicId = useRef<string>(undefined); // of the topic that the offsets belong to
+  const undecided = useRef<number>(undefined); // when the offsets were chosen
   const body = { to, keep_timestamps: keepsTime };
-  const pathTo = (rest: string) => withQuery(pathOf("topics", topic, rest), { ...query, cursor: offsets });
+  const pathTo = (rest: string) =>
+    withQuery(pathOf("topics", topic, rest), { ...query, cursor: offsets, topic_id: topicId.current });
 
   useEffect(() => {
     const running = new AbortController();
@@ -33,6 +38,8 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
     if (offsets === "") return setPreview({ complete: true });
     const take = (lines: (Report & { end?: string })[]) => {
       first ??= lines[0]?.left;
+      undecided.current ??= lines[0]?.undecided;
+      topicId.current ??= lines[0]?.topic_id;
       const report = lines.findLast((line) => line.by_topic);
       setPreview((old) => ({ report: report ?? old.report, complete: !!lines.at(-1)?.end && offsets !== undefined }));
       if (offsets === undefined && first !== undefined) setOffsets(first);
@@ -71,7 +78,7 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
   );
   return (
     <Form
-      title="Replay dead letters"
+      title="Replay records"
       verb={preview.complete ? `Send ${plural(total, "record")}` : "Send"}
       wide
       close={close}
@@ -80,8 +87,9 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
       submit={submit}
       command={command(
         "replay",
-        topic,
+        named(topic),
         ["--offsets", offsets || "0:0-0"],
+        option("--topic-id", topicId.current ?? ""),
         terms,
         option("--to", to),
         keepsTime && "--keep-timestamps",
@@ -104,6 +112,11 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
       {!!preview.report?.failed && (
         <Notice tone="warn">
           The search failed for {plural(preview.report.failed, "record")}, which are left out: {preview.report.failure}
+        </Notice>
+      )}
+      {!query.cursor && !!undecided.current && (
+        <Notice tone="warn">
+          {plural(undecided.current, "offset is", "offsets are")} behind an open transaction, and left out.
         </Notice>
       )}
       {!preview.error && (

@@ -1,7 +1,7 @@
 // Subjects, their versions and differences, and what a new version would do before it is registered.
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { call, change, pathOf, readData, usePoll, withQuery } from "../lib/api";
-import { command, count, indented, piped, unknown } from "../lib/format";
+import { command, count, indented, named, piped, unknown } from "../lib/format";
 import { go, here, link, param } from "../lib/location";
 import { type Groups, type Listed, type SqlCatalog, queriesOf, topicsOf, useSession } from "../lib/shapes";
 import { Action, type Close, Field, Form, useFields } from "../parts/form";
@@ -109,7 +109,7 @@ export function Register({ name = "", latest, close }: Close & { name?: string; 
         command(
           "schema",
           read_only ? "check" : "register",
-          form.name || "SUBJECT",
+          named(form.name || "SUBJECT"),
           "-",
           format,
           references.flatMap((r) => ["--reference", r]),
@@ -158,7 +158,7 @@ export function Subject({ name }: { name: string }) {
       verb="Delete"
       confirm={name}
       close={close}
-      command={command("schema", "delete", name, "--version", `${chosen}`)}
+      command={command("schema", "delete", named(name), "--version", `${chosen}`)}
       submit={() =>
         change("DELETE", pathOf("subjects", name, `/versions/${chosen}`)).then(() =>
           go(versions.length > 1 ? here({ version: "" }) : "schemas"),
@@ -221,7 +221,7 @@ function Level({ name, level, close }: Close & { name: string; level: string }) 
       title="Compatibility"
       verb="Set"
       close={close}
-      command={command("schema", "config", name, "--set", compatibility)}
+      command={command("schema", "config", named(name), "--set", compatibility)}
       submit={() => change("PUT", pathOf("subjects", name, "/level"), { compatibility })}
     >
       <Field
@@ -244,7 +244,7 @@ export function SubjectPage({ name }: { name: string }) {
       verb="Delete"
       confirm={name}
       close={close}
-      command={command("schema", "delete", name)}
+      command={command("schema", "delete", named(name))}
       submit={() => change("DELETE", pathOf("subjects", name)).then(() => go("schemas"))}
     >
       <p>Records that were written with its schemas stay readable.</p>

@@ -1,6 +1,6 @@
 // The list of topics, and one topic.
 import { change, pathOf, usePoll, withQuery } from "../lib/api";
-import { bytes, command, count, option, plainSetting, plural, rate, setting, sum, unknown } from "../lib/format";
+import { bytes, command, count, named, option, plainSetting, plural, rate, setting, sum, unknown } from "../lib/format";
 import { go, link, param } from "../lib/location";
 import { type Groups, type Listed, type Topic, type TopicRow, useSession } from "../lib/shapes";
 import { Action, type Close, Field, Form, pairsOf, useFields } from "../parts/form";
@@ -38,7 +38,7 @@ function Create({ close }: Close) {
       command={command(
         "topic",
         "create",
-        form.name || "NAME",
+        named(form.name || "NAME"),
         option("-p", form.partitions),
         option("-r", form.replicas),
         configs.flatMap((pair) => ["-c", pair.join("=")]),
@@ -118,7 +118,7 @@ function AddPartitions({ topic, close }: Close & { topic: Topic }) {
       verb="Add"
       close={close}
       submit={() => change("POST", pathOf("topics", topic.name, "/partitions"), form)}
-      command={command("topic", "add-partitions", topic.name, "-p", form.partitions)}
+      command={command("topic", "add-partitions", named(topic.name), "-p", form.partitions)}
     >
       <p>Keys will go to other partitions than before, and the number cannot be lowered again.</p>
       <Field label="New total" required {...bind("partitions")} />
@@ -148,7 +148,14 @@ function Trim({ topic: { name, partitions }, close }: Close & { topic: Topic }) 
       confirm={name}
       close={close}
       submit={() => change("POST", pathOf("topics", name, "/trim"), form)}
-      command={command("topic", "delete-records", name, option("--partition", form.partition), "--before", form.offset || "end")}
+      command={command(
+        "topic",
+        "delete-records",
+        named(name),
+        option("--partition", form.partition),
+        "--before",
+        form.offset || "end",
+      )}
     >
       <div class="pair">
         <Field label="Partition" placeholder="all" {...bind("partition")} />
@@ -212,7 +219,7 @@ export function TopicPage({ name }: { name: string }) {
       verb="Delete"
       confirm={name}
       close={close}
-      command={command("topic", "delete", name)}
+      command={command("topic", "delete", named(name))}
       submit={() => change("DELETE", pathOf("topics", name)).then(() => go("topics"))}
     >
       <Deletion of={partitions} />

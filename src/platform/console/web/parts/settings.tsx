@@ -1,7 +1,7 @@
 // The settings of a topic or a broker: changed keys first, each with its unit, source and description.
 import { useState } from "preact/hooks";
 import { change, pathOf, usePoll } from "../lib/api";
-import { command, plainSetting, plural, setting } from "../lib/format";
+import { command, named, plainSetting, plural, setting } from "../lib/format";
 import { param } from "../lib/location";
 import { useSession } from "../lib/shapes";
 import { Action, type Close, Field, Form, Modal, usePreview } from "./form";
@@ -36,7 +36,7 @@ function EditSetting({ topic, of, resets, close }: Close & { topic: string; of: 
       disabled={!preview.data}
       confirm={deleted ? topic : undefined}
       submit={() => change("PATCH", path, body)}
-      command={command("topic", "alter", topic, resets ? ["--unset", of.name] : ["--set", `${of.name}=${value}`])}
+      command={command("topic", "alter", named(topic), resets ? ["--unset", of.name] : ["--set", `${of.name}=${value}`])}
     >
       <p>{of.doc}</p>
       {resets ? (
