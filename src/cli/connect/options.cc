@@ -61,7 +61,9 @@ void add_connect(CommandTable& table) {
   add_yes(of_connector(Verb::remove, "delete", "Delete a connector; its offsets stay"), o.yes);
   CLI::App* offsets =
       of_connector(Verb::offsets, "offsets", "Show the offsets of a connector, or change them");
-  offsets->add_option("--alter", o.file, "Store the offsets in this file, which is like the output of --json; - is standard input")
+  offsets
+      ->add_option("--alter", o.file,
+                   "Store the offsets in this file, which is like the output of --json; - is standard input")
       ->type_name("FILE")
       ->excludes(offsets->add_flag("--reset", o.reset, "Delete them all"));
   add_yes(offsets, o.yes);

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "client/client_properties.h"
 #include "cli/arguments.h"
+#include "client/client_properties.h"
 
 namespace millrace::cli {
 namespace {
