@@ -34,7 +34,7 @@ def append(path, text):
 def test_a_file_goes_through_a_topic_into_a_file(platform, folder):
     connect, given, out = platform.worker, folder / "in.txt", folder / "out.txt"
     connect.create("out", sink(out))
-    connect.await_task("out", says="its topics do not exist yet")
+    connect.await_task("out", says="which does not exist yet")
     connect.create("a b/c", source("in.txt"))
     connect.await_task("a b/c", says=f"waiting for {given} to be created")
 

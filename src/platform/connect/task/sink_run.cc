@@ -79,10 +79,11 @@ class SinkRun final : public Run {
       context_.describe("waiting for the brokers: " + trouble_, true);
     } else if (partitions_.empty() && consumer_->identity().generation < 0) {
       context_.describe("waiting for the brokers: joining consumer group " + group_, true);
-    } else if (partitions_.empty()) {
-      context_.describe(context_.signals().lacks_input ? "waiting for partitions: its topics do not exist yet"
-                                                       : "waiting for partitions: other tasks have them all",
+    } else if (!missing_topic_.empty()) {
+      context_.describe(fmt::format("waiting for the topic {}, which does not exist yet", missing_topic_),
                         true);
+    } else if (partitions_.empty()) {
+      context_.describe("waiting for partitions: other tasks have them all", true);
     } else {
       context_.describe(polled->empty() ? "waiting for new records" : "writing records");
     }
@@ -107,8 +108,8 @@ class SinkRun final : public Run {
       topics_ = std::move(topics);
       if (!topics_.empty()) subscribe();
     }
-    context_.set_lacks_input(partitions_.empty() && lacks_all_topics());
     TRY(measure_lag());
+    if (trouble_.empty()) find_missing_topic();
     if (!partitions_.empty() && trouble_.empty()) {
       (void)restart_recreated_topics();  // after an error, the next look finds the same
       TRY(redeliver_on_request());
@@ -118,11 +119,15 @@ class SinkRun final : public Run {
     return {};
   }
 
-  bool lacks_all_topics() {
-    if (topics_.empty()) return true;
-    const Result<client::ClusterView> view = session_.metadata(topics_);
-    return view.ok() && std::ranges::none_of(
-                            topics_, [&](const std::string& name) { return view->topic(name) != nullptr; });
+  void find_missing_topic() {
+    missing_topic_.clear();
+    const Result<client::ClusterView> view =
+        topics_.empty() ? ErrorCode::not_found : session_.metadata(topics_);
+    for (const std::string& name : topics_) {
+      if (view.ok() && view->topic_error(name) == ErrorCode::unknown_topic_or_partition)
+        missing_topic_ = name;
+    }
+    context_.set_lacks_input(topics_.empty() || !missing_topic_.empty());
   }
 
   void subscribe() {
@@ -639,7 +644,8 @@ class SinkRun final : public Run {
   std::vector<std::string> topics_;
   std::unique_ptr<blocking::Consumer> consumer_;  // null without topics
   bool broken_ = false;
-  std::string trouble_;  // why the ends of the partitions are unknown
+  std::string trouble_;        // why the ends of the partitions are unknown
+  std::string missing_topic_;  // one of `topics_`, or empty
   std::set<client::TopicPartition> partitions_;
   std::set<client::TopicPartition> unplaced_;  // assigned, but their start is not decided yet
   std::map<client::TopicPartition, TopicHistory> histories_;

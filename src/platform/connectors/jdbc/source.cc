@@ -106,8 +106,8 @@ class JdbcSourceTask final : public connect::SourceTask {
         missing_ += (missing_.empty() ? "; not found: " : ", ") + settings_.whitelist[slot];
     }
     // While a table is missing or there is none, the user is probably about to create it.
-    next_search_ms_ =
-        steady_ms() + (chosen.empty() || !missing_.empty() ? 0 : settings_.table_poll_interval_ms);
+    lacks_tables_ = chosen.empty() || !missing_.empty();
+    next_search_ms_ = steady_ms() + (lacks_tables_ ? 0 : settings_.table_poll_interval_ms);
     return {};
   }
 
@@ -189,7 +189,7 @@ class JdbcSourceTask final : public connect::SourceTask {
     const std::string state = is_held && !horizon_.holder().empty() ? "held back by " + horizon_.holder()
                               : readers_.empty()                    ? "has no table to read"
                                                                     : "waiting for the next poll";
-    context_.set_lacks_input(!missing_.empty() || (readers_.empty() && context_.task_count() == 1));
+    context_.set_lacks_input(lacks_tables_);
     context_.set_activity(state + missing_ + warning_ + replaced_);
   }
 
@@ -206,7 +206,8 @@ class JdbcSourceTask final : public connect::SourceTask {
   CommitHorizon horizon_;
   std::optional<int64_t> server_start_;  // a restart ends the connection, and so the task
   bool is_second_look_ = false;
-  bool was_held_ = false;                     // by an old transaction
+  bool was_held_ = false;  // by an old transaction
+  bool lacks_tables_ = false;
   std::string missing_, warning_, replaced_;  // the end of the activity
 };
 
