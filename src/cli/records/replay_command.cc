@@ -75,8 +75,8 @@ Status execute(const Replay& options, const CommandContext& context) {
   complain("sent " + counted(sent.total(), "record"));
   if (done.code() == ErrorCode::cancelled) complain(done.error().message);
   if (!done.ok())
-    complain(
-        fmt::format("to continue, repeat the command with --offsets {}", search::format_ranges(sent.left)));
+    complain(fmt::format("to continue, repeat the command with --offsets {} --topic-id {}",
+                         search::format_ranges(sent.left), topic.id.to_string()));
   return done;
 }
 

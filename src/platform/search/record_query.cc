@@ -20,8 +20,10 @@ Result<RecordQuery> RecordQuery::of(const Terms& terms) {
 bool RecordQuery::matches(int32_t partition, const client::FetchedRecord& record, RecordText& text) {
   if (!key_.empty()) {
     const PartText key = text.of(record, serde::RecordPart::key);
-    if (key.text != key_ && (key.kind != PartText::Kind::decoded || key.text != json_quoted(key_)))
+    if (key.text != key_ && (key.kind != PartText::Kind::decoded || key.text != json_quoted(key_))) {
+      note_undecoded(key);
       return false;
+    }
   }
   if (text_ && !has_text(record, text)) return false;
   if (!filter_) return true;
@@ -32,15 +34,20 @@ bool RecordQuery::matches(int32_t partition, const client::FetchedRecord& record
 
 bool RecordQuery::has_text(const client::FetchedRecord& record, RecordText& text) {
   const PartText value = text.of(record, serde::RecordPart::value);
-  if (text_->is_in(value.text) || text_->is_in(text.of(record, serde::RecordPart::key).text)) return true;
+  if (text_->is_in(value.text)) return true;
+  const PartText key = text.of(record, serde::RecordPart::key);
+  if (text_->is_in(key.text)) return true;
   for (const record::Header& header : record.headers) {
     if (text_->is_in(as_text(header.key)) ||
         (header.value && !text.masked() && text_->is_in(as_text(*header.value))))
       return true;
   }
-  if (!value.problem.empty())
-    note_failure("only its bytes were searched (" + std::string(value.problem) + ")");
+  note_undecoded(value.problem.empty() ? key : value);
   return false;
+}
+
+void RecordQuery::note_undecoded(const PartText& part) {
+  if (!part.problem.empty()) note_failure("only its bytes were searched (" + std::string(part.problem) + ")");
 }
 
 void RecordQuery::note_failure(std::string_view why) {

@@ -33,6 +33,7 @@ class RecordQuery {
 
  private:
   bool has_text(const client::FetchedRecord& record, RecordText& text);
+  void note_undecoded(const PartText& part);
   void note_failure(std::string_view why);
 
   std::optional<TextSearch> text_;

@@ -83,8 +83,13 @@ class Replayer {
     scan.bytes_max = INT64_MAX;
     scan.ms_max = kNoLimitMs;
     Status status;
+    const Error stopped(ErrorCode::cancelled, "The replay was stopped.");
     scan.found = [&](const FoundRecord& found) {
       if (status.ok()) status = add(found);
+      if (!status.ok() || (chunk_.size() < kChunkRecordsMax && chunk_bytes_ < kChunkBytesMax)) return;
+      // A caller that goes away must know of all but the last chunk.
+      status = send();
+      if (status.ok() && !progress()) status = stopped;
     };
     scan.progress = [&](const ScanProgress& reached) {
       if (status.ok()) status = send();
@@ -96,7 +101,7 @@ class Replayer {
     TRY(status);
     if (end.code() == ErrorCode::offset_out_of_range) TRY(check_readable(session_, source_, report_.left));
     TRY(end);
-    return report_.left.empty() ? Status() : Error(ErrorCode::cancelled, "The replay was stopped.");
+    return report_.left.empty() ? Status() : stopped;
   }
 
  private:
@@ -131,7 +136,7 @@ class Replayer {
     chunk_bytes_ += payload_bytes(record);
     chunk_.push_back(std::move(out));
     places_.emplace_back(found.partition, record.offset);
-    return chunk_.size() < kChunkRecordsMax && chunk_bytes_ < kChunkBytesMax ? Status() : send();
+    return {};
   }
 
   Result<int32_t> partitions_of(const std::string& topic) {

@@ -22,7 +22,7 @@ struct ReplayReport {
   int64_t total() const;
 };
 
-/// Called some times a second, when the report has changed. False stops the work with `cancelled`.
+/// Called after each 500 records that were sent, and some times a second. False stops the work with `cancelled`.
 using ReplayProgress = std::function<bool()>;
 
 /// Counts what replay() would send. Of `scan`, it uses `topic`, `topic_id`, `ranges` and `matches`. Errors:

@@ -171,7 +171,7 @@ def test_an_edit_and_an_example_of_protobuf(site):
     def send(text, encoding, status=200):
         return site.api("POST", "topics/proto2/records", {"records": [{"value": text, "value_encoding": encoding}]}, status)
 
-    send(plain["editable"].replace("1", "2"), "schema")
+    send(plain["editable"].replace("1", "2"), plain["editable_encoding"])
     assert consume(site.servers, "proto2")[-1].value() == tag + b"\x08\x02"
     for text in (site.api("GET", "topics/proto2/examples")["value"], '{"c": 0.1}', '{"c": 1073741824}'):
         send(text, "plain")
@@ -190,6 +190,7 @@ def test_each_setting_that_deletes_records_counts_them(site):
 def test_a_connector_without_its_input_is_waiting(site):
     kinds = {
         "no-topic": {"connector.class": "FileStreamSink", "file": "unused", "topics": "comes-later"},
+        "a-typo": {"connector.class": "FileStreamSink", "file": "unused", "topics": "comes-later,typo"},
         "no-file": {"connector.class": "FileStreamSource", "file": "missing", "topic": "unused"},
     }
     state = lambda name: [task["state"] for task in site.api("GET", f"connectors/{name}")["tasks"]]  # noqa: E731
@@ -198,6 +199,7 @@ def test_a_connector_without_its_input_is_waiting(site):
         assert_becomes(lambda name=name: state(name), ["WAITING"], name, 60)
     fill(site, "comes-later", [])
     assert_becomes(lambda: state("no-topic"), ["RUNNING"], "the sink", 60)
+    assert state("a-typo") == ["WAITING"]
     for name in kinds:
         site.api("DELETE", f"connectors/{name}")
 

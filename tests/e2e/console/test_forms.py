@@ -130,10 +130,23 @@ def test_an_import_that_is_repeated_stores_no_line_twice(open_tab, dev, in_folde
     tab.page.get_by_label("File").set_input_files("lines")
     tab.press("Import")
     tab.sees("Line 5007 was rejected")
-    assert millrace(dev, "topic", "alter", "narrow", "--set", "max.message.bytes=100000")[0] == 0
-    assert_becomes(lambda: setting(dev, "narrow", "max.message.bytes"), "100000", "the limit")
+    values[5005] = "corrected"
+    (in_folder / "corrected").write_text("".join(json.dumps({"value": value}) + "\n" for value in values))
+    tab.page.get_by_label("File").set_input_files("corrected")
     tab.submit("Import")
-    assert sorted(value.decode() for _, value, _ in stored(dev, "narrow")) == sorted(values)
+    assert [value.decode() for _, value, _ in stored(dev, "narrow")] == values
+
+
+def test_a_decimal_is_edited_as_a_number_and_a_schema_outlives_its_header(tab, dev, name):
+    price = {"type": "bytes", "logicalType": "decimal", "precision": 38, "scale": 2}
+    schema = json.dumps({"type": "record", "name": "Item", "fields": [{"name": "price", "type": price}]})
+    tag = b"\0" + dev.registry.post(f"/subjects/{name}-value/versions", {"schema": schema})[1]["id"].to_bytes(4, "big")
+    header, datum = [("__value_schema_id", tag)], lambda cents: b"\x04" + cents.to_bytes(2, "big")
+    fill(dev, name, [{"value": datum(1999), "headers": header}])
+    for edit in ({"Value": '{"price": 24.99}'}, {"Remove header 1": None}, {"Value format": "text", "Value": "words"}):
+        tab.go(f"/topics/{name}?open=0:0")
+        tab.form("Edit and send", "Send", edit)
+    assert stored(dev, name)[1:] == [(None, datum(2499), header), (None, tag + datum(1999), []), (None, b"words", [])]
 
 
 def test_a_mistyped_topic_is_not_created(tab, dev, name):

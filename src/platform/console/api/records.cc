@@ -56,15 +56,17 @@ void add_editable(registry::Client& schemas, const PartText& part, ByteView data
   const Result<serde::Frame> frame = serde::Frame::read(data, header);
   const Result<ByteView> payload = frame.ok() ? frame->payload(schema.format(), message) : frame.error();
   if (!payload.ok() || !registry::record_to_json(schemas, data, header, own).ok()) return;
-  const auto is_exact = [&](std::string_view text) {
-    Bytes again;
-    return schema.format() == serde::Format::json_schema ||
-           (schema.from_json(text, again, message).ok() && std::ranges::equal(again, *payload));
-  };
-  // Protobuf's own JSON has defaults for the absent fields of proto2, where plain JSON has null.
-  if (!is_exact(own) && is_exact(part.text)) own = part.text;
-  if (!is_exact(own)) json["inexact"] = true;
-  json["editable"] = own;
+  // Plain JSON is preferred: Avro's own has decimals as bytes, and Protobuf's has defaults for absent fields. But it can
+  // lose the branch of a union.
+  const registry::RecordWriter writer{.schema = part.schema->parsed, .message = message};
+  Bytes from_plain, from_own;
+  const bool is_plain =
+      schema.format() == serde::Format::json_schema ||
+      (writer.write_plain(part.text, from_plain).ok() && std::ranges::equal(from_plain, *payload));
+  if (!is_plain && !(writer.write_untagged(own, from_own).ok() && std::ranges::equal(from_own, *payload)))
+    json["inexact"] = true;
+  json["editable"] = is_plain ? part.text : own;
+  json["editable_encoding"] = is_plain ? "plain" : "schema";
   if (schema.format() == serde::Format::protobuf) json["message"] = schema.name(message);
 }
 

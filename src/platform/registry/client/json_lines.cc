@@ -139,7 +139,7 @@ Result<std::optional<Bytes>> JsonLineReader::read_part(const Json& object, serde
   Bytes encoded;
   if (!header) serde::append_tag(writer->id, writer->schema->format(), writer->message, encoded);
   const Status fits =
-      encoding == "plain" ? writer->write_plain(*json, encoded) : writer->write_untagged(*json, encoded);
+      encoding == "plain" ? writer->write_plain(*json, encoded) : writer->write_strictly(*json, encoded);
   if (!fits.ok())
     return not_a_record(
         fmt::format("the {} does not fit schema {}: {}", field, writer->id, fits.error().message));

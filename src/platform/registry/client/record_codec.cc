@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <cfloat>
 #include <cmath>
 #include <nlohmann/json.hpp>
 
 #include "platform/registry/client/client.h"
+#include "platform/registry/client/kept_json.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_document.h"
 #include "platform/serde/protobuf/protobuf.h"
@@ -56,29 +56,6 @@ Status append_plain_json(const serde::ParsedSchema& schema, ByteView payload, st
   return serde::append_json(*model, value, out);
 }
 
-/// `kept` is the shortest text of the stored number, so 0.1 counts as kept although no float has that value.
-bool is_same_number(const serde::Json& given, const serde::Json& kept) {
-  const auto typed = given.get<long double>(), shown = kept.get<long double>();
-  return typed == shown ||
-         (kept.is_number_float() && std::abs(shown) <= FLT_MAX &&
-          typed == static_cast<long double>(static_cast<float>(shown)) && given.is_number_integer());
-}
-
-Status check_kept(const serde::Json& given, const serde::Json& kept, const std::string& name) {
-  if (given.is_number() && kept.is_number() && !is_same_number(given, kept))
-    return Error(ErrorCode::invalid_record, fmt::format("{} would be stored as {}", name, kept.dump()));
-  for (size_t i = 0; given.is_array() && kept.is_array() && i < std::min(given.size(), kept.size()); ++i)
-    TRY(check_kept(given[i], kept[i], name));
-  if (!given.is_object()) return {};
-  for (const auto& member : given.items()) {
-    const serde::Json* found = serde::find_member(kept, member.key());
-    if (found == nullptr && !member.value().is_null())
-      return Error(ErrorCode::invalid_record, "it has no field " + member.key());
-    if (found != nullptr) TRY(check_kept(member.value(), *found, member.key()));
-  }
-  return {};
-}
-
 }  // namespace
 
 Status RecordWriter::write(std::string_view json, Bytes& out) const {
@@ -105,9 +82,17 @@ Status RecordWriter::write_plain(std::string_view json, Bytes& out) const {
   TRY_ASSIGN(const auto decoder, schema->decoder({}, message));
   TRY_ASSIGN(const serde::Value again, decoder->decode(ByteView(out).subspan(start), arena));
   TRY(serde::append_json(*model, again, stored));
-  TRY_ASSIGN(const serde::Json given, serde::parse_json(json));
-  TRY_ASSIGN(const serde::Json kept, serde::parse_json(stored));
-  return check_kept(given, kept, "the value");
+  return check_kept(json, stored);
+}
+
+Status RecordWriter::write_strictly(std::string_view json, Bytes& out) const {
+  const size_t start = out.size();
+  TRY(write_untagged(json, out));
+  // Protobuf rejects unknown fields by itself, and gives the others other names.
+  if (schema->format() != serde::Format::avro) return {};
+  std::string stored;
+  TRY(schema->to_json(ByteView(out).subspan(start), stored, message));
+  return check_kept(json, stored);
 }
 
 Bytes RecordWriter::header_value() const {

@@ -1,5 +1,5 @@
 // Writing records: one from a form, or many from a file of JSON lines.
-import { useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { call, change, pathOf, readData, refresh, usePoll, writeJson } from "../lib/api";
 import { command, indented, named, piped, plural, shellWord } from "../lib/format";
 import type { Topic } from "../lib/shapes";
@@ -17,6 +17,7 @@ const encodings = {
   escaped: "Text with \\n escapes",
   base64: "Base64",
   plain: "JSON, by the latest schema",
+  written: "JSON, by the record's schema",
   schema: "The format's own JSON",
   null: "Null",
 };
@@ -24,13 +25,15 @@ const encodings = {
 /** A browser changes the line ends in a field, so a text that has the wrong ones is shown with escapes. */
 function draftOf(part: Part, lineEnds = /\r/): Draft {
   if (part.format === "null") return { text: "", as: "null" };
-  if (part.editable) return { text: indented(part.editable), as: "schema" };
+  if (part.editable) return { text: indented(part.editable), as: part.editable_encoding === "plain" ? "written" : "schema" };
   if (part.base64 !== undefined) return { text: part.base64, as: "base64" };
   return lineEnds.test(part.text!)
     ? { text: writeJson(part.text).slice(1, -1), as: "escaped" }
     : { text: part.text!, as: "text" };
 }
 
+const hasOwnSchema = (draft: Draft) => draft.as === "written" || draft.as === "schema";
+const schemaHeader = (part: string) => `__${part}_schema_id`;
 const isSame = (a: Draft, b: Draft) => a.text === b.text && a.as === b.as;
 
 function unescaped(text: string): string | undefined {
@@ -44,13 +47,13 @@ const problemOf = (draft: Draft) =>
   draft.as === "escaped" && unescaped(draft.text) === undefined ? 'Write a backslash as \\\\ and a quote as \\".' : undefined;
 
 /** The members of a line in the format of `millrace produce --input json`. */
-function membersOf(name: string, draft: Draft, stored?: Part): Record<string, unknown> {
+function membersOf(name: string, draft: Draft, stored?: Part, keepsBytes = true): Record<string, unknown> {
   const encoded = (text: string, encoding: string) => ({ [name]: text, [`${name}_encoding`]: encoding });
-  if (stored?.editable && isSame(draft, draftOf(stored))) return encoded(stored.base64!, "base64");
+  if (keepsBytes && stored?.editable && isSame(draft, draftOf(stored))) return encoded(stored.base64!, "base64");
   if (draft.as === "null") return { [name]: null };
   if (draft.as === "text" || draft.as === "escaped") return { [name]: draft.as === "text" ? draft.text : unescaped(draft.text) };
-  const own = draft.as === "schema" ? { [`${name}_schema_id`]: stored?.schema_id, [`${name}_message`]: stored?.message } : {};
-  return { ...encoded(draft.text, draft.as), ...own };
+  const own = hasOwnSchema(draft) ? { [`${name}_schema_id`]: stored?.schema_id, [`${name}_message`]: stored?.message } : {};
+  return { ...encoded(draft.text, draft.as === "written" ? "plain" : draft.as), ...own };
 }
 
 interface DraftProps {
@@ -63,7 +66,7 @@ interface DraftProps {
 }
 
 function DraftFields({ label, draft, set, hasSchema, ...rest }: DraftProps) {
-  const offered = Object.entries(encodings).filter(([as]) => hasSchema || as === draft.as || !/plain|schema/.test(as));
+  const offered = Object.entries(encodings).filter(([as]) => hasSchema || as === draft.as || !/plain|written|schema/.test(as));
   return (
     <>
       <Field
@@ -71,6 +74,7 @@ function DraftFields({ label, draft, set, hasSchema, ...rest }: DraftProps) {
         value={draft.text}
         set={(text) => set({ text, as: draft.as !== "null" ? draft.as : hasSchema ? "plain" : "text" })}
         problem={problemOf(draft)}
+        hint={draft.as === "schema" ? "In Avro's own JSON a decimal is a string of its bytes, not of its digits." : undefined}
         {...rest}
       />
       <Field
@@ -145,16 +149,23 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
   const staysHome = target === home.topic && isSame(key, initial("key"));
   const partition = edited.partition ?? (staysHome ? String(home.partition ?? "") : "");
   const badPartition = /^\d{0,9}$/.test(partition) ? undefined : "A partition is a number.";
+  // Bytes whose schema is named only in a header cannot be read without it.
+  const keepsBytes = (name: string) =>
+    !record?.headers.some((h) => h.key === schemaHeader(name)) || headers.some((h) => h.name === schemaHeader(name));
   const line = {
-    ...membersOf("key", key, record?.key),
-    ...membersOf("value", value, record?.value),
+    ...membersOf("key", key, record?.key, keepsBytes("key")),
+    ...membersOf("value", value, record?.value, keepsBytes("value")),
     headers: headers.map((header) => ({ ...(header.stored ?? { key: header.name }), ...membersOf("value", header.value) })),
     partition: partition ? +partition : undefined,
     timestamp_ms: keepsTime ? record!.time : undefined,
   };
   const draftProps = (name: "key" | "value") => ({
     hasSchema: !!(examples?.[name] || record?.[name].editable),
-    set: (draft: Draft) => setEdited((old) => ({ ...old, [name]: draft })),
+    set: (draft: Draft) => {
+      setEdited((old) => ({ ...old, [name]: draft }));
+      if (record?.[name].editable && !hasOwnSchema(draft) && draft.as !== "base64")
+        setHeaders((old) => old.filter((header) => header.name !== schemaHeader(name)));
+    },
   });
   return (
     <Form
@@ -234,31 +245,41 @@ function recordsOf(lines: string[], anyOrder: boolean) {
       throw new Error(`Nothing was sent. Line ${i + 1}: ${(error as Error).message}`);
     }
   };
-  return lines.flatMap((line, i) => (line.trim() ? { number: i + 1, size: line.length, record: read(line, i) } : []));
+  return lines.flatMap((line, i) => (line.trim() ? { number: i + 1, text: line, record: read(line, i) } : []));
 }
+
+/** Returns the new count. */
+const addTo = (counts: Map<string, number>, key: string, more: number) =>
+  counts.set(key, (counts.get(key) ?? 0) + more).get(key)!;
 
 export function Import({ topic, close }: Close & { topic: Topic }) {
   const [file, setFile] = useState<File>();
   const [keep, setKeep] = useState(false);
   const [anyOrder, setAnyOrder] = useState(false);
   const [sent, setSent] = useState(0);
-  const stored = useRef(new Set<number>()); // lines that a second attempt must not repeat
+  const stored = useRef(new Map<string, number>()); // lines that a second attempt must not repeat, also with a corrected file
+  const isClosed = useRef(false);
+  useEffect(() => () => void (isClosed.current = true), []);
   const submit = async () => {
     // File.text() would replace bytes that are not UTF-8 without a word.
     const text = new TextDecoder("utf-8", { fatal: true }).decode(await file!.arrayBuffer());
-    const lines = recordsOf(text.split("\n"), anyOrder).filter((line) => !stored.current.has(line.number));
-    for (let next = 0; next < lines.length;) {
+    const storedTimes = new Map(stored.current);
+    const lines = recordsOf(text.split("\n"), anyOrder).filter((line) => addTo(storedTimes, line.text, -1) < 0);
+    for (let next = 0; next < lines.length && !isClosed.current;) {
       const first = next;
-      for (let size = 0; next < lines.length && size < 2 << 20 && next - first < 5000;) size += lines[next++].size;
+      for (let size = 0; next < lines.length && size < 2 << 20 && next - first < 5000;) size += lines[next++].text.length;
       const chunk = lines.slice(first, next);
       const records = chunk.map(({ record }) => (keep ? record : { ...record, partition: null }));
       const answer: { problem?: string; unsent?: number[] } = await call("POST", pathOf("topics", topic.name, "/records"), {
         body: { records, lines: chunk.map((line) => line.number) },
       });
       const unsent = new Set(answer.unsent);
-      chunk.forEach((line, i) => unsent.has(i) || stored.current.add(line.number));
-      setSent(stored.current.size);
-      if (answer.problem) throw new Error(`${answer.problem} Another attempt leaves out the lines that are stored.`);
+      chunk.forEach((line, i) => unsent.has(i) || addTo(stored.current, line.text, 1));
+      setSent((old) => old + chunk.length - unsent.size);
+      if (answer.problem)
+        throw new Error(
+          `${answer.problem} While this form stays open, another attempt leaves out the lines that are stored, also if you choose a corrected file.`,
+        );
     }
     refresh();
   };
@@ -284,11 +305,7 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
         A file of JSON lines, as the export and <code>millrace consume --json</code> write it. Keys, headers, times and bytes are
         kept.
       </p>
-      <input
-        type="file"
-        aria-label="File"
-        onChange={(e) => (setFile(e.currentTarget.files?.[0]), stored.current.clear(), setSent(0))}
-      />
+      <input type="file" aria-label="File" onChange={(e) => setFile(e.currentTarget.files?.[0])} />
       <Check checked={keep} set={setKeep}>
         Keep the partitions
       </Check>

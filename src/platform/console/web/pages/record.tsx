@@ -19,6 +19,7 @@ export interface Part {
   editable?: string;
   /** `editable` does not lead back to the stored bytes. */
   inexact?: boolean;
+  editable_encoding?: "plain" | "schema";
   /** The Protobuf message that it was written as. */
   message?: string;
   cut?: boolean;
@@ -109,22 +110,21 @@ function originOf(record: KafkaRecord): unknown[] | undefined {
 }
 
 export function RecordPanel({ topic, schemas, place }: { topic: Topic; schemas: string[]; place: string }) {
-  const [{ record, error }, setFound] = useState<{ record?: KafkaRecord; error?: string }>({});
+  const [{ record, topic_id, error }, setFound] = useState<{ record?: KafkaRecord; topic_id?: string; error?: string }>({});
   const [partition, offset] = place.split(":");
   useEffect(() => {
     const running = new AbortController();
     const query = { order: "oldest", partition, offset, limit: 1, whole: true, uncommitted: true };
     let found: KafkaRecord | undefined;
-    stream(
-      "GET",
-      withQuery(pathOf("topics", topic.name, "/records"), query),
-      running,
-      (lines) => (found ??= lines.find((line) => line.record)?.record),
-    ).then(
+    let topic_id: string | undefined;
+    stream("GET", withQuery(pathOf("topics", topic.name, "/records"), query), running, (lines) => {
+      found ??= lines.find((line) => line.record)?.record;
+      topic_id ??= lines.find((line) => line.progress)?.progress.topic_id;
+    }).then(
       () =>
         setFound(
           found && placeOf(found) === place
-            ? { record: found }
+            ? { record: found, topic_id }
             : { error: "There is no record at this offset. It may have been deleted." },
         ),
       (failure) => setFound({ error: failure.message }),
@@ -146,7 +146,7 @@ export function RecordPanel({ topic, schemas, place }: { topic: Topic; schemas: 
               <Action
                 label="Replay"
                 form={(close) => (
-                  <Replay topic={topic.name} query={{ cursor: `${place}-${BigInt(offset) + 1n}` }} close={close} />
+                  <Replay topic={topic.name} query={{ cursor: `${place}-${BigInt(offset) + 1n}`, topic_id }} close={close} />
                 )}
               />
             )}

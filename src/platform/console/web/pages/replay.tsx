@@ -25,7 +25,7 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
   const [preview, setPreview] = useState<{ report?: Report; complete?: boolean; error?: string }>({});
   const [sent, setSent] = useState<{ report?: Report; state?: "sending" | "stopped" | "done" }>({});
   const sending = useRef(new AbortController());
-  const topicId = useRef<string>(undefined); // of the topic that the offsets belong to
+  const topicId = useRef(query.topic_id as string | undefined); // of the topic that the offsets belong to
   const undecided = useRef<number>(undefined); // when the offsets were chosen
   const body = { to, keep_timestamps: keepsTime };
   const pathTo = (rest: string) =>
@@ -141,8 +141,8 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
       {sent.state === "done" && <Notice>{plural(totalOf(sent.report), "record was", "records were")} sent.</Notice>}
       {sent.state === "stopped" && sent.report && (
         <Notice tone="warn">
-          At least {plural(totalOf(sent.report), "record was", "records were")} sent. You can send the rest now; the records that
-          were under way may then arrive twice.
+          At least {plural(totalOf(sent.report), "record was", "records were")} sent. You can send the rest now; the few thousand
+          that may have been under way then arrive twice.
         </Notice>
       )}
     </Form>
