@@ -187,8 +187,9 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
           "stores each line as a value");
     }
     auto record = record_of_line(options, line, json);
-    const Status added = record.ok() ? feed.add(std::move(record).value()) : record.error();
-    if (added.ok() || (record.ok() && added.code() != ErrorCode::invalid_argument)) return added;
+    const bool is_read = record.ok();
+    const Status added = is_read ? feed.add(std::move(record).value()) : record.error();
+    if (added.ok() || (is_read && added.code() != ErrorCode::invalid_argument)) return added;
     return Error(added.code(), fmt::format("line {}: {}", number, added.error().message));
   };
   while (true) {
