@@ -114,7 +114,7 @@ class Table:
 
     def __init__(self, name, kinds, suffix=lambda kind: "", has_nulls=True):
         self.name, self.kinds, self.suffix, self.has_nulls = name, list(kinds), suffix, has_nulls
-        self.ids, self.last_id = [], 0
+        self.ids, self.last_id, self.dropped = [], 0, set()
 
     def create(self):
         columns = ", ".join(f"{column(kind)} {kind} {self.suffix(kind)}" for kind in self.kinds)
@@ -148,11 +148,13 @@ class Table:
         return f"UPDATE {self.name} SET id = {self.new_id()} WHERE id = {old}"
 
     def alter(self, random):
-        kind = random.choice(list(TYPES))
+        """No dropped column returns: Millrace would read the table again, and Debezium would not."""
+        kind = random.choice([kind for kind in TYPES if kind not in self.dropped])
         if kind not in self.kinds:
             self.kinds.append(kind)
             return f"ALTER TABLE {self.name} ADD {column(kind)} {kind} {self.suffix(kind)}"
         if len(self.kinds) > 1 and random.random() < 0.7:
             self.kinds.remove(kind)
+            self.dropped.add(kind)
             return f"ALTER TABLE {self.name} DROP {column(kind)}"
         return f"ALTER TABLE {self.name} REPLICA IDENTITY {random.choice(['FULL', 'DEFAULT'])}"
