@@ -1,7 +1,9 @@
 #include "client/producer.h"
 
 #include <algorithm>
+#include <array>
 
+#include "record/opened_batch.h"
 #include "wire/messages/init_producer_id.h"
 #include "wire/messages/produce.h"
 
@@ -45,6 +47,12 @@ bool was_recreated(const TopicInfo* known, const Uuid& topic_id, ErrorCode outco
   return outcome == ErrorCode::unknown_topic_id && known != nullptr && known->id != topic_id;
 }
 
+/// Whether a part of a batch that was rejected with this error could be accepted.
+bool depends_on_records(ErrorCode code) {
+  return code == ErrorCode::message_too_large || code == ErrorCode::record_list_too_large ||
+         code == ErrorCode::invalid_record || code == ErrorCode::invalid_timestamp;
+}
+
 /// The result refers to `headers`.
 RecordView view_of(const ProducerRecord& r, std::vector<record::Header>& headers) {
   for (const auto& [key, value] : r.headers) headers.push_back({as_bytes(key), value});
@@ -61,6 +69,11 @@ ProducerRecord copy_of(const RecordView& r) {
 }
 
 }  // namespace
+
+bool may_be_stored(ErrorCode code) {
+  return is_temporary(code) || code == ErrorCode::cancelled || code == ErrorCode::corrupt ||
+         code == ErrorCode::unknown_server_error;
+}
 
 Producer::Producer(Client& client, ProducerOptions options)
     : client_(client),
@@ -149,20 +162,23 @@ void Producer::place(const TopicInfo& topic, const RecordView& record, Item item
   }
   const size_t size = record::BatchBuilder::record_size_max(record.key, record.value, record.headers);
   Partition& p = partitions_[where];
-  if (p.gathering && (p.gathering->builder.size() + size > options_.batch_bytes_max ||
-                      p.gathering->builder.count() >= kBatchRecordsMax)) {
+  const size_t bytes_max = std::min(options_.batch_bytes_max, p.batch_bytes_max);
+  if (p.gathering &&
+      (p.gathering->builder.size() + size > bytes_max || p.gathering->builder.count() >= kBatchRecordsMax)) {
     close_batch(where, p);
     return place(topic, record, std::move(item));  // without a key, in another partition
   }
-  if (!p.gathering) {
-    const record::BatchOptions b{.codec = options_.codec, .level = options_.level};
-    p.gathering = std::make_unique<Batch>(
-        Batch{record::BatchBuilder(b), {}, client_.deadline_after(options_.delivery_timeout_ms), where});
-  }
+  if (!p.gathering) p.gathering = new_batch(where);
   p.gathering->builder.append(record.timestamp_ms, record.key, record.value, record.headers);
   p.gathering->items.push_back(std::move(item));
-  if (p.gathering->builder.size() >= options_.batch_bytes_max) close_batch(where, p);
+  if (p.gathering->builder.size() >= bytes_max) close_batch(where, p);
   if (p.full.empty() && !p.lingering) linger(where, p);
+}
+
+std::unique_ptr<Producer::Batch> Producer::new_batch(const TopicPartition& where) const {
+  const record::BatchOptions options{.codec = options_.codec, .level = options_.level};
+  return std::make_unique<Batch>(
+      Batch{record::BatchBuilder(options), {}, client_.deadline_after(options_.delivery_timeout_ms), where});
 }
 
 void Producer::linger(const TopicPartition& where, Partition& p) {
@@ -239,6 +255,11 @@ void Producer::pump() {
 }
 
 Status Producer::seal(Batch& batch, Partition& p) {
+  if (options_.stops_at_failure) {
+    if (p.has_failed)
+      return Error(ErrorCode::operation_not_attempted, "an earlier record of its partition has failed");
+    batch.deadline_ms = client_.deadline_after(options_.delivery_timeout_ms);
+  }
   TRY_ASSIGN(Bytes built, batch.builder.build(codecs_));
   if (producer_id_ >= 0) {
     record::BatchHeader header = record::BatchHeader::of(*record::BatchView::parse(built));
@@ -310,7 +331,7 @@ void Producer::answered(const Batches& batches, const Result<wire::ProduceRespon
     if (is_temporary(outcome.code()) && (batches.size() > 1 || recreated) &&
         client_.now_ms() < batch->deadline_ms) {
       again.push_back(batch);
-    } else {
+    } else if (!(options_.stops_at_failure && depends_on_records(outcome.code()) && split(*batch))) {
       settle(*batch, outcome);
     }
   }
@@ -320,6 +341,32 @@ void Producer::answered(const Batches& batches, const Result<wire::ProduceRespon
     if (life.expired()) return;
   }
   proceed();
+}
+
+bool Producer::split(Batch& batch) {
+  if (batch.items.size() < 2 || batch.sealed.size() == 0) return false;
+  const record::BatchView sealed = *record::BatchView::parse(batch.sealed.view());
+  const Result<record::OpenedBatch> opened = record::OpenedBatch::open(sealed, codecs_, INT32_MAX);
+  if (!opened.ok()) return false;
+  record::RecordReader reader = opened->reader();
+  std::array<std::unique_ptr<Batch>, 2> halves;
+  for (auto& half : halves) half = new_batch(batch.where);
+  for (size_t i = 0; i < batch.items.size(); ++i) {
+    record::Record r;
+    const Result<bool> has_record = reader.next(r);
+    ASSERT(has_record.ok() && *has_record);  // this producer has built the batch
+    Batch& half = *halves[i < batch.items.size() / 2 ? 0 : 1];
+    half.builder.append_encoded(opened->timestamp_of(r), r.key, r.value, r.headers);
+    half.items.push_back(std::move(batch.items[i]));
+  }
+  Partition& p = partitions_[batch.where];
+  // The broker has not used the sequence numbers of a batch that it has rejected.
+  if (producer_id_ >= 0) p.next_sequence = sealed.base_sequence();
+  p.batch_bytes_max = std::min(p.batch_bytes_max, opened->records().size() / 2);
+  p.full.push_front(std::move(halves[1]));
+  p.full.push_front(std::move(halves[0]));
+  end_flight(batch.where);
+  return true;
 }
 
 void Producer::request_producer_id() {
@@ -402,6 +449,7 @@ void Producer::fail_queued(const Error& why) {
   for (const TopicPartition& where : queued_) {
     Partition& p = partitions_[where];
     close_batch(where, p);
+    p.has_failed = true;
     for (auto& batch : std::exchange(p.full, {})) failed.push_back(std::move(batch));
   }
   queued_.clear();
@@ -411,7 +459,11 @@ void Producer::fail_queued(const Error& why) {
 }
 
 void Producer::settle(Batch& batch, const Result<int64_t>& base_offset) {
-  if (!base_offset.ok()) renew_id_ = true;  // the broker may or may not have used its sequence numbers
+  if (!base_offset.ok()) {
+    partitions_[batch.where].has_failed = true;
+    // The broker may or may not have used its sequence numbers.
+    if (base_offset.code() != ErrorCode::operation_not_attempted) renew_id_ = true;
+  }
   int64_t offset = base_offset.ok() ? *base_offset : -1;
   for (Item& item : batch.items) {
     if (base_offset.ok()) {
@@ -421,11 +473,15 @@ void Producer::settle(Batch& batch, const Result<int64_t>& base_offset) {
       finish_item(item, base_offset.error());
     }
   }
-  Partition& p = partitions_[batch.where];
+  end_flight(batch.where);
+}
+
+void Producer::end_flight(const TopicPartition& where) {
+  Partition& p = partitions_[where];
   p.sending = false;
   --sending_;
-  if (p.full.empty() && !p.lingering) close_batch(batch.where, p);
-  if (!p.full.empty()) queued_.insert(batch.where);
+  if (p.full.empty() && !p.lingering) close_batch(where, p);
+  if (!p.full.empty()) queued_.insert(where);
 }
 
 void Producer::finish_item(Item& item, Result<Delivery> outcome) {

@@ -40,7 +40,14 @@ struct ProducerOptions {
   int64_t metadata_max_age_ms = 300'000;  // how soon new partitions of a topic are used
   std::string transactional_id{};         // if set, all records are sent in transactions; needs acks -1
   int32_t transaction_timeout_ms = 60'000;
+  /// For copying records in order. After a record has failed, all later ones of its partition fail with
+  /// operation_not_attempted. A batch that is too large (KIP-126) or has an invalid record is split, so that the
+  /// records before the one at fault are stored. The delivery timeout begins when a batch is first sent.
+  bool stops_at_failure = false;
 };
+
+/// Whether a record whose delivery has failed with this error can be in the log all the same.
+bool may_be_stored(ErrorCode code);
 
 struct ProducerRecord {
   std::string topic;
@@ -118,7 +125,9 @@ class Producer {
     std::deque<std::unique_ptr<Batch>> full;
     bool lingering = false;
     bool sending = false;
+    bool has_failed = false;
     int32_t next_sequence = 0;
+    size_t batch_bytes_max = SIZE_MAX;  // lowered by split()
   };
   struct Waiting {
     ProducerRecord record;
@@ -128,6 +137,7 @@ class Producer {
   /// Adds the record to its partition's batch; sends nothing.
   void place(const TopicInfo& topic, const RecordView& record, Item item);
   void resolved(const std::string& topic, const Result<TopicInfo>& info);
+  std::unique_ptr<Batch> new_batch(const TopicPartition& where) const;
   void close_batch(const TopicPartition& where, Partition& p);
   void linger(const TopicPartition& where, Partition& p);
   /// Sends the next full batch of every partition that has none in flight.
@@ -136,6 +146,8 @@ class Producer {
   /// The batches have the same leader and are sorted by topic.
   void transmit(const Batches& batches);
   void answered(const Batches& batches, const Result<wire::ProduceResponse>& response);
+  /// Puts the two halves of a rejected batch at the front of its partition's queue. False if it has only one item.
+  bool split(Batch& batch);
   /// pump() runs again when the id arrives.
   void request_producer_id();
   void use_producer_id(int64_t id, int16_t epoch);
@@ -144,6 +156,7 @@ class Producer {
   void end_transaction(bool commit, Done<void> done);
   void fail_queued(const Error& why);
   void settle(Batch& batch, const Result<int64_t>& base_offset);
+  void end_flight(const TopicPartition& where);
   /// Calls pump(), then tell_waiters().
   void proceed();
   void finish_item(Item& item, Result<Delivery> outcome);

@@ -19,7 +19,6 @@
 #include "cli/records/registry_access.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
-#include "client/admin/configs.h"
 #include "io/posix_error.h"
 
 namespace millrace::cli {
@@ -241,7 +240,7 @@ Status feed_whole(const Produce& options, Feed& feed, int descriptor) {
 }
 
 Result<client::ProducerOptions> producer_options(const Produce& options, const CommandContext& context) {
-  client::ProducerOptions p;
+  client::ProducerOptions p{.stops_at_failure = true};
   TRY_ASSIGN(p.codec, record::parse_codec(options.compression));
   if (options.acks == "all" || options.acks == "-1") {
     p.acks = -1;
@@ -328,7 +327,6 @@ ExitCode run(const Produce& options, const CommandContext& context) {
   if (options.needs_topic) {
     if (const auto topic = topic_named(**session, options.topic); !topic.ok()) return fail(topic.error());
     p->create_topics = false;
-    p->batch_bytes_max = client::batch_bytes_for(**session, options.topic);
   }
   Feed feed(**session, *p, *encode);
   std::optional<ProgressLine> line;

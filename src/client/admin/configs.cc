@@ -1,7 +1,5 @@
 #include "client/admin/configs.h"
 
-#include "base/text.h"
-#include "client/producer.h"
 #include "wire/messages/incremental_alter_configs.h"
 
 namespace millrace::client {
@@ -86,13 +84,6 @@ Status change_configs(Session& session, const ConfigResource& resource, const Co
   }
   TRY(session.change(std::move(request), &wire::IncrementalAlterConfigsResponse::responses, where.target));
   return {};
-}
-
-size_t batch_bytes_for(Session& session, const std::string& topic) {
-  const size_t usual = ProducerOptions().batch_bytes_max;
-  const auto described = describe_configs(session, {.topic = topic}, {"max.message.bytes"});
-  if (!described.ok() || described->configs.empty()) return usual;
-  return parse_integer<size_t>(described->configs.front().value.value_or(""), 1, usual).value_or(usual);
 }
 
 }  // namespace millrace::client

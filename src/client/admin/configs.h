@@ -31,7 +31,4 @@ Result<std::map<std::string, std::string>> config_of_topics(Session& session,
 Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
                       bool validate_only = false);
 
-/// For ProducerOptions::batch_bytes_max: its default, or the topic's max.message.bytes if that is lower and can be read.
-size_t batch_bytes_for(Session& session, const std::string& topic);
-
 }  // namespace millrace::client

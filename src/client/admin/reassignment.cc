@@ -1,13 +1,12 @@
 #include "client/admin/reassignment.h"
 
-#include "client/admin/replication_throttle.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
 #include <set>
 
+#include "client/admin/replication_throttle.h"
 #include "wire/messages/alter_partition_reassignments.h"
 #include "wire/messages/elect_leaders.h"
 

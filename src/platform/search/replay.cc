@@ -12,8 +12,6 @@ namespace {
 constexpr std::string_view kErrorHeaders = "__connect.errors.";
 constexpr size_t kChunkRecordsMax = 500;
 constexpr size_t kChunkBytesMax = 4 << 20;
-constexpr size_t kBatchBytesMax =
-    16 << 10;  // as in Java, so that a low max.message.bytes rejects no small record
 constexpr size_t kTargetsMax = 1'000;
 constexpr int64_t kNoLimitMs = INT64_MAX / 2;
 
@@ -25,10 +23,6 @@ std::string_view error_header(const client::FetchedRecord& record, std::string_v
       found = as_text(header.value.value_or(ByteView()));
   }
   return found;
-}
-
-bool has_unknown_outcome(ErrorCode code) {
-  return client::is_temporary(code) || code == ErrorCode::timed_out || code == ErrorCode::cancelled;
 }
 
 /// A replay must not report success for records that it could not read.
@@ -63,13 +57,7 @@ class Replayer {
  public:
   Replayer(blocking::Session& session, const ReplayOptions& options, ReplayReport& report, bool sends)
       : session_(session), options_(options), report_(report) {
-    if (sends)
-      producer_.emplace(session, client::ProducerOptions{.idempotent = true,
-                                                         .batch_bytes_max = kBatchBytesMax,
-                                                         .delivery_timeout_ms = 3 * session.timeout_ms(),
-                                                         .request_timeout_ms = session.timeout_ms(),
-                                                         .create_topics = false,
-                                                         .seed = static_cast<uint64_t>(session.wall_ms())});
+    if (sends) producer_.emplace(session, options_for_copies(session));
   }
 
   Status run(Scan scan, const ReplayProgress& progress) {
@@ -164,17 +152,15 @@ class Replayer {
     int64_t repeated = 0, uncertain = 0;
     for (size_t i = 0; i < records.size(); ++i) {
       if (i < failed) report_.left[places[i].first].begin = places[i].second + 1;
-      uncertain += i > failed && has_unknown_outcome(deliveries[i].code()) ? 1 : 0;
+      uncertain += i > failed && client::may_be_stored(deliveries[i].code()) ? 1 : 0;
       if (!deliveries[i].ok()) continue;
       ++report_.by_topic[records[i].topic];
       repeated += i > failed ? 1 : 0;
     }
     if (failed == records.size()) return {};
     const Error& why = deliveries[failed].error();
-    std::string message = fmt::format(
-        "The record at offset {} of partition {} {}: {} ({}).", places[failed].second, places[failed].first,
-        has_unknown_outcome(why.code) ? "may or may not be stored" : "was rejected", why.message,
-        error_name(why.code));
+    std::string message = fmt::format("The record at offset {} of partition {} {}", places[failed].second,
+                                      places[failed].first, describe_failure(why));
     if (repeated > 0)
       message +=
           fmt::format(" {} of the records after it were stored, and continuing sends them again.", repeated);
@@ -196,6 +182,21 @@ class Replayer {
 };
 
 }  // namespace
+
+client::ProducerOptions options_for_copies(const blocking::Session& session) {
+  return {.idempotent = true,
+          .delivery_timeout_ms = 3 * session.timeout_ms(),
+          .request_timeout_ms = session.timeout_ms(),
+          .create_topics = false,
+          .seed = static_cast<uint64_t>(session.wall_ms()),
+          .stops_at_failure = true};
+}
+
+std::string describe_failure(const Error& why) {
+  return fmt::format("{}: {} ({}).",
+                     client::may_be_stored(why.code) ? "may or may not be stored" : "was rejected",
+                     why.message, error_name(why.code));
+}
 
 int64_t ReplayReport::total() const {
   int64_t sum = 0;

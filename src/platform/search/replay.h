@@ -5,9 +5,15 @@
 // returns to its old partition, because its producer may have used another partitioner than ours.
 #pragma once
 
+#include "client/producer.h"
 #include "platform/search/scan.h"
 
 namespace millrace::search {
+
+/// For replays and imports: the producer stores no record twice, and none behind a missing one of its partition.
+client::ProducerOptions options_for_copies(const blocking::Session& session);
+/// The end of a sentence about a record whose delivery has failed: "was rejected: REASON (CODE)."
+std::string describe_failure(const Error& why);
 
 struct ReplayOptions {
   std::string target{};  ///< empty: the topic that each record names

@@ -171,6 +171,42 @@ TEST_CASE("an error that is final is told to every record of the batch") {
   CHECK(rig.sent.size() == 1);
 }
 
+TEST_CASE("a producer that stops at a failure stores exactly the records before the one at fault") {
+  using enum ErrorCode;
+  using Values = std::vector<std::string>;
+  const ErrorCode fault = GENERATE(message_too_large, invalid_record);
+  const record::Codec codec = GENERATE(record::Codec::none, record::Codec::lz4);
+  ProducerRig rig({.idempotent = true, .codec = codec, .stops_at_failure = true});
+  rig.answers = {fault, none, fault, fault};
+  for (const char* value : {"a", "b", "c", "d"}) rig.send(value);
+  rig.loop.run(1'000);
+  rig.send("e");
+  rig.send("other partition", 1);
+  rig.loop.run(1'000);
+
+  REQUIRE(rig.sent.size() == 5);
+  const Values values[] = {{"a", "b", "c", "d"}, {"a", "b"}, {"c", "d"}, {"c"}, {"other partition"}};
+  const int32_t sequences[] = {0, 0, 2, 2, 0};
+  for (size_t i = 0; i < rig.sent.size(); ++i) {
+    CHECK(rig.sent[i].values == values[i]);
+    CHECK(rig.sent[i].base_sequence == sequences[i]);
+  }
+  std::vector<ErrorCode> codes;
+  for (const auto& outcome : rig.outcomes) codes.push_back(outcome.code());
+  CHECK(codes == std::vector{none, none, fault, operation_not_attempted, operation_not_attempted, none});
+  CHECK(rig.producer->held_bytes() == 0);
+}
+
+TEST_CASE("a write that a shutdown or a lost answer cuts off may be stored") {
+  using enum ErrorCode;
+  for (const ErrorCode code :
+       {cancelled, closed, timed_out, request_timed_out, not_enough_replicas_after_append})
+    CHECK(may_be_stored(code));
+  for (const ErrorCode code :
+       {message_too_large, invalid_record, topic_authorization_failed, operation_not_attempted})
+    CHECK_FALSE(may_be_stored(code));
+}
+
 TEST_CASE("delivery ends at its timeout") {
   ProducerOptions o;
   o.delivery_timeout_ms = 2'000;

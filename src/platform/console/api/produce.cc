@@ -1,7 +1,6 @@
 // Writing records: from a form, from a file, and from a dead letter topic.
 #include <fmt/format.h>
 
-#include "client/admin/configs.h"
 #include "platform/blocking/producer.h"
 #include "platform/console/api/connect_secrets.h"
 #include "platform/console/api/record_search.h"
@@ -35,28 +34,6 @@ std::string name_of_record(const Call& call, size_t index) {
                                                   : fmt::format("Record {}", index + 1);
 }
 
-/// Sends at most one batch for each partition at a time, and stops after a failure. So no record is stored behind one of its
-/// partition that is missing. The result has no entries for the records that were not sent.
-blocking::Deliveries send_in_order(blocking::Producer& producer, std::vector<client::ProducerRecord> records,
-                                   size_t batch_bytes_max) {
-  constexpr size_t kBatchOverheadBytes = 128,
-                   kOverheadBytes = 64;  // upper bounds; the second for each record or header
-  const auto size_of = [](const std::optional<Bytes>& bytes) { return bytes ? bytes->size() : 0; };
-  blocking::Deliveries all;
-  while (all.size() < records.size() && std::ranges::all_of(all, [](const auto& d) { return d.ok(); })) {
-    std::vector<client::ProducerRecord> slice;
-    for (size_t i = all.size(), bytes = kBatchOverheadBytes; i < records.size(); ++i) {
-      bytes += kOverheadBytes + size_of(records[i].key) + size_of(records[i].value);
-      for (const auto& [name, value] : records[i].headers)
-        bytes += kOverheadBytes + name.size() + size_of(value);
-      if (!slice.empty() && bytes > batch_bytes_max) break;
-      slice.push_back(std::move(records[i]));
-    }
-    std::ranges::move(producer.send(slice), std::back_inserter(all));
-  }
-  return all;
-}
-
 /// Sends nothing unless all records can be read. If the brokers store only some, an import gets {"problem", "unsent"}
 /// with the indexes of the others, so that it repeats none.
 Answer produce_records(const Call& call) {
@@ -76,29 +53,24 @@ Answer produce_records(const Call& call) {
     records.push_back(std::move(*record));
   }
   if (records.empty()) return bad_request("There is no record to send.");
-  const size_t count = records.size(), batch_bytes = client::batch_bytes_for(call.session(), topic.name);
-  const int64_t timeout_ms = call.console.config.timeout_ms;
-  blocking::Producer producer(call.session(), {.idempotent = true,
-                                               .batch_bytes_max = batch_bytes,
-                                               .delivery_timeout_ms = 3 * timeout_ms,
-                                               .request_timeout_ms = timeout_ms,
-                                               .create_topics = false,
-                                               .seed = static_cast<uint64_t>(call.session().wall_ms())});
-  const blocking::Deliveries deliveries = send_in_order(producer, std::move(records), batch_bytes);
+  const blocking::Deliveries deliveries =
+      blocking::Producer(call.session(), search::options_for_copies(call.session())).send(records);
   const auto failed = std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); });
   if (failed == deliveries.end())
     return json_answer({{"partition", deliveries.back()->partition}, {"offset", deliveries.back()->offset}});
   const auto first = static_cast<size_t>(failed - deliveries.begin());
   std::vector<size_t> unsent;
-  for (size_t i = first; i < count; ++i) {
-    if (i >= deliveries.size() || !deliveries[i].ok()) unsent.push_back(i);
+  size_t uncertain = 0;
+  for (size_t i = first; i < records.size(); ++i) {
+    if (!deliveries[i].ok()) unsent.push_back(i);
+    if (i > first && client::may_be_stored(deliveries[i].code())) ++uncertain;
   }
-  const bool unknown = client::is_temporary(failed->code()) || failed->code() == ErrorCode::timed_out;
-  std::string problem = fmt::format("{} {}: {} ({}).", name_of_record(call, first),
-                                    unknown ? "may or may not be stored" : "was rejected",
-                                    failed->error().message, error_name(failed->code()));
-  if (const size_t later = count - first - unsent.size(); later > 0)
+  std::string problem = name_of_record(call, first) + ' ' + search::describe_failure(failed->error());
+  if (const size_t later = records.size() - first - unsent.size(); later > 0)
     problem += fmt::format(" {} later records of other partitions were stored.", later);
+  if (uncertain > 0)
+    problem +=
+        fmt::format(" {} later records may be stored, and another attempt sends them again.", uncertain);
   if (!call.body.contains("lines")) return Error(failed->code(), problem);
   return json_answer({{"problem", problem}, {"unsent", unsent}});
 }

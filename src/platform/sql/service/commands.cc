@@ -146,9 +146,8 @@ Status check_limits(const ClientCall& call, const ServiceState& base, const Cata
   if (is_administrator.code() != ErrorCode::topic_authorization_failed) return is_administrator;
   return bad_statement(
       "This query would exceed your share of the persistent queries or of their caches. One user can have "
-      "half "
-      "of ksql.query.persistent.active.limit and of ksql.query.persistent.max.bytes.buffering.total, and the "
-      "last quarter is reserved for administrators. Terminate a query, or set a smaller "
+      "half of ksql.query.persistent.active.limit and of ksql.query.persistent.max.bytes.buffering.total, "
+      "and the last quarter is reserved for administrators. Terminate a query, or set a smaller "
       "cache.max.bytes.buffering.");
 }
 

@@ -20,9 +20,7 @@ client::ProducerRecord record_to_insert(const Source& target, InsertedRecord ins
 
 Error insert_failure(const Error& error) {
   return Error(error.code, fmt::format("The row {} written: {} ({})",
-                                       client::is_temporary(error.code) || error.code == ErrorCode::cancelled
-                                           ? "may or may not be"
-                                           : "was not",
+                                       client::may_be_stored(error.code) ? "may or may not be" : "was not",
                                        error.message, error_name(error.code)));
 }
 
