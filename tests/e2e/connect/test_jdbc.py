@@ -12,7 +12,7 @@ import pytest
 
 from lib import harness
 from lib.certificates import Authority
-from lib.harness import eventually
+from lib.harness import assert_becomes, eventually
 from lib.pipelines.connect import PLAIN_JSON, consume, produce
 from lib.pipelines.sinks import MICROS, MICROS_VALUE, avro_bytes
 from lib.services import await_services
@@ -244,6 +244,37 @@ def create_orders(db):
         "sqlite": "id INTEGER PRIMARY KEY AUTOINCREMENT, at timestamp NOT NULL DEFAULT CURRENT_TIMESTAMP",
     }
     db.run(f"CREATE TABLE orders ({columns[db.product]}, n int)")
+
+
+@on(slow=["postgres"])
+def test_a_task_that_a_transaction_blocks_is_waiting(platform, db, folder):
+    create_orders(db)
+    db.run("CREATE TABLE locked (n int)")
+    (folder / "in.txt").write_text("a\n")
+    row = with_schema(struct(n="int32"), {"n": 1})
+    produce(platform.bootstrap, "locked", [row])
+    configs = {
+        "held": source(db, mode="incrementing", table_whitelist="orders", topic_prefix="held-"),
+        "reader": source(db, mode="bulk", table_whitelist="locked", topic_prefix="read-"),
+        "writer": sink(db, topics="locked") | SCHEMAS,
+        "file": {"connector.class": "FileStreamSource", "file": str(folder / "in.txt"), "topic": "lines"},
+    }
+    for name, config in configs.items():
+        platform.worker.create(name, config)
+    platform.worker.await_committed("writer", 1)
+    platform.worker.await_task("file", says="waiting for new lines")
+    waiting = lambda: {name for name in configs if platform.worker.tasks(name)[0].get("waiting")}  # noqa: E731
+    assert_becomes(waiting, set(), "at first")
+    with db.session() as slow:
+        slow.run("BEGIN; INSERT INTO orders (n) VALUES (1); LOCK TABLE locked")
+        db.run("INSERT INTO orders (n) VALUES (2)")
+        produce(platform.bootstrap, "locked", [row])
+        (folder / "in.txt").unlink()
+        assert_becomes(waiting, set(configs), "while they are blocked", 120)
+        assert "lag" not in platform.worker.await_task("writer", says="no progress")
+        slow.run("COMMIT")
+    (folder / "in.txt").write_text("b\n")
+    assert_becomes(waiting, set(), "afterwards")
 
 
 @on(*SERVERS)

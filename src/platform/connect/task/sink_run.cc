@@ -109,25 +109,31 @@ class SinkRun final : public Run {
       if (!topics_.empty()) subscribe();
     }
     TRY(measure_lag());
-    if (trouble_.empty()) find_missing_topic();
-    if (!partitions_.empty() && trouble_.empty()) {
-      (void)restart_recreated_topics();  // after an error, the next look finds the same
-      TRY(redeliver_on_request());
-      TRY(store_checkpoints(context_.mono_ms() - checkpointed_ms_ >= kCheckpointMs));
-    }
+    if (trouble_.empty()) TRY(check_topics());
     look_ms_ = context_.mono_ms() + kSinkLookMs;
     return {};
   }
 
-  void find_missing_topic() {
-    missing_topic_.clear();
+  Status check_topics() {
     const Result<client::ClusterView> view =
-        topics_.empty() ? ErrorCode::not_found : session_.metadata(topics_);
-    for (const std::string& name : topics_) {
-      if (view.ok() && view->topic_error(name) == ErrorCode::unknown_topic_or_partition)
-        missing_topic_ = name;
+        topics_.empty() ? client::ClusterView() : session_.metadata(topics_);
+    if (view.ok()) {  // else the next look finds the same
+      missing_topic_.clear();
+      for (const std::string& name : topics_) {
+        if (view->topic_error(name) == ErrorCode::unknown_topic_or_partition) missing_topic_ = name;
+      }
+      context_.set_lacks_input(topics_.empty() || !missing_topic_.empty());
+      restart_recreated_topics(*view);
     }
-    context_.set_lacks_input(topics_.empty() || !missing_topic_.empty());
+    if (partitions_.empty()) return {};
+    TRY(redeliver_on_request());
+    return store_checkpoints(context_.mono_ms() - checkpointed_ms_ >= kCheckpointMs);
+  }
+
+  Result<client::ClusterView> read_topics() {
+    Result<client::ClusterView> view = session_.metadata(topics_);
+    if (!view.ok()) return unavailable(view.error().message);
+    return view;
   }
 
   void subscribe() {
@@ -247,16 +253,15 @@ class SinkRun final : public Run {
 
   /// Those of `partitions` whose topic is not the one in which they were placed. A missing topic counts if
   /// `with_missing` is set.
-  Result<client::Partitions> replaced_among(const client::Partitions& partitions, bool with_missing) {
-    const Result<client::ClusterView> view = session_.metadata(topics_);
-    if (!view.ok()) return unavailable(view.error().message);
+  client::Partitions replaced_among(const client::ClusterView& view, const client::Partitions& partitions,
+                                    bool with_missing) {
     client::Partitions replaced;
     for (const client::TopicPartition& where : partitions) {
-      const client::TopicInfo* topic = view->topic(where.topic);
+      const client::TopicInfo* topic = view.topic(where.topic);
       if (!histories_.contains(where)) continue;
       if (topic != nullptr
               ? topic->id != histories_[where].id
-              : with_missing && view->topic_error(where.topic) == ErrorCode::unknown_topic_or_partition)
+              : with_missing && view.topic_error(where.topic) == ErrorCode::unknown_topic_or_partition)
         replaced.push_back(where);
     }
     return replaced;
@@ -264,9 +269,9 @@ class SinkRun final : public Run {
 
   /// The consumer reads a recreated topic from the offset that it had in the old one. True if there was such a topic;
   /// the run has then gone back to its stored offsets.
-  Result<bool> restart_recreated_topics() {
-    TRY_ASSIGN(const client::Partitions recreated,
-               replaced_among({partitions_.begin(), partitions_.end()}, false));
+  bool restart_recreated_topics(const client::ClusterView& view) {
+    const client::Partitions recreated =
+        replaced_among(view, {partitions_.begin(), partitions_.end()}, false);
     if (recreated.empty()) return false;
     drain(recreated);
     forget(recreated);
@@ -294,8 +299,8 @@ class SinkRun final : public Run {
       return histories_.contains(batch.where) && histories_[batch.where].id == batch.topic_id;
     };
     if (!std::ranges::all_of(batches, is_placed_topic)) {
-      TRY_ASSIGN(const bool has_gone_back, restart_recreated_topics());
-      if (has_gone_back) return {};
+      TRY_ASSIGN(const client::ClusterView view, read_topics());
+      if (restart_recreated_topics(view)) return {};
     }
     for (const client::FetchedBatch& batch : batches) {
       stored_.try_emplace(batch.where, batch.records.front().offset);
@@ -314,8 +319,9 @@ class SinkRun final : public Run {
     const auto [offset, fingerprint] = last_read_[where];
     TRY_ASSIGN(const RecordMatch match, match_record(where, offset, fingerprint));
     if (match != RecordMatch::other) return {};
-    TRY_ASSIGN(const client::Partitions recreated, replaced_among({where}, true));
-    if (!recreated.empty()) return unavailable(fmt::format("the topic of {} was deleted", to_string(where)));
+    TRY_ASSIGN(const client::ClusterView view, read_topics());
+    if (!replaced_among(view, {where}, true).empty())
+      return unavailable(fmt::format("the topic of {} was deleted", to_string(where)));
     return refuse_history(where, fmt::format("the sink has read a record at offset {} of {} that the "
                                              "partition no longer has",
                                              offset, to_string(where)));
@@ -326,8 +332,8 @@ class SinkRun final : public Run {
     positions_due_ms_ = context_.mono_ms() + kSinkPollMs;
     const blocking::Consumer::Offsets gaps = consumer_->gaps();
     if (!gaps.empty()) {
-      TRY_ASSIGN(const bool has_gone_back, restart_recreated_topics());
-      if (has_gone_back) return {};
+      TRY_ASSIGN(const client::ClusterView view, read_topics());
+      if (restart_recreated_topics(view)) return {};
     }
     // A sink that begins at the oldest record has not missed those that were deleted before its first fetch.
     if (!gaps.empty() && !stored_.contains(gaps.begin()->first))
@@ -594,10 +600,12 @@ class SinkRun final : public Run {
   void give_up(const client::Partitions& partitions, bool may_commit) {
     const auto is_pending = [this](const auto& where) { return task_ && task_->first_pending(where); };
     if (std::ranges::any_of(partitions, is_pending)) {
-      const Result<client::Partitions> deleted = replaced_among(partitions, true);
-      if (deleted.ok() && !deleted->empty()) {
-        drain(*deleted);
-        forget(*deleted);
+      const Result<client::ClusterView> view = read_topics();
+      const client::Partitions deleted =
+          view.ok() ? replaced_among(*view, partitions, true) : client::Partitions();
+      if (!deleted.empty()) {
+        drain(deleted);
+        forget(deleted);
         if (!task_) go_back();
       }
     }

@@ -44,10 +44,27 @@ void TaskSignals::sleep(int64_t ms) {
 }
 
 TaskStatus TaskSignals::status() const {
+  constexpr std::chrono::seconds kBlocked(30);
   const std::lock_guard lock(mutex_);
   TaskStatus out = status_;
-  out.waiting = out.state == State::running && (waiting || retrying || lacks_brokers || lacks_input);
+  if (out.state != State::running) return out;
+  out.waiting = waiting || retrying || lacks_brokers || lacks_input;
+  if (!out.waiting && step_began_ && std::chrono::steady_clock::now() - *step_began_ > kBlocked) {
+    out.waiting = true;
+    out.activity = fmt::format("no progress for more than {} s: {}", kBlocked.count(), out.activity);
+    out.lag.reset();  // it was measured before this step
+  }
   return out;
+}
+
+void TaskSignals::begin_step() {
+  const std::lock_guard lock(mutex_);
+  step_began_ = std::chrono::steady_clock::now();
+}
+
+void TaskSignals::end_step() {
+  const std::lock_guard lock(mutex_);
+  step_began_.reset();
 }
 
 void TaskSignals::set_state(State state, std::string activity, std::string trace) {

@@ -43,6 +43,9 @@ class TaskSignals {
   void set_state(State state, std::string activity, std::string trace = "");
   void set_activity(std::string_view words);
   void set_lag(std::optional<int64_t> records);
+  /// A task whose step lasts too long counts as waiting, because it is usually blocked, as by a lock in a database.
+  void begin_step();
+  void end_step();
   void use_topic(std::string_view topic);
   /// Those that were used since the last call.
   std::set<std::string, std::less<>> take_topics();
@@ -63,6 +66,7 @@ class TaskSignals {
   std::condition_variable changed_;
   TaskStatus status_{.state = State::running, .activity = "starting"};
   std::set<std::string, std::less<>> topics_;
+  std::optional<std::chrono::steady_clock::time_point> step_began_;
 };
 
 /// For the task's thread. Also serves to try a configuration without running it.

@@ -98,7 +98,9 @@ Status TaskThread::run_once(const ConnectorConfig& config, blocking::Session& se
   int64_t tried_ms = context.mono_ms();
   uint64_t records = signals_.records;
   while (!signals_.stopping() && !context.schemas().full()) {
+    signals_.begin_step();
     stepped = run->step();
+    signals_.end_step();
     signals_.retrying = false;
     if (stepped.ok()) {
       const bool has_lasted = context.mono_ms() - tried_ms >= kRecoveredMs;

@@ -72,7 +72,14 @@ class FileSource final : public connect::SourceTask {
     const int64_t left = std::max<int64_t>(0, size_ - position_);
     if (lines_ > 0 || left == 0)
       batch.lag = left == 0 ? 0 : left / static_cast<int64_t>(line_bytes_ / lines_);
-    context_.set_activity((batch.records.empty() ? "waiting for new lines in " : "reading ") + name_);
+    // A deleted file stays open, because its writer may still add lines.
+    const bool is_gone = !has_name_ && batch.records.empty();
+    context_.set_lacks_input(is_gone);
+    if (is_gone) {
+      context_.set_activity(fmt::format("waiting for {} to be created again", name_));
+    } else {
+      context_.set_activity((batch.records.empty() ? "waiting for new lines in " : "reading ") + name_);
+    }
     return {};
   }
 
@@ -130,7 +137,8 @@ class FileSource final : public connect::SourceTask {
     struct stat named{};
     if (::fstat(file_->get(), &opened) != 0) return io::posix_error(errno, "stat", name_);
     size_ = opened.st_size;
-    const bool is_replaced = ::stat(path_.c_str(), &named) == 0 && named.st_ino != opened.st_ino;
+    has_name_ = ::stat(path_.c_str(), &named) == 0;
+    const bool is_replaced = has_name_ && named.st_ino != opened.st_ino;
     if (got > 0 || (size_ >= from && !(is_replaced && size_ == from))) return got > 0;
     if (kept > 0 && buffer_.back() != '\n') {  // no end will come for the last line
       buffer_ += '\n';
@@ -168,6 +176,7 @@ class FileSource final : public connect::SourceTask {
   const serde::Schema* const bytes_schema_;
   std::string path_;
   std::optional<io::Descriptor> file_;
+  bool has_name_ = true;  // there is a file at the path
   std::string buffer_;
   size_t taken_ = 0;         // of the buffer
   int64_t position_ = 0;     // in the file, of the first byte that is not taken

@@ -16,6 +16,7 @@ namespace {
 constexpr int64_t kSecondLookMs = 250;
 /// A horizon that is older than this is shown in the status.
 constexpr int64_t kNotableHoldMs = 3000;
+constexpr int64_t kLongHoldMs = 30'000;  // from then on the task counts as waiting
 
 int64_t steady_ms() {
   return io::PosixClock().mono_ns() / 1'000'000;
@@ -189,7 +190,8 @@ class JdbcSourceTask final : public connect::SourceTask {
     const std::string state = is_held && !horizon_.holder().empty() ? "held back by " + horizon_.holder()
                               : readers_.empty()                    ? "has no table to read"
                                                                     : "waiting for the next poll";
-    context_.set_lacks_input(lacks_tables_);
+    context_.set_lacks_input(lacks_tables_ || (is_held && !horizon_.holder().empty() &&
+                                               horizon_.time_ms() < clock_.unix_ms - kLongHoldMs));
     context_.set_activity(state + missing_ + warning_ + replaced_);
   }
 
