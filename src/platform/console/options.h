@@ -75,8 +75,7 @@ inline constexpr service::Option kOptions[] = {
     {.name = "oidc.client.secret", .secret = true, .doc = "Its secret. Empty for a public client."},
     {.name = "oidc.console.url",
      .doc = "The console's address as browsers see it. By default it is taken from each request, which fails "
-            "behind "
-            "a proxy that changes the scheme, the host or the path."},
+            "behind a proxy that changes the scheme, the host or the path."},
     {.name = "oidc.scopes", .default_value = "openid profile email", .doc = "Separated by spaces."},
     {.name = "oidc.parameters.*",
      .doc = "Further parameters of the request for a login, such as `oidc.parameters.audience=kafka`."},

@@ -28,10 +28,11 @@ std::set<std::string> Visitor::connect_topics(const std::function<Result<std::se
   constexpr int64_t kAskEveryMs = 60'000;
   std::unique_lock lock(mutex_);
   if (session().mono_ms() < connect_topics_due_ms_) return connect_topics_;
-  connect_topics_due_ms_ = session().mono_ms() + kAskEveryMs;
   lock.unlock();
+  // Other calls also ask meanwhile. With the old names, or none, they would show secrets.
   const Result<std::set<std::string>> found = ask();
   lock.lock();
+  connect_topics_due_ms_ = session().mono_ms() + kAskEveryMs;
   if (found.ok()) connect_topics_ = *found;
   return connect_topics_;
 }

@@ -28,7 +28,7 @@ class Visitor : public service::Caller {
   /// Stores the reading, and returns the latest one of that group that is old enough to compare it with.
   std::optional<client::GroupReading> earlier_than(const std::string& group, const client::GroupReading& now);
 
-  /// Calls `ask` at most once a minute, and returns its last result meanwhile.
+  /// Returns the last result of `ask` for a minute, and then calls it again.
   std::set<std::string> connect_topics(const std::function<Result<std::set<std::string>>()>& ask);
 
   History history;

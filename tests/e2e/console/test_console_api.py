@@ -104,9 +104,24 @@ def test_a_replay_that_fails_says_where_to_continue(site):
     assert code != 0 and "offset 1201 of partition 0 does not say" in said and consume(site.servers, "small") == []
     code, said = millrace(site.node, "replay", "letters", "--offsets", "0:0-1201", "--execute")
     assert code != 0 and "offset 1000 of partition 0 was rejected" in said and "--offsets 0:1000-1201" in said, said
-    stored = [m.value().decode() for m in consume(site.servers, "small")]
-    assert stored == values[: len(stored)] and len(stored) >= 1000
-    assert (f"{len(stored) - 1000} of the records after it were stored" in said) == (len(stored) > 1000)
+    assert [m.value().decode() for m in consume(site.servers, "small")] == values[:1000]
+
+
+def test_the_command_line_stores_nothing_behind_a_rejected_record(site):
+    site.api("POST", "topics/narrow", {"configs": {"max.message.bytes": "2000"}})
+    values = [f"{n:0100}" for n in range(9000)]
+    values[7000] = "x" * 3000
+    code, said = millrace(site.node, "produce", "narrow", given="\n".join(values))
+    assert code != 0 and "max.message.bytes" in said, said
+    assert [m.value().decode() for m in consume(site.servers, "narrow")] == values[:7000]
+
+
+def test_an_import_names_the_line_that_a_broker_rejects(site):
+    site.api("POST", "topics/keyed", {"configs": {"cleanup.policy": "compact"}})
+    records = [{"key": None if n == 37 else str(n), "value": "v"} for n in range(100)]
+    answer = site.api("POST", "topics/keyed/records", {"records": records, "lines": list(range(1, 101))})
+    assert "Line 38 was rejected" in answer["problem"] and answer["unsent"] == list(range(37, 100))
+    assert len(consume(site.servers, "keyed")) == 37
 
 
 def test_a_replay_leaves_out_no_record_without_saying_so(site):
@@ -178,6 +193,62 @@ def test_an_edit_and_an_example_of_protobuf(site):
     assert "would be stored as" in send('{"c": 123456789}', "plain", 400)["message"]
 
 
+def edited(site, topic, schema, kind, datum, old, new, status=200):
+    """Stores a record, replaces a text in its editable JSON, and sends that. Returns the new datum, or the refusal."""
+    fill(site, topic, [])
+    schema_id = site.api("POST", f"subjects/{topic}-value/versions", {"schema": schema, "schemaType": kind})["id"]
+    tag = b"\0" + schema_id.to_bytes(4, "big") + (b"\0" if kind == "PROTOBUF" else b"")
+    produce(site.servers, topic, [tag + datum])
+    part = site.search(topic, whole="true")[0][0]["value"]
+    assert old in part["editable"] and "inexact" not in part, part
+    line = {"value": part["editable"].replace(old, new), "value_encoding": part["editable_encoding"]}
+    answer = site.api("POST", f"topics/{topic}/records", {"records": [line]}, status)
+    return consume(site.servers, topic)[-1].value().removeprefix(tag) if status == 200 else answer["message"]
+
+
+def test_an_edit_keeps_the_branch_of_a_union(site):
+    record = lambda name, **fields: {
+        "type": "record",
+        "name": name,
+        "fields": [{"name": n, "type": t} for n, t in fields.items()],
+    }  # noqa: E731
+    price = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
+    events = ["null", record("Approved", by="string", n="long"), record("Rejected", by=["null", "string"], n="int")]
+    schema = json.dumps(record("Order", price=price, events={"type": "array", "items": events}, next=["null", "Order"]))
+    datum = lambda cents, by: cents + b"\x04\x04" + by + b"\x0a\x00\x00\x00"  # noqa: E731  # [Rejected(by, 5), null]
+    before = datum(b"\x025", b"\0")
+    assert edited(site, "u1", schema, "AVRO", before, '"by":null', '"by":"ann"') == datum(b"\x025", b"\x02\x06ann")
+    assert edited(site, "u2", schema, "AVRO", before, "0.53", "20.50") == datum(b"\x04\x08\x02", b"\0")
+    assert "events" in edited(site, "u3", schema, "AVRO", before, '"n":5', '"n":5000000000', 400)
+    digits_for_bytes = {"value": '{"price": "20.50", "events": [], "next": null}', "value_encoding": "schema"}
+    assert "decimal(9, 2)" in site.api("POST", "topics/u1/records", {"records": [digits_for_bytes]}, 400)["message"]
+
+
+def test_an_edit_of_protobuf_sets_no_absent_field_and_rounds_no_number(site):
+    schema = (
+        'syntax = "proto2"; message M { optional string s = 1; optional int32 n = 2 [default = 10]; map<string, int32> m = 3; }'
+    )
+    entries = [b"\x1a\x05\x0a\x01z\x10\x01", b"\x1a\x05\x0a\x01a\x10\x02"]
+    found = edited(site, "p1", schema, "PROTOBUF", b"\x0a\x03old" + b"".join(entries), "old", "new")
+    assert found in (b"\x0a\x03new" + b"".join(order) for order in (entries, entries[::-1]))
+    schema = 'syntax = "proto3"; import "google/protobuf/timestamp.proto"; '
+    schema += "message M { float f = 1; google.protobuf.Timestamp t = 2; repeated int32 r = 3; }"
+    nanosecond = b"\x12\x04\x08\x01\x10\x01"
+    datum = b"\x0d\0\0\xc0\x3f" + nanosecond
+    assert edited(site, "p2", schema, "PROTOBUF", datum, "1.5", "2") == b"\x0d\0\0\0\x40" + nanosecond
+    assert "would be stored as" in edited(site, "p3", schema, "PROTOBUF", datum, "1.5", "16777217", 400)
+    assert "lose an item" in edited(site, "p4", schema, "PROTOBUF", datum, "[]", "[1,null]", 400)
+
+
+def test_a_search_says_that_it_could_not_decode_a_key(site):
+    schema_id = site.api("POST", "subjects/cut-key/versions", {"schema": '"string"'})["id"]
+    tag = b"\0" + schema_id.to_bytes(4, "big")
+    fill(site, "cut", [{"key": key, "value": "v"} for key in (tag + b"\x06ada", tag + b"\x06a")])
+    for query in ({"key": "ada"}, {"text": "ada"}):
+        found, progress, _ = site.search("cut", **query)
+        assert [r["offset"] for r in found] == [0] and progress["failed"] == 1, query
+
+
 def test_each_setting_that_deletes_records_counts_them(site):
     configs = {"cleanup.policy": "compact,delete", "min.compaction.lag.ms": "864000000"}
     site.api("POST", "topics/kept", {"configs": configs})
@@ -192,6 +263,7 @@ def test_a_connector_without_its_input_is_waiting(site):
         "no-topic": {"connector.class": "FileStreamSink", "file": "unused", "topics": "comes-later"},
         "a-typo": {"connector.class": "FileStreamSink", "file": "unused", "topics": "comes-later,typo"},
         "no-file": {"connector.class": "FileStreamSource", "file": "missing", "topic": "unused"},
+        "no-table": {"connector.class": "JdbcSourceConnector", "connection.url": "jdbc:sqlite:empty.db", "mode": "bulk"},
     }
     state = lambda name: [task["state"] for task in site.api("GET", f"connectors/{name}")["tasks"]]  # noqa: E731
     for name, config in kinds.items():

@@ -4,6 +4,7 @@ show. Both must store exactly what was entered."""
 import base64
 import json
 import random
+import re
 import time
 
 import confluent_kafka
@@ -131,10 +132,66 @@ def test_an_import_that_is_repeated_stores_no_line_twice(open_tab, dev, in_folde
     tab.press("Import")
     tab.sees("Line 5007 was rejected")
     values[5005] = "corrected"
-    (in_folder / "corrected").write_text("".join(json.dumps({"value": value}) + "\n" for value in values))
+    (in_folder / "rest").write_text("".join(json.dumps({"value": value}) + "\n" for value in [*values[5005:], values[0]]))
+    tab.page.get_by_label("File").set_input_files("rest")
+    tab.press("Import")
+    tab.sees("this file lacks some of the lines")
+    (in_folder / "corrected").write_text("".join(json.dumps({"value": value}) + "\r\n" for value in values))
     tab.page.get_by_label("File").set_input_files("corrected")
     tab.submit("Import")
     assert [value.decode() for _, value, _ in stored(dev, "narrow")] == values
+
+
+def test_cancel_stops_an_import(open_tab, dev, in_folder):
+    fill(dev, "cancelled", [])
+    (in_folder / "lines").write_text("".join(json.dumps({"value": str(n)}) + "\n" for n in range(6000)))
+    tab, held = open_tab(dev.console.url), []
+    tab.go("/topics/cancelled")
+    tab.page.route("**/records", lambda route: held.append(route) if route.request.method == "POST" else route.continue_())
+    tab.press("Import")
+    tab.page.get_by_label("File").set_input_files("lines")
+    with tab.page.expect_request(lambda request: request.method == "POST"):
+        tab.press("Import")
+    tab.press("Cancel")
+    with tab.page.expect_response(lambda response: response.request.method == "POST"):
+        held[0].continue_()
+    tab.page.wait_for_timeout(1000)  # for a second request, which must not come
+    assert len(held) == 1 and len(stored(dev, "cancelled")) == 5000
+
+
+def test_a_stopped_replay_continues_without_a_gap(open_tab, dev):
+    count = 60_000
+    assert millrace(dev, "produce", "many-letters", given="".join(f"{n}\n" for n in range(count)))[0] == 0
+    fill(dev, "many-back", [], configs={"max.message.bytes": "300"})  # small batches make the replay slow
+    tab = open_tab(dev.console.url)
+    tab.refusals_expected = True
+    tab.go("/topics/many-letters")
+    tab.press("Replay all")
+    tab.enter({"Topic": "many-back"})
+    tab.press("Send 60,000 records")
+    tab.page.wait_for_function("() => document.querySelector('progress')?.value > 0")
+    tab.press("Stop")
+    tab.sees("You can send the rest now")
+    assert len(stored(dev, "many-back")) < count
+    tab.page.get_by_role("button", name=re.compile(r"Send [\d,]+ records")).click()
+    tab.sees(re.compile(r"^[\d,]+ records were sent.$"))
+    values = [int(value) for _, value, _ in stored(dev, "many-back")]
+    assert set(values) == set(range(count)) and len(values) <= count + 10_000
+
+
+def test_a_record_is_not_replayed_from_a_topic_that_was_created_again(open_tab, dev):
+    letter = {"value": "old", "headers": [("__connect.errors.topic", b"again-origin")]}
+    fill(dev, "again-origin", [])
+    fill(dev, "again", [letter])
+    tab = open_tab(dev.console.url)
+    tab.refusals_expected = True
+    tab.go("/topics/again?open=0:0")
+    replay = tab.page.get_by_role("button", name="Replay", exact=True)
+    tab.sees("Edit and send")
+    dev.console.api("DELETE", "topics/again")
+    fill(dev, "again", [letter | {"value": "new"}])
+    replay.last.click()
+    tab.sees("has been deleted and created again")
 
 
 def test_a_decimal_is_edited_as_a_number_and_a_schema_outlives_its_header(tab, dev, name):

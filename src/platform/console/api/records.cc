@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/console/api/record_search.h"
+#include "platform/registry/client/editable_json.h"
 #include "platform/registry/client/json_lines.h"
 #include "platform/serde/iso_time.h"
 #include "security/crypto.h"
@@ -45,29 +46,21 @@ Json part_json(RecordText& text, const PartText& part, size_t size, bool whole) 
   return out;
 }
 
-/// Adds what is needed to write a part with a schema again, after it was edited or not. "inexact" means that the JSON
-/// does not lead back to the stored bytes, as with unknown fields of Protobuf.
-void add_editable(registry::Client& schemas, const PartText& part, ByteView data,
-                  record::OptionalBytes header, Json& json) {
+/// Adds what is needed to write a part with a schema again, after it was edited or not. Without "editable", only its bytes
+/// can be edited. "inexact" means that an edit may lose unknown fields of Protobuf.
+void add_editable(const PartText& part, ByteView data, record::OptionalBytes header, Json& json) {
   json["base64"] = security::to_base64(data);
-  std::string own;
-  std::vector<int32_t> message;
-  const serde::ParsedSchema& schema = *part.schema->parsed;
+  registry::RecordWriter writer{.schema = part.schema->parsed};
+  const serde::Format format = writer.schema->format();
   const Result<serde::Frame> frame = serde::Frame::read(data, header);
-  const Result<ByteView> payload = frame.ok() ? frame->payload(schema.format(), message) : frame.error();
-  if (!payload.ok() || !registry::record_to_json(schemas, data, header, own).ok()) return;
-  // Plain JSON is preferred: Avro's own has decimals as bytes, and Protobuf's has defaults for absent fields. But it can
-  // lose the branch of a union.
-  const registry::RecordWriter writer{.schema = part.schema->parsed, .message = message};
-  Bytes from_plain, from_own;
-  const bool is_plain =
-      schema.format() == serde::Format::json_schema ||
-      (writer.write_plain(part.text, from_plain).ok() && std::ranges::equal(from_plain, *payload));
-  if (!is_plain && !(writer.write_untagged(own, from_own).ok() && std::ranges::equal(from_own, *payload)))
-    json["inexact"] = true;
-  json["editable"] = is_plain ? part.text : own;
-  json["editable_encoding"] = is_plain ? "plain" : "schema";
-  if (schema.format() == serde::Format::protobuf) json["message"] = schema.name(message);
+  const Result<ByteView> datum = frame.ok() ? frame->payload(format, writer.message) : frame.error();
+  if (!datum.ok()) return;
+  const Result<registry::EditableJson> editable = registry::editable_json(writer, *datum);
+  if (!editable.ok()) return;
+  json["editable"] = editable->text;
+  json["editable_encoding"] = editable->encoding;
+  if (!editable->is_exact) json["inexact"] = true;
+  if (format == serde::Format::protobuf) json["message"] = writer.schema->name(writer.message);
 }
 
 /// With `whole`, nothing is cut, and the record can be edited.
@@ -84,7 +77,7 @@ Json record_json(RecordSearch& chosen, const FoundRecord& found, bool whole) {
     const PartText part = text.of(record, which);
     Json& json = out[serde::part_name(which)] = part_json(text, part, data.size(), whole);
     if (whole && !text.masked() && part.kind == PartText::Kind::decoded)
-      add_editable(*chosen.schemas, part, data, search::schema_header(record.headers, which), json);
+      add_editable(part, data, search::schema_header(record.headers, which), json);
   }
   for (const record::Header& header : record.headers) {
     if (!whole && out["headers"].size() == kShownHeadersMax) break;

@@ -8,6 +8,7 @@
 #include "base/similar_names.h"
 #include "base/utf8.h"
 #include "platform/registry/client/client.h"
+#include "platform/registry/client/editable_json.h"
 #include "security/crypto.h"
 
 namespace millrace::registry {
@@ -48,7 +49,8 @@ Result<std::optional<Bytes>> get_bytes(const Json& object, const std::string& fi
   if (found == nullptr || found->is_null()) return std::optional<Bytes>();
   if (encoding == nullptr)
     return std::optional(to_bytes(found->is_string() ? found->get<std::string>() : serde::dump_json(*found)));
-  if (*encoding != "base64") return not_a_record(field + "_encoding must be base64, json, schema or plain");
+  if (*encoding != "base64")
+    return not_a_record(field + "_encoding must be base64, json, schema, plain or tagged");
   const auto bytes = found->is_string() ? security::from_base64(found->get<std::string>()) : std::nullopt;
   if (!bytes) return not_a_record("the " + field + " is not base64");
   return bytes;
@@ -128,7 +130,7 @@ Result<std::optional<Bytes>> JsonLineReader::read_part(const Json& object, serde
                                                        const client::ProducerRecord& record) {
   const std::string field(serde::part_name(part));
   const std::optional<std::string> encoding = serde::string_member(object, field + "_encoding");
-  if (encoding != "schema" && encoding != "plain") return get_bytes(object, field);
+  if (encoding != "schema" && encoding != "plain" && encoding != "tagged") return get_bytes(object, field);
   const std::optional<std::string> json = serde::string_member(object, field);
   if (!json) return not_a_record(fmt::format("with this encoding, the {} must be a string of JSON", field));
   std::optional<Bytes> header;
@@ -138,8 +140,10 @@ Result<std::optional<Bytes>> JsonLineReader::read_part(const Json& object, serde
   TRY_ASSIGN(const RecordWriter* writer, writer_for(object, part, header));
   Bytes encoded;
   if (!header) serde::append_tag(writer->id, writer->schema->format(), writer->message, encoded);
-  const Status fits =
-      encoding == "plain" ? writer->write_plain(*json, encoded) : writer->write_strictly(*json, encoded);
+  Status fits;
+  if (encoding == "schema") fits = writer->write_strictly(*json, encoded);
+  if (encoding == "plain") fits = writer->write_plain(*json, encoded);
+  if (encoding == "tagged") fits = write_tagged(*writer, *json, encoded);
   if (!fits.ok())
     return not_a_record(
         fmt::format("the {} does not fit schema {}: {}", field, writer->id, fits.error().message));

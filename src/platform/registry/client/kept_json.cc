@@ -53,7 +53,7 @@ bool is_same_number(const std::string& typed, const std::string& stored) {
   return meant == static_cast<long double>(as_double) || meant == static_cast<long double>(as_float);
 }
 
-Status compare(const Json& typed, const Json& stored, const std::string& name) {
+Status compare(const Json& typed, const Json& stored, const std::string& name, MissingMembers missing) {
   const std::optional<std::string> stored_number = serde::string_member(stored, kNumberMember);
   if (const std::optional<std::string> number = serde::string_member(typed, kNumberMember)) {
     if (stored_number ? is_same_number(*number, *stored_number)
@@ -62,24 +62,26 @@ Status compare(const Json& typed, const Json& stored, const std::string& name) {
     return Error(ErrorCode::invalid_record, fmt::format("{} would be stored as {}", name,
                                                         stored_number.value_or(serde::dump_json(stored))));
   }
-  for (size_t i = 0; typed.is_array() && stored.is_array() && i < std::min(typed.size(), stored.size()); ++i)
-    TRY(compare(typed[i], stored[i], name));
+  if (typed.is_array() && stored.is_array()) {
+    if (typed.size() > stored.size()) return Error(ErrorCode::invalid_record, name + " would lose an item");
+    for (size_t i = 0; i < typed.size(); ++i) TRY(compare(typed[i], stored[i], name, missing));
+  }
   if (!typed.is_object()) return {};
   for (const auto& member : typed.items()) {
     const Json* found = serde::find_member(stored, member.key());
-    if (found == nullptr && !member.value().is_null())
+    if (found == nullptr && !member.value().is_null() && missing == MissingMembers::reject)
       return Error(ErrorCode::invalid_record, "it has no field " + member.key());
-    if (found != nullptr) TRY(compare(member.value(), *found, member.key()));
+    if (found != nullptr) TRY(compare(member.value(), *found, member.key(), missing));
   }
   return {};
 }
 
 }  // namespace
 
-Status check_kept(std::string_view typed, std::string_view stored) {
+Status check_kept(std::string_view typed, std::string_view stored, MissingMembers missing) {
   TRY_ASSIGN(const Json typed_json, parse_with_number_texts(typed));
   TRY_ASSIGN(const Json stored_json, parse_with_number_texts(stored));
-  return compare(typed_json, stored_json, "the value");
+  return compare(typed_json, stored_json, "the value", missing);
 }
 
 }  // namespace millrace::registry

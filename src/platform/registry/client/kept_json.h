@@ -7,8 +7,11 @@
 
 namespace millrace::registry {
 
-/// Fails with invalid_record if `stored` lacks a member of `typed`, or has another number in its place. A float may be
+enum class MissingMembers : uint8_t { reject, accept };
+
+/// Fails with invalid_record if `stored` lacks a member or an item of `typed`, or has another number in its place. A float may be
 /// written in its shortest form, so 0.1 counts as kept. Other errors: those of serde::parse_json().
-Status check_kept(std::string_view typed, std::string_view stored);
+Status check_kept(std::string_view typed, std::string_view stored,
+                  MissingMembers missing = MissingMembers::reject);
 
 }  // namespace millrace::registry

@@ -2,13 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <cmath>
-#include <nlohmann/json.hpp>
-
 #include "platform/registry/client/client.h"
 #include "platform/registry/client/kept_json.h"
 #include "platform/serde/json_codec.h"
-#include "platform/serde/json_document.h"
 #include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
@@ -88,11 +84,18 @@ Status RecordWriter::write_plain(std::string_view json, Bytes& out) const {
 Status RecordWriter::write_strictly(std::string_view json, Bytes& out) const {
   const size_t start = out.size();
   TRY(write_untagged(json, out));
-  // Protobuf rejects unknown fields by itself, and gives the others other names.
-  if (schema->format() != serde::Format::avro) return {};
+  if (schema->format() == serde::Format::json_schema) return {};
+  const ByteView datum = ByteView(out).subspan(start);
   std::string stored;
-  TRY(schema->to_json(ByteView(out).subspan(start), stored, message));
-  return check_kept(json, stored);
+  TRY(schema->to_json(datum, stored, message));
+  // Protobuf rejects unknown fields by itself, and accepts several spellings of a name.
+  if (schema->format() == serde::Format::protobuf) return check_kept(json, stored, MissingMembers::accept);
+  TRY(check_kept(json, stored));
+  // Digits that were typed for the bytes of a decimal usually exceed its precision, which only plain JSON checks.
+  std::string plain;
+  Bytes again;
+  TRY(append_plain_json(*schema, datum, plain));
+  return write_plain(plain, again);
 }
 
 Bytes RecordWriter::header_value() const {

@@ -44,7 +44,7 @@ struct RecordWriter {
   Status write_untagged(std::string_view json, Bytes& out) const;
   /// As write_untagged(), from plain JSON (platform/serde/json_codec.h). A member that the schema lacks is an error.
   Status write_plain(std::string_view json, Bytes& out) const;
-  /// As write_untagged(), but it is an error if Avro would drop a member or round a number.
+  /// As write_untagged(), but it is an error if a member would be dropped or a number rounded.
   Status write_strictly(std::string_view json, Bytes& out) const;
   Bytes header_value() const;
 };

@@ -25,7 +25,7 @@ const encodings = {
 /** A browser changes the line ends in a field, so a text that has the wrong ones is shown with escapes. */
 function draftOf(part: Part, lineEnds = /\r/): Draft {
   if (part.format === "null") return { text: "", as: "null" };
-  if (part.editable) return { text: indented(part.editable), as: part.editable_encoding === "plain" ? "written" : "schema" };
+  if (part.editable) return { text: indented(part.editable), as: part.editable_encoding === "tagged" ? "written" : "schema" };
   if (part.base64 !== undefined) return { text: part.base64, as: "base64" };
   return lineEnds.test(part.text!)
     ? { text: writeJson(part.text).slice(1, -1), as: "escaped" }
@@ -53,7 +53,7 @@ function membersOf(name: string, draft: Draft, stored?: Part, keepsBytes = true)
   if (draft.as === "null") return { [name]: null };
   if (draft.as === "text" || draft.as === "escaped") return { [name]: draft.as === "text" ? draft.text : unescaped(draft.text) };
   const own = hasOwnSchema(draft) ? { [`${name}_schema_id`]: stored?.schema_id, [`${name}_message`]: stored?.message } : {};
-  return { ...encoded(draft.text, draft.as === "written" ? "plain" : draft.as), ...own };
+  return { ...encoded(draft.text, draft.as === "written" ? "tagged" : draft.as), ...own };
 }
 
 interface DraftProps {
@@ -74,7 +74,7 @@ function DraftFields({ label, draft, set, hasSchema, ...rest }: DraftProps) {
         value={draft.text}
         set={(text) => set({ text, as: draft.as !== "null" ? draft.as : hasSchema ? "plain" : "text" })}
         problem={problemOf(draft)}
-        hint={draft.as === "schema" ? "In Avro's own JSON a decimal is a string of its bytes, not of its digits." : undefined}
+        hint={draft.as === "schema" ? "In this JSON a decimal is a string of its bytes, not of its digits." : undefined}
         {...rest}
       />
       <Field
@@ -215,6 +215,15 @@ export function Produce({ topic, record, close }: Close & { topic: Topic; record
             </Notice>
           ),
       )}
+      {(["key", "value"] as const).map(
+        (name) =>
+          record?.[name].schema_id !== undefined &&
+          !record[name].editable && (
+            <Notice tone="warn">
+              The {name} is shown as bytes, because writing it from JSON would change some of its values.
+            </Notice>
+          ),
+      )}
       <Headers headers={headers} set={setHeaders} />
       {record && (
         <Check checked={keepsTime} set={setKeepsTime}>
@@ -245,26 +254,47 @@ function recordsOf(lines: string[], anyOrder: boolean) {
       throw new Error(`Nothing was sent. Line ${i + 1}: ${(error as Error).message}`);
     }
   };
-  return lines.flatMap((line, i) => (line.trim() ? { number: i + 1, text: line, record: read(line, i) } : []));
+  return lines.flatMap((line, i) => {
+    if (!line.trim()) return [];
+    const record = read(line, i);
+    return { number: i + 1, text: writeJson(record), record, isStored: false };
+  });
 }
+type Line = ReturnType<typeof recordsOf>[0];
 
 /** Returns the new count. */
 const addTo = (counts: Map<string, number>, key: string, more: number) =>
   counts.set(key, (counts.get(key) ?? 0) + more).get(key)!;
+
+/** Marks the lines that an `earlier` attempt has stored. That is safe only if the file is a corrected copy of the earlier one. */
+function markStored(lines: Line[], earlier: Line[]) {
+  const times = new Map<string, number>();
+  for (const line of earlier) if (line.isStored) addTo(times, line.text, 1);
+  for (const line of lines) line.isStored = addTo(times, line.text, -1) >= 0;
+  const firstUnsent = earlier.findIndex((line) => !line.isStored);
+  const beginsAlike = earlier.slice(0, firstUnsent).every((line, i) => line.text === lines[i]?.text);
+  if (!beginsAlike || [...times.values()].some((left) => left > 0))
+    throw new Error(
+      "Nothing was sent, because this file lacks some of the lines that are already stored. Choose a corrected copy of the whole " +
+        "file. To import all lines of this one, close the form and open it again.",
+    );
+}
 
 export function Import({ topic, close }: Close & { topic: Topic }) {
   const [file, setFile] = useState<File>();
   const [keep, setKeep] = useState(false);
   const [anyOrder, setAnyOrder] = useState(false);
   const [sent, setSent] = useState(0);
-  const stored = useRef(new Map<string, number>()); // lines that a second attempt must not repeat, also with a corrected file
+  const earlier = useRef<Line[]>([]);
   const isClosed = useRef(false);
   useEffect(() => () => void (isClosed.current = true), []);
   const submit = async () => {
     // File.text() would replace bytes that are not UTF-8 without a word.
     const text = new TextDecoder("utf-8", { fatal: true }).decode(await file!.arrayBuffer());
-    const storedTimes = new Map(stored.current);
-    const lines = recordsOf(text.split("\n"), anyOrder).filter((line) => addTo(storedTimes, line.text, -1) < 0);
+    const all = recordsOf(text.split("\n"), anyOrder);
+    markStored(all, earlier.current);
+    earlier.current = all;
+    const lines = all.filter((line) => !line.isStored);
     for (let next = 0; next < lines.length && !isClosed.current;) {
       const first = next;
       for (let size = 0; next < lines.length && size < 2 << 20 && next - first < 5000;) size += lines[next++].text.length;
@@ -274,11 +304,11 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
         body: { records, lines: chunk.map((line) => line.number) },
       });
       const unsent = new Set(answer.unsent);
-      chunk.forEach((line, i) => unsent.has(i) || addTo(stored.current, line.text, 1));
+      chunk.forEach((line, i) => (line.isStored = !unsent.has(i)));
       setSent((old) => old + chunk.length - unsent.size);
       if (answer.problem)
         throw new Error(
-          `${answer.problem} While this form stays open, another attempt leaves out the lines that are stored, also if you choose a corrected file.`,
+          `${answer.problem} While this form stays open, another attempt leaves out the lines that are stored, also in a corrected copy of the file.`,
         );
     }
     refresh();

@@ -17,9 +17,9 @@ export interface Part {
   base64?: string;
   /** The JSON from which a part with a schema can be written again. */
   editable?: string;
-  /** `editable` does not lead back to the stored bytes. */
+  /** `editable` may lack fields that the schema does not know. */
   inexact?: boolean;
-  editable_encoding?: "plain" | "schema";
+  editable_encoding?: "tagged" | "schema";
   /** The Protobuf message that it was written as. */
   message?: string;
   cut?: boolean;
