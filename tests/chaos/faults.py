@@ -12,7 +12,7 @@ import time
 
 from lib.clusters.cluster_under_test import Namespaces
 from lib.faults import loop_image
-from lib.harness import ROOT, eventually
+from lib.harness import ROOT, poll_until
 
 CLIENTS = 100  # the namespace of the clients, as a number beside the brokers'
 CLONE_NEWNET = 0x40000000
@@ -161,7 +161,7 @@ class Tools:
             except TimeoutError:
                 return False
 
-        eventually(lambda: passes(98, 99), 3)
+        poll_until(lambda: passes(98, 99), 3)
         found = [(passes(98, 99), passes(99, 98))]
         links.cut(98, 99)
         found.append((passes(98, 99), passes(99, 98)))
@@ -411,7 +411,7 @@ class Injection:
                 self.s.complain(f"broker {n} ended with {code} after SIGTERM (rolling restart)")
             self.s.start(node)
             self.s.may_die.discard(n)
-            eventually(lambda: self.s.all_full(), 20, 0.3)
+            poll_until(lambda: self.s.all_full(), 20, 0.3)
 
     def end_rolling(self):
         pass

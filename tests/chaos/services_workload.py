@@ -23,7 +23,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
 from lib.clients.recorded_clients import clock
-from lib.harness import BINARY, OWN_ENVIRONMENT, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, poll_until
 from lib.platform.sql_client import SqlError, SqlServer
 from lib.services import Service
 from workload import Book
@@ -108,7 +108,7 @@ class Client(threading.Thread):
     def read_again(self, ends, seconds):
         """Reads from the beginning to `ends`; whether they were reached."""
         self.rewind()
-        return eventually(
+        return poll_until(
             lambda: self.poll("last-reader") and all(p >= end for p, end in zip(self.positions, ends)), seconds, 0.1
         )
 

@@ -26,7 +26,7 @@ import time
 import pytest
 
 from lib import harness
-from lib.harness import Broker, Connection, eventually
+from lib.harness import Broker, Connection, poll_until
 from lib.programs import passes
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -195,7 +195,7 @@ def callgrind(folder, wanted, figures, settings=(), set_up=lambda broker: None):
             broker.process = subprocess.Popen(
                 command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env=harness.OWN_ENVIRONMENT
             )
-        if not eventually(lambda: broker.process.poll() is not None or broker.answers(), 90, 0.1):
+        if not poll_until(lambda: broker.process.poll() is not None or broker.answers(), 90, 0.1):
             raise RuntimeError(f"the broker does not answer under callgrind:\n{broker.log()[-1000:]}")
         number = 0
 
@@ -205,7 +205,7 @@ def callgrind(folder, wanted, figures, settings=(), set_up=lambda broker: None):
             subprocess.run(["callgrind_control", "--dump", str(broker.process.pid)], check=True, capture_output=True, timeout=60)
             number += 1
             file = pathlib.Path(f"{out}.{number}")
-            if not eventually(lambda: file.exists() and "totals:" in file.read_text()[-4000:], 30):
+            if not poll_until(lambda: file.exists() and "totals:" in file.read_text()[-4000:], 30):
                 raise RuntimeError(f"callgrind wrote no {file.name}")
             return int(re.search(r"^(?:totals|summary): (\d+)", file.read_text(), re.M).group(1))
 

@@ -13,7 +13,7 @@ import fastavro
 import psutil
 
 from lib import zoo
-from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, eventually, poll_until
 from lib.page_reader import follow, reader_shell
 from lib.pipelines.connect import Connect, consume
 from lib.platform.sql_client import Sql
@@ -57,7 +57,7 @@ class Demo:
             )
 
     def has_said(self, text):
-        eventually(lambda: self.process.poll() is not None or text in self.log.read_text(), 600, 0.1)
+        poll_until(lambda: self.process.poll() is not None or text in self.log.read_text(), 600, 0.1)
         return text in self.log.read_text()
 
     def __enter__(self):
@@ -112,7 +112,7 @@ class Demo:
     @contextlib.contextmanager
     def generated(self, topic, enough):
         """Gives the topic's records() as soon as their values are `enough`. Meanwhile its generator is paused."""
-        assert eventually(lambda: enough(self.values(topic)), 200, 1), f"the generator fills {topic}"
+        assert poll_until(lambda: enough(self.values(topic)), 200, 1), f"the generator fills {topic}"
         assert self.worker.put(f"/connectors/{topic}-generator/pause")[0] == 202
         self.worker.await_task(f"{topic}-generator", state="PAUSED")
         yield self.records(topic)

@@ -7,7 +7,7 @@ import pathlib
 import re
 import subprocess
 
-from lib.harness import BINARY, assert_becomes, eventually
+from lib.harness import BINARY, assert_becomes, poll_until
 from lib.platform.sql_client import SqlError, SqlServer
 from lib.services import command_environment
 
@@ -43,7 +43,7 @@ def check_command(node, sql, command, mark, lines):
         )
         return runs[-1].returncode == 0 and re.search(pattern, runs[-1].stdout, re.S)
 
-    assert eventually(as_expected, PATIENCE) if mark else as_expected(), f"{command}: {runs[-1].stdout + runs[-1].stderr}"
+    assert poll_until(as_expected, PATIENCE) if mark else as_expected(), f"{command}: {runs[-1].stdout + runs[-1].stderr}"
 
 
 def check_rows(sql, query, lines):

@@ -12,7 +12,7 @@ import pytest
 
 from lib.certificates import Authority
 from lib.faults.namespaces import leave_network
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 from lib.programs import RELEASE
 from sandbox import debian_root, own_cgroup, sh, step, workspace
 
@@ -75,7 +75,7 @@ def scenario(name, compose_file=""):
 def expect_healthy(count):
     """Without systemd, Podman runs a health check only on request."""
     probe = "for c in $(podman ps -q); do podman healthcheck run $c >&2 && echo $c; done"
-    assert eventually(lambda: len(sh(probe, check=False).split()) == count, 60, 2), f"healthy containers: {count}"
+    assert poll_until(lambda: len(sh(probe, check=False).split()) == count, 60, 2), f"healthy containers: {count}"
 
 
 def write(login=""):

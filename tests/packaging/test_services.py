@@ -11,7 +11,7 @@ import pytest
 
 from lib.faults.frozen_thread import frozen_thread
 from lib.faults.namespaces import leave_network
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, eventually, poll_until
 from lib.programs import RELEASE
 from sandbox import debian_root, sh, step, workspace
 
@@ -69,7 +69,7 @@ class Machine:
         )
 
     def wait_for_boot(self):
-        if not eventually(lambda: self.run("systemctl is-active multi-user.target", check=False) == "active", 120, 0.5):
+        if not poll_until(lambda: self.run("systemctl is-active multi-user.target", check=False) == "active", 120, 0.5):
             raise RuntimeError(f"{self.name} does not boot")
 
     def close(self):
@@ -93,7 +93,7 @@ class Machine:
         return self.run(f"systemctl show --value -p {name} millrace")
 
     def expect(self, what, name, text):
-        found = eventually(lambda: text in self.show(name), 90, 0.5)
+        found = poll_until(lambda: text in self.show(name), 90, 0.5)
         assert found, f"{self.name}: {what}: {self.show(name)}"
 
     def expect_serving(self, when):
@@ -116,7 +116,7 @@ class Orders:
     def write(self, when):
         self.tool(f"seq {self.count + 1} {self.count + 100} | millrace produce orders")
         self.count += 100
-        assert eventually(lambda: self.tool("millrace partition list --under-replicated --json") == "[]", 90, 0.5), (
+        assert poll_until(lambda: self.tool("millrace partition list --under-replicated --json") == "[]", 90, 0.5), (
             f"all replicas are in sync {when}"
         )
 
@@ -211,7 +211,7 @@ def check_upgrade(three, orders):
             f"{machine.name}: the package does not restart the broker"
         )
         machine.run(restart)
-        assert eventually(lambda: "stopped cleanly" in machine.run(f"sudo journalctl _PID={process}")), (
+        assert poll_until(lambda: "stopped cleanly" in machine.run(f"sudo journalctl _PID={process}")), (
             f"{machine.name}: the old process stopped cleanly"
         )
         orders.write(f"after the upgrade of {machine.name}")

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 from lib.pipelines.binlog_capture import numbers
 from lib.pipelines.connect import consume
 from lib.targets.databases import BinlogMariadb, Mysql8, Mysql9
@@ -38,7 +38,7 @@ def test_taking_over_inside_a_transaction(pair, folder, server_class, settings):
             return [json.loads(message.value()) for message in consume(pair.bootstrap, f"{name}.demo.t")]
 
         java.create(name, config | {"producer.override.max.request.size": "4000", "max.batch.size": "1"})
-        assert eventually(arrived, 120), java.tasks(name)
+        assert poll_until(arrived, 120), java.tasks(name)
         server.run(
             "INSERT INTO t VALUES (1, ''); BEGIN; INSERT INTO t VALUES (2, '');"
             f"INSERT INTO t SELECT 2 + i, REPEAT('x', IF(i = 30, 5000, 1)) FROM {numbers(50)} ORDER BY i; COMMIT"

@@ -13,7 +13,7 @@ from lib.clients.recorded_clients import clock
 from lib.clients.traffic import abort_hanging_transactions
 from lib.clusters.cluster_under_test import Node
 from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, restore, restore_and_accept
-from lib.harness import batch, eventually, free_ports
+from lib.harness import batch, eventually, free_ports, poll_until
 
 SECTIONS = {}
 
@@ -320,7 +320,7 @@ def test_unclean_election(folder):
         assert eventually(lambda: behind.leaders("t") == {0: -1}, PATIENCE, 0.1)
 
         said = site.must("partition", "elect", "--unclean", "t:0", "--yes")
-        assert eventually(lambda: behind.leaders("t") == {0: behind.number}), said
+        assert poll_until(lambda: behind.leaders("t") == {0: behind.number}), said
         assert "from offset 1000 on are lost" in said and "broker 4 is down" in said
         assert "traffic-0: Broker 3" in site.must("partition", "elect", "--unclean", "--all", "--dry-run")
         assert behind.leaders("traffic") == {0: -1}, "a dry run elects nothing"
@@ -537,7 +537,7 @@ def test_duplicate(site):
         twin = site.extra(original.number, f"twin-of-{original.number}").spawn()
         site.says(twin, f"the other process with node.id {original.number}, at {internal(original)}")
     site.all[-2].kill()
-    assert not eventually(lambda: not serves_clients() or twin.healthy(), 7, 0.2), (
+    assert not poll_until(lambda: not serves_clients() or twin.healthy(), 7, 0.2), (
         "the voter keeps its place for longer than a session"
     )
     assert any("two processes have node.id" in n.log() for n in (leader, other)), "another node logs the duplicate"

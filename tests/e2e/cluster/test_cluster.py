@@ -10,7 +10,7 @@ import time
 import pytest
 
 from lib.clusters.nodes import Grown, Node, Split
-from lib.harness import BINARY, OWN_ENVIRONMENT, assert_becomes, batch, eventually, free_ports
+from lib.harness import BINARY, OWN_ENVIRONMENT, assert_becomes, batch, eventually, free_ports, poll_until
 
 
 def flip(path):
@@ -32,9 +32,9 @@ def test_three_combined_nodes(folder):
     one, two, three = nodes.values()
     # One of three waits.
     three.spawn()
-    health = eventually(lambda: three.tries(lambda: three.get("/health")))
+    health = poll_until(lambda: three.tries(lambda: three.get("/health")))
     assert (health and health[0]) == 503, "a node that waits for the quorum is not healthy"
-    assert eventually(lambda: "quorum" in json.loads(three.get("/health")[1]).get("reason", "")), (
+    assert poll_until(lambda: "quorum" in json.loads(three.get("/health")[1]).get("reason", "")), (
         f"and says what it waits for: {health}"
     )
     began = time.monotonic()
@@ -48,9 +48,9 @@ def test_three_combined_nodes(folder):
     time.sleep(0.5)
     two.spawn()
     for n in nodes.values():
-        assert eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20), f"node {n.number} serves"
+        assert poll_until(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20), f"node {n.number} serves"
     for n in nodes.values():
-        assert eventually(lambda n=n: n.metadata()["brokers"] == {m.number: m.port for m in nodes.values()}), (
+        assert poll_until(lambda n=n: n.metadata()["brokers"] == {m.number: m.port for m in nodes.values()}), (
             f"node {n.number} knows all three: {n.metadata()}"
         )
     assert len({n.metadata()["cluster"] for n in nodes.values()}) == 1, "they are one cluster"
@@ -67,13 +67,13 @@ def test_three_combined_nodes(folder):
         assert own and all(p[0] == 0 and len(p[3]) == 3 for p in own), "and seen there at once"
     for n in nodes.values():
         for name in ("at-1", "at-2", "at-3"):
-            seen = eventually(lambda n=n, name=name: placed(n, name))
+            seen = poll_until(lambda n=n, name=name: placed(n, name))
             assert seen and all(p[1] in (1, 2, 3) and sorted(p[3]) == [1, 2, 3] for p in seen), f"node {n.number} sees {name}"
     assert two.create("at-1") == 36, "a topic that is there is refused elsewhere"
     assert three.create("too-many", 1, 4) == 38, "more replicas than brokers are refused"
 
     # Every node finds the same coordinator.
-    found = [eventually(lambda n=n: (lambda c: c if c[0] == 0 else None)(n.coordinator("a-group")), 15) for n in nodes.values()]
+    found = [poll_until(lambda n=n: (lambda c: c if c[0] == 0 else None)(n.coordinator("a-group")), 15) for n in nodes.values()]
     assert len(set(found)) == 1 and found[0], f"the same: {found}"
 
     # The leader of the metadata log is killed.
@@ -81,17 +81,17 @@ def test_three_combined_nodes(folder):
     others = [n for n in nodes.values() if n is not leader]
     leader.kill()
     for n in others:
-        done = eventually(lambda n=n: n.tries(lambda: n.create(f"after-{n.number}", 1, 2)) in (0, 36), 10)
+        done = poll_until(lambda n=n: n.tries(lambda: n.create(f"after-{n.number}", 1, 2)) in (0, 36), 10)
         assert done, f"node {n.number} creates topics again"
     for n in others:
-        led = eventually(lambda n=n: all(p[1] in {m.number for m in others} for p in placed(n, "at-1") or [(0, -1)]))
+        led = poll_until(lambda n=n: all(p[1] in {m.number for m in others} for p in placed(n, "at-1") or [(0, -1)]))
         assert led, f"node {n.number} knows new leaders: {placed(n, 'at-1')}"
-        assert eventually(lambda n=n: all(leader.number in p[5] for p in placed(n, "at-1"))), (
+        assert poll_until(lambda n=n: all(leader.number in p[5] for p in placed(n, "at-1"))), (
             f"and its replicas offline: {placed(n, 'at-1')}"
         )
     leader.start()
     for n in nodes.values():
-        assert eventually(lambda n=n: len(n.metadata()["brokers"]) == 3), f"node {n.number} has it back"
+        assert poll_until(lambda n=n: len(n.metadata()["brokers"]) == 3), f"node {n.number} has it back"
 
     # Writes that are refused are told of.
     def tool(*arguments):
@@ -115,7 +115,7 @@ def test_three_combined_nodes(folder):
     assert_becomes(lambda: health(leader), {"status": "ok"}, "all is well")
     gone = nodes[next(n for n in (1, 2, 3) if n not in (leader.number, 1))] if leader is not one else three
     gone.kill()
-    refusing = eventually(lambda: health(leader) if "strict" in health(leader).get("reason", "") else None, 10)
+    refusing = poll_until(lambda: health(leader) if "strict" in health(leader).get("reason", "") else None, 10)
     assert refusing and refusing["status"] == "refusing_writes", "the leader's /health names the topic"
     assert leader.get("/health")[0] == 200, "and is healthy"
     assert eventually(lambda: "topic strict: 1 of its partitions refuse acks=all, with 2 of 3 needed" in leader.log()), (
@@ -126,11 +126,11 @@ def test_three_combined_nodes(folder):
     )
     # Other topics are refused, too, until the replicas of the last restart are back in sync.
     refused = "refusing acks=all (fewer in-sync replicas than min.insync.replicas): strict\n"
-    assert eventually(lambda: refused in tool("cluster", "status"), 15, 0.5), f"and cluster status: {tool('cluster', 'status')}"
+    assert poll_until(lambda: refused in tool("cluster", "status"), 15, 0.5), f"and cluster status: {tool('cluster', 'status')}"
     with leader.connect() as c:
         assert c.produce("strict", batch([b"x"]))[0] == 19, "acks=all is refused"
     for index, p in enumerate(
-        eventually(
+        poll_until(
             lambda: (lambda s: s if s and all(p[1] not in (-1, gone.number) for p in s) else None)(placed(one, "pair")), 10
         )
     ):
@@ -139,7 +139,7 @@ def test_three_combined_nodes(folder):
                 lambda: c.produce("pair", batch([b"x"]), index)[0], 0, f"with two replicas it is taken by one: {index}"
             )
     gone.start()
-    assert eventually(lambda: health(leader) == {"status": "ok"}, 20), f"it is over when the third is back: {health(leader)}"
+    assert poll_until(lambda: health(leader) == {"status": "ok"}, 20), f"it is over when the third is back: {health(leader)}"
     assert eventually(lambda: "topic strict takes writes again" in leader.log()), "and the log says so"
 
     # A node takes its leave.
@@ -149,7 +149,7 @@ def test_three_combined_nodes(folder):
     for n in rest:
         found = n.metadata()
         # Clients are still told its address for a while.
-        assert eventually(lambda n=n: all(leaving.number in p[5] for t in ("at-1", "at-2", "at-3") for p in placed(n, t))), (
+        assert poll_until(lambda n=n: all(leaving.number in p[5] for t in ("at-1", "at-2", "at-3") for p in placed(n, t))), (
             f"node {n.number} has its replicas offline: {found['topics']}"
         )
         assert all(p[1] not in (-1, leaving.number) for t in ("at-1", "at-2", "at-3") for p in placed(n, t)), (
@@ -182,7 +182,7 @@ def test_three_combined_nodes(folder):
         assert n.process.wait(20) == 0, f"node {n.number} stops"
     for n in nodes.values():
         n.spawn()
-    assert all(eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20) for n in nodes.values()), (
+    assert all(poll_until(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20) for n in nodes.values()), (
         "and all come again"
     )
     assert eventually(lambda: placed(two, "at-3")), "with what there was"
@@ -198,9 +198,9 @@ def test_a_controller_and_two_brokers(folder):
     for n in reversed(nodes):
         n.spawn()
     for n in nodes:
-        assert eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20), f"node {n.number} serves"
+        assert poll_until(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20), f"node {n.number} serves"
     for n in brokers:
-        assert eventually(lambda n=n: sorted(n.metadata()["brokers"]) == [2, 3]), f"broker {n.number} knows both: {n.metadata()}"
+        assert poll_until(lambda n=n: sorted(n.metadata()["brokers"]) == [2, 3]), f"broker {n.number} knows both: {n.metadata()}"
         assert n.quorum() == (0, 1, [1]), f"and describes the quorum at {n.number}"
         assert n.create(f"split-{n.number}", 2, 2) == 0, f"a topic is created at {n.number}"
     assert eventually(lambda: placed(brokers[0], "split-3")), "and seen at the other"
@@ -220,7 +220,7 @@ def test_a_cluster_grown_from_one_node(folder):
     ports = free_ports(3)
     one = Grown(folder, 1, ports[0])
     two, three = (Grown(folder, n, ports[n - 1], ports[0]) for n in (2, 3))
-    serves = lambda n: eventually(lambda: n.tries(lambda: n.get("/health")[0]) == 200, 20)  # noqa: E731
+    serves = lambda n: poll_until(lambda: n.tries(lambda: n.get("/health")[0]) == 200, 20)  # noqa: E731
 
     def replace(n, through):
         done = subprocess.run(
@@ -248,7 +248,7 @@ def test_a_cluster_grown_from_one_node(folder):
         n.spawn()
         assert serves(n), f"node {n.number} serves"
         assert replace(n.number, one) == (0, ""), f"node {n.number} gets a vote"
-    assert eventually(lambda: sorted(two.quorum()[2]) == [1, 2, 3]) is True, "three vote"
+    assert poll_until(lambda: sorted(two.quorum()[2]) == [1, 2, 3]) is True, "three vote"
     assert two.create("second", 2, 3) == 0, "a topic on all"
     time.sleep(1)  # the first one writes down that it is not alone any more
 
@@ -270,11 +270,11 @@ def test_a_cluster_grown_from_one_node(folder):
     one.spawn()
     assert serves(one), "it serves"
     assert one.metadata()["cluster"] != two.metadata()["cluster"], "alone"
-    assert eventually(lambda: two.tries(lambda: two.create("third", 1, 2)) == 0, 10) is True, "the others go on"
+    assert poll_until(lambda: two.tries(lambda: two.create("third", 1, 2)) == 0, 10) is True, "the others go on"
     time.sleep(2)  # of messages of the other quorum
     assert not placed(one, "third"), "it does not know their topics"
     assert one.create("own", 1, 1) == 0, "it has its own"
-    assert eventually(lambda: placed(one, "own")) and not placed(two, "own"), "which they do not know"
+    assert poll_until(lambda: placed(one, "own")) and not placed(two, "own"), "which they do not know"
     assert "another cluster" in one.log(), "and says who knocks"
 
     # Again, and the settings give it the others' cluster id.
@@ -282,7 +282,7 @@ def test_a_cluster_grown_from_one_node(folder):
     shutil.rmtree(one.directory)
     one.spawn(more=[f"cluster.id={two.metadata()['cluster']}"])
     assert serves(one), "it serves"
-    assert eventually(lambda: two.tries(lambda: two.create("fourth", 1, 2)) == 0, 10) is True, "the others go on"
+    assert poll_until(lambda: two.tries(lambda: two.create("fourth", 1, 2)) == 0, 10) is True, "the others go on"
     time.sleep(2)
     assert not placed(one, "fourth"), "it does not know their topics"
 
@@ -290,7 +290,7 @@ def test_a_cluster_grown_from_one_node(folder):
 def test_a_quorum_shrunk_to_one_node(folder):
     ports = free_ports(2)
     one, two = Grown(folder, 1, ports[0]), Grown(folder, 2, ports[1], ports[0])
-    serves = lambda n: eventually(lambda: n.tries(lambda: n.get("/health")[0]) == 200, 20)  # noqa: E731
+    serves = lambda n: poll_until(lambda: n.tries(lambda: n.get("/health")[0]) == 200, 20)  # noqa: E731
 
     def cluster(*arguments):
         return subprocess.Popen(
@@ -307,7 +307,7 @@ def test_a_quorum_shrunk_to_one_node(folder):
     assert cluster("replace", "2").wait(60) == 0, "the second gets a vote"
     time.sleep(1.5)  # it is written down within a second
     leaving = cluster("decommission", "2")
-    assert eventually(lambda: one.quorum()[2] == [1], 20), f"and gives it back: {one.quorum()}"
+    assert poll_until(lambda: one.quorum()[2] == [1], 20), f"and gives it back: {one.quorum()}"
     assert two.stop() == 0, "it stops"
     assert leaving.wait(60) == 0, "and has left"
     time.sleep(1.5)
@@ -315,4 +315,4 @@ def test_a_quorum_shrunk_to_one_node(folder):
     flip(pathlib.Path(one.directory) / "__cluster_metadata-0" / "quorum-state")
     one.spawn()
     assert serves(one), "it starts"
-    assert eventually(lambda: one.tries(lambda: one.create("again", 1, 1)) == 0, 15) is True, "and leads"
+    assert poll_until(lambda: one.tries(lambda: one.create("again", 1, 1)) == 0, 15) is True, "and leads"

@@ -15,7 +15,7 @@ import pytest
 
 from lib.clients.numbered_records import PARTITIONS, TOPIC, Writer, judge, read_all
 from lib.clusters.cluster_under_test import Cluster, Loopback
-from lib.harness import OWN_ENVIRONMENT, Connection, assert_becomes, batch, eventually
+from lib.harness import OWN_ENVIRONMENT, Connection, assert_becomes, batch, eventually, poll_until
 
 OK, FAILED, USAGE, UNREACHABLE, NOT_FOUND, REFUSED, DAMAGED, UNFINISHED = range(8)
 SETTINGS = ["min.insync.replicas=2"]
@@ -24,7 +24,7 @@ SETTINGS = ["min.insync.replicas=2"]
 class Operated(Cluster):
     def start(self):
         super().start()
-        return all(eventually(n.healthy, 30) for n in self.nodes.values())
+        return all(poll_until(n.healthy, 30) for n in self.nodes.values())
 
     def placed(self, topic=TOPIC):
         return super().placed(topic)
@@ -103,7 +103,7 @@ def operate(cluster):
 
     # A broker is killed and comes back.
     cluster.nodes[3].kill()
-    others = eventually(lambda: all(p[0] in (1, 2) for p in cluster.placed().values() or [(0,)]), 10)
+    others = poll_until(lambda: all(p[0] in (1, 2) for p in cluster.placed().values() or [(0,)]), 10)
     assert others, f"others lead: {cluster.placed()}"
     code, _, why = cluster.tool("partition", "elect", f"{TOPIC}:0")
     assert code == REFUSED, "the preferred replica cannot be elected"
@@ -114,7 +114,7 @@ def operate(cluster):
     cluster.nodes[3].start()
     assert eventually(cluster.settled, 30), "it is in sync again"
     assert cluster.tool("partition", "elect")[0] == OK, "now it can be elected"
-    assert eventually(lambda: all(p[0] == 3 for p in cluster.placed().values())), f"and leads: {cluster.placed()}"
+    assert poll_until(lambda: all(p[0] == 3 for p in cluster.placed().values())), f"and leads: {cluster.placed()}"
 
     # A fourth broker.
     assert cluster.add(4), "it joins"
@@ -133,9 +133,9 @@ def operate(cluster):
     assert json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1]) == plan, "and is the same again"
     code, said, why = cluster.tool("cluster", "rebalance")
     assert code == OK, "rebalanced"
-    assert eventually(lambda: is_even(cluster)), f"replicas and preferred leaders differ by one at most: {load(cluster)}"
+    assert poll_until(lambda: is_even(cluster)), f"replicas and preferred leaders differ by one at most: {load(cluster)}"
     leaders = lambda: cluster.status()["partitions"]["led_by_others_than_preferred"]  # noqa: E731
-    assert eventually(lambda: leaders() == 0, 10), f"which lead: {leaders()}"
+    assert poll_until(lambda: leaders() == 0, 10), f"which lead: {leaders()}"
     assert json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1])["moves"] == [], "nothing more to do"
 
     # A move is cancelled.
@@ -157,7 +157,7 @@ def operate(cluster):
         "what does not move cannot be cancelled"
     )
     cluster.nodes[4].resume()
-    assert eventually(cluster.settled, 30), f"all replicas are in sync again: {cluster.placed()}"
+    assert poll_until(cluster.settled, 30), f"all replicas are in sync again: {cluster.placed()}"
 
     # A throttled move.
     assert cluster.nodes[1].create("heavy", 1, 2) == 0, "a topic"
@@ -188,13 +188,13 @@ def operate(cluster):
     assert json.loads(cluster.tool("cluster", "drain", "3", "--json")[1])["partitions_moved"] == 0, "again: nothing to do"
     assert cluster.tool("cluster", "undrain", "3")[0] == OK
     assert cluster.tool("cluster", "rebalance")[0] == OK, "the load is spread again"
-    assert eventually(lambda: is_even(cluster)), f"evenly: {load(cluster)}"
+    assert poll_until(lambda: is_even(cluster)), f"evenly: {load(cluster)}"
 
     # A broker is decommissioned.
     code, said = decommission(cluster, 4)
     assert code == OK, "decommissioned"
     assert_becomes(lambda: [n["node"] for n in cluster.status()["nodes"]], [1, 2, 3], "it is forgotten")
-    assert eventually(cluster.settled, 20), f"all replicas are in sync: {cluster.placed()}"
+    assert poll_until(cluster.settled, 20), f"all replicas are in sync: {cluster.placed()}"
 
     # A voter has lost its disk.
     lost = next(n for n in (1, 2, 3) if n != cluster.status()["controller_id"])
@@ -211,13 +211,13 @@ def operate(cluster):
     now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}
     assert now.get(lost, ("",))[0] in ("voter", "leader"), f"it votes: {now}"
     assert now[lost][1] != votes[lost], f"with another directory: {(now, votes)}"
-    assert eventually(cluster.settled, 40), f"its replicas are in sync again: {cluster.placed()}"
+    assert poll_until(cluster.settled, 40), f"its replicas are in sync again: {cluster.placed()}"
     other = cluster.nodes[next(n for n in (1, 2, 3) if n not in (lost, cluster.status()["controller_id"]))]
     other.kill()
     assert eventually(lambda: node.tries(lambda: node.create("with-two", 1, 2)) == 0, 10), "the quorum does without another voter"
     other.start()
     followers = lambda: [r["node"] for r in cluster.status()["quorum"]["replicas"] if r["part"] == "observer"]  # noqa: E731
-    assert eventually(lambda: followers() == [], 20), f"who was decommissioned follows no more: {followers()}"
+    assert poll_until(lambda: followers() == [], 20), f"who was decommissioned follows no more: {followers()}"
     node.stop()
     node.start()
     assert eventually(lambda: len(cluster.placed()) == PARTITIONS and cluster.settled(), 30), "the vote survives a restart"
@@ -258,12 +258,12 @@ def retire_controller(cluster):
     assert said.find(", no longer a voter") > 0, f"the others vote: {said}"
     # Who only follows has to find the new leader.
     following = lambda: {r["node"]: r["directory"] is not None for r in cluster.status()["quorum"]["replicas"]}.get(5)  # noqa: E731
-    assert eventually(following, 15), f"who follows has found the new leader: {cluster.status()['quorum']}"
-    assert eventually(lambda: {n["node"]: n["state"] for n in cluster.status()["nodes"]}.get(5) == "alive", 10) is True, (
+    assert poll_until(following, 15), f"who follows has found the new leader: {cluster.status()['quorum']}"
+    assert poll_until(lambda: {n["node"]: n["state"] for n in cluster.status()["nodes"]}.get(5) == "alive", 10) is True, (
         "and lives"
     )
     assert sum(r["part"] != "observer" for r in cluster.status()["quorum"]["replicas"]) == 2, "two voters are left"
-    assert eventually(cluster.settled, 20), f"all replicas are in sync: {cluster.placed()}"
+    assert poll_until(cluster.settled, 20), f"all replicas are in sync: {cluster.placed()}"
 
 
 def by_chance(cluster, operations, seed):
@@ -306,7 +306,7 @@ def by_chance(cluster, operations, seed):
         assert good, f"{number + 1}: {what} ({took:.1f} s): seed {seed}: {why}"
         time.sleep(dice.random())
     print(f"# {done}, the longest took {longest:.1f} s", flush=True)
-    assert eventually(cluster.settled, 30), f"all replicas are in sync: {cluster.placed()}"
+    assert poll_until(cluster.settled, 30), f"all replicas are in sync: {cluster.placed()}"
 
 
 @contextlib.contextmanager

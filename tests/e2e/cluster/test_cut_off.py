@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib.clusters.dev_cluster import Asked, Dev, free_port_groups
-from lib.harness import BINARY, CREATE_TOPICS, OWN_ENVIRONMENT, array, assert_becomes, eventually, i8, i16, i32, text
+from lib.harness import BINARY, CREATE_TOPICS, OWN_ENVIRONMENT, array, assert_becomes, i8, i16, i32, poll_until, text
 from lib.platform.sql_client import Sql
 from lib.services import Http
 
@@ -134,7 +134,7 @@ class Scenario:
         self.prepare()
         fault, repair = ("pause", "resume") if self.name == "pause" else ("isolate", "heal")
         assert self.dev.run(fault, "1")[0] == 0, f"{self.name}: dev {fault} 1"
-        assert eventually(lambda: all(self.second.leaders(topic).get(0) in (2, 3) for topic in ("t", "_schemas")), 60, 0.05), (
+        assert poll_until(lambda: all(self.second.leaders(topic).get(0) in (2, 3) for topic in ("t", "_schemas")), 60, 0.05), (
             f"{self.name}: other brokers lead"
         )
         if fault == "isolate":

@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from lib.clients.recorded_clients import History, Lonely, Reader, Writer
 from lib.clusters.dev_cluster import Asked, Dev, free_port_groups
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 
 TOPIC, PARTITIONS = "dev", 3
 # A broker that stands still or is cut off answers nothing: clients are to notice that within seconds.
@@ -47,7 +47,7 @@ class View:
 
     def leader(self, partition, without=None):
         """-1 if nobody says."""
-        found = eventually(lambda: self.partitions(without), 10, 0.1)
+        found = poll_until(lambda: self.partitions(without), 10, 0.1)
         return found[partition][1] if found else -1
 
 
@@ -60,15 +60,15 @@ def trouble(dev, view, writers, history, name, partition, begin, end, hold, lone
         one = types.SimpleNamespace(host="127.0.0.1", port=dev.port + leader - 1, number=leader)
         alone = Lonely(history, one, TOPIC, partition)
         assert alone.send(4.0) != 0, f"{name}: it acknowledges nothing on its own"
-    on = eventually(
+    on = poll_until(
         lambda: all(w.answered[p] and w.answered[p][-1] > began + hold for w in writers for p in w.answered), 15, 0.05
     )
     assert on, f"{name}: producing goes on without it"
-    assert eventually(lambda: view.leader(partition, leader) not in (leader, -1), 5, 0.1), (
+    assert poll_until(lambda: view.leader(partition, leader) not in (leader, -1), 5, 0.1), (
         f"{name}: another one leads: {view.partitions(leader)}"
     )
     assert dev.run(end, str(leader))[0] == 0, f"{name}: {end} {leader}"
-    assert eventually(view.full, 20, 0.1), f"{name}: it is in every ISR again: {view.partitions()}"
+    assert poll_until(view.full, 20, 0.1), f"{name}: it is in every ISR again: {view.partitions()}"
 
 
 def commands(dev):
@@ -103,7 +103,7 @@ def test_three_brokers_under_faults(folder):
     view = View(dev)
     admin = AdminClient({"bootstrap.servers": dev.servers, "log_level": 0})
     admin.create_topics([NewTopic(TOPIC, PARTITIONS)])[TOPIC].result(20)
-    assert eventually(view.full, 20, 0.1), f"a topic has three replicas by default: {view.partitions()}"
+    assert poll_until(view.full, 20, 0.1), f"a topic has three replicas by default: {view.partitions()}"
 
     history = History(folder / "history")
     writers = [Writer(f"w{i}", dev, history, TOPIC, PARTITIONS, 0.005, PATIENCE) for i in range(2)]
@@ -129,7 +129,7 @@ def test_three_brokers_under_faults(folder):
     assert dev.run("kill", str(leader))[0] == 0, "kill"
     assert " stopped " in dev.run("status")[1].splitlines()[leader], "status shows it"
     assert dev.run("start", str(leader))[0] == 0, "start"
-    assert eventually(view.full, 20, 0.1), f"it is in every ISR again: {view.partitions()}"
+    assert poll_until(view.full, 20, 0.1), f"it is in every ISR again: {view.partitions()}"
 
     assert sum(w.finish() for w in writers) == 0, "records still on their way"
     assert [e for w in writers for e in w.errors][:3] == [], "errors that writers saw"

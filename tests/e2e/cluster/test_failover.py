@@ -24,7 +24,7 @@ from confluent_kafka import KafkaError
 
 from lib.clients.recorded_clients import Lonely, Scene, figures, load
 from lib.clusters.cluster_under_test import Namespaces
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 
 
 @dataclasses.dataclass
@@ -116,7 +116,7 @@ def test_controller(cluster, size):
             cluster.nodes[victim].kill()
             living = next(n for n in cluster.nodes.values() if n.runs)
             name = f"made-{i}-{time.time_ns()}"
-            made = eventually(
+            made = poll_until(
                 lambda: living.tries(lambda: living.create(name, 1)) in (0, 36), 20, 0.01
             )  # 36: it is there already
             created.append(time.monotonic() - at)
@@ -158,7 +158,7 @@ def test_pause(cluster, size):
                 t.start()
             one = next(n for n in cluster.nodes.values() if n.runs and n.number != leader)
             # If it led the metadata, too, there is an election before its session begins to count.
-            moved = eventually(lambda: one.leaders(s.topic).get(led[0], -1) not in (-1, leader), size.pause + 5, 0.1)
+            moved = poll_until(lambda: one.leaders(s.topic).get(led[0], -1) not in (-1, leader), size.pause + 5, 0.1)
             assert moved, "pause: another leads"
             time.sleep(max(0.0, at + size.pause - time.monotonic()))
             node.resume()
@@ -217,7 +217,7 @@ def test_cut(cluster, size):
                 found = one.leaders(s.topic)
                 return found and all(found.get(p, -1) not in (-1, leader) for p in led)
 
-            assert eventually(new_leader, 20, 0.1), f"cut {way}: the majority elects others"
+            assert poll_until(new_leader, 20, 0.1), f"cut {way}: the majority elects others"
             # Clients reach it still: it sends them away as soon as it cannot know any more that it leads.
             lone = cluster.nodes[leader]
 
@@ -225,7 +225,7 @@ def test_cut(cluster, size):
                 found = lone.tries(lambda: lone.metadata([s.topic]))
                 return found and leader not in found["brokers"] and all(found["topics"][s.topic][1][p][1] == -1 for p in led)
 
-            assert eventually(aside, 10, 0.1), f"cut {way}: it does not name itself to clients"
+            assert poll_until(aside, 10, 0.1), f"cut {way}: it does not name itself to clients"
             stepped_down.append(time.monotonic() - at)
             assert lonely.send(2, acks=1) == 6, f"cut {way}: it refuses acks=1, too"
             time.sleep(max(0.0, at + size.cut - time.monotonic()))
@@ -287,7 +287,7 @@ def test_rolling(cluster, size):
 def test_replace(cluster):
     with Scene(cluster, "replace", pause=0.006) as s:
         number = max(cluster.nodes) + 1
-        joins = cluster.add(number) and eventually(lambda: number in cluster.brokers(), 30, 0.2)
+        joins = cluster.add(number) and poll_until(lambda: number in cluster.brokers(), 30, 0.2)
         new = cluster.nodes[number]
         assert joins, "replace: another broker joins"
         before = {p: found.replicas for p, found in cluster.partitions(s.topic).items()}
@@ -301,7 +301,7 @@ def test_replace(cluster):
             }
             living = next(n for n in cluster.nodes.values() if n.runs and n.number not in (old, to))
             assert cluster.reassign(living, s.topic, placement) == 0, "replace: reassignment is taken"
-            assert eventually(
+            assert poll_until(
                 lambda: (
                     cluster.full(s.topic)
                     and all(

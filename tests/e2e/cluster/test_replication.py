@@ -14,7 +14,7 @@ import pytest
 from confluent_kafka import Producer
 
 from lib.clients.numbered_records import PARTITIONS, QUICK, TOPIC, Writer, judge, read_all
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 
 EVERY_SECONDS = 5  # from kill to kill
 
@@ -48,7 +48,7 @@ def damaged_replica(cluster):
         return node.log_path.read_bytes()[said:].decode(errors="replace")
 
     node.spawn()
-    assert eventually(lambda: "copied anew" in log(), 40, 0.2), f"what was damaged is copied anew: {log()[-2000:]}"
+    assert poll_until(lambda: "copied anew" in log(), 40, 0.2), f"what was damaged is copied anew: {log()[-2000:]}"
     assert "the partition is offline" in log() and str(partition) in log(), f"the damage was named: {log()[-2000:]}"
     assert cluster.wait_full(TOPIC, 40), "it is in every ISR again"
     kept = list(partition.parent.glob(f"{TOPIC}-0.*.stray"))
@@ -98,7 +98,7 @@ def test_damaged_while_serving(cluster):
         node = cluster.nodes[number]
         before = len(list(node.directory.glob(f"{topic}-0.*.stray")))
         since = flip(node, topic)
-        assert eventually(lambda: "copied anew" in said(node, since), 30, 0.2), (
+        assert poll_until(lambda: "copied anew" in said(node, since), 30, 0.2), (
             f"{role}: what was damaged is copied anew: {said(node, since)[-2000:]}"
         )
         assert cluster.wait_full(topic, 40), f"{role}: it is in the ISR again: {said(node, since)[-2000:]}"
@@ -121,7 +121,7 @@ def test_damaged_while_serving(cluster):
         "two in sync: nothing is given up"
     )
     cluster.nodes[away].spawn()
-    assert eventually(lambda: "copied anew" in said(node, since), 60, 0.2), (
+    assert poll_until(lambda: "copied anew" in said(node, since), 60, 0.2), (
         f"three in sync: it is copied anew: {said(node, since)[-2000:]}"
     )
     assert cluster.wait_full(topic, 40), "three in sync again"

@@ -16,7 +16,7 @@ import pytest
 
 from lib.clients.recorded_clients import Scene, figures, load
 from lib.clients.steady_clients import CLIENTS, Applications
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 
 STOP_SECONDS_MAX = 5
 FOUR_CLIENTS = ["java-4", "confluent", "franz-go", "kafkajs"]
@@ -32,7 +32,7 @@ def network(separate_hosts):
 
 def settle(cluster, applications, what, seconds=60):
     topics = [a.topic for a in applications.all] + ["__consumer_offsets"]
-    in_sync = eventually(lambda: all(cluster.full(t) for t in topics), seconds, 0.2)
+    in_sync = poll_until(lambda: all(cluster.full(t) for t in topics), seconds, 0.2)
     assert in_sync, f"{what}: all replicas are in sync: {[cluster.placed(t) for t in topics]}"
 
 
@@ -101,7 +101,7 @@ def test_many_partitions(cluster):
             settle(cluster, large, "many", 300)
             settle(cluster, others, "many")
             since, logs = time.time(), list(node.directory.glob(f"{large.all[0].topic}-*/*.log"))
-            assert len(logs) >= count and eventually(lambda: all(log.stat().st_mtime > since for log in logs), 120, 0.5), (
+            assert len(logs) >= count and poll_until(lambda: all(log.stat().st_mtime > since for log in logs), 120, 0.5), (
                 f"many: all logs of broker {node.number} get new records"
             )
             began = time.monotonic()
@@ -109,7 +109,7 @@ def test_many_partitions(cluster):
             stops.append(time.monotonic() - began)
             print(f"# many: broker {node.number} ended in {stops[-1]:.2f} s; {load()}; {node.log().splitlines()[-2]}", flush=True)
             node.spawn()
-            assert eventually(node.healthy, 300, 0.1), f"many: broker {node.number} serves again"
+            assert poll_until(node.healthy, 300, 0.1), f"many: broker {node.number} serves again"
         settle(cluster, large, "many: at the end", 300)
     figures(f"stop with {count} partitions", stops, None, STOP_SECONDS_MAX, judged=True)
 

@@ -13,7 +13,7 @@ from confluent_kafka.admin import AdminClient
 from lib.clients.traffic import abort_hanging_transactions, read_committed
 from lib.clusters.cluster_under_test import ADMIN
 from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, offline, reason, restore, restore_and_accept
-from lib.harness import OWN_ENVIRONMENT, Reader, array, batch, eventually, i32, text
+from lib.harness import OWN_ENVIRONMENT, Reader, array, batch, eventually, i32, poll_until, text
 
 pytestmark = pytest.mark.faults
 ALTER_REPLICA_LOG_DIRS, REMOVE_RAFT_VOTER, INVALID_REQUEST, UNFINISHED = 34, 81, 42, 7
@@ -203,7 +203,7 @@ def test_after_a_power_failure_without_fsync_the_longest_log_leads(folder):
     site.write()
     for node in sorted(brokers, key=lambda node: node is leader):
         node.kill()
-        assert node is leader or eventually(lambda: node.number not in leader.metadata(["t"])["topics"]["t"][1][0][4], PATIENCE)
+        assert node is leader or poll_until(lambda: node.number not in leader.metadata(["t"])["topics"]["t"][1][0][4], PATIENCE)
     os.truncate(segment, written_back)
     site.up(leader)
     site.up()

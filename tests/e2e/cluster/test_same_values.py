@@ -9,7 +9,7 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from lib.earlier_releases import LAST_WITHOUT_CLOCK_CHECK, earlier_release
 from lib.faults.shimmed import EIO
-from lib.harness import assert_becomes, batch, batches_of, eventually
+from lib.harness import assert_becomes, batch, batches_of, poll_until
 
 COMPACTED = {"cleanup.policy": "compact"}
 CONTROL = 0x20  # in the attributes of a batch
@@ -284,7 +284,7 @@ def test_an_unreadable_sector_costs_only_its_replica(cluster, shim, when, file):
         rules.write_text(rule)
         with node.connect() as c:
             assert c.fetch("t", 0)["error"] != 0
-    assert eventually(lambda: list(node.directory.glob("t-0.*.stray")) or not node.runs, 30) and node.runs
+    assert poll_until(lambda: list(node.directory.glob("t-0.*.stray")) or not node.runs, 30) and node.runs
     assert cluster.ready(60) and cluster.wait_full("neighbour")
     lead(cluster, 3)
     assert [value for _, value in committed_records(cluster.servers)] == [b"0", b"1", b"2"]

@@ -13,7 +13,7 @@ from lib.clients.recorded_clients import Scene
 from lib.clients.steady_clients import Applications
 from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.earlier_releases import LAST_OF_LEVEL_0, LAST_WITHOUT_CLOCK_CHECK, earlier_release
-from lib.harness import BINARY, eventually
+from lib.harness import BINARY, poll_until
 from lib.protocol import users
 from lib.protocol.messages import found
 
@@ -38,7 +38,7 @@ class Upgrade:
             topics = self.brokers[0].metadata()["topics"].values()
             return all(len(replicas) == len(isr) for _, partitions in topics for _, _, _, replicas, isr, _ in partitions)
 
-        assert code == 0 and eventually(lambda: node.healthy() and in_sync(), 60, 0.2), f"{what}: all replicas are in sync"
+        assert code == 0 and poll_until(lambda: node.healthy() and in_sync(), 60, 0.2), f"{what}: all replicas are in sync"
         assert [b.create(self.cluster.next_topic("made"), 1) for b in self.brokers] == [0] * 3, (
             f"{what}: each broker creates a topic"
         )

@@ -8,7 +8,7 @@ import pytest
 from lib.clusters.cluster_under_test import Cluster, Loopback, Node
 from lib.earlier_releases import LAST_WITHOUT_CLOCK_CHECK, earlier_release
 from lib.faults.shimmed import WrongClock
-from lib.harness import assert_becomes, batch, eventually
+from lib.harness import assert_becomes, batch, eventually, poll_until
 
 SETTINGS = [
     "loops=1",
@@ -38,7 +38,7 @@ def start(folder, clock=None, nodes=3, own=()):
 
 def await_serving(*nodes):
     for node in nodes:
-        assert eventually(node.healthy, 60), node.log()[-1500:]
+        assert poll_until(node.healthy, 60), node.log()[-1500:]
 
 
 def health(node):
@@ -47,7 +47,7 @@ def health(node):
 
 
 def await_reason(node, text):
-    assert eventually(lambda: text in health(node).get("reason", ""), 30), health(node)
+    assert poll_until(lambda: text in health(node).get("reason", ""), 30), health(node)
 
 
 def let_retention_run():
@@ -66,7 +66,7 @@ def at_leaders(cluster, topic, ask):
             answer = ask(c, partition)
         return answer if answer[0] == 0 else None
 
-    answers = [eventually(lambda: attempt(p), 30) for p in eventually(lambda: cluster.placed(topic), 30)]
+    answers = [poll_until(lambda: attempt(p), 30) for p in eventually(lambda: cluster.placed(topic), 30)]
     assert answers and all(answers), f"the leaders of {topic} answer"
     return answers
 
@@ -93,7 +93,7 @@ def stored_bytes(node, topic):
 
 def commit_at(node):
     """Returns a group that `node` coordinates, and that has committed offset 7."""
-    group = eventually(lambda: next((g for g in "abcdefgh" if node.coordinator(g) == (0, node.number)), None), 30)
+    group = poll_until(lambda: next((g for g in "abcdefgh" if node.coordinator(g) == (0, node.number)), None), 30)
     with node.connect() as c:
         assert c.commit_offset(group, "t", 7) == 0
     return group

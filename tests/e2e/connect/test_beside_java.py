@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 from lib.peers.apache_kafka import Kafka
 from lib.peers.java_connect import STRING, JavaWorker, worker_keys
 from lib.pipelines.connect import Worker, consume
@@ -30,7 +30,7 @@ def append_and_await(worker, folder, lines, line):
     with (folder / "in.txt").open("a") as file:
         file.write(line + "\n")
     out = folder / "out.txt"
-    assert eventually(lambda: out.exists() and line in out.read_text(), 120), worker.log()
+    assert poll_until(lambda: out.exists() and line in out.read_text(), 120), worker.log()
     end = [{"position": (folder / "in.txt").stat().st_size}]
     assert eventually(lambda: [entry["offset"] for entry in worker.http.kafka_offsets("in")] == end, 60)
     assert out.read_text().splitlines() == lines
@@ -115,7 +115,7 @@ def conversation(connect, folder, side):
                 1 + tasks
             )
 
-        assert eventually(probe, 120, 0.1), (name, state)
+        assert poll_until(probe, 120, 0.1), (name, state)
 
     def ask(method, path, body=None, what=None, part=lambda answer: answer):
         status, answer = connect.call(method, path, body)

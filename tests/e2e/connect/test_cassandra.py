@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from lib.harness import eventually, free_ports
+from lib.harness import free_ports, poll_until
 from lib.pipelines.sinks import MICROS, MICROS_VALUE, decimal_of, enveloped, field, logical, struct
 from lib.targets.cassandra import Cassandra
 
@@ -182,7 +182,7 @@ def test_kills_of_worker_and_server(server, sink):
         sink.await_committed(6000 * turn + 100)
         with server.frozen():
             sink.produce(values[100:], keys[100:])
-            assert not eventually(lambda: sink.committed() > 6000 * turn + 100, 0.5)
+            assert not poll_until(lambda: sink.committed() > 6000 * turn + 100, 0.5)
         server.rows("SELECT key FROM system.local")  # it works on the writes now
         victim.kill()
         server.start() if victim is server else sink.kill_and_start()

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, eventually, poll_until
 from lib.pipelines.connect import STRINGS, Worker, consume
 
 pytestmark = pytest.mark.settings(
@@ -92,7 +92,7 @@ def test_workers_with_one_id_leave_each_other_s_statuses_alone(start_worker, bro
     def unassigned():
         return sum(b"UNASSIGNED" in (m.value() or b"") for m in consume(f"127.0.0.1:{broker.port}", "connect-status"))
 
-    assert not eventually(lambda: unassigned() > 2, 2, 0.5), "a task that moves is unassigned once"
+    assert not poll_until(lambda: unassigned() > 2, 2, 0.5), "a task that moves is unassigned once"
 
 
 def test_a_paused_worker_writes_nothing_twice(start_worker, broker, folder):

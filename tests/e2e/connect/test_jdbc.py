@@ -12,7 +12,7 @@ import pytest
 
 from lib import harness
 from lib.certificates import Authority
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, poll_until
 from lib.pipelines.connect import PLAIN_JSON, consume, produce
 from lib.pipelines.sinks import MICROS, MICROS_VALUE, avro_bytes
 from lib.services import await_services
@@ -777,7 +777,7 @@ def test_a_database_that_is_killed_is_waited_for(platform, db):
         assert PASSWORD not in str(platform.worker.await_task(name, says=words))
     db.start()
     db.run("INSERT INTO orders (n) VALUES (2)")
-    assert eventually(lambda: db.rows("SELECT count(*) FROM copy") == [("3",)], 60), platform.worker.tasks("out")
+    assert poll_until(lambda: db.rows("SELECT count(*) FROM copy") == [("3",)], 60), platform.worker.tasks("out")
     assert PASSWORD not in platform.log_path.read_text()
 
 

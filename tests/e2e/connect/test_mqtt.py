@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from lib.certificates import Authority
-from lib.harness import assert_becomes, eventually, free_ports
+from lib.harness import assert_becomes, eventually, free_ports, poll_until
 from lib.targets.devices import Mosquitto, Source
 
 pytestmark = [pytest.mark.devices, pytest.mark.clients("mosquitto")]
@@ -172,7 +172,7 @@ def test_the_sink_under_kills(sink, folder):
             assert eventually(lambda: f"({first} bytes)" in server.log(), 60)
             with server.frozen():
                 sink.produce([b"x" * n for n in range(first + 1000, first + 2000)])
-                assert not eventually(lambda: sink.committed() > first + 1000, 0.5)
+                assert not poll_until(lambda: sink.committed() > first + 1000, 0.5)
                 victim.kill()
             server.start() if victim is server else sink.kill_and_start()
         sink.await_committed(6000)

@@ -11,7 +11,7 @@ import urllib.parse
 import confluent_kafka
 import pytest
 
-from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually, poll_until
 from lib.peers.apache_kafka import Kafka
 from lib.pipelines.connect import consume, produce
 from lib.platform.console import CHANGE, Console, secure_console
@@ -207,11 +207,9 @@ def edited(site, topic, schema, kind, datum, old, new, status=200):
 
 
 def test_an_edit_keeps_the_branch_of_a_union(site):
-    record = lambda name, **fields: {
-        "type": "record",
-        "name": name,
-        "fields": [{"name": n, "type": t} for n, t in fields.items()],
-    }  # noqa: E731
+    def record(name, **fields):
+        return {"type": "record", "name": name, "fields": [{"name": n, "type": t} for n, t in fields.items()]}
+
     price = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
     events = ["null", record("Approved", by="string", n="long"), record("Rejected", by=["null", "string"], n="int")]
     schema = json.dumps(record("Order", price=price, events={"type": "array", "items": events}, next=["null", "Order"]))
@@ -481,7 +479,7 @@ def test_the_variables_of_control_center(site, folder):
         }
         alone.command = "server"
         alone.spawn(["--config", ROOT / "docker/millrace.properties"], variables)
-        assert eventually(lambda: alone.http.serves("console"), 60), alone.log()
+        assert poll_until(lambda: alone.http.serves("console"), 60), alone.log()
         assert [alone.http.get(f"/api/{path}")[0] for path in ("topics", "connectors", "sql/queries")] == [200] * 3
 
 

@@ -11,7 +11,7 @@ import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from lib.harness import OWN_ENVIRONMENT, assert_becomes, eventually
+from lib.harness import OWN_ENVIRONMENT, assert_becomes, eventually, poll_until
 from lib.pipelines.connect import PLAIN_JSON, Connect, consume, produce
 from lib.platform.console import dev_cluster, secure_console
 from lib.services import Http, millrace
@@ -435,7 +435,7 @@ def test_moves(open_tab, folder, way):
         tab.press("Drain")
         tab.enter({"Throttle": "10 kB"})
         drain = tab.start("Start")
-        assert eventually(lambda: own.console.api("GET", "moves")["rows"], 30) and throttled()
+        assert poll_until(lambda: own.console.api("GET", "moves")["rows"], 30) and throttled()
         tab.go("/brokers?tab=moves")
         tab.form("Cancel all moves", "Cancel the moves")
         assert drain is None or drain.wait(60) != 0

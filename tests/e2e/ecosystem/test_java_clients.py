@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 
-from lib.harness import Broker, Connection, eventually, free_ports
+from lib.harness import Broker, Connection, free_ports, poll_until
 from lib.peers.apache_kafka import JARS, JAVA, Kafka
 from lib.protocol.authorization_rows import AUTHORIZER, PASSWORD, rows, streams_join, succeeds
 from lib.protocol.messages import APIS, Codec, ask, errors, within
@@ -186,7 +186,7 @@ def java_outcomes(classes, folder, port, sasl_port, dirs):
         except (OSError, EOFError):
             return False
 
-    assert eventually(serves, 120, 0.1), f"the broker in {folder.name} does not serve"
+    assert poll_until(serves, 120, 0.1), f"the broker in {folder.name} does not serve"
     with Connection(port, 60) as c:
         new_topic(c, "input")
         succeeds(c, "StreamsGroupHeartbeat", 0, GroupId="streams", **streams_join("input"))

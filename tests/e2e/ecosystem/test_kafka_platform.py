@@ -13,7 +13,7 @@ import pytest
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
-from lib.harness import LIST_OFFSETS, array, eventually, free_ports, i8, i32, i64, text
+from lib.harness import LIST_OFFSETS, array, eventually, free_ports, i8, i32, i64, poll_until, text
 from lib.peers.apache_kafka import Kafka
 from lib.peers.java_programs import Program, Reader, send, servers
 
@@ -79,7 +79,7 @@ class Worker(Program):
 
     def ready(self):
         return (
-            eventually(lambda: self.process.poll() is not None or self.call("GET", "/connectors")[0] == 200, 60, 0.2)
+            poll_until(lambda: self.process.poll() is not None or self.call("GET", "/connectors")[0] == 200, 60, 0.2)
             and self.process.poll() is None
         )
 
@@ -99,7 +99,7 @@ def test_connect(folder, broker, long):
     source.write_text("".join(f"{line}\n" for line in lines[:300]))
 
     def copied(count):
-        return eventually(lambda: sink.exists() and len(sink.read_text().splitlines()) >= count, 40, 0.1)
+        return poll_until(lambda: sink.exists() and len(sink.read_text().splitlines()) >= count, 40, 0.1)
 
     with Worker(folder, broker) as worker:
         assert worker.ready(), f"a Connect worker starts with exactly-once sources: {worker.log()[-2000:]}"
@@ -119,7 +119,7 @@ def test_connect(folder, broker, long):
             f"every line went through the topic, in order: {worker.log()[-1000:]}"
         )
         for name in ("source", "sink"):
-            assert eventually(lambda n=name: (lambda s: s if len(s) == 2 else None)(worker.states(n)), 10) == [
+            assert poll_until(lambda n=name: (lambda s: s if len(s) == 2 else None)(worker.states(n)), 10) == [
                 "RUNNING",
                 "RUNNING",
             ], f"it runs: {name}"
@@ -226,10 +226,10 @@ def test_mirror_maker(folder, broker):
                 (kafka, "millrace.orders", "cleanup.policy", "compact,delete"),
                 (broker, "kafka.payments", "max.message.bytes", "200000"),
             ):
-                assert (eventually(lambda w=where, t=topic, k=key, v=value: config(w, t, k) == v, 20, 0.3) and value) == value, (
+                assert (poll_until(lambda w=where, t=topic, k=key, v=value: config(w, t, k) == v, 20, 0.3) and value) == value, (
                     f"{topic} has its original's {key}"
                 )
-            assert eventually(lambda: committed(kafka, "billing", "millrace.orders") > 0, 40, 0.5), (
+            assert poll_until(lambda: committed(kafka, "billing", "millrace.orders") > 0, 40, 0.5), (
                 f"offsets of a group are translated: {maker.log()[-1500:]}"
             )
             send(broker, "orders", [("k0", "one more")])

@@ -8,11 +8,12 @@ import pathlib
 import random
 import re
 import subprocess
+import time
 
 import pytest
 
 from lib import zoo
-from lib.harness import eventually
+from lib.harness import poll_until
 from lib.peers.java_programs import JARS, Program, Reader, send
 
 TOOLS = f"{zoo.BUILD}/java/tools/*"
@@ -40,7 +41,7 @@ class Jvm(Program):
         before = len(self.log())
         self.process.stdin.write(" ".join(words).encode() + b"\n")
         self.process.stdin.flush()
-        if not eventually(lambda: "done\n" in self.log()[before:], 90):
+        if not poll_until(lambda: "done\n" in self.log()[before:], 90):
             raise RuntimeError(f"{words} does not end: {self.log()[-1500:]}")
         return self.log()[before:]
 
@@ -62,7 +63,7 @@ class Jvm(Program):
         )
 
     def reaches(self, name, state):
-        return eventually(lambda: re.findall(rf"^{name} is (\w+)", self.log(), re.M)[-1:] == [state], 60, 0.1)
+        return poll_until(lambda: re.findall(rf"^{name} is (\w+)", self.log(), re.M)[-1:] == [state], 60, 0.1)
 
     def tool(self, *arguments):
         return self.command("tool", "--bootstrap-server", self.servers, *arguments)
@@ -165,7 +166,7 @@ def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
     for i in range(3):
         start(i)
     assert not_running() == [], f"{protocol}: six instances run"
-    assert eventually(agree_on_hosts, 40, 0.3), f"{protocol}: all instances know which of them has a key, and its standby"
+    assert poll_until(agree_on_hosts, 40, 0.3), f"{protocol}: all instances know which of them has a key, and its standby"
 
     dice, words, ratings = random.Random(1), [], collections.defaultdict(list)
     send(cluster, f"{rater}-raw-movies", [(None, f"{m}::Movie {m}") for m in range(50)])
@@ -184,7 +185,7 @@ def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
         for n in range(rounds):
             victim = cluster.nodes[(coordinator - 1 + n) % 3 + 1]
             feed()
-            eventually(lambda: False, dice.uniform(0.05, 0.4))  # somewhere in the next two transactions
+            time.sleep(dice.uniform(0.05, 0.4))  # somewhere in the next two transactions
             victim.kill()
             if new_jvm and n == rounds // 2:
                 jvms[0].process.kill()

@@ -45,8 +45,8 @@ TRANSACTIONAL = 0x10  # an attribute of batches
 # --- waiting ---
 
 
-def eventually(probe, seconds=10.0, step=0.02):
-    """Polls until `probe` gives something true; that, or its last value when time is over."""
+def poll_until(probe, seconds=10.0, step=0.02):
+    """Returns the first true value of `probe`, or its last value when the time is over. The caller must check the outcome."""
     deadline = time.monotonic() + seconds
     while True:
         value = probe()
@@ -55,11 +55,19 @@ def eventually(probe, seconds=10.0, step=0.02):
         time.sleep(step)
 
 
+def eventually(probe, seconds=10.0, step=0.02):
+    """Returns the first true value of `probe`, and fails if there is none in time."""
+    __tracebackhide__ = True
+    value = poll_until(probe, seconds, step)
+    assert value, f"the condition is still {value!r} after {seconds} s"
+    return value
+
+
 def assert_becomes(probe, expected, what, seconds=60):
     """Polls until `probe` gives `expected`. For changes that reach one node later than another."""
     __tracebackhide__ = True
     seen = []
-    eventually(lambda: seen.append(probe()) or seen[-1] == expected, seconds, 0.05)
+    poll_until(lambda: seen.append(probe()) or seen[-1] == expected, seconds, 0.05)
     found = seen[-1]
     assert found == expected, f"{what} (after {seconds} s)"
 
@@ -137,7 +145,7 @@ class Broker:
 
     def start(self, **how):
         self.spawn(**how)
-        if not eventually(lambda: self.process.poll() is not None or self.answers(), 15, 0.01):
+        if not poll_until(lambda: self.process.poll() is not None or self.answers(), 15, 0.01):
             raise RuntimeError(f"the broker does not answer:\n{self.log()[-2000:]}")
         if self.process.poll() is not None:
             raise RuntimeError(f"the broker ended with exit code {self.process.returncode}:\n{self.log()[-2000:]}")

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from lib import zoo
-from lib.harness import eventually, free_ports
+from lib.harness import free_ports, poll_until
 
 
 class OutsideServer:
@@ -46,7 +46,7 @@ class OutsideServer:
             with contextlib.suppress(OSError, http.client.HTTPException):
                 return self.process.poll() is not None or self.answers()
 
-        if not eventually(ready_or_dead, 180, 0.2) or self.process.poll() is not None:
+        if not poll_until(ready_or_dead, 180, 0.2) or self.process.poll() is not None:
             self.kill()
             pytest.fail(f"{type(self).__name__} has not started:\n{log_path.read_text()[-3000:]}")
         return self

@@ -7,7 +7,7 @@ import json
 import subprocess
 import urllib.parse
 
-from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, eventually, free_ports
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, free_ports, poll_until
 
 CLIENT_NAMES = {"connect": "worker"}  # Broker.connect() is a connection to the broker
 READY_PATH = {"registry": "/subjects", "rest": "/topics", "connect": "/health", "sql": "/chc/ready", "console": "/openapi.json"}
@@ -82,7 +82,7 @@ def with_services(node, roles=("registry", "rest")):
 def await_services(node):
     for role in node.service_roles:
         client = getattr(node, CLIENT_NAMES.get(role, role))
-        eventually(lambda: node.process.poll() is not None or client.serves(role), 60)
+        poll_until(lambda: node.process.poll() is not None or client.serves(role), 60)
         if not client.serves(role):
             raise RuntimeError(f"{role} does not answer:\n{node.log()[-2000:]}")
     return node

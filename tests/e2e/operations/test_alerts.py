@@ -23,7 +23,7 @@ from lib.clusters.monitored import (
     program,
 )
 from lib.faults.shimmed import EIO, Shimmed, WrongClock
-from lib.harness import Broker, assert_becomes, batch, eventually
+from lib.harness import Broker, assert_becomes, batch, eventually, poll_until
 from lib.pipelines.connect import Connect, produce
 from lib.platform.sql_client import SqlServer, start_sql_platform
 from lib.services import Service, millrace, with_services
@@ -41,9 +41,9 @@ class Job:
 
     def fires(self, *alerts, once=lambda: None, repeat=lambda: None):
         """The alerts are silent before the fault, and fire after it. Returns the result of `once`."""
-        silent = eventually(lambda: not self.firing() & set(alerts), 60, 0.2)
+        silent = poll_until(lambda: not self.firing() & set(alerts), 60, 0.2)
         result, seen = once(), set()
-        eventually(lambda: (repeat(), seen.update(self.firing())) and seen >= set(alerts), 90, 0.2)
+        poll_until(lambda: (repeat(), seen.update(self.firing())) and seen >= set(alerts), 90, 0.2)
         texts = str([a["annotations"] for a in self.prometheus.get("alerts")["alerts"]])
         for alert in alerts:
             assert {"silent before": silent, "fires": alert in seen} == {"silent before": True, "fires": True}, alert
@@ -89,7 +89,7 @@ def brokers(job, cluster):
     def crash():
         second.kill()
         second.start()
-        cluster.wait_full("strict")
+        assert cluster.wait_full("strict")
 
     job.fires("Restarting", "IsrFlapping", repeat=crash)
 

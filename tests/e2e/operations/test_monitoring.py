@@ -19,7 +19,7 @@ from lib.clusters.monitored import (
     monitored_cluster,
     program,
 )
-from lib.harness import OFFSET_COMMIT, ROOT, array, assert_becomes, batch, eventually, i16, i32, i64, text
+from lib.harness import OFFSET_COMMIT, ROOT, array, assert_becomes, batch, eventually, i16, i32, i64, poll_until, text
 from lib.protocol.share_member import Member
 
 
@@ -42,7 +42,7 @@ def explanations(cluster):
 
     expected = {**{name: name for name in LaggingGroups.REASONS}, "healthy": None}
     with concurrent.futures.ThreadPoolExecutor(len(expected)) as pool:
-        given = pool.map(lambda group: eventually(lambda: reason(group) == expected[group], 40), expected)
+        given = pool.map(lambda group: poll_until(lambda: reason(group) == expected[group], 40), expected)
     for group, right in zip(expected, given):
         assert right, f"group explain: {group}: {reason(group)}"
     said = cluster.tool("group", "explain", "no_member", "--seconds", "0.1")[1]
@@ -172,7 +172,7 @@ def test_log_levels(cluster):
 
     def logs_new_segment(topic):
         cluster.create(topic, 1, config={"segment.ms": "1"})
-        leader = eventually(lambda: cluster.nodes.get(cluster.leader(topic)))
+        leader = poll_until(lambda: cluster.nodes.get(cluster.leader(topic)))
         with leader.connect() as c:
             assert eventually(
                 lambda: c.produce(topic, batch([b"x"]))[0] == 0 and len(list(leader.directory.glob(f"{topic}-0/*.log"))) > 1, 60

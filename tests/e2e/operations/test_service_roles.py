@@ -15,7 +15,7 @@ import pytest
 
 from lib.clients.registry_clients import SOURCE, Proxy
 from lib.clusters.dev_cluster import REGISTRY_OFFSET, SQL_OFFSET, free_port_groups
-from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually, poll_until
 from lib.platform.sql_client import Sql, SqlError
 from lib.protocol.logins import log_in
 from lib.protocol.messages import ask
@@ -222,7 +222,7 @@ def test_compose_files(node):
                 variables = {"MILLRACE_IMAGE": "1", **dict(re.findall(r"^      ([A-Z_]+): (.*)", block, re.M))}
                 service.command = "server"
                 service.spawn(["--config", ROOT / "docker/millrace.properties"], variables)
-                assert eventually(lambda: service.http.serves(role), 60) and "without effect" not in service.log(), (
+                assert poll_until(lambda: service.http.serves(role), 60) and "without effect" not in service.log(), (
                     f"{name}: {role} serves, and all its keys have an effect: {service.log()}"
                 )
 
@@ -324,7 +324,7 @@ def test_secure(folder):
             registry = http(port, ("admin", "s/client"))
             clients = {"registry": registry, "rest": http(port + 1), "sql": http(port, ("admin", "s/client"), offset=SQL_OFFSET)}
             for role, client in clients.items():  # processes of their own, which come up in any order
-                assert eventually(lambda: client.serves(role), 60), f"{role} of a secure node serves"
+                assert poll_until(lambda: client.serves(role), 60), f"{role} of a secure node serves"
             assert_becomes(lambda: registry.get("/subjects")[0], 200, "the registry accepts the administrator")
             assert [http(port).get("/subjects")[0], http(port + 1).get("/topics")[0]] == [401, 401], "but no anonymous caller"
             expect(cli, f"schema register at-{port} payment.avsc {admin} --schema-registry {registry.url}", 0, "version 1, id 1")

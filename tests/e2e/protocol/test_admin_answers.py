@@ -24,6 +24,7 @@ from lib.harness import (
     i16,
     i32,
     i64,
+    poll_until,
     text,
 )
 from lib.peers.apache_kafka import JARS
@@ -380,7 +381,7 @@ def test_compaction(c):
     def left():
         return [v for _, v in c.read_values("compacted")] == [b"c", b"x"]
 
-    assert eventually(left, 10, 0.2), f"a closed segment is compacted within seconds: {time.monotonic() - began}"
+    assert poll_until(left, 10, 0.2), f"a closed segment is compacted within seconds: {time.monotonic() - began}"
 
 
 def test_loggers_and_features_of_three_brokers(folder):
@@ -390,7 +391,7 @@ def test_loggers_and_features_of_three_brokers(folder):
     for n in nodes.values():
         n.spawn()
     for n in nodes.values():
-        assert eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 30), f"node {n.number} serves"
+        assert poll_until(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 30), f"node {n.number} serves"
 
     # Loggers of three brokers.
     controller = nodes[1].metadata()["controller"]

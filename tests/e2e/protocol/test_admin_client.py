@@ -12,7 +12,7 @@ import pytest
 
 from lib import zoo
 from lib.clusters.nodes import Node, Split
-from lib.harness import Connection, assert_becomes, batch, eventually, free_ports
+from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, poll_until
 
 JARS = zoo.BUILD / "java/clients-4"
 SOURCE = pathlib.Path(__file__).resolve().parent / "AdminCalls.java"
@@ -75,7 +75,7 @@ def operate(admin, nodes):
 
     # A reassignment.
     assert admin("reassign t 0 2,3,4") == "done", "begun"
-    assert eventually(lambda: described()["replicas"] == "2,3,4" and described()["isr"] in ("2,3,4",) or None, 20), (
+    assert poll_until(lambda: described()["replicas"] == "2,3,4" and described()["isr"] in ("2,3,4",) or None, 20), (
         f"done: {described()}"
     )
     assert_becomes(lambda: admin("reassigning"), "", "nothing is under way")
@@ -85,7 +85,7 @@ def operate(admin, nodes):
 
     # A cancelled reassignment.
     assert admin("reassign t 0 2,3,1") == "done", "another"
-    assert eventually(lambda: described()["replicas"] == "2,3,1" and admin("reassigning") == "" or None, 20), (
+    assert poll_until(lambda: described()["replicas"] == "2,3,1" and admin("reassigning") == "" or None, 20), (
         f"done: {described()}"
     )
     # Only an observer of the metadata log: it is no controller, which everything here goes to.
@@ -96,18 +96,18 @@ def operate(admin, nodes):
     assert admin("cancel t 0") == "done", "cancelled"
     assert_becomes(lambda: admin("reassigning"), "", "nothing is under way")
     nodes[4].process.send_signal(signal.SIGCONT)
-    assert eventually(lambda: "4 alive" in admin("nodes"), 20), f"the paused node is back: {admin('nodes')}"
+    assert poll_until(lambda: "4 alive" in admin("nodes"), 20), f"the paused node is back: {admin('nodes')}"
     assert_becomes(lambda: described()["replicas"], "2,3,1", "as before")
 
     # A preferred election.
-    assert eventually(lambda: described()["leader"] == "2", 5), f"the preferred one leads: {described()}"
+    assert poll_until(lambda: described()["leader"] == "2", 5), f"the preferred one leads: {described()}"
     assert admin("elect t 0 preferred") == "failed: ElectionNotNeededException", "not needed"
     nodes[2].kill()
-    assert eventually(lambda: described()["leader"] in ("1", "3"), 10), f"another leads: {described()}"
+    assert poll_until(lambda: described()["leader"] in ("1", "3"), 10), f"another leads: {described()}"
     assert_becomes(lambda: admin("nodes"), "1 alive; 2 fenced; 3 alive; 4 alive", "the dead one is fenced")
     assert admin("elect t 0 preferred") == "failed: PreferredLeaderNotAvailableException", "not available"
     nodes[2].start()
-    assert eventually(lambda: "2" in described()["isr"].split(","), 20), f"it is in sync again: {described()}"
+    assert poll_until(lambda: "2" in described()["isr"].split(","), 20), f"it is in sync again: {described()}"
     assert admin("elect t 0 preferred") == "done", "elected"
     assert_becomes(lambda: described()["leader"], "2", "and leads")
 
@@ -116,22 +116,22 @@ def operate(admin, nodes):
     first, second = described("pair")["replicas"].split(",")
     assert admin("elect pair 0 unclean") == "failed: ElectionNotNeededException", "not needed"
     nodes[int(second)].kill()
-    assert eventually(lambda: described("pair")["isr"] == first, 10), f"one is in sync: {described('pair')}"
+    assert poll_until(lambda: described("pair")["isr"] == first, 10), f"one is in sync: {described('pair')}"
     nodes[int(first)].kill()
     nodes[int(second)].start()
-    assert eventually(lambda: described("pair")["leader"] == "-", 10), f"nobody leads: {described('pair')}"
+    assert poll_until(lambda: described("pair")["leader"] == "-", 10), f"nobody leads: {described('pair')}"
     assert admin("elect pair 0 preferred") == "failed: PreferredLeaderNotAvailableException", "a clean election finds nobody"
     assert admin("elect pair 0 unclean") == "done", "an unclean one takes what there is"
     assert_becomes(lambda: described("pair")["leader"], second, "which leads")
     nodes[int(first)].start()
-    assert eventually(lambda: len(described("pair")["isr"]) == 3, 20), f"the other follows: {described('pair')}"
+    assert poll_until(lambda: len(described("pair")["isr"]) == 3, 20), f"the other follows: {described('pair')}"
 
     # A broker is unregistered.
     assert admin("unregister 9") == "failed: BrokerIdNotRegisteredException", "one that is not there"
     assert admin("reassign t 0 1,2,3") == "done", "what it has goes elsewhere"
-    assert eventually(lambda: described()["replicas"] == "1,2,3" and admin("reassigning") == "", 20), f"gone: {described()}"
+    assert poll_until(lambda: described()["replicas"] == "1,2,3" and admin("reassigning") == "", 20), f"gone: {described()}"
     nodes[4].stop()
-    assert eventually(lambda: "4 fenced" in admin("nodes"), 10), f"fenced: {admin('nodes')}"
+    assert poll_until(lambda: "4 fenced" in admin("nodes"), 10), f"fenced: {admin('nodes')}"
     assert admin("unregister 4") == "done", "unregistered"
     assert_becomes(lambda: admin("nodes"), "1 alive; 2 alive; 3 alive", "forgotten")
 
@@ -146,14 +146,14 @@ def test_kafkas_admin_client(folder):
     for n in nodes.values():
         n.spawn()
     for n in nodes.values():
-        assert eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 30), f"node {n.number} serves"
+        assert poll_until(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 30), f"node {n.number} serves"
     admin = Admin(folder, ",".join(f"127.0.0.1:{n.port}" for n in nodes.values()))
     with Connection(nodes[3].port, timeout=20) as c:
         assert c.create_topic("t", 1, 3, {"min.insync.replicas": "2"}) == 0, "a topic"
         assert c.create_topic("pair", 1, 2, {"min.insync.replicas": "1"}) == 0, "another"
     assert admin("reassign t 0 1,2,3") == "done", "the first one's place"
     assert admin("reassign pair 0 1,2") == "done", "the other's"
-    assert eventually(
+    assert poll_until(
         lambda: admin("reassigning") == "" and "isr 1,2,3" in admin("describe t") and "isr 1,2" in admin("describe pair"), 20
     ), f"both lie there: {admin('describe t') + admin('describe pair')}"
     for topic in ("t", "pair"):

@@ -11,7 +11,7 @@ import pytest
 
 from lib.certificates import Authority
 from lib.clusters.nodes import Node, Split
-from lib.harness import Connection, eventually, free_ports
+from lib.harness import Connection, free_ports, poll_until
 from lib.protocol.authorization_rows import AUTHORIZER, DENIAL, MECHANISM, PASSWORD, rows, succeeds
 from lib.protocol.logins import log_in
 from lib.protocol.messages import APIS, ask, errors, within
@@ -127,7 +127,7 @@ def test_every_advertised_version_is_served(folder, authorizer):
     ]
     with nodes[0], nodes[1], nodes[2]:
         for node in nodes:
-            assert eventually(lambda n=node: n.tries(lambda: n.get("/health")[0]) == 200, 60), node.log()
+            assert poll_until(lambda n=node: n.tries(lambda: n.get("/health")[0]) == 200, 60), node.log()
         with nodes[0].connect(30) as c:
             c.create_topic("app.topic", 1, 2)
             topic_id = succeeds(c, "Metadata", 12, Topics=[dict(Name="app.topic")])["Topics"][0]["TopicId"]

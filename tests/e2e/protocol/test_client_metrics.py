@@ -9,7 +9,7 @@ import subprocess
 import pytest
 from confluent_kafka import Producer
 
-from lib.harness import eventually
+from lib.harness import poll_until
 from lib.peers.apache_kafka import JAVA
 from lib.protocol.messages import ask, unsigned
 
@@ -85,7 +85,7 @@ def test_real_clients(broker):
             ("a counter of librdkafka", r'_total\{.*"real-c".*connection.creation.total".* [1-9]$'),
             ("a gauge of librdkafka", r'metric\{.*"real-c".*node.request.latency.max",node_id="1"'),
         ):
-            assert eventually(lambda: shown(broker, pattern), 60, 0.1), f"{what}: {shown(broker, 'real-')[:20]}"
+            assert poll_until(lambda: shown(broker, pattern), 60, 0.1), f"{what}: {shown(broker, 'real-')[:20]}"
 
 
 def test_hand_made_pushes(broker):

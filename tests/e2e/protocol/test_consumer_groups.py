@@ -13,7 +13,7 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from lib.clusters.cluster_under_test import ADMIN
-from lib.harness import OFFSET_COMMIT, OFFSET_FETCH, eventually, i8, i32, i64
+from lib.harness import OFFSET_COMMIT, OFFSET_FETCH, eventually, i8, i32, i64, poll_until
 from lib.protocol.flexible import NO_TAGS, Asker, FlexibleReader, compact, compact_array
 
 CONSUMER_GROUP_HEARTBEAT = 68
@@ -59,7 +59,7 @@ class Group:
         return found.type.name, found.state.name, len(found.members)
 
     def settles(self, what, kind="CONSUMER"):
-        stable = eventually(lambda: self.balanced() and self.state() == (kind, "STABLE", len(self.members)), 70)
+        stable = poll_until(lambda: self.balanced() and self.state() == (kind, "STABLE", len(self.members)), 70)
         assert stable, f"{self.name}: {what}: {self.state()} {[len(m.owned) for m in self.members]}"
 
     def finish(self):
@@ -169,7 +169,7 @@ def test_migration(cluster, assignor):
 
 
 def coordinator_of(cluster, name):
-    return eventually(lambda: cluster.nodes.get(cluster.nodes[1].coordinator(name)[1]))
+    return poll_until(lambda: cluster.nodes.get(cluster.nodes[1].coordinator(name)[1]))
 
 
 @pytest.mark.parametrize(
@@ -198,7 +198,7 @@ def test_churn(cluster, long):
         before = group.commit_count
         assert eventually(lambda: group.commit_count > before + 2 * size, 60), "churn: commits continue"
         node.start()
-        cluster.wait_full("__consumer_offsets")
+        assert cluster.wait_full("__consumer_offsets")
     group.settles("after the faults")
     group.finish()
     print(

@@ -6,7 +6,7 @@ for other replicas.
 
 import time
 
-from lib.harness import array, batch, eventually, i32, i64, text
+from lib.harness import array, batch, eventually, i32, i64, poll_until, text
 
 DELETE_RECORDS = 21
 LATEST = -1
@@ -65,7 +65,7 @@ def test_three_replicas(cluster):
         0.1,
     ), "three brokers serve"
     assert node.create("ends", 1, 3) == 0, "a topic with three replicas"
-    leader = eventually(lambda: cluster.nodes.get(node.leaders("ends").get(0)))
+    leader = poll_until(lambda: cluster.nodes.get(node.leaders("ends").get(0)))
     with leader.connect() as c:
         for what, found in write_and_ask(c, "ends").items():
             assert found == [], f"three replicas, after acks=1: {what}"

@@ -4,7 +4,7 @@ with their topic, the group "", authorized operations, settings of groups, the p
 
 import pytest
 
-from lib.harness import batch, eventually
+from lib.harness import batch, eventually, poll_until
 from lib.protocol.flexible import OFFSETS, OFFSETS_PARTITIONS, Asker
 
 TOPIC, GROUP = 2, 32
@@ -46,7 +46,7 @@ def test_offsets_go_with_their_topic(broker):
         def left():
             return [key for key, value in c.stored_offsets().items() if key[1] == "t" and value is not None]
 
-        assert eventually(lambda: not left(), 5, 0.1), f"exporters read tombstones: {left()}"
+        assert poll_until(lambda: not left(), 5, 0.1), f"exporters read tombstones: {left()}"
         assert all(c.stored_offsets()[g, "kept", p] is not None for g in groups for p in range(3)), (
             "and nothing of the other topic"
         )

@@ -19,7 +19,7 @@ import zstandard
 from kafka.codec import snappy_encode
 
 from lib.certificates import Authority
-from lib.harness import API_VERSIONS, ROOT, Broker, Connection, batch, eventually, free_ports, i32, record
+from lib.harness import API_VERSIONS, ROOT, Broker, Connection, batch, free_ports, i32, poll_until, record
 from lib.protocol.messages import APIS, Codec, ask, send
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -260,7 +260,7 @@ def test_flood(folder, long):
             attacker.start()
             during = p99_ms(attacker.is_alive)
             ended = time.monotonic()
-            served = eventually(broker.answers, 5 if long else 30)
+            served = poll_until(broker.answers, 5 if long else 30)
             assert served and attacker.exitcode == 0, (
                 f"after {made.value} connections and {slow} slow clients, a new client is served in "
                 f"{time.monotonic() - ended:.2f} s"

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from lib.harness import batch, batches_of, crc32c, eventually, record, values_of
+from lib.harness import batch, batches_of, crc32c, poll_until, record, values_of
 from lib.protocol.stored_codecs import CODECS, COMPRESS, lz4, zstd
 
 MINUTE, HOUR = 60_000, 3_600_000
@@ -49,7 +49,7 @@ def test_retention_and_look_ups_go_by_the_records(broker):
         def starts(topic):
             return [c.fetch(topic, 2, p)["start"] for p in range(len(CODECS))]
 
-        gone = eventually(lambda: starts("stale") == [2] * len(CODECS), 10, 0.1)
+        gone = poll_until(lambda: starts("stale") == [2] * len(CODECS), 10, 0.1)
         assert gone, f"retention deletes by what the records say: {starts('stale')}"
         time.sleep(1)  # some further rounds of retention
         assert starts("fresh") == [0] * len(CODECS), "... and keeps a batch with one fresh record"

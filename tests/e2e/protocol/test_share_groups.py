@@ -12,7 +12,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from lib.clusters.cluster_under_test import Cluster, Loopback
-from lib.harness import array, assert_becomes, batch, eventually, i32, i64, text
+from lib.harness import array, assert_becomes, batch, eventually, i32, i64, poll_until, text
 from lib.protocol.flexible import compact
 from lib.protocol.messages import ask, found
 from lib.protocol.share_member import DELETE_OFFSETS, DELETE_RECORDS, GROUP, Member, structs
@@ -173,7 +173,7 @@ def test_dead_letters(broker):
 
 def test_added_partitions(broker):
     a = Member(broker, "growing").prepare({}, 1).join()
-    assert (a.take(wait=0), eventually(lambda: a.progress() == [(5, 0)] and a.take(wait=0) == [], 30)) == ([], True), (
+    assert (a.take(wait=0), poll_until(lambda: a.progress() == [(5, 0)] and a.take(wait=0) == [], 30)) == ([], True), (
         "a new group begins at the end"
     )
     a.heartbeat(-1)
@@ -259,7 +259,7 @@ def test_killed_members_and_brokers(folder, rounds):
         for n in range(total, total + 2000):
             producer.produce("work", b"%d" % n, partition=n % 100)
         total += 2000
-        assert producer.flush(60) == 0 and eventually(lambda: output.stat().st_size > size, 60)
+        assert producer.flush(60) == 0 and poll_until(lambda: output.stat().st_size > size, 60)
         victim = members.pop(dice.randrange(20))
         victim.kill()
         victim.wait()
@@ -270,7 +270,7 @@ def test_killed_members_and_brokers(folder, rounds):
         elif step % 5 == 4:
             node.start()
             assert cluster.wait_full("work")
-    assert eventually(lambda: progress() == [(total // 100, 0)] * 100, 90, 0.2), f"all start offsets reach the end: {progress()}"
+    assert poll_until(lambda: progress() == [(total // 100, 0)] * 100, 90, 0.2), f"all start offsets reach the end: {progress()}"
     assert "dlq.work" not in cluster.nodes[1].metadata()["topics"], "every record was accepted: none became a dead letter"
     processed = output.read_bytes().split()
     assert len({b"%d" % n for n in range(total)} - set(processed)) == 0, "no record is lost"

@@ -28,6 +28,7 @@ from lib.harness import (
     i16,
     i32,
     i64,
+    poll_until,
     text,
     values_of,
 )
@@ -87,7 +88,7 @@ class Client(Asker):
             end = self.offset(topic, partition=partition)
             return isinstance(end, int) and end == self.offset(topic, committed=False, partition=partition)
 
-        if not eventually(stable, 20):
+        if not poll_until(stable, 20):
             return "a transaction stays open"
         r = self.request(
             FETCH,
@@ -280,7 +281,7 @@ def test_fencing(c):
     assert [Producer(c, n, t).error for n, t in (("w", 900001), ("w", 0), ("", 1))] == [50, 50, 42], "wrong timeouts and ids"
     old = Producer(c, "fenced")
     old.send("a")
-    new = eventually(lambda: (p := Producer(c, "fenced")).error == 0 and p)
+    new = poll_until(lambda: (p := Producer(c, "fenced")).error == 0 and p)
     assert (new.id, new.epoch, c.epochs("fenced")) == (old.id, 2, [0, 1]), "the second producer"
     assert (old.send("b"), old.commit_offset(1), old.add(), old.end(), old.end(False), old.end(version=1)) == (
         47,
@@ -369,13 +370,13 @@ def test_failover(cluster):
 
     def coordinator():
         c = next(iter(clients.values()))
-        return eventually(lambda: (n := c.coordinator("spread")[1]) in clients and n, 30)
+        return poll_until(lambda: (n := c.coordinator("spread")[1]) in clients and n, 30)
 
     def leader(partition):
-        return eventually(lambda: clients.get(cluster.placed("spread")[partition][0]), 30)
+        return poll_until(lambda: clients.get(cluster.placed("spread")[partition][0]), 30)
 
     def send_to_all(letter):
-        return all(eventually(lambda n=n: p.send(letter, partition=n, leader=leader(n)) == 0, 20) for n in range(3))
+        return all(poll_until(lambda n=n: p.send(letter, partition=n, leader=leader(n)) == 0, 20) for n in range(3))
 
     first = coordinator()
     p = Producer(clients[first], "spread")
@@ -395,7 +396,7 @@ def test_cut_off_reads(cluster):
     """A coordinator cannot tell followers that are paused from followers that have a new leader."""
     node = cluster.nodes[1]
     with Client(node.port) as c:
-        name = eventually(
+        name = poll_until(
             lambda: next((k for k in map(str, range(300)) if c.coordinator(k) == c.coordinator(k, 0) == (0, 1)), None), 30
         )
         Producer(c, name)

@@ -33,6 +33,7 @@ from lib.harness import (
     blob,
     eventually,
     i32,
+    poll_until,
     text,
 )
 from lib.peers.apache_kafka import Kafka
@@ -401,7 +402,7 @@ def test_topics_of_other_registries(folder, either_broker):
             )
             return r.take(10)[4:6] == b"\0\0" and [r.text() for _ in range(3)][2]
 
-        member = eventually(join, 30)
+        member = poll_until(join, 30)
         c.alter_config("theirs", {"cleanup.policy": "compact"})
         assert_becomes(
             lambda: "stop it first" in str(heir.http.post("/subjects/new/versions", record("New"))),

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib.clusters.nodes import Node
-from lib.harness import assert_becomes, eventually, free_ports
+from lib.harness import assert_becomes, eventually, free_ports, poll_until
 from lib.services import Service, await_services, with_services
 
 CLIENTS = 20
@@ -55,7 +55,7 @@ class Load:
             schema = json.dumps({"type": "record", "name": self.name, "doc": str(n // 2), "fields": []}, separators=(",", ":"))
             request = "POST", f"/subjects/{subject}/versions", {"schema": schema}
             answer = at_home = self.ask(home, *request)
-            answer = answer or eventually(lambda: self.ask(random.choice(self.registries), *request), 120, 0.1)
+            answer = answer or poll_until(lambda: self.ask(random.choice(self.registries), *request), 120, 0.1)
             self.acknowledged.append((subject, answer["version"], answer["id"], schema))
             latest = at_home and self.ask(home, "GET", f"/subjects/{subject}/versions/latest")
             if latest and latest.get("version", 0) < answer["version"]:

@@ -12,7 +12,7 @@ import pytest
 from lib import harness
 from lib.clusters.nodes import Split
 from lib.earlier_releases import LAST_OF_LEVEL_0, earlier_release
-from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, i64
+from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, i64, poll_until
 from lib.protocol.authorization_rows import (
     ALL,
     AUTHORIZER,
@@ -283,7 +283,7 @@ def test_topics(s):
         assert found(r, "Name") == [None], f"{api} does not tell the name behind an id"
     s.grant((TOPIC, "*", DESCRIBE), (TOPIC, "auto.yes", CREATE), (TOPIC, "blind", CREATE))
     r = ask(s.ann, "Metadata", 12, Topics=[dict(Name="auto.no"), dict(Name="auto.yes")])
-    assert (max(errors(r)), eventually(lambda: any(s.id_of("auto.yes"))), any(s.id_of("auto.no"))) == (29, True, False), (
+    assert (max(errors(r)), poll_until(lambda: any(s.id_of("auto.yes"))), any(s.id_of("auto.no"))) == (29, True, False), (
         "automatic creation needs CREATE"
     )
     (r,) = ask(s.ann, "CreateTopics", 7, Topics=[dict(Name="blind", NumPartitions=1, ReplicationFactor=1)])["Topics"]
@@ -415,7 +415,7 @@ def test_subscriptions(s):
 
     s.grant((GROUP, "*", READ), (TOPIC, "*", DESCRIBE), (TOPIC, "store.yes", CREATE))
     no, _ = (succeeds(s.ann, "StreamsGroupHeartbeat", 0, GroupId=n, **streams_join(T, [n])) for n in ("store.no", "store.yes"))
-    assert ("not authorized" in repr(no), eventually(lambda: any(s.id_of("store.yes"))), any(s.id_of("store.no"))) == (
+    assert ("not authorized" in repr(no), poll_until(lambda: any(s.id_of("store.yes"))), any(s.id_of("store.no"))) == (
         True,
         True,
         False,
@@ -477,7 +477,7 @@ def check_mixed(folder, other_binary, checking):
             harness.BINARY = own_binary if role == checking else other_binary
             node.spawn(more=[AUTHORIZER, "super.users=User:ANONYMOUS"] if role == checking else [])
         harness.BINARY = own_binary
-        assert eventually(broker.answers, 30), broker.log()
+        assert poll_until(broker.answers, 30), broker.log()
         c = broker.connect()
         if checking == "broker":
             assert c.create_topic("allowed") == 0, f"{folder.name}: a super user's request is forwarded"

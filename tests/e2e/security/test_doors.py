@@ -12,7 +12,7 @@ import types
 
 import pytest
 
-from lib.harness import Connection, batch, eventually
+from lib.harness import Connection, batch, poll_until
 from lib.platform.console import CHANGE, Console, secure_console
 from lib.protocol.logins import log_in
 from lib.services import Http
@@ -219,6 +219,6 @@ def test_the_services_reach_each_other(site):
         "error"
         not in site.admin.lines("sql", {"text": f"CREATE SOURCE CONNECTOR `users` WITH ({settings}, 'iterations'=3);"})[-1]
     )
-    assert eventually(lambda: "made-value" in site.admin.api("GET", "subjects?names=true"), 60), json.dumps(
+    assert poll_until(lambda: "made-value" in site.admin.api("GET", "subjects?names=true"), 60), json.dumps(
         site.admin.api("GET", "connectors")
     )

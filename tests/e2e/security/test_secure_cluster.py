@@ -12,7 +12,7 @@ import subprocess
 import pytest
 
 from lib.certificates import openssl
-from lib.harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Connection, assert_becomes, eventually
+from lib.harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Connection, assert_becomes, poll_until
 from lib.page_reader import reader_shell
 from lib.platform.stored_schemas import VALUES, stored_schema, tag
 
@@ -46,7 +46,7 @@ def expect(words, code=0, pattern="", poll=False, **how):
         seen.append(millrace(words, **how))
         return seen[-1][0] == code and re.search(pattern, seen[-1][1], re.M)
 
-    assert eventually(as_expected, 20, 0.1) if poll else as_expected(), f"{words}: {code} {pattern}: {seen[-1]}"
+    assert poll_until(as_expected, 20, 0.1) if poll else as_expected(), f"{words}: {code} {pattern}: {seen[-1]}"
 
 
 def rows(words, *fields):

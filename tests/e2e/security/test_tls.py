@@ -25,6 +25,7 @@ from lib.harness import (
     batch,
     eventually,
     free_ports,
+    poll_until,
 )
 from lib.protocol.messages import ask
 
@@ -294,7 +295,7 @@ def test_an_open_listener_can_be_allowed(pki, own_network):
             assert_becomes(lambda: broker.get("/health")[0], 200, f"{what} opens it")
             body = broker.get("/health")[1]
             assert (
-                eventually(lambda: json.loads(body)["warnings"][0] in broker.log())
+                poll_until(lambda: json.loads(body)["warnings"][0] in broker.log())
                 and "millrace_unauthenticated_listeners 1" in broker.get("/metrics")[1]
             ), f"with warnings: {body}"
 

@@ -4,7 +4,7 @@ import base64
 import subprocess
 
 from lib.clusters.cluster_under_test import Cluster, Loopback
-from lib.harness import BINARY, Broker, assert_becomes, eventually
+from lib.harness import BINARY, Broker, assert_becomes, poll_until
 from lib.protocol.messages import ask, errors, found
 from lib.protocol.users import (
     ALL_ACLS,
@@ -164,7 +164,7 @@ def test_faulty_files_of_first_users(folder):
 def start(cluster):
     for node in cluster.nodes.values():
         node.spawn()
-    if not eventually(lambda: all(n.healthy() for n in cluster.nodes.values()), 60):
+    if not poll_until(lambda: all(n.healthy() for n in cluster.nodes.values()), 60):
         raise RuntimeError(f"the cluster does not start:\n{cluster.nodes[1].log()[-2000:]}")
 
 

@@ -16,7 +16,7 @@ import threading
 
 import pytest
 
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, eventually, poll_until
 from lib.pipelines.connect import produce
 from lib.platform.sql_client import DELIMITED, SqlError, SqlServer, websocket
 from lib.services import await_services, millrace
@@ -268,7 +268,7 @@ def test_push_queries(node, sums):
     insert(sql, "live", [{"n": 2}] * 2000)
     before = node.memory_mb()
     with sql.query("SELECT RPAD('', 100000, RPAD('', 1000, 'x')) FROM live EMIT CHANGES;") as (_, rows):
-        assert not eventually(lambda: node.memory_mb() > before + 50, 1), "a client that does not read costs little memory"
+        assert not poll_until(lambda: node.memory_mb() > before + 50, 1), "a client that does not read costs little memory"
         assert sum(len(next(rows)[0]) for _ in range(150)) == 15_000_000, "and can read on"
     assert_becomes(
         lambda: names(sql, "SHOW QUERIES;", "queries", "queryType"), ["PERSISTENT"], "a query ends with its connection"

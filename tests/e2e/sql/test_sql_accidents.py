@@ -37,7 +37,7 @@ def counting(sql, *settings, select=COUNT, more=""):
 
 
 def committed(sql, rows):
-    eventually(lambda: sql.counts("n") == rows, PATIENCE)
+    assert_becomes(lambda: sql.counts("n"), rows, "the committed counts", PATIENCE)
 
 
 def fails(what, sql, server, text, query="n"):

@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from lib.faults import loop_image
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, poll_until
 from lib.platform.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
 
 
@@ -40,7 +40,7 @@ def test_a_query_outlives_a_full_disk(folder, loop_devices):
                 shutil.rmtree(application)
             resize(disk, pages)
             server.start()
-            if eventually(outcome, PATIENCE) != "failed":
+            if poll_until(outcome, PATIENCE) != "failed":
                 break
         files = {error.split(": ")[-2].rpartition("/")[2].rstrip("0123456789") for error in errors if "No space left" in error}
         assert len(files) >= 3 and outcome() == "saved", (

@@ -9,7 +9,7 @@ import ssl
 import types
 
 from lib.clusters.dev_cluster import SQL_OFFSET, free_port_groups
-from lib.harness import ROOT, Broker, eventually
+from lib.harness import ROOT, Broker, poll_until
 from lib.platform.sql_client import Sql
 from lib.services import Http, Service, millrace
 
@@ -113,7 +113,7 @@ def secure_server(folder):
         for service in (server, registry):
             service.spawn(["--config", f"s/node-1/{service.command}.properties"])
         admin, users = client("admin", "s/client"), {}
-        assert eventually(lambda: admin.serves("sql") and admin.error_code("SHOW TYPES;") == 0, 60), server.log()
+        assert poll_until(lambda: admin.serves("sql") and admin.error_code("SHOW TYPES;") == 0, 60), server.log()
         for number, (title, operations) in enumerate(USERS.items()):
             assert command(f"user create u{number} --client-dir u{number}") == 0
             for operation in operations.split():

@@ -23,7 +23,7 @@ import pytest
 from lib.clients.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, metric
 from lib.faults import loop_image
 from lib.faults.shimmed import Shimmed
-from lib.harness import BINARY, Broker, batch, eventually
+from lib.harness import BINARY, Broker, batch, eventually, poll_until
 
 PARTITIONS = 3
 CHECKED_FROM = 16  # the broker sets offset and leader epoch of a batch
@@ -133,7 +133,7 @@ def busy(topic):
 
     before = progress()
     with topic.written():
-        if not eventually(lambda: progress() > before, 20):
+        if not poll_until(lambda: progress() > before, 20):
             raise RuntimeError(
                 f"nothing is written directly; errors of the writers: {topic.errors}\n{topic.broker.log()[-1500:]}"
             )
@@ -310,7 +310,7 @@ def test_failing_disk(folder, image):
             broker.process.send_signal(signal.SIGCONT)
             assert eventually(lambda: "failing is offline" in broker.log()), "a failing disk takes its directory offline"
             acked = sum(topic.acked)
-            assert eventually(lambda: sum(topic.acked) > acked + 100), (
+            assert poll_until(lambda: sum(topic.acked) > acked + 100), (
                 f"... and the other directory goes on: {broker.process.poll()}"
             )
         broker.kill()

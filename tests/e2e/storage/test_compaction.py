@@ -12,7 +12,7 @@ import time
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from lib.harness import Connection, eventually
+from lib.harness import Connection, eventually, poll_until
 
 SETTINGS = [
     "log.cleaner.backoff.ms=100",
@@ -168,7 +168,7 @@ def compacts(broker):
     write(broker, "few", 1, last, tombstones=gone)
     write(broker, "few", 3, last)  # tombstones are followed by values again
     # Nothing more is written: the active segment stays, the rest becomes one value a key.
-    small = eventually(lambda: size(broker, "few") < 4 * SEGMENT and metric(broker, "millrace_cleaner_running") == 0, 30, 0.2)
+    small = poll_until(lambda: size(broker, "few") < 4 * SEGMENT and metric(broker, "millrace_cleaner_running") == 0, 30, 0.2)
     stop.set()
     reader.join()
     assert small, f"25 MB over 200 keys become small: {size(broker, 'few')} bytes"
@@ -201,7 +201,7 @@ def test_tombstones(broker):
 
     for _ in range(6):
         only_others(2.5)
-        if eventually(lambda: tombstones_left() == 0, 3, 0.3):
+        if poll_until(lambda: tombstones_left() == 0, 3, 0.3):
             break
     there = read_all(broker, "tombs", "t")
     assert sorted({k for _, k, _ in there if k in gone}) == [], "tombstones go after delete.retention.ms, and what they deleted"
@@ -216,7 +216,7 @@ def group_offsets(broker):
         for n in range(1500):
             c.commit_offset(f"g-{n % 5}", "plain", n, metadata="m" * 4000)
         expected = {g: c.committed_offset(f"g-{g}", "plain") for g in range(5)}
-    small = eventually(lambda: size(broker, "__consumer_offsets") < 1.5 * SEGMENT, 15, 0.2)
+    small = poll_until(lambda: size(broker, "__consumer_offsets") < 1.5 * SEGMENT, 15, 0.2)
     assert small, f"__consumer_offsets is compacted: {size(broker, '__consumer_offsets')} bytes"
     return expected
 
@@ -227,12 +227,14 @@ def committed(broker):
 
 
 def kills(broker, last):
-    """SIGKILL while runs go on, again and again."""
+    """SIGKILL while runs go on, at least five times, and until a kill has left the files of an unfinished run."""
     interrupted = 0
-    for n in range(5):
+    for n in range(40):
+        if n >= 5 and interrupted:
+            return
         write(broker, "few", 4, last, "lz4" if n % 2 else "none")
-        eventually(lambda: metric(broker, "millrace_cleaner_running") > 0, 2, 0.001)
-        time.sleep(RANDOM.random() * 0.05)
+        poll_until(lambda: metric(broker, "millrace_cleaner_running") > 0, 2, 0.001)
+        time.sleep(RANDOM.random() * 0.05 / (n + 1))
         broker.kill()
         left = [p.name for p in (broker.directory / "few-0").iterdir() if p.suffix in (".cleaned", ".swap")]
         interrupted += bool(left)
@@ -240,7 +242,7 @@ def kills(broker, last):
         verify(broker, "few", last, f"kill {n + 1}")
         left = [p.name for p in (broker.directory / "few-0").iterdir() if p.suffix == ".swap"]
         assert left == [], f"kill {n + 1}: no exchange is left half-way"
-    print(f"# {interrupted} of 5 kills met half-made files")
+    assert interrupted, "no kill has met a compaction"
 
 
 def test_compaction_under_readers_and_kills(broker):

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 from lib.clients.disk_client import FAST_SCRUB, flip
-from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, Connection, batch, batches_of, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, Connection, batch, batches_of, eventually, poll_until
 
 EXIT_DAMAGED, EXIT_FAILED = 6, 1
 
@@ -74,7 +74,7 @@ def test_scrub(folder):
         assert len(closed) >= 4, "there are closed segments"
         for i, path in enumerate(closed):
             flip(path, 100_000 + 7777 * i, i % 8)  # in the first or second batch
-        found = eventually(lambda: metric(broker, "millrace_scrub_damaged_ranges_total") >= len(closed))
+        found = poll_until(lambda: metric(broker, "millrace_scrub_damaged_ranges_total") >= len(closed))
         assert found, (
             f"the scrub finds each of {len(closed)} flipped bits: {metric(broker, 'millrace_scrub_damaged_ranges_total')}"
         )
@@ -86,7 +86,7 @@ def test_scrub(folder):
 
         fill(broker, "index", 40)
         index = segments(broker, "index")[0].with_suffix(".index")
-        before = eventually(lambda: index.exists() and index.read_bytes())
+        before = poll_until(lambda: index.exists() and index.read_bytes())
         assert before, "a closed segment has its index"
         flip(index, 7)
         assert eventually(lambda: metric(broker, "millrace_scrub_rebuilt_indexes_total") >= 1), (

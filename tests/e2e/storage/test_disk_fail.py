@@ -22,7 +22,7 @@ import pytest
 
 from lib.clients.disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR, Acked, create_topic, log_dirs, metadata, read_all
 from lib.faults.shimmed import EIO, ENOSPC, EROFS, Shimmed
-from lib.harness import Connection, array, batch, eventually, i8, i16, i32, text
+from lib.harness import Connection, array, batch, eventually, i8, i16, i32, poll_until, text
 
 PARTITIONS = 4
 FENCE_SECONDS = 1.0
@@ -139,7 +139,7 @@ def test_passing_faults_fence_nothing(folder, shim):
             if not name.endswith("files"):
                 assert refusals, f"{name}: some were refused"
             broker.rule()
-            assert eventually(lambda: acked.produce("t", 0)[0] == 0, 10), f"{name}: taken again"
+            assert poll_until(lambda: acked.produce("t", 0)[0] == 0, 10), f"{name}: taken again"
             assert broker.get("/health")[0] == 200, f"{name}: health"
         # The metadata log waits for room, and goes on.
         broker.rule(f"write {folder}/a/__cluster_metadata-0 1 1000000 error {ENOSPC}")
@@ -157,7 +157,7 @@ def test_passing_faults_fence_nothing(folder, shim):
         assert r.array(lambda: (r.text(), r.i16(), r.text()))[0][1] == 0, (
             "metadata log without room: what waited is done when there is some"
         )
-        assert eventually(lambda: create_topic(c, "more")[0] in (0, 36), 5) is True, "and more"
+        assert poll_until(lambda: create_topic(c, "more")[0] in (0, 36), 5) is True, "and more"
         # Slow: what does not wait for the disk does not wait.
         broker.rule(f"sync {folder}/a/ 1 1000000 slow 1500")
         began = time.monotonic()

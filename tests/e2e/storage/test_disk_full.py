@@ -18,7 +18,7 @@ import pytest
 
 from lib.clients.disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR, Acked, create_topic, delete_topic, metadata
 from lib.faults import loop_image
-from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, Connection, batch, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, Connection, batch, poll_until
 
 CHUNK = 1 << 18
 
@@ -34,7 +34,7 @@ def touch(path):
 def fill(path, leave):
     """Writes a file from outside until only `leave` bytes are free."""
     # What was deleted before may still hold the last block that a new name needs.
-    if not eventually(lambda: touch(path), 10, 0.1):
+    if not poll_until(lambda: touch(path), 10, 0.1):
         return time.monotonic()
     with path.open("wb") as f:
         while True:
@@ -86,7 +86,7 @@ def meanwhile(name, port, first_value):
 
 def write_again(name, acked, begin, topic="kept"):
     """Producing works within 10 s after `begin`."""
-    works = eventually(lambda: acked.produce(topic)[0] == 0, 15, 0.05)
+    works = poll_until(lambda: acked.produce(topic)[0] == 0, 15, 0.05)
     took = time.monotonic() - begin
     assert works and took < 10, f"{name}: writing works {took:.1f} s after there is room"
 
@@ -153,7 +153,7 @@ def test_a_full_disk(folder, loop_devices, name, floor):
         write_again(f"{name}, topic deleted", acked, began)
 
         # Filled from outside.
-        assert eventually(lambda: not any(broker.directory.glob("bulk-*")) and not holds_deleted_files(broker), 30, 0.1), (
+        assert poll_until(lambda: not any(broker.directory.glob("bulk-*")) and not holds_deleted_files(broker), 30, 0.1), (
             f"{name}: the deleted topic's space is free"
         )
         os.sync()  # the file system frees blocks when it commits its journal
@@ -172,11 +172,11 @@ def test_a_full_disk(folder, loop_devices, name, floor):
             )
         assert broker.get("/health")[0] == 200, f"{name}: health is good on a full disk"
         if not hard:
-            assert eventually(lambda: "kept: " in broker.get("/health")[1], 3), (
+            assert poll_until(lambda: "kept: " in broker.get("/health")[1], 3), (
                 f"{name}: and names what refuses writes: {broker.get('/health')[1]}"
             )
             line = "topic kept: 1 of its partitions refuse writes"
-            assert eventually(lambda: line in broker.log()), f"{name}: so does the log"
+            assert poll_until(lambda: line in broker.log()), f"{name}: so does the log"
             for command in ("topic describe kept", "cluster status"):
                 said = subprocess.run(
                     [BINARY, *command.split(), "-b", f"127.0.0.1:{broker.port}"],
@@ -189,8 +189,8 @@ def test_a_full_disk(folder, loop_devices, name, floor):
         outside.unlink(missing_ok=True)
         began = time.monotonic()
         write_again(f"{name}, file removed", acked, began)
-        assert eventually(lambda: c.commit_offset("g", "kept", 7) == 0, 10, 0.1), f"{name}: offsets are committed again"
-        assert eventually(lambda: create_topic(c, "later")[0] in (0, 36), 10, 0.2) is True, f"{name}: a topic is created again"
+        assert poll_until(lambda: c.commit_offset("g", "kept", 7) == 0, 10, 0.1), f"{name}: offsets are committed again"
+        assert poll_until(lambda: create_topic(c, "later")[0] in (0, 36), 10, 0.2) is True, f"{name}: a topic is created again"
         assert broker.process.poll() is None, f"{name}: the broker never ended"
     broker.kill()
     broker.start()
@@ -205,7 +205,7 @@ def test_a_full_disk(folder, loop_devices, name, floor):
     broker.spawn()
     time.sleep(1)
     (image.path / "outside").unlink(missing_ok=True)
-    assert eventually(lambda: broker.process.poll() is None and broker.answers(), 20), (
+    assert poll_until(lambda: broker.process.poll() is None and broker.answers(), 20), (
         f"{name}: a broker started on a full disk serves when there is room"
     )
     acked.connection = None

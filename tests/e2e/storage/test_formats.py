@@ -12,7 +12,7 @@ import shutil
 import subprocess
 import tarfile
 
-from lib.harness import BINARY, ROOT, TRANSACTIONAL, Broker, assert_becomes, batch, crc32c, eventually
+from lib.harness import BINARY, ROOT, TRANSACTIONAL, Broker, assert_becomes, batch, crc32c, poll_until
 from lib.protocol import users
 from lib.protocol.messages import ask, errors, found
 
@@ -51,7 +51,7 @@ def tool(*arguments):
 def succeeds(c, api, version, **fields):
     """Repeats the request while a coordinator is not ready."""
     answers = []
-    assert eventually(lambda: answers.append(ask(c, api, version, **fields)) or not errors(answers[-1]), 30), answers[-1]
+    assert poll_until(lambda: answers.append(ask(c, api, version, **fields)) or not errors(answers[-1]), 30), answers[-1]
     return answers[-1]
 
 

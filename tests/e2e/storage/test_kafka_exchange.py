@@ -17,7 +17,7 @@ import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, poll_until
 from lib.peers.apache_kafka import JAVA, Kafka
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -127,7 +127,7 @@ def read(broker, topic, partitions, isolation="read_committed"):
                 raise
             print(f"# {topic}-{p}: {e}")
 
-    starts = {p: (eventually(lambda p=p: start(p), 30) or [None])[0] for p in range(partitions)}
+    starts = {p: (poll_until(lambda p=p: start(p), 30) or [None])[0] for p in range(partitions)}
     if None in starts.values():
         raise RuntimeError(f"{topic}: not served within 30 s")
     consumer.assign([TopicPartition(topic, p, starts[p]) for p in range(partitions)])
@@ -292,7 +292,7 @@ def compacted_by_kafka(kafka):
         rows = read(kafka, "theirs-compact", 1)[0]
         return rows if len(rows) < 9000 else None
 
-    return eventually(cleaned, 20, 0.5)
+    return poll_until(cleaned, 20, 0.5)
 
 
 @pytest.mark.kafka

@@ -6,11 +6,12 @@ import json
 import pathlib
 import subprocess
 import threading
+import time
 
 import pytest
 
 from lib.clusters.cluster_under_test import Cluster, Loopback
-from lib.harness import Broker, array, batch, batches_of, eventually, i32, text
+from lib.harness import Broker, array, batch, batches_of, eventually, i32, poll_until, text
 from lib.peers.apache_kafka import JARS
 
 ALTER_REPLICA_LOG_DIRS, DESCRIBE_LOG_DIRS = 34, 35
@@ -44,7 +45,7 @@ def lies_in(broker, directory, topic, seconds=20):
     def found():
         return [(d, r[2]) for d, r in replicas(broker, topic).items()]
 
-    return eventually(lambda: found() == [(str(directory), False)], seconds, 0.05) or found()
+    return poll_until(lambda: found() == [(str(directory), False)], seconds, 0.05) or found()
 
 
 class Writer(threading.Thread):
@@ -97,11 +98,11 @@ def test_moves_on_one_broker(folder):
         writer.start()
         assert move(broker, second, "t") == 0, "a move is accepted"
         assert lies_in(broker, second, "t") is True, "it gets there"
-        eventually(lambda: False, 0.2)
+        time.sleep(0.2)
         writer.finish()
         assert writer.errors == [], "no producer met an error"
         assert len(writer.acknowledged) > 10, "records came meanwhile"
-        assert eventually(lambda: not list(first.glob("t-0*")), 5), f"nothing is left where it was: {list(first.glob('t-0*'))}"
+        assert poll_until(lambda: not list(first.glob("t-0*")), 5), f"nothing is left where it was: {list(first.glob('t-0*'))}"
         with broker.connect() as c:
             values = [v for _, v in c.read_values("t", 40)]
         assert values == writer.acknowledged, f"every record is read, in order: {(len(values), len(writer.acknowledged))}"
@@ -116,7 +117,7 @@ def test_moves_on_one_broker(folder):
         with broker.connect() as c:
             assert c.alter_config("1", {RATE: "4000000"}, kind=4) == 0, "a rate"
         move(broker, first, "t")
-        assert eventually(lambda: any(r[2] and r[0] > 0 and r[1] > 0 for r in replicas(broker, "t").values()), 5, 0.02), (
+        assert poll_until(lambda: any(r[2] and r[0] > 0 and r[1] > 0 for r in replicas(broker, "t").values()), 5, 0.02), (
             f"it is shown as a future replica, with what it lacks: {replicas(broker, 't')}"
         )
         assert list(first.glob("t-0.*-future")), f"in a directory as Kafka names it: {list(first.iterdir())}"
@@ -177,7 +178,7 @@ def test_moves_in_a_cluster(folder):
         before = len(writer.acknowledged)
         assert move(node, there, "r") == 0, f"{'the leader' if node is leader else 'a follower'} moves"
         assert lies_in(node, there, "r") is True, "it gets there"
-        assert eventually(lambda: len(writer.acknowledged) > before + 5, 10), f"and producers go on: {len(writer.acknowledged)}"
+        assert poll_until(lambda: len(writer.acknowledged) > before + 5, 10), f"and producers go on: {len(writer.acknowledged)}"
     writer.finish()
     assert writer.errors == [], "no producer met an error"
     assert [(p[1], sorted(p[4])) for p in leader.metadata(["r"])["topics"]["r"][1]] == [(leader.number, [1, 2, 3])], (

@@ -31,6 +31,7 @@ from lib.harness import (
     i8,
     i32,
     i64,
+    poll_until,
     record,
     text,
 )
@@ -389,7 +390,7 @@ def test_retention(folder):
             assert len(many) >= 4, f"... then 2.7 MB more roll three segments: {[p.name for p in many]}"
             assert c.list_offset("rolled", -2)[2] == 0, "log start before"
             assert c.alter_config("rolled", {"retention.bytes": str(1 << 20)}) == 0, "retention.bytes is set to 1 MiB"
-            start = eventually(lambda: c.list_offset("rolled", -2)[2])
+            start = poll_until(lambda: c.list_offset("rolled", -2)[2])
             # The log starts later at once; the files go behind it, on the disk's own time.
             eventually(lambda: size_of(b, "rolled") < 2 << 20)
             size = size_of(b, "rolled")
@@ -399,15 +400,15 @@ def test_retention(folder):
             assert got and got[0]["base"] == start, "a fetch at the log start"
             time.sleep(0.01)
             assert c.alter_config("rolled", {"retention.ms": "1"}) == 0, "retention.ms is set to 1"
-            assert eventually(lambda: c.list_offset("rolled", -2)[2] == 15), (
+            assert poll_until(lambda: c.list_offset("rolled", -2)[2] == 15), (
                 f"... everything goes, the active segment too: {c.list_offset('rolled', -2)}"
             )
-            assert eventually(
+            assert poll_until(
                 lambda: [p.name for p in (b.directory / "rolled-0").iterdir() if ".log" in p.name] == [f"{15:020d}.log"]
             ), f"... also from the disk: {sorted(p.name for p in (b.directory / 'rolled-0').iterdir())}"
             assert c.produce("rolled", piece)[1] == 15, "the next offset is as if nothing had happened"
             assert c.alter_config("rolled", {"retention.ms": None}, operation=1) == 0, "retention.ms is taken back"
-            eventually(lambda: False, 0.3)
+            time.sleep(0.3)
         b.kill()
         b.start()
         with Connection(b.port) as c:

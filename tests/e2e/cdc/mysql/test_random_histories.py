@@ -9,7 +9,7 @@ import random
 
 import pytest
 
-from lib.harness import eventually
+from lib.harness import poll_until
 from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, back_up, end_of_log, restore
 
 pytestmark = pytest.mark.parametrize("server_class", [MARIADB, MYSQL_8, MYSQL_9], indirect=True)
@@ -116,7 +116,7 @@ class History:
         def is_there():
             return (offset := self.capture.offset()) and (offset["file"], offset["pos"]) >= end
 
-        assert eventually(lambda: self.status().get("state") == "FAILED" or is_there(), 90), (self.status(), self.steps)
+        assert poll_until(lambda: self.status().get("state") == "FAILED" or is_there(), 90), (self.status(), self.steps)
 
     def toggle(self):
         self.steps.append("-- resume" if self.is_stopped else "-- stop")
@@ -182,7 +182,7 @@ def test_the_records_equal_the_tables_or_the_task_says_why_not(capture, seed, ac
     capture.start({"table.include.list": "demo.(parent|child|plain)", "incremental.snapshot.chunk.size": "3"})
     history.play(80)
     history.settle()
-    assert eventually(lambda: history.status().get("state") == "FAILED" or not history.differences(), 60), (
+    assert poll_until(lambda: history.status().get("state") == "FAILED" or not history.differences(), 60), (
         history.differences(),
         history.steps,
     )

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from lib.certificates import Authority
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 from lib.pipelines.binlog_capture import MARIADB, MYSQL_8, MYSQL_9, Capture, replicate
 from lib.targets.databases import PASSWORD, USER, Mariadb
 
@@ -51,7 +51,7 @@ def test_tls_with_certificates_on_both_sides(worker_node, server_class, folder, 
         settings = {"database.ssl.mode": "verify_identity", "database.ssl.keystore": str(authority.issue("client").keystore)}
         assert "Access denied" in capture.worker.refusal(capture.config({"database.ssl.mode": "required"}))
         capture.worker.create(capture.name, capture.config(settings | {"database.ssl.truststore": str(stranger.certificate)}))
-        assert eventually(lambda: "certificate" in str(capture.worker.tasks(capture.name))), capture.worker.tasks(capture.name)
+        assert poll_until(lambda: "certificate" in str(capture.worker.tasks(capture.name))), capture.worker.tasks(capture.name)
         capture.start(settings | {"database.ssl.truststore": str(authority.certificate)})
         capture.run("INSERT INTO t VALUES (1)")
         assert capture.changes() == [("c", 1)]

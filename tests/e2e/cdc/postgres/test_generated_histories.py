@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from lib.harness import eventually
+from lib.harness import poll_until
 
 TABLES = ("people", "orders", "swapped", "parted")
 SCHEMA = """CREATE TABLE people (id int PRIMARY KEY, n int UNIQUE);
@@ -132,6 +132,6 @@ def test_the_topics_equal_the_tables_or_the_task_says_why_not(on_own_server, see
     def failure():
         return "".join(task["trace"] for task in capture.node.worker.tasks(capture.name) if task["state"] == "FAILED")
 
-    assert eventually(lambda: failure() or not history.differences(), 60, 0.5), history.differences()
+    assert poll_until(lambda: failure() or not history.differences(), 60, 0.5), history.differences()
     if reason := failure():
         assert accident != "none" and ("another history" in reason or "may have been restored" in reason), reason

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from lib.harness import assert_becomes, batches_of, eventually
+from lib.harness import assert_becomes, batches_of, eventually, poll_until
 from lib.pipelines.connect import PLAIN_JSON, consume, produce
 
 pytestmark = pytest.mark.databases
@@ -44,7 +44,7 @@ def test_a_replaced_sink_leaves_no_old_rows(takeover, db, offsets_table):
         assert eventually(lambda: "delivering them again" in takeover.first.log() + takeover.second.log(), 40)
         assert_becomes(lambda: db.rows("SELECT * FROM t"), [("1", "3")], "the rows", 30)
     else:
-        was_rejected = eventually(lambda: "millrace_sink_offsets" in takeover.first.log(), 30)
+        was_rejected = poll_until(lambda: "millrace_sink_offsets" in takeover.first.log(), 30)
         assert db.rows("SELECT * FROM t") == [("1", "3")]
         assert was_rejected
 

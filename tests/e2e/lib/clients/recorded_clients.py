@@ -15,7 +15,7 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from lib.clusters.cluster_under_test import CLIENT_LOG, exactly
-from lib.harness import BINARY, array, batch, blob, eventually, i16, i32, text
+from lib.harness import BINARY, array, batch, blob, i16, i32, poll_until, text
 
 
 def clock():
@@ -258,7 +258,7 @@ class Scene:
         self.writers, self.readers = self.make()
         for one in self.writers + self.readers:
             one.start()
-        assert eventually(lambda: all(all(w.answered.values()) for w in self.writers), 20), f"{self.name}: writers are answered"
+        assert poll_until(lambda: all(all(w.answered.values()) for w in self.writers), 20), f"{self.name}: writers are answered"
         time.sleep(1)
         return self
 

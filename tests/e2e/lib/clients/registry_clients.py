@@ -9,7 +9,7 @@ import json
 import subprocess
 import sys
 
-from lib.harness import OWN_ENVIRONMENT, ROOT, eventually
+from lib.harness import OWN_ENVIRONMENT, ROOT, poll_until
 from lib.services import millrace
 from lib.zoo import BUILD, java_command
 
@@ -105,7 +105,7 @@ class Proxy:
         self.call("POST", f"/consumers/{topic}", {"name": "one", "format": self.NAMES[form], "auto.offset.reset": "earliest"})
         instance, records = f"/consumers/{topic}/instances/one", []
         self.call("POST", f"{instance}/subscription", {"topics": [topic]})
-        eventually(
+        poll_until(
             lambda: (
                 records.extend(self.call("GET", f"{instance}/records?timeout=100", Accept=self.media(form)))
                 or len(records) >= count

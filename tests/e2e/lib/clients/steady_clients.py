@@ -9,7 +9,7 @@ import time
 
 from lib import zoo
 from lib.clients.recorded_clients import load
-from lib.harness import BINARY, eventually
+from lib.harness import BINARY, poll_until
 
 PARTITIONS = 4
 CLIENTS = {
@@ -91,7 +91,7 @@ class Applications:
 
     def __enter__(self):
         began = time.monotonic()
-        eventually(lambda: all(a.ready() or a.process.poll() is not None for a in self.all), self.seconds, 0.1)
+        poll_until(lambda: all(a.ready() or a.process.poll() is not None for a in self.all), self.seconds, 0.1)
         for a in self.all:
             assert a.ready(), f"{a.name}: produces and consumes: {a.errors.read_text(errors='replace')[-800:]}"
         print(f"# all work after {time.monotonic() - began:.1f} s, {load()}", flush=True)

@@ -22,6 +22,7 @@ import signal
 import struct
 import subprocess
 import sys
+import time
 
 from lib import harness
 from lib.faults import loop_image
@@ -32,11 +33,11 @@ from lib.harness import (
     OWN_ENVIRONMENT,
     Broker,
     array,
-    eventually,
     free_ports,
     i8,
     i16,
     i32,
+    poll_until,
     text,
 )
 
@@ -312,7 +313,7 @@ class Node(Questions, Broker):
             self.pause()
             tasks = pathlib.Path(f"/proc/{self.process.pid}/task")
             while any(t.read_text().rpartition(") ")[2][0] not in "TDtZX" for t in tasks.glob("*/stat")):
-                eventually(lambda: False, 0.0005, 0.0005)
+                time.sleep(0.0005)
         self.image.cut()
         self.kill()
         self.image.unmount()
@@ -356,7 +357,7 @@ class Cluster:
     def ready(self, seconds=30):
         """All nodes that run know each other and serve."""
         running = [n for n in self.nodes.values() if n.runs]
-        return eventually(
+        return poll_until(
             lambda: all(n.healthy() for n in running) and len(self.brokers()) == len([n for n in running if "broker" in n.roles]),
             seconds,
             0.1,
@@ -380,7 +381,7 @@ class Cluster:
         """A broker without a vote; whether it serves."""
         self.nodes[number] = Node(self, number, "broker")
         self.nodes[number].spawn()
-        return eventually(self.nodes[number].healthy, seconds, 0.05)
+        return poll_until(self.nodes[number].healthy, seconds, 0.05)
 
     def remove(self, number):
         """Its process is ended and it is forgotten here; the exit code. Its replicas have to be moved before."""
@@ -445,7 +446,7 @@ class Cluster:
         return bool(found) and all(len(p.isrs) == len(p.replicas) and p.leader >= 0 for p in found.values())
 
     def wait_full(self, topic, seconds=60):
-        return eventually(lambda: self.full(topic), seconds, 0.1)
+        return poll_until(lambda: self.full(topic), seconds, 0.1)
 
     def next_topic(self, name):
         """A name that was not used before."""

@@ -6,7 +6,7 @@ import subprocess
 
 from lib.clients.traffic import Traffic
 from lib.clusters.cluster_under_test import Cluster, Loopback, Node
-from lib.harness import BINARY, OWN_ENVIRONMENT, batch, eventually
+from lib.harness import BINARY, OWN_ENVIRONMENT, batch, eventually, poll_until
 
 PATIENCE = 90  # seconds; several clusters share the machine
 REFUSED = 3
@@ -64,7 +64,7 @@ class Site(Cluster):
             if not node.runs:
                 node.spawn()
         for node in nodes:
-            if not eventually(lambda: not node.runs or node.healthy(), PATIENCE, 0.1) or not node.runs:
+            if not poll_until(lambda: not node.runs or node.healthy(), PATIENCE, 0.1) or not node.runs:
                 raise RuntimeError(f"node {node.number} does not serve: {reason(node)}\n{node.log()[-1500:]}")
 
     def down(self, *nodes):
@@ -106,11 +106,11 @@ class Site(Cluster):
                     pass
             return None
 
-        return eventually(attempt, PATIENCE, 0.1)
+        return poll_until(attempt, PATIENCE, 0.1)
 
     def write(self, topic="t", count=20, replicas=3):
         if topic not in self.written:
-            if not eventually(
+            if not poll_until(
                 lambda: any(n.tries(lambda: n.create(topic, 1, replicas)) in (0, 36) for n in self.serving()), PATIENCE, 0.1
             ):
                 raise RuntimeError(f"{topic} is not created")
@@ -147,7 +147,7 @@ class Site(Cluster):
         self.has_all(f"without node {node.number}")
 
     def says(self, node, text):
-        assert eventually(lambda: text in reason(node), PATIENCE, 0.1), (
+        assert poll_until(lambda: text in reason(node), PATIENCE, 0.1), (
             f"/health of node {node.number} says '{text}': {reason(node)}"
         )
 

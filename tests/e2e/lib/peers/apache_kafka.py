@@ -8,7 +8,7 @@ from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient
 
 from lib import zoo
-from lib.harness import eventually, free_ports
+from lib.harness import free_ports, poll_until
 
 JARS = zoo.BUILD / "java/tools"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx400m", "-cp", f"{JARS}/*"]
@@ -61,7 +61,7 @@ log.segment.delete.delay.ms=500
         return self
 
     def wait(self):
-        if not eventually(lambda: self.process.poll() is not None or self.answers(), 60, 0.1) or self.process.poll() is not None:
+        if not poll_until(lambda: self.process.poll() is not None or self.answers(), 60, 0.1) or self.process.poll() is not None:
             raise RuntimeError(f"Kafka does not answer: {self.log_path.read_text(errors='replace')[-2000:]}")
         return self
 

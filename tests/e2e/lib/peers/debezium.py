@@ -23,7 +23,7 @@ import fastavro
 from confluent_kafka.admin import AdminClient
 
 from lib import zoo
-from lib.harness import eventually
+from lib.harness import poll_until
 from lib.peers.java_connect import JavaWorker, worker_keys
 from lib.pipelines.connect import Connect, consume
 from lib.services import start_platform
@@ -253,5 +253,5 @@ class Pair:
                 worker, name = run.worker(side), run.connector(side)
                 worker.create(name, self.settings_of(side, run.name, config))
                 created.callback(worker.remove, name)
-                assert eventually(lambda w=worker, n=name: w.call("GET", w.path(n, "/status"))[1].get("tasks"), 120), name
+                assert poll_until(lambda w=worker, n=name: w.call("GET", w.path(n, "/status"))[1].get("tasks"), 120), name
             yield run

@@ -1,6 +1,6 @@
 """A worker of Apache Kafka 4.3.1."""
 
-from lib.harness import eventually, free_ports
+from lib.harness import free_ports, poll_until
 from lib.peers.java_programs import Program
 from lib.pipelines.connect import Connect
 
@@ -24,4 +24,4 @@ class JavaWorker(Program):
         (properties := folder / "java.properties").write_text("\n".join([*own, "scheduled.rebalance.max.delay.ms=0", *keys]))
         main = "ConnectStandalone" if connector_files else "ConnectDistributed"
         super().__init__(folder, "java", f"org.apache.kafka.connect.cli.{main}", properties, *connector_files)
-        assert eventually(lambda: self.http.serves("connect"), 240, 0.2), self.log()
+        assert poll_until(lambda: self.http.serves("connect"), 240, 0.2), self.log()

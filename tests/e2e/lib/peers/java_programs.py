@@ -6,7 +6,7 @@ import subprocess
 from confluent_kafka import Consumer, Producer
 
 from lib import zoo
-from lib.harness import eventually
+from lib.harness import poll_until
 
 JARS = zoo.BUILD / "java/platform"
 LOG4J = """<?xml version="1.0" encoding="UTF-8"?>
@@ -100,7 +100,7 @@ class Reader:
                 self.records.append((message.key() and message.key().decode(), message.value() and message.value().decode()))
             return enough(self.records)
 
-        eventually(poll, seconds, 0)
+        poll_until(poll, seconds, 0)
         return self.records
 
     def __enter__(self):

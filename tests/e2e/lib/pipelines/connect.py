@@ -5,7 +5,7 @@ import urllib.parse
 import confluent_kafka
 import confluent_kafka.admin
 
-from lib.harness import eventually
+from lib.harness import poll_until
 from lib.services import Http, Service
 
 STRINGS = {"key.converter": "StringConverter", "value.converter": "StringConverter"}
@@ -67,7 +67,7 @@ class Connect(Http):
             found[:] = [condition()]
             return found[0] or any(task["state"] == "FAILED" for task in self.tasks(name))
 
-        eventually(done, seconds)
+        poll_until(done, seconds)
         assert found[0], self.tasks(name)
         return found[0]
 
@@ -77,7 +77,7 @@ class Connect(Http):
         def fitting():
             return [t for t in self.tasks(name) if t["state"] == state and says in t.get("activity", "") + t.get("trace", "")]
 
-        eventually(fitting, seconds)
+        poll_until(fitting, seconds)
         assert (tasks := fitting()), self.tasks(name)
         return tasks[0]
 

@@ -12,7 +12,7 @@ import urllib.parse
 
 from lib import zoo
 from lib.clusters.dev_cluster import CONSOLE_OFFSET, Dev, free_port_groups
-from lib.harness import BINARY, ROOT, Broker, eventually
+from lib.harness import BINARY, ROOT, Broker, eventually, poll_until
 from lib.services import Http, Service, millrace
 
 CHANGE = {"x-millrace-console": "1"}
@@ -93,7 +93,7 @@ def secure_console(folder, roles=("registry", "connect", "sql"), prepare=lambda:
         admin.broker_port, admin.command = cli.port, command
         assert eventually(lambda: admin.serves("console"), 60)
         for role, path in {"registry": "subjects", "connect": "connectors", "sql": "sql/queries"}.items():
-            assert role not in roles or eventually(lambda: admin.get("/api/" + path)[0] == 200, 60), admin.get("/api/" + path)
+            assert role not in roles or poll_until(lambda: admin.get("/api/" + path)[0] == 200, 60), admin.get("/api/" + path)
         yield admin, client("ann", "ann")
 
 

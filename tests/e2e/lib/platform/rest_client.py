@@ -7,7 +7,7 @@ import socket
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
-from lib.harness import eventually
+from lib.harness import eventually, poll_until
 from lib.services import Http
 
 succeeded = set()  # (method, path) of all requests with a 2xx status
@@ -80,7 +80,7 @@ class Rest(Http):
 
     def read(self, uri, count=1, query=""):
         records = []
-        eventually(lambda: records.extend(self.ok("GET", f"{uri}/records?{query}")) or len(records) >= count, 40, 0)
+        poll_until(lambda: records.extend(self.ok("GET", f"{uri}/records?{query}")) or len(records) >= count, 40, 0)
         return records
 
     def values(self, *how):

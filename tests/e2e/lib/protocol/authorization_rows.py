@@ -3,7 +3,7 @@ generates its checks from this table, and fails if a broker advertises an API or
 
 import collections
 
-from lib.harness import batch, eventually
+from lib.harness import batch, poll_until
 from lib.protocol.messages import ask, errors
 
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, TOKEN, USER = range(2, 8)
@@ -259,5 +259,5 @@ AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.Standar
 def succeeds(c, api, version, **fields):
     """Repeats a request while its coordinator is starting."""
     seen = []
-    assert eventually(lambda: seen.append(ask(c, api, version, **fields)) or not errors(seen[-1]), 30), (api, seen[-1])
+    assert poll_until(lambda: seen.append(ask(c, api, version, **fields)) or not errors(seen[-1]), 30), (api, seen[-1])
     return seen[-1]

@@ -23,7 +23,7 @@ import psutil
 import pytest
 
 from lib import zoo
-from lib.harness import eventually, free_ports
+from lib.harness import eventually, free_ports, poll_until
 
 USER, PASSWORD, NAME = "shop", "tiger-7-lily", "demo"
 
@@ -123,7 +123,7 @@ class Server:
         """Returns when the server has recovered and answers. Does nothing if it runs."""
         if not self.is_running():
             self.process = self.spawn(self.server_command())
-            assert eventually(lambda: not self.is_running() or self.answers(), 120, 0.1), self.log.read_text()
+            assert poll_until(lambda: not self.is_running() or self.answers(), 120, 0.1), self.log.read_text()
             assert self.is_running(), self.log.read_text()
         return self
 
