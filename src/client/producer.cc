@@ -290,6 +290,8 @@ void Producer::transmit(const Batches& batches) {
     auto& data = request.topic_data.back().partition_data.emplace_back();
     data.index = batch->where.partition;
     data.records.payload.append(batch->sealed);
+    // answered() must learn of the first loss of a connection. It then retries.
+    if (options_.stops_at_failure && !batch->is_uncertain) options.repeat_after_loss = false;
     if (batch->topic_id.is_zero()) options.version_max = kLastProduceByName;
     options.timeout_ms = std::clamp<int64_t>(batch->deadline_ms - client_.now_ms(), 1, options.timeout_ms);
   }
@@ -310,6 +312,7 @@ void Producer::transmit(const Batches& batches) {
   }
   const auto error_of = [view = &client_.view(), first = batches[0]](const wire::ProduceResponse& r) {
     const ErrorCode code = read_answer(r, first->where, first->topic_id).code();
+    if (is_temporary(code)) first->is_uncertain = true;
     return was_recreated(view->topic(first->where.topic), first->topic_id, code) ? ErrorCode::none : code;
   };
   client_.call(target, std::move(request), options, error_of, done);
@@ -328,7 +331,9 @@ void Producer::answered(const Batches& batches, const Result<wire::ProduceRespon
     const bool recreated = was_recreated(known, batch->topic_id, outcome.code());
     if (recreated) batch->topic_id = known->id;
     if (is_temporary(outcome.code()) && !recreated) client_.forget_topic(batch->where.topic);
-    if (is_temporary(outcome.code()) && (batches.size() > 1 || recreated) &&
+    const bool was_sent_once = batches.size() > 1 || (options_.stops_at_failure && !batch->is_uncertain);
+    if (is_temporary(outcome.code())) batch->is_uncertain = true;
+    if (is_temporary(outcome.code()) && (was_sent_once || recreated) &&
         client_.now_ms() < batch->deadline_ms) {
       again.push_back(batch);
     } else if (!(options_.stops_at_failure && depends_on_records(outcome.code()) && split(*batch))) {
@@ -350,7 +355,10 @@ bool Producer::split(Batch& batch) {
   if (!opened.ok()) return false;
   record::RecordReader reader = opened->reader();
   std::array<std::unique_ptr<Batch>, 2> halves;
-  for (auto& half : halves) half = new_batch(batch.where);
+  for (auto& half : halves) {
+    half = new_batch(batch.where);
+    half->is_uncertain = batch.is_uncertain;
+  }
   for (size_t i = 0; i < batch.items.size(); ++i) {
     record::Record r;
     const Result<bool> has_record = reader.next(r);
@@ -360,7 +368,7 @@ bool Producer::split(Batch& batch) {
     half.items.push_back(std::move(batch.items[i]));
   }
   Partition& p = partitions_[batch.where];
-  // The broker has not used the sequence numbers of a batch that it has rejected.
+  // With the same sequence numbers, the broker rejects the halves if an earlier attempt was stored.
   if (producer_id_ >= 0) p.next_sequence = sealed.base_sequence();
   p.batch_bytes_max = std::min(p.batch_bytes_max, opened->records().size() / 2);
   p.full.push_front(std::move(halves[1]));
@@ -454,15 +462,26 @@ void Producer::fail_queued(const Error& why) {
   }
   queued_.clear();
   for (const auto& batch : failed) {
-    for (Item& item : batch->items) finish_item(item, why);
+    for (Item& item : batch->items) finish_item(item, failure_of(*batch, why));
   }
 }
 
+Error Producer::failure_of(const Batch& batch, const Error& why) const {
+  if (!options_.stops_at_failure || !batch.is_uncertain || may_be_stored(why.code)) return why;
+  return Error(ErrorCode::timed_out,
+               "the outcome of an earlier attempt is unknown, and the next one has failed: " + why.message);
+}
+
 void Producer::settle(Batch& batch, const Result<int64_t>& base_offset) {
-  if (!base_offset.ok()) {
-    partitions_[batch.where].has_failed = true;
-    // The broker may or may not have used its sequence numbers.
-    if (base_offset.code() != ErrorCode::operation_not_attempted) renew_id_ = true;
+  Partition& p = partitions_[batch.where];
+  if (base_offset.ok() && batch.is_uncertain) {
+    // A half was accepted, so the batch that it came from was not stored.
+    for (const auto& waiting : p.full) waiting->is_uncertain = false;
+  } else if (!base_offset.ok()) {
+    p.has_failed = true;
+    // The broker may or may not have used its sequence numbers. That does not matter if the partition stops, and with
+    // a new id the broker would not recognize the halves of another partition's batch as duplicates.
+    if (!options_.stops_at_failure) renew_id_ = true;
   }
   int64_t offset = base_offset.ok() ? *base_offset : -1;
   for (Item& item : batch.items) {
@@ -470,7 +489,7 @@ void Producer::settle(Batch& batch, const Result<int64_t>& base_offset) {
       finish_item(item, Delivery{batch.where.partition, offset});
       if (offset >= 0) ++offset;
     } else {
-      finish_item(item, base_offset.error());
+      finish_item(item, failure_of(batch, base_offset.error()));
     }
   }
   end_flight(batch.where);

@@ -117,7 +117,8 @@ class Producer {
     int64_t deadline_ms = 0;
     TopicPartition where;
     Uuid topic_id{};
-    Slice sealed{};  // the encoded batch, once it is in flight
+    Slice sealed{};             // the encoded batch, once it is in flight
+    bool is_uncertain = false;  // an earlier attempt may have stored its records
   };
   using Batches = std::vector<std::shared_ptr<Batch>>;
   struct Partition {
@@ -155,6 +156,8 @@ class Producer {
   bool have_transaction();
   void end_transaction(bool commit, Done<void> done);
   void fail_queued(const Error& why);
+  /// An error that would deny the records of an uncertain batch becomes timed_out.
+  Error failure_of(const Batch& batch, const Error& why) const;
   void settle(Batch& batch, const Result<int64_t>& base_offset);
   void end_flight(const TopicPartition& where);
   /// Calls pump(), then tell_waiters().

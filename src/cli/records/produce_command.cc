@@ -40,11 +40,14 @@ struct Tally {
   std::map<int32_t, Range> partitions;
   int64_t delivered = 0;
   int64_t failed = 0;
+  int64_t first_failed = INT64_MAX;  // its number in the input, from 1
   Error first_error{ErrorCode::none};
 
-  void add(const Result<client::Delivery>& d) {
+  void add(int64_t number, const Result<client::Delivery>& d) {
     if (!d.ok()) {
-      if (failed++ == 0) first_error = d.error();
+      ++failed;
+      if (number < first_failed) first_error = d.error();
+      first_failed = std::min(first_failed, number);
       return;
     }
     ++delivered;
@@ -102,12 +105,12 @@ class Feed {
     chunk_bytes_ = 0;
     const auto waited = session_.wait<int64_t>([this, chunk](client::Done<int64_t> done) {
       for (const client::ProducerRecord& r : *chunk) {
-        producer_->send(r,
-                        [this, bytes = static_cast<int64_t>(payload_bytes(r))](Result<client::Delivery> d) {
-                          tally_.add(d);
-                          delivered_ = tally_.delivered;
-                          if (d.ok()) delivered_bytes_ += bytes;
-                        });
+        const auto bytes = static_cast<int64_t>(payload_bytes(r));
+        producer_->send(r, [this, bytes, number = ++sent_](Result<client::Delivery> d) {
+          tally_.add(number, d);
+          delivered_ = tally_.delivered;
+          if (d.ok()) delivered_bytes_ += bytes;
+        });
       }
       producer_->when_below(kHeldBytesMax, [this, done] {
         if (tally_.failed > 0) return done(tally_.first_error);
@@ -148,6 +151,7 @@ class Feed {
   const RecordEncoder encode_;
   std::unique_ptr<client::Producer> producer_;
   Tally tally_;
+  int64_t sent_ = 0;  // for the loop
   std::vector<client::ProducerRecord> chunk_;
   size_t chunk_bytes_ = 0;
   bool has_begun_ = false;
@@ -375,6 +379,10 @@ ExitCode run(const Produce& options, const CommandContext& context) {
   if (!done.ok()) {
     if (tally.delivered > 0)
       complain(counted(tally.delivered, "record was", "records were") + " delivered before this error");
+    if (tally.delivered > 0 && tally.failed > 0)
+      complain(
+          fmt::format("record {} of the input has failed; later records of other partitions may be stored",
+                      tally.first_failed));
     return fail(done.error());
   }
   if (progress_wanted()) complain("produced " + counted(tally.delivered, "record"));

@@ -190,11 +190,31 @@ TEST_CASE("a producer that stops at a failure stores exactly the records before 
   for (size_t i = 0; i < rig.sent.size(); ++i) {
     CHECK(rig.sent[i].values == values[i]);
     CHECK(rig.sent[i].base_sequence == sequences[i]);
+    CHECK(rig.sent[i].producer_id == rig.sent[0].producer_id);
   }
   std::vector<ErrorCode> codes;
   for (const auto& outcome : rig.outcomes) codes.push_back(outcome.code());
   CHECK(codes == std::vector{none, none, fault, operation_not_attempted, operation_not_attempted, none});
   CHECK(rig.producer->held_bytes() == 0);
+}
+
+TEST_CASE("records are not called rejected if an earlier attempt may have stored them") {
+  using enum ErrorCode;
+  ProducerRig rig({.idempotent = true, .request_timeout_ms = 1'000, .stops_at_failure = true});
+  rig.answers = {message_too_large, out_of_order_sequence_number};
+  SECTION("an error after the append") {
+    rig.answers.push_front(not_enough_replicas_after_append);
+  }
+  SECTION("no answer") {
+    rig.cluster.no_answer<wire::ProduceRequest>();
+  }
+  for (const char* value : {"a", "b"}) rig.send(value);
+  rig.loop.run(500);
+  rig.cluster.on<wire::ProduceRequest>([&](int, const wire::ProduceRequest& q) { return rig.produce(q); });
+  rig.loop.run(10'000);
+  REQUIRE(rig.outcomes.size() == 2);
+  CHECK(rig.answers.empty());
+  for (const auto& outcome : rig.outcomes) CHECK(may_be_stored(outcome.code()));
 }
 
 TEST_CASE("a write that a shutdown or a lost answer cuts off may be stored") {
