@@ -1,6 +1,7 @@
 // Appends the value of each record to a file, as a line in the form of Java's toString(). At least once: lines may
 // repeat after a crash. An offset is committed only when its line is on the disk.
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include "io/descriptor.h"
 #include "io/posix_error.h"
@@ -45,6 +46,9 @@ class FileSink final : public connect::SinkTask {
   Status flush() override {
     if (::fdatasync(file_.get()) != 0 && errno != EINVAL)
       return failure("sync");  // EINVAL: a terminal or a pipe
+    // The next task creates the file again, and gets these records once more.
+    if (struct stat file{}; ::fstat(file_.get(), &file) == 0 && S_ISREG(file.st_mode) && file.st_nlink == 0)
+      return connect::unavailable(path_ + " was deleted");
     unsynced_.clear();
     return {};
   }

@@ -165,6 +165,16 @@ def test_a_file_that_is_replaced_while_the_source_is_stopped_is_read_from_its_st
     assert_becomes(lines, [b"old", b"one", b"two"], "the lines", 30)
 
 
+def test_a_sink_whose_file_is_deleted_creates_it_again(platform, folder):
+    produce(platform.bootstrap, "t", [b"old"])
+    platform.worker.create("out", FILE_SINK)
+    platform.worker.await_committed("out", 1)
+    (folder / "out.txt").unlink()
+    produce(platform.bootstrap, "t", [b"a", b"b"])
+    eventually((folder / "out.txt").exists, 30)
+    await_lines(folder, "a", "b")
+
+
 def jdbc_sink(db, **more):
     return {"connector.class": "JdbcSinkConnector", "topics": "t", **PLAIN_JSON, **db.login(), **more}
 
