@@ -112,7 +112,7 @@ def test_the_command_line_stores_nothing_behind_a_rejected_record(site):
     values = [f"{n:0100}" for n in range(9000)]
     values[7000] = "x" * 3000
     code, said = millrace(site.node, "produce", "narrow", given="\n".join(values))
-    assert code != 0 and "max.message.bytes" in said, said
+    assert code != 0 and "max.message.bytes" in said and "record 7001 of the input" in said, said
     assert [m.value().decode() for m in consume(site.servers, "narrow")] == values[:7000]
 
 

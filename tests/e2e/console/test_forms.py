@@ -142,6 +142,26 @@ def test_an_import_that_is_repeated_stores_no_line_twice(open_tab, dev, in_folde
     assert [value.decode() for _, value, _ in stored(dev, "narrow")] == values
 
 
+def test_a_corrected_line_does_not_replace_a_newer_value(open_tab, dev, in_folder):
+    fill(dev, "rekeyed", [], partitions=2, configs={"cleanup.policy": "compact"})
+    tab = open_tab(dev.console.url)
+    tab.go("/topics/rekeyed")
+    tab.press("Import")
+    tab.enter({"Keep the partitions": True})
+    newer = json.dumps({"key": "b", "value": "new", "partition": 1})
+    for older, said in {
+        '{"value": "old", "partition": 0}': "Line 1 was rejected",
+        '{"key": "b", "value": "old", "partition": 1}': "Line 2 is already stored",
+    }.items():
+        (in_folder / "lines").write_text(f"{older}\n{newer}\n")
+        with tab.page.expect_file_chooser() as chooser:
+            tab.page.get_by_label("File").click()
+        chooser.value.set_files("lines")
+        tab.press("Import")
+        tab.sees(said)
+    assert stored(dev, "rekeyed") == [(b"b", b"new", [])]
+
+
 def test_cancel_stops_an_import(open_tab, dev, in_folder):
     fill(dev, "cancelled", [])
     (in_folder / "lines").write_text("".join(json.dumps({"value": str(n)}) + "\n" for n in range(6000)))

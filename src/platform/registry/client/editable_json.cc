@@ -94,6 +94,14 @@ bool has_same_values(const RecordWriter& writer, ByteView a, ByteView b) {
   });
 }
 
+/// Whether the two can differ only in the order of fields. Otherwise `a` may have fields that no JSON shows.
+bool has_same_bytes(ByteView a, ByteView b) {
+  std::array<int64_t, 256> surplus{};
+  for (const uint8_t byte : a) ++surplus[byte];
+  for (const uint8_t byte : b) --surplus[byte];
+  return surplus == decltype(surplus){};
+}
+
 }  // namespace
 
 Result<EditableJson> editable_json(const RecordWriter& writer, ByteView datum) {
@@ -103,13 +111,13 @@ Result<EditableJson> editable_json(const RecordWriter& writer, ByteView datum) {
   Bytes again;
   if (write_tagged(writer, tagged, again).ok() && has_same_values(writer, datum, again))
     return EditableJson{std::move(tagged), "tagged",
-                        format == serde::Format::avro || again.size() == datum.size()};
+                        format == serde::Format::avro || has_same_bytes(datum, again)};
   // Avro's own JSON is not offered: it has a decimal as a string of bytes, which people take for digits.
   if (format == serde::Format::protobuf) {
     TRY_ASSIGN(std::string own, own_json(writer, datum));
     again.clear();
     if (writer.write_untagged(own, again).ok() && has_same_values(writer, datum, again))
-      return EditableJson{std::move(own), "schema", again.size() == datum.size()};
+      return EditableJson{std::move(own), "schema", has_same_bytes(datum, again)};
   }
   return Error(ErrorCode::invalid_record, "writing it from JSON would change some of its values");
 }

@@ -278,6 +278,17 @@ function markStored(lines: Line[], earlier: Line[]) {
       "Nothing was sent, because this file lacks some of the lines that are already stored. Choose a corrected copy of the whole " +
         "file. To import all lines of this one, close the form and open it again.",
     );
+  const unsentKeys = new Map<string, number>();
+  for (const { record, number, isStored } of lines) {
+    if (record.key == null) continue;
+    const key = writeJson(record.key);
+    if (!isStored) unsentKeys.set(key, number);
+    else if (unsentKeys.has(key))
+      throw new Error(
+        `Nothing was sent. Line ${number} is already stored and has the key of line ${unsentKeys.get(key)}, whose older value ` +
+          "would replace it. Remove the older line.",
+      );
+  }
 }
 
 export function Import({ topic, close }: Close & { topic: Topic }) {
@@ -289,8 +300,11 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
   const isClosed = useRef(false);
   useEffect(() => () => void (isClosed.current = true), []);
   const submit = async () => {
-    // File.text() would replace bytes that are not UTF-8 without a word.
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(await file!.arrayBuffer());
+    const bytes = await file!.arrayBuffer().catch(() => {
+      throw new Error("The file cannot be read. If you have changed it, choose it again.");
+    });
+    // File.text() would silently replace bytes that are not UTF-8.
+    const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
     const all = recordsOf(text.split("\n"), anyOrder);
     markStored(all, earlier.current);
     earlier.current = all;
@@ -335,7 +349,15 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
         A file of JSON lines, as the export and <code>millrace consume --json</code> write it. Keys, headers, times and bytes are
         kept.
       </p>
-      <input type="file" aria-label="File" onChange={(e) => setFile(e.currentTarget.files?.[0])} />
+      <input
+        type="file"
+        aria-label="File"
+        onClick={(e) => {
+          e.currentTarget.value = ""; // else choosing the same file again would be no change
+          setFile(undefined);
+        }}
+        onChange={(e) => setFile(e.currentTarget.files?.[0])}
+      />
       <Check checked={keep} set={setKeep}>
         Keep the partitions
       </Check>
