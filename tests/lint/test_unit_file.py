@@ -62,3 +62,8 @@ def test_a_unit_is_well_formed_and_confined(folder, instance):
     assert [line for line in analyze("verify", "--man=no").splitlines() if instance in line] == []
     exposure = re.search(r"Overall exposure level for \S+: ([\d.]+)", analyze("security", "--offline=yes", "--no-pager"))
     assert float(exposure[1]) <= EXPOSURE_MAX
+
+
+def test_removing_the_package_stops_every_service():
+    roles = {page.name.removesuffix("-keys.md") for page in (ROOT / "docs/reference").glob("*-keys.md")}
+    assert set(re.findall(r"millrace@(\w+)", (ROOT / "packaging/debian/prerm").read_text())) == roles
