@@ -193,6 +193,7 @@ def test_a_stopped_replay_continues_without_a_gap(open_tab, dev):
     tab.press("Stop")
     tab.sees("You can send the rest now")
     assert len(stored(dev, "many-back")) < count
+    dev.console.api("PATCH", "topics/many-back/config", {"changes": {"max.message.bytes": None}})
     tab.page.get_by_role("button", name=re.compile(r"Send [\d,]+ records")).click()
     tab.sees(re.compile(r"^[\d,]+ records were sent.$"))
     values = [int(value) for _, value, _ in stored(dev, "many-back")]

@@ -173,7 +173,10 @@ class Tab:
         if self.shell is not None:
             dialog.get_by_role("button", name=verb, exact=True).click(trial=True)  # waits for its preview
             self.run(self.command(), given)
-        self.press(verb if self.shell is None else "Cancel")
+            # The page may close the form first, when it sees what the command has done.
+            self.page.evaluate("document.querySelector('dialog[open]')?.close()")
+        else:
+            self.press(verb)
         if closes or self.shell is not None:
             dialog.wait_for(state="detached")
 
