@@ -6,7 +6,7 @@
 #   NAME         a folder, a file, a test, a C++ test program or test case, or a slow group
 #   --all        with the slow groups: every test of the repository, or all that match NAME
 #   --no-build   use the programs in build/ as they are
-#   --groups     list the slow groups
+#   --groups     list the slow groups, and the last commit at which each has passed
 # JOBS=n: compilers that run at once, default: the number of cores. WORKERS=n: tests that run at once.
 # The last line is `N passed, N failed`. The exit code is 0 only if nothing failed.
 set -euo pipefail
@@ -35,6 +35,8 @@ if ! { installed && scripts/dev/python_env && "${pytest[@]}" "$@" -q -n0 "${prep
   exit 1
 fi
 [[ " ${choice[*]} " == *" --groups "* ]] && exit 0
+# Only whole groups count as a pass, and only with programs that were just built. CI has nobody to commit the record.
+if [ $# -eq 0 ] && [ ${#prepare[@]} -eq 1 ] && [ -z "${MILLRACE_BIN:-}${CI:-}" ]; then set -- --record; fi
 count=${WORKERS:-$(< "$workers")}
 rm "$workers"
 exec "${pytest[@]}" --numprocesses="$count" --maxschedchunk=1 --durations=10 --junitxml=build/test-results.xml "$@"

@@ -1,5 +1,6 @@
 """The options of scripts/test.sh, the marker `alone`, and the last line of a run."""
 
+import collections
 import contextlib
 import fcntl
 import os
@@ -11,7 +12,7 @@ import pytest
 pytest.register_assert_rewrite("lib", "rest", "applications", "transcript")
 
 from lib.harness import PORT_RANGES
-from runner import choice, needs
+from runner import choice, needs, passes
 from runner.groups import GROUPS, commit_seed
 
 OUT_OF_TIME = "left for another commit: the time is used up"
@@ -25,14 +26,16 @@ def pytest_addoption(parser):
     add("--prepare", metavar="FILE", help="run no test: install and build for them, and write the number of workers to FILE")
     add("--no-build", action="store_true", help="with --prepare: only install")
     add("--start-before", type=float, metavar="TIME", help="start no test after this time (seconds since 1970)")
+    add("--record", action="store_true", help="the programs are built: note the groups that pass in tests/passes.json")
     add("--seed", type=int, help="the first seed, instead of that of the commit")
     add("--update", action="store_true", help="tests that compare with a file of the repository rewrite it")
 
 
 def pytest_cmdline_main(config):
     if config.option.groups:
+        last = passes.read()
         for group in GROUPS.values():
-            print(f"{group.name:18}{group.minutes:4g} min  {group.about}")
+            print(f"{group.name:18}{group.minutes:4g} min  {passes.describe(last.get(group.name)):21} {group.about}")
         return 0
     return None
 
@@ -44,6 +47,8 @@ def pytest_configure(config):
         config.option.seed = commit_seed()
     if not (hasattr(config, "workerinput") or config.option.prepare or config.option.collectonly or config.option.help):
         config.pluginmanager.register(Tally())
+        if config.option.record:
+            config.pluginmanager.register(Recorder())
 
 
 def pytest_report_header(config):
@@ -64,6 +69,8 @@ def workers_for(items):
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
     chosen = choice.choose(items, config.option.only, config.option.all)
+    for item in chosen:
+        item.user_properties.append(("group", choice.group_of(item)))  # for the Recorder, which is in another process
     config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
     items[:] = choice.in_order(chosen, config.option.only, rotate=bool(config.option.start_before))
 
@@ -109,6 +116,30 @@ def pytest_runtest_setup(item):
     if is_out_of_time(item.config):
         pytest.skip(OUT_OF_TIME)
     needs.require_clients(item)
+
+
+class Recorder:
+    """Notes the groups that have passed, if the run has tested exactly one commit."""
+
+    def __init__(self):
+        self.commit = passes.clean_commit()
+        self.outcomes = collections.defaultdict(collections.Counter)
+        self.is_complete = True
+
+    def pytest_runtest_logreport(self, report):
+        if report.when == "call" or not report.passed:
+            self.outcomes[dict(report.user_properties).get("group")][report.outcome] += 1
+
+    def pytest_collectreport(self, report):
+        self.is_complete &= not report.failed
+
+    def pytest_sessionfinish(self, session):
+        option = session.config.option
+        has_ended = session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED)
+        has_unnamed_failure = self.outcomes[None]["failed"] > 0  # of a worker that has crashed
+        if self.commit and self.commit == passes.clean_commit() and self.is_complete and has_ended and not has_unnamed_failure:
+            whole = GROUPS if option.all and not option.only else GROUPS.keys() & option.only
+            passes.record({group: self.outcomes[group] for group in whole}, self.commit)
 
 
 class Tally:

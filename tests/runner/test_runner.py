@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from runner import ci
+from runner import ci, passes
 from runner.groups import GROUPS, ROOT
 
 COMMITS = range(3000)
@@ -29,6 +29,19 @@ def test_a_change_brings_its_groups_forward():
 
 def test_the_groups_watch_paths_that_exist():
     assert [path for group in GROUPS.values() for path in group.watches if not any(ROOT.glob(f"{path.rstrip('/')}*"))] == []
+
+
+def test_only_a_group_without_a_failure_is_recorded(folder):
+    file = folder / "passes.json"
+    file.write_text("{}")
+    counts = collections.Counter
+    passes.record({"zoo": counts(passed=3), "cdc": counts(passed=2)}, "first", file)
+    passes.record(
+        {"zoo": counts(passed=2, failed=1), "cdc": counts(passed=1, skipped=1), "disks": counts(skipped=4)}, "next", file
+    )
+    recorded = {group: (last["commit"], last["skipped"]) for group, last in passes.read(file).items()}
+    assert recorded == {"zoo": ("first", 0), "cdc": ("next", 1)}
+    assert passes.read().keys() <= GROUPS.keys()
 
 
 @pytest.mark.parametrize(
