@@ -148,7 +148,7 @@ def default_ports(request, has_namespaces):
     """For the commands of a page, which have fixed ports. Without namespaces the test must be marked `alone`."""
     if has_namespaces:
         request.getfixturevalue("own_network")
-    elif any(c.laddr.port in (8088, 9092, 19092) for c in psutil.net_connections("tcp") if c.status == psutil.CONN_LISTEN):
+    elif any(c.laddr.port in (8088, 9092, 19092, 29092) for c in psutil.net_connections("tcp") if c.status == psutil.CONN_LISTEN):
         pytest.skip("needs root, or a machine on which no broker runs")
 
 

@@ -16,7 +16,7 @@ from lib.harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Con
 from lib.page_reader import reader_shell
 from lib.platform.stored_schemas import VALUES, stored_schema, tag
 
-PORTS = (19092, 19192, 19292, 19392)
+PORTS = (29092, 29192, 29292, 29392)
 ADMIN = "demo/client/millrace.properties"
 
 
