@@ -57,8 +57,9 @@ def test_the_examples_for_databases(platform, tmp_path_factory):
         start("MariaDbConnector", maria.capture())
         start("PostgresConnector", postgres.capture())
         start("JdbcSourceConnector", postgres.login())
-        for name, table in {"io.confluent.connect.jdbc": "orders_copy", "io.debezium.connector.jdbc": "orders_now"}.items():
+        # The topic of change data capture also has the marker of a transaction.
+        for name, table, end in ("io.confluent.connect.jdbc", "orders_copy", 1), ("io.debezium.connector.jdbc", "orders_now", 2):
             start(f"{name}.JdbcSinkConnector", postgres.login())
-            platform.worker.await_committed(f"{name}.JdbcSinkConnector", 1)
+            platform.worker.await_committed(f"{name}.JdbcSinkConnector", end)
             assert postgres.rows(f"SELECT id, n FROM {table}") == [("1", "7")]
         assert_becomes(lambda: len(consume(platform.bootstrap, "shop.demo.orders")), 1, "the rows of MariaDB", 60)
