@@ -2,6 +2,7 @@
 
 import contextlib
 import gc
+import os
 import random
 import resource
 import shutil
@@ -45,6 +46,9 @@ def kill_children(spared=()):
         with contextlib.suppress(psutil.NoSuchProcess):
             if process.parent() not in spared:  # a server that several tests share may start processes
                 process.kill()
+                # A shared server that is still dying would look alive to the next test. Its exit code stays for its Popen.
+                with contextlib.suppress(ChildProcessError):  # a grandchild
+                    os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
 
 
 @pytest.fixture(autouse=True)
