@@ -83,6 +83,8 @@ struct World {
   bool look_now = false;                // the nodes are checked right after the current event
   bool group_expired = false;           // a group of members was removed: its generations start at 1 again
   bool healed = false;                  // the faults have ended
+  /// The last time at which a node was seen whose clock the others had not confirmed yet, as after its start.
+  int64_t unconfirmed_clock_us = 0;
   bool producing = false;
   bool consuming = false;
   /// Whether the partition's leader was started after `since_us`, and `offset` is not in its newest segment.

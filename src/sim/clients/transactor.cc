@@ -15,6 +15,7 @@ namespace millrace::sim {
 namespace {
 
 constexpr int kTxnAttemptsMax = 12;
+constexpr int64_t kClockLookMs = 50;   // the interval at which the clocks of the nodes are checked
 constexpr int64_t kTxnRoundingMs = 5;  // brokers count in whole milliseconds
 
 }  // namespace
@@ -215,7 +216,8 @@ void SimTransactor::end(bool commit) {
   check::Operation o =
       world_.recorder.make(commit ? check::Kind::txn_commit : check::Kind::txn_abort, name_, id_);
   o.txn = txn_.number;
-  o.expires = txn_.expires_us;
+  // A coordinator that loads the transaction before its clock is confirmed also begins the timeout again.
+  o.expires = std::max(txn_.expires_us, world_.unconfirmed_clock_us + (timeout_ms_ + kClockLookMs) * 1'000);
   const Recorder::Id operation = world_.recorder.invoke(o);
   if (commit && world_.scheduler.now_us() > o.expires) world_.meet(rare("commit-after-timeout"));
   const auto read = [](const wire::EndTxnResponse& r) {

@@ -7,6 +7,7 @@
 #include "base/contains.h"
 #include "base/endian.h"
 #include "base/zeros.h"
+#include "broker/cluster/cluster_clock.h"
 #include "broker/cluster/membership.h"
 #include "broker/quorum/metadata_ledger.h"
 #include "broker/storage/partition_host.h"
@@ -55,6 +56,8 @@ void Invariants::look() {
     look_at_partitions(*node);
     look_at_disk(*node);
     look_at_bytes(*node);
+    const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
+    if (!clock.trusted(clock.now())) world_.unconfirmed_clock_us = world_.scheduler.now_us();
   }
   if (world_.violation.empty()) look_at_promises();
   looked_us_ = world_.scheduler.now_us();
