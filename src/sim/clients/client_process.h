@@ -83,10 +83,10 @@ struct World {
   bool look_now = false;                // the nodes are checked right after the current event
   bool group_expired = false;           // a group of members was removed: its generations start at 1 again
   bool healed = false;                  // the faults have ended
-  /// The last time at which a node was seen whose clock the others had not confirmed yet, as after its start.
-  int64_t unconfirmed_clock_us = 0;
   bool producing = false;
   bool consuming = false;
+  /// For each partition of the transaction log, the last time at which one of its leaders had an unconfirmed clock.
+  std::vector<int64_t> unconfirmed_clock_us;
   /// Whether the partition's leader was started after `since_us`, and `offset` is not in its newest segment.
   std::function<bool(const std::string& topic, int32_t partition, int64_t offset, int64_t since_us)>
       recovered_since;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "check/refusal.h"
+#include "group/partition_for.h"
 #include "wire/messages/add_offsets_to_txn.h"
 #include "wire/messages/add_partitions_to_txn.h"
 #include "wire/messages/end_txn.h"
@@ -216,8 +217,12 @@ void SimTransactor::end(bool commit) {
   check::Operation o =
       world_.recorder.make(commit ? check::Kind::txn_commit : check::Kind::txn_abort, name_, id_);
   o.txn = txn_.number;
+  o.expires = txn_.expires_us;
   // A coordinator that loads the transaction before its clock is confirmed also begins the timeout again.
-  o.expires = std::max(txn_.expires_us, world_.unconfirmed_clock_us + (timeout_ms_ + kClockLookMs) * 1'000);
+  if (const std::vector<int64_t>& times = world_.unconfirmed_clock_us; !times.empty()) {
+    const auto own = static_cast<size_t>(group::partition_for(id_, static_cast<int32_t>(times.size())));
+    o.expires = std::max(o.expires, times[own] + (timeout_ms_ + kClockLookMs) * 1'000);
+  }
   const Recorder::Id operation = world_.recorder.invoke(o);
   if (commit && world_.scheduler.now_us() > o.expires) world_.meet(rare("commit-after-timeout"));
   const auto read = [](const wire::EndTxnResponse& r) {

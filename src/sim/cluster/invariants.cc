@@ -11,6 +11,7 @@
 #include "broker/cluster/membership.h"
 #include "broker/quorum/metadata_ledger.h"
 #include "broker/storage/partition_host.h"
+#include "meta/coordinator_topics.h"
 #include "record/batch_iterator.h"
 #include "sim/world/log_files.h"
 
@@ -53,11 +54,10 @@ void Invariants::look() {
     if (!node->runs() || !world_.violation.empty()) continue;
     look_at_quorum(*node);
     look_at_image(*node);
+    look_at_clock(*node);
     look_at_partitions(*node);
     look_at_disk(*node);
     look_at_bytes(*node);
-    const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
-    if (!clock.trusted(clock.now())) world_.unconfirmed_clock_us = world_.scheduler.now_us();
   }
   if (world_.violation.empty()) look_at_promises();
   looked_us_ = world_.scheduler.now_us();
@@ -157,6 +157,19 @@ void Invariants::look_at_image(SimNode& node) {
       newest = {std::max(newest.first, p.leader_epoch.v), std::max(newest.second, p.partition_epoch)};
     }
   });
+}
+
+void Invariants::look_at_clock(SimNode& node) {
+  const broker::ClusterClock& clock = *node.broker().environment().cluster_clock;
+  int64_t& unconfirmed_us = unconfirmed_clock_us_[node.id().v];
+  if (!clock.trusted(clock.now())) unconfirmed_us = world_.scheduler.now_us();
+  const meta::Topic* topic = node.view().image->topic(meta::kTransactionsTopic);
+  if (topic == nullptr) return;
+  std::vector<int64_t>& times = world_.unconfirmed_clock_us;
+  times.resize(topic->partitions.size());
+  for (size_t i = 0; i < times.size(); ++i) {
+    if (topic->partitions[i].leader == node.id()) times[i] = std::max(times[i], unconfirmed_us);
+  }
 }
 
 void Invariants::look_at_partitions(SimNode& node) {

@@ -30,6 +30,8 @@ class Invariants {
   void look_at_quorum(SimNode& node);
   void look_at_promises();
   void look_at_image(SimNode& node);
+  /// Updates World::unconfirmed_clock_us.
+  void look_at_clock(SimNode& node);
   void look_at_partitions(SimNode& node);
   void look_at_memory(SimNode& node, const Uuid& topic, size_t number,
                       const partition::Partition::Usage& usage);
@@ -69,6 +71,8 @@ class Invariants {
   std::shared_ptr<const meta::Image> newest_;
   LogIndex commit_index_{0};  // of the metadata log: the highest of any node so far
   int64_t looked_us_ = 0;     // the virtual time of the previous look()
+  /// By node: when it was last seen with a clock that the others had not confirmed yet.
+  std::map<int32_t, int64_t> unconfirmed_clock_us_;
   std::map<int64_t, int32_t> term_leaders_;
   std::map<int64_t, Committed> committed_;
   VoteMemory votes_;
