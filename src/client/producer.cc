@@ -228,7 +228,7 @@ void Producer::pump() {
     ++sending_;
     if (const Status sealed = seal(*batch, p); !sealed.ok()) {
       client_.loop().post([this, life, batch, sealed] {
-        if (!life.expired()) answered({batch}, sealed.error());
+        if (!life.expired()) answered({batch}, sealed.error(), /*retries=*/false);
       });
       continue;
     }
@@ -300,9 +300,10 @@ void Producer::transmit(const Batches& batches) {
     options.version_max = kLastProduceWithoutAdding;
   }
   const Target target = Target::leader(batches[0]->where.topic, batches[0]->where.partition);
-  const auto done = [this, life = std::weak_ptr<void>(life_),
-                     batches](const Result<wire::ProduceResponse>& r) {
-    if (!life.expired()) answered(batches, r);
+  const bool retries = options.once || !options.repeat_after_loss;
+  const auto done = [this, life = std::weak_ptr<void>(life_), batches,
+                     retries](const Result<wire::ProduceResponse>& r) {
+    if (!life.expired()) answered(batches, r, retries);
   };
   if (options_.acks == 0) {
     return client_.send_only(target, std::move(request), options, [done](const Status& sent) {
@@ -318,7 +319,7 @@ void Producer::transmit(const Batches& batches) {
   client_.call(target, std::move(request), options, error_of, done);
 }
 
-void Producer::answered(const Batches& batches, const Result<wire::ProduceResponse>& response) {
+void Producer::answered(const Batches& batches, const Result<wire::ProduceResponse>& response, bool retries) {
   Batches again;
   for (const auto& batch : batches) {
     Result<int64_t> outcome = int64_t{-1};
@@ -331,10 +332,8 @@ void Producer::answered(const Batches& batches, const Result<wire::ProduceRespon
     const bool recreated = was_recreated(known, batch->topic_id, outcome.code());
     if (recreated) batch->topic_id = known->id;
     if (is_temporary(outcome.code()) && !recreated) client_.forget_topic(batch->where.topic);
-    const bool was_sent_once = batches.size() > 1 || (options_.stops_at_failure && !batch->is_uncertain);
     if (is_temporary(outcome.code())) batch->is_uncertain = true;
-    if (is_temporary(outcome.code()) && (was_sent_once || recreated) &&
-        client_.now_ms() < batch->deadline_ms) {
+    if (is_temporary(outcome.code()) && (retries || recreated) && client_.now_ms() < batch->deadline_ms) {
       again.push_back(batch);
     } else if (!(options_.stops_at_failure && depends_on_records(outcome.code()) && split(*batch))) {
       settle(*batch, outcome);

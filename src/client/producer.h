@@ -146,7 +146,8 @@ class Producer {
   Status seal(Batch& batch, Partition& p);
   /// The batches have the same leader and are sorted by topic.
   void transmit(const Batches& batches);
-  void answered(const Batches& batches, const Result<wire::ProduceResponse>& response);
+  /// `retries`: a temporary failure is sent again from here, because the client has not done that.
+  void answered(const Batches& batches, const Result<wire::ProduceResponse>& response, bool retries);
   /// Puts the two halves of a rejected batch at the front of its partition's queue. False if it has only one item.
   bool split(Batch& batch);
   /// pump() runs again when the id arrives.

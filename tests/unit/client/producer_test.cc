@@ -217,6 +217,20 @@ TEST_CASE("records are not called rejected if an earlier attempt may have stored
   for (const auto& outcome : rig.outcomes) CHECK(may_be_stored(outcome.code()));
 }
 
+TEST_CASE("a copy goes on if the connection breaks while the client repeats a batch") {
+  ProducerRig rig({.idempotent = true, .stops_at_failure = true});
+  rig.answers = {ErrorCode::not_leader_or_follower};
+  rig.send("a");
+  while (rig.sent.empty()) rig.loop.run(1);
+  rig.cluster.no_answer<wire::ProduceRequest>();
+  rig.loop.run(2'000);
+  rig.cluster.on<wire::ProduceRequest>([&](int, const wire::ProduceRequest& q) { return rig.produce(q); });
+  rig.cluster.drop_connections();
+  rig.loop.run(5'000);
+  REQUIRE(rig.outcomes.size() == 1);
+  CHECK(rig.outcomes[0].ok());
+}
+
 TEST_CASE("a write that a shutdown or a lost answer cuts off may be stored") {
   using enum ErrorCode;
   for (const ErrorCode code :
