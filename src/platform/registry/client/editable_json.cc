@@ -67,13 +67,12 @@ class TaggedSchema {
 };
 
 Result<std::string> tagged_json(const RecordWriter& writer, ByteView datum) {
-  TRY_ASSIGN(const serde::Schema* model, writer.schema->model(writer.message));
-  if (writer.schema->format() == serde::Format::avro) return TaggedSchema(*model).to_json(datum);
-  serde::Arena arena;
+  if (writer.schema->format() == serde::Format::avro) {
+    TRY_ASSIGN(const serde::Schema* model, writer.schema->model());
+    return TaggedSchema(*model).to_json(datum);
+  }
   std::string json;
-  TRY_ASSIGN(const auto decoder, writer.schema->decoder({}, writer.message));
-  TRY_ASSIGN(const serde::Value value, decoder->decode(datum, arena));
-  TRY(serde::append_json(*model, value, json));
+  TRY(append_plain_json(*writer.schema, writer.message, datum, json));
   return json;
 }
 
@@ -95,7 +94,7 @@ bool has_same_values(const RecordWriter& writer, ByteView a, ByteView b) {
 }
 
 /// Whether the two can differ only in the order of fields. Otherwise `a` may have fields that no JSON shows.
-bool has_same_bytes(ByteView a, ByteView b) {
+bool is_permutation(ByteView a, ByteView b) {
   std::array<int64_t, 256> surplus{};
   for (const uint8_t byte : a) ++surplus[byte];
   for (const uint8_t byte : b) --surplus[byte];
@@ -111,13 +110,13 @@ Result<EditableJson> editable_json(const RecordWriter& writer, ByteView datum) {
   Bytes again;
   if (write_tagged(writer, tagged, again).ok() && has_same_values(writer, datum, again))
     return EditableJson{std::move(tagged), "tagged",
-                        format == serde::Format::avro || has_same_bytes(datum, again)};
+                        format == serde::Format::avro || is_permutation(datum, again)};
   // Avro's own JSON is not offered: it has a decimal as a string of bytes, which people take for digits.
   if (format == serde::Format::protobuf) {
     TRY_ASSIGN(std::string own, own_json(writer, datum));
     again.clear();
     if (writer.write_untagged(own, again).ok() && has_same_values(writer, datum, again))
-      return EditableJson{std::move(own), "schema", has_same_bytes(datum, again)};
+      return EditableJson{std::move(own), "schema", is_permutation(datum, again)};
   }
   return Error(ErrorCode::invalid_record, "writing it from JSON would change some of its values");
 }

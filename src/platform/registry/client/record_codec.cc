@@ -44,15 +44,16 @@ Result<RegisteredSchema> chosen_schema(Client& client, const SchemaChoice& choic
   return client.look_up(subject, chosen_content(choice));
 }
 
-Status append_plain_json(const serde::ParsedSchema& schema, ByteView payload, std::string& out) {
+}  // namespace
+
+Status append_plain_json(const serde::ParsedSchema& schema, const std::vector<int32_t>& message,
+                         ByteView datum, std::string& out) {
   serde::Arena arena;
-  TRY_ASSIGN(const serde::Schema* model, schema.model());
-  TRY_ASSIGN(const auto decoder, schema.decoder());
-  TRY_ASSIGN(const serde::Value value, decoder->decode(payload, arena));
+  TRY_ASSIGN(const serde::Schema* model, schema.model(message));
+  TRY_ASSIGN(const auto decoder, schema.decoder({}, message));
+  TRY_ASSIGN(const serde::Value value, decoder->decode(datum, arena));
   return serde::append_json(*model, value, out);
 }
-
-}  // namespace
 
 Status RecordWriter::write(std::string_view json, Bytes& out) const {
   serde::append_tag(id, schema->format(), message, out);
@@ -75,9 +76,7 @@ Status RecordWriter::write_plain(std::string_view json, Bytes& out) const {
 
   // The decoder of plain JSON is made for streams, where it skips what does not fit.
   std::string stored;
-  TRY_ASSIGN(const auto decoder, schema->decoder({}, message));
-  TRY_ASSIGN(const serde::Value again, decoder->decode(ByteView(out).subspan(start), arena));
-  TRY(serde::append_json(*model, again, stored));
+  TRY(append_plain_json(*schema, message, ByteView(out).subspan(start), stored));
   return check_kept(json, stored);
 }
 
@@ -94,7 +93,7 @@ Status RecordWriter::write_strictly(std::string_view json, Bytes& out) const {
   // Digits that were typed for the bytes of a decimal usually exceed its precision, which only plain JSON checks.
   std::string plain;
   Bytes again;
-  TRY(append_plain_json(*schema, datum, plain));
+  TRY(append_plain_json(*schema, message, datum, plain));
   return write_plain(plain, again);
 }
 
@@ -131,7 +130,7 @@ Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<
   TRY_ASSIGN(const ByteView payload, frame.payload(found.parsed->format(), message));
   const size_t size_before = out.size();
   const Status written = style == AvroJson::plain && found.parsed->format() == serde::Format::avro
-                             ? append_plain_json(*found.parsed, payload, out)
+                             ? append_plain_json(*found.parsed, message, payload, out)
                              : found.parsed->to_json(payload, out, message);
   if (written.ok()) return WrittenWith{frame.tag(), found.parsed->format()};
   out.resize(size_before);

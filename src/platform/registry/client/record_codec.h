@@ -62,6 +62,11 @@ struct WrittenWith {
 /// `plain` is for people: unions have no wrapper and decimals are numbers (platform/serde/json_codec.h).
 enum class AvroJson : uint8_t { standard, plain };
 
+/// Appends a datum without its schema id as plain JSON (platform/serde/json_codec.h). `message` is the path of a
+/// Protobuf message, and empty for the other formats. Errors: INVALID_RECORD.
+Status append_plain_json(const serde::ParsedSchema& schema, const std::vector<int32_t>& message,
+                         ByteView datum, std::string& out);
+
 /// Appends `data` as JSON; `out` is unchanged after an error. `header` is the value of the record's schema
 /// header, if any. Blocks on the registry if the client has not cached the schema. Errors: those of the
 /// client, and INVALID_RECORD.
