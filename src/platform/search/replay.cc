@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "client/admin/records.h"
-#include "platform/blocking/producer.h"
 
 namespace millrace::search {
 namespace {
@@ -147,27 +146,22 @@ class Replayer {
     const auto places = std::exchange(places_, {});
     chunk_bytes_ = 0;
     const blocking::Deliveries deliveries = producer_->send(records);
-    const auto failed = static_cast<size_t>(
-        std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); }) - deliveries.begin());
-    int64_t repeated = 0, uncertain = 0;
+    const std::optional<FirstFailure> failure = first_failure(deliveries);
     for (size_t i = 0; i < records.size(); ++i) {
-      if (i < failed) report_.left[places[i].first].begin = places[i].second + 1;
-      uncertain += i > failed && client::may_be_stored(deliveries[i].code()) ? 1 : 0;
-      if (!deliveries[i].ok()) continue;
-      ++report_.by_topic[records[i].topic];
-      repeated += i > failed ? 1 : 0;
+      if (!failure || i < failure->index) report_.left[places[i].first].begin = places[i].second + 1;
+      if (deliveries[i].ok()) ++report_.by_topic[records[i].topic];
     }
-    if (failed == records.size()) return {};
-    const Error& why = deliveries[failed].error();
-    std::string message = fmt::format("The record at offset {} of partition {} {}", places[failed].second,
-                                      places[failed].first, describe_failure(why));
-    if (repeated > 0)
-      message +=
-          fmt::format(" {} of the records after it were stored, and continuing sends them again.", repeated);
-    if (uncertain > 0)
+    if (!failure) return {};
+    const auto [partition, offset] = places[failure->index];
+    std::string message =
+        fmt::format("The record at offset {} of partition {} {}", offset, partition, failure->description);
+    if (failure->later_stored > 0)
+      message += fmt::format(" {} of the records after it were stored, and continuing sends them again.",
+                             failure->later_stored);
+    if (failure->later_uncertain > 0)
       message += fmt::format(" {} of the records after it may be stored, and continuing sends them again.",
-                             uncertain);
-    return Error(why.code, message);
+                             failure->later_uncertain);
+    return Error(failure->code, message);
   }
 
   blocking::Session& session_;
@@ -192,10 +186,18 @@ client::ProducerOptions options_for_copies(const blocking::Session& session) {
           .stops_at_failure = true};
 }
 
-std::string describe_failure(const Error& why) {
-  return fmt::format("{}: {} ({}).",
-                     client::may_be_stored(why.code) ? "may or may not be stored" : "was rejected",
-                     why.message, error_name(why.code));
+std::optional<FirstFailure> first_failure(const blocking::Deliveries& deliveries) {
+  const auto failed = std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); });
+  if (failed == deliveries.end()) return std::nullopt;
+  const Error& why = failed->error();
+  const char* outcome = client::may_be_stored(why.code) ? "may or may not be stored" : "was rejected";
+  FirstFailure failure{static_cast<size_t>(failed - deliveries.begin()), why.code,
+                       fmt::format("{}: {} ({}).", outcome, why.message, error_name(why.code))};
+  for (const auto& later : std::span(deliveries).subspan(failure.index + 1)) {
+    if (later.ok()) ++failure.later_stored;
+    if (client::may_be_stored(later.code())) ++failure.later_uncertain;
+  }
+  return failure;
 }
 
 int64_t ReplayReport::total() const {

@@ -5,15 +5,23 @@
 // returns to its old partition, because its producer may have used another partitioner than ours.
 #pragma once
 
-#include "client/producer.h"
+#include "platform/blocking/producer.h"
 #include "platform/search/scan.h"
 
 namespace millrace::search {
 
 /// For replays and imports: the producer stores no record twice, and none behind a missing one of its partition.
 client::ProducerOptions options_for_copies(const blocking::Session& session);
-/// The end of a sentence about a record whose delivery has failed: "was rejected: REASON (CODE)."
-std::string describe_failure(const Error& why);
+
+/// The first record whose delivery has failed, and what became of the records after it.
+struct FirstFailure {
+  size_t index = 0;
+  ErrorCode code = ErrorCode::none;
+  std::string description;  ///< the end of a sentence about the record: "was rejected: REASON (CODE)."
+  size_t later_stored = 0;
+  size_t later_uncertain = 0;  ///< they have failed, but may be stored
+};
+std::optional<FirstFailure> first_failure(const blocking::Deliveries& deliveries);
 
 struct ReplayOptions {
   std::string target{};  ///< empty: the topic that each record names

@@ -55,23 +55,20 @@ Answer produce_records(const Call& call) {
   if (records.empty()) return bad_request("There is no record to send.");
   const blocking::Deliveries deliveries =
       blocking::Producer(call.session(), search::options_for_copies(call.session())).send(records);
-  const auto failed = std::ranges::find_if(deliveries, [](const auto& d) { return !d.ok(); });
-  if (failed == deliveries.end())
+  const std::optional<search::FirstFailure> failure = search::first_failure(deliveries);
+  if (!failure)
     return json_answer({{"partition", deliveries.back()->partition}, {"offset", deliveries.back()->offset}});
-  const auto first = static_cast<size_t>(failed - deliveries.begin());
+  std::string problem = name_of_record(call, failure->index) + ' ' + failure->description;
+  if (failure->later_stored > 0)
+    problem += fmt::format(" {} later records of other partitions were stored.", failure->later_stored);
+  if (failure->later_uncertain > 0)
+    problem += fmt::format(" {} later records may be stored, and another attempt sends them again.",
+                           failure->later_uncertain);
+  if (!call.body.contains("lines")) return Error(failure->code, problem);
   std::vector<size_t> unsent;
-  size_t uncertain = 0;
-  for (size_t i = first; i < records.size(); ++i) {
+  for (size_t i = failure->index; i < records.size(); ++i) {
     if (!deliveries[i].ok()) unsent.push_back(i);
-    if (i > first && client::may_be_stored(deliveries[i].code())) ++uncertain;
   }
-  std::string problem = name_of_record(call, first) + ' ' + search::describe_failure(failed->error());
-  if (const size_t later = records.size() - first - unsent.size(); later > 0)
-    problem += fmt::format(" {} later records of other partitions were stored.", later);
-  if (uncertain > 0)
-    problem +=
-        fmt::format(" {} later records may be stored, and another attempt sends them again.", uncertain);
-  if (!call.body.contains("lines")) return Error(failed->code(), problem);
   return json_answer({{"problem", problem}, {"unsent", unsent}});
 }
 
