@@ -1,5 +1,5 @@
 // Random values of an Avro schema, directed by the attribute "arg.properties" of its types, as Confluent's Avro random
-// generator reads it. docs/guides/connect/datagen.md lists the properties.
+// generator reads it. docs/guides/connect/files-and-datagen.md lists the properties.
 #pragma once
 
 #include <functional>

@@ -187,11 +187,11 @@ class JdbcSourceTask final : public connect::SourceTask {
     is_second_look_ = is_held && !is_second_look_ && !was_held_;
     next_round_ms_ = steady_ms() + (is_second_look_ ? std::min(pause_ms, kSecondLookMs) : pause_ms);
     was_held_ = is_held && horizon_.time_ms() < clock_.unix_ms - kNotableHoldMs;
-    const std::string state = is_held && !horizon_.holder().empty() ? "held back by " + horizon_.holder()
-                              : readers_.empty()                    ? "has no table to read"
-                                                                    : "waiting for the next poll";
-    context_.set_lacks_input(lacks_tables_ || (is_held && !horizon_.holder().empty() &&
-                                               horizon_.time_ms() < clock_.unix_ms - kLongHoldMs));
+    const bool has_holder = is_held && !horizon_.holder().empty();
+    std::string state = readers_.empty() ? "has no table to read" : "waiting for the next poll";
+    if (has_holder) state = "held back by " + horizon_.holder();
+    const bool is_held_long = has_holder && horizon_.time_ms() < clock_.unix_ms - kLongHoldMs;
+    context_.set_lacks_input(lacks_tables_ || is_held_long);
     context_.set_activity(state + missing_ + warning_ + replaced_);
   }
 
