@@ -55,7 +55,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   Bytes out;
   (void)schema.from_json(record, out);
   if (!schema.model()) return 0;
-  json_schema::from_model(**schema.model());
   Arena arena;
   if (const auto value = (*schema.decoder())->decode(as_bytes(record), arena))
     (void)(*schema.encoder())->encode(*value, out);

@@ -116,13 +116,6 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {}
 --@rows: ["x",1,"p"], [null,2,null], ["y",null,"q"], [null,3,"\t"], [null,null,null]
 
---@test: a source of plan version 1 keeps its keys and its reading of JSON
-SET 'plan.version'='1';
-CREATE STREAM s (k STRUCT<a INT> KEY, `unit` STRING, t TIME) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
-CREATE STREAM o AS SELECT * FROM s;
---@produce: s | { "a": 1 } | {"Unit":["m",1],"t":-1}
---@consume: O | { "a": 1 } | {"unit":"[\"m\",1]","T":-1}
-
 --@test: a stream writes its keys from their columns
 CREATE STREAM s (hall STRING KEY, price DECIMAL(4, 2) KEY, n INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
 CREATE STREAM o AS SELECT * FROM s;
@@ -245,16 +238,11 @@ ASSERT TABLE s (id STRING PRIMARY KEY, any STRING, n DOUBLE);
 --@test: added columns give compatible schemas
 CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
 CREATE STREAM p WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM s;
--- The open objects of later plans need the policy LENIENT for this.
-SET 'plan.version'='1';
-CREATE STREAM j WITH (VALUE_FORMAT='JSON_SR') AS SELECT * FROM p;
-UNSET 'plan.version';
 INSERT INTO s VALUES (1);
 ALTER STREAM s ADD COLUMN a_b INT;
 CREATE OR REPLACE STREAM p WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM s;
-CREATE OR REPLACE STREAM j WITH (VALUE_FORMAT='JSON_SR') AS SELECT * FROM p;
 INSERT INTO s VALUES (2, 3);
-SELECT * FROM j;
+SELECT * FROM p;
 --@rows: [1,null], [2,3]
 
 --@test: header columns

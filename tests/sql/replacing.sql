@@ -60,27 +60,6 @@ SELECT * FROM shifts;
 --@rows: ["Ole",null,"Jon",null], ["Pia",30,"Jon",null]
 --@logged:
 
---@test: a join of plan version 1 has stored only the columns that it used
-SET 'plan.version'='1';
-CREATE STREAM rides AS SELECT t.id, owner FROM trips t JOIN cabs c ON t.id = c.id;
-UNSET 'plan.version';
-INSERT INTO cabs (id, owner) VALUES ('a', 'Ida');
-CREATE OR REPLACE STREAM rides AS SELECT t.id, owner, km FROM trips t JOIN cabs c ON t.id = c.id;
-CREATE OR REPLACE STREAM rides AS SELECT t.id, owner, km, car FROM trips t JOIN cabs c ON t.id = c.id;
---@refused: its state lacks the column `CAR` of `CABS`
-INSERT INTO trips (id, km) VALUES ('a', 2);
---@consume: RIDES | a | {"OWNER":"Ida","KM":2}
-
---@test: a replacement keeps the rules of plan version 1
-SET 'plan.version'='1';
-CREATE TABLE sums AS SELECT cab, SUM(CAST(km AS DECIMAL(2, 0))) AS km FROM trips GROUP BY cab;
-UNSET 'plan.version';
-INSERT INTO trips (cab, km) VALUES ('a', 90);
-CREATE OR REPLACE TABLE sums AS SELECT cab, SUM(CAST(km AS DECIMAL(2, 0))) AS km FROM trips WHERE km > 1 GROUP BY cab;
-INSERT INTO trips (cab, km) VALUES ('a', 80);
-SELECT km FROM sums;
---@rows: [170]
-
 --@test: what stays fixed
 CREATE STREAM rides AS SELECT t.id, km FROM trips t JOIN cabs c ON t.id = c.id;
 CREATE OR REPLACE STREAM rides AS SELECT t.id, km FROM trips t LEFT JOIN cabs c ON t.id = c.id;

@@ -73,28 +73,12 @@ CREATE STREAM out WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT id, 3 
 CREATE STREAM again WITH (KAFKA_TOPIC='OUT', VALUE_FORMAT='AVRO');
 ASSERT STREAM again (n INT);
 
---@test: a subject of plan version 1 is continued, also by a new query
-SET 'plan.version'='1';
-CREATE STREAM out WITH (FORMAT='AVRO') AS SELECT id, tags FROM bins;
-UNSET 'plan.version';
-INSERT INTO bins (id, tags) VALUES (1, MAP('a' := 1));
---@consume: OUT | \x00\x00\x00\x00\x01\x02 | \x00\x00\x00\x00\x02\x02\x02\x02a\x02\x02\x00
-DROP STREAM out;
-CREATE STREAM out WITH (FORMAT='AVRO') AS SELECT id, tags FROM bins;
-INSERT INTO bins (id, tags) VALUES (1, MAP('a' := 1));
---@consume: OUT | \x00\x00\x00\x00\x01\x02 | \x00\x00\x00\x00\x02\x02\x02\x02a\x02\x02\x00
-CREATE OR REPLACE STREAM out WITH (FORMAT='AVRO') AS SELECT id, tags, spot FROM bins;
-
---@test: DELIMITED is quoted as by ksqlDB, but not in a stream of plan version 1
+--@test: DELIMITED is quoted as by ksqlDB
 CREATE STREAM notes (k STRING KEY, a STRING, b STRING, c STRING) WITH (KAFKA_TOPIC='notes', FORMAT='DELIMITED');
 INSERT INTO notes VALUES ('-4', '_x', '#1', '');
 INSERT INTO notes VALUES ('z', '', '-4', 'end ');
 --@consume: notes | "-4" | "_x","#1",
 --@consume: notes | z | "",-4,"end "
-SET 'plan.version'='1';
-CREATE STREAM older (k STRING KEY, a STRING, b STRING) WITH (KAFKA_TOPIC='older', FORMAT='DELIMITED');
-INSERT INTO older VALUES ('-4', '_x', '');
---@consume: older | -4 | _x,""
 
 --@test: DELIMITED is read as by ksqlDB
 CREATE STREAM lines (s STRING, b BOOLEAN, d DOUBLE) WITH (KAFKA_TOPIC='lines', VALUE_FORMAT='DELIMITED');
@@ -112,5 +96,3 @@ CREATE STREAM a (m ARRAY<MAP<INT, INT>>) WITH (KAFKA_TOPIC='a', VALUE_FORMAT='JS
 --@refused: only supports STRING keys
 CREATE STREAM a (n INT) WITH (KAFKA_TOPIC='a', VALUE_FORMAT='DELIMITED', WRAP_SINGLE_VALUE=true);
 --@refused: does not support WRAP_SINGLE_VALUE
-SET 'plan.version'='1';
-CREATE STREAM a (`9 lives` INT) WITH (KAFKA_TOPIC='a', VALUE_FORMAT='AVRO');

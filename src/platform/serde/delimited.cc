@@ -26,8 +26,8 @@ Status check_delimited(const Schema& schema, char delimiter) {
 
 class DelimitedDecoder final : public Decoder {
  public:
-  DelimitedDecoder(const Schema& schema, const Projection& projection, DelimitedStyle style)
-      : fields_(schema.fields), delimiter_(style.delimiter), commons_csv_(style.commons_csv) {
+  DelimitedDecoder(const Schema& schema, const Projection& projection, char delimiter)
+      : fields_(schema.fields), delimiter_(delimiter) {
     for (const Field& field : fields_) wanted_.push_back(projection.select(field.name) != nullptr);
   }
 
@@ -47,8 +47,8 @@ class DelimitedDecoder final : public Decoder {
   }
 
  private:
-  bool at_line_end(std::string_view rest) const {
-    return commons_csv_ && !rest.empty() && (rest[0] == '\n' || rest[0] == '\r');
+  static bool at_line_end(std::string_view rest) {
+    return !rest.empty() && (rest[0] == '\n' || rest[0] == '\r');
   }
   bool at_column_end(std::string_view rest) const {
     return rest.empty() || rest[0] == delimiter_ || at_line_end(rest);
@@ -67,12 +67,9 @@ class DelimitedDecoder final : public Decoder {
     if (!wanted_[index]) return Value();
     const Schema& schema = *fields_[index].schema;
     const Schema& scalar = schema.non_null();
-    const bool empty_string =
-        quoted && !commons_csv_ && (scalar.kind() == Kind::string || scalar.kind() == Kind::bytes);
-    if (text.empty() && !empty_string && schema.nullable()) return Value();
-    if (commons_csv_ && scalar.kind() == Kind::boolean) return Value::boolean(lower_case(text) == "true");
-    if (commons_csv_ && scalar.kind() == Kind::real && text.size() > 1 &&
-        text.find_last_of("dDfF") + 1 == text.size())
+    if (text.empty() && schema.nullable()) return Value();
+    if (scalar.kind() == Kind::boolean) return Value::boolean(lower_case(text) == "true");
+    if (scalar.kind() == Kind::real && text.size() > 1 && text.find_last_of("dDfF") + 1 == text.size())
       text.remove_suffix(1);  // Java's suffixes
     return scalar_from_text(scalar, text, arena);
   }
@@ -83,8 +80,7 @@ class DelimitedDecoder final : public Decoder {
     while (rest.find('"') != rest.npos) {
       unquoted_ += take_until(rest, '"');
       if (!take_prefix(rest, "\"")) {
-        while (commons_csv_ && !at_column_end(rest) && (rest[0] == ' ' || rest[0] == '\t'))
-          rest.remove_prefix(1);
+        while (!at_column_end(rest) && (rest[0] == ' ' || rest[0] == '\t')) rest.remove_prefix(1);
         return at_column_end(rest);
       }
       unquoted_ += '"';
@@ -98,15 +94,13 @@ class DelimitedDecoder final : public Decoder {
 
   const std::vector<Field>& fields_;
   const char delimiter_;
-  const bool commons_csv_;
   std::vector<bool> wanted_;
   std::string unquoted_;
 };
 
 class DelimitedEncoder final : public Encoder {
  public:
-  DelimitedEncoder(const Schema& schema, DelimitedStyle style)
-      : schema_(schema), delimiter_(style.delimiter), commons_csv_(style.commons_csv) {}
+  DelimitedEncoder(const Schema& schema, char delimiter) : schema_(schema), delimiter_(delimiter) {}
 
   Status encode(Value value, Bytes& out) override {
     TRY(check_shape(schema_, value));
@@ -131,30 +125,29 @@ class DelimitedEncoder final : public Encoder {
 
  private:
   bool needs_quotes(bool is_first) const {
-    if (text_.empty()) return is_first || !commons_csv_;
+    if (text_.empty()) return is_first;
     if (text_.find_first_of(std::string{delimiter_, '"', '\r', '\n'}) != text_.npos) return true;
     const uint8_t head = as_bytes(text_).front();
     const bool is_plain = (head >= '0' && head <= '9') || ((head | 0x20) >= 'a' && (head | 0x20) <= 'z');
-    return commons_csv_ && ((is_first && !is_plain) || head <= '#' || as_bytes(text_).back() <= ' ');
+    return (is_first && !is_plain) || head <= '#' || as_bytes(text_).back() <= ' ';
   }
 
   const Schema& schema_;
   const char delimiter_;
-  const bool commons_csv_;
   std::string text_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Decoder>> delimited_decoder(const Schema& schema, const Projection& projection,
-                                                   DelimitedStyle style) {
-  TRY(check_delimited(schema, style.delimiter));
-  return {std::make_unique<DelimitedDecoder>(schema, projection, style)};
+                                                   char delimiter) {
+  TRY(check_delimited(schema, delimiter));
+  return {std::make_unique<DelimitedDecoder>(schema, projection, delimiter)};
 }
 
-Result<std::unique_ptr<Encoder>> delimited_encoder(const Schema& schema, DelimitedStyle style) {
-  TRY(check_delimited(schema, style.delimiter));
-  return {std::make_unique<DelimitedEncoder>(schema, style)};
+Result<std::unique_ptr<Encoder>> delimited_encoder(const Schema& schema, char delimiter) {
+  TRY(check_delimited(schema, delimiter));
+  return {std::make_unique<DelimitedEncoder>(schema, delimiter)};
 }
 
 }  // namespace millrace::serde

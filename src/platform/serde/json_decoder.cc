@@ -123,7 +123,7 @@ class PlainJsonDecoder final : public Decoder {
       if (schema.type == Type::variant) node.children.push_back(node_for(*field.schema, node.projection));
       if (schema.type != Type::record) continue;
       node.indexes[field.name] = node.children.size();
-      if (options_.ignore_case && !options_.as_ksqldb)
+      if (options_.ignore_case && !options_.lenient)
         node.indexes.try_emplace(upper_case(field.name), node.children.size());
       node.children.push_back(node_for(*field.schema, node.projection->select(field.name)));
       if (const Node* child = node.children.back())
@@ -171,7 +171,7 @@ class PlainJsonDecoder final : public Decoder {
   }
 
   bool has_time_range(const Schema& schema) const {
-    return options_.as_ksqldb && schema.logical == Logical::time_millis;
+    return options_.lenient && schema.logical == Logical::time_millis;
   }
 
   /// The result does not refer to `text`.
@@ -214,7 +214,7 @@ class PlainJsonDecoder final : public Decoder {
     if (!budget_.take(1, depth)) return ValueBudget::error();
     if (!node.expanded) expand(node);
     const Type type = node.schema->type;
-    if (options_.as_ksqldb && type == Type::string && has_elements(Type::any, token.shape)) {
+    if (options_.lenient && type == Type::string && has_elements(Type::any, token.shape)) {
       std::string text;
       TRY(append_java_text(std::move(json), false, depth, text));
       return arena_->string(text);
@@ -307,7 +307,7 @@ class PlainJsonDecoder final : public Decoder {
         continue;
       }
       // Of two members for a field the last one counts, unless only the first has its exact name.
-      const uint8_t rank = exact && options_.as_ksqldb ? 2 : 1;
+      const uint8_t rank = exact && options_.lenient ? 2 : 1;
       if (node.children[*index] == nullptr || seen[*index] > rank) continue;
       seen[*index] = rank;
       if (read_plain_scalar(member.value(), *node.children[*index]->schema, values[*index])) continue;
@@ -432,7 +432,7 @@ class PlainJsonDecoder final : public Decoder {
   }
 
   Result<Value> convert_scalar(Token token, const Schema& schema, bool coerce) {
-    if (coerce && options_.as_ksqldb && token.shape == Shape::number && schema.type == Type::string)
+    if (coerce && options_.lenient && token.shape == Shape::number && schema.type == Type::string)
       return arena_->string(java_number_text(token.text, *arena_));
     Result<Value> value = scalar_from_text(schema, token.text, *arena_);
     if (!value && coerce) value = second_reading(token, schema, std::move(value));

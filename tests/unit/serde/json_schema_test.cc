@@ -308,40 +308,54 @@ TEST_CASE("JSON Schema: comparison of shared and recursive definitions") {
 }
 
 TEST_CASE("JSON Schema: records pass through the model") {
-  const auto schema = schema_of(R"({'title':'Order','required':['id'],'allOf':[{'properties':{'x':{}}}],
+  const auto parsed = schema_of(R"({'title':'Order','required':['id'],'allOf':[{'properties':{'x':{}}}],
     'properties':{'note':{'type':'string','description':'d'},'id':{'type':'integer','minimum':1,'connect.index':0},
     'state':{'enum':['a','b'],'default':'b'},'either':{'type':['null','number','string']},'next':{'$ref':'#'}}})");
-  for (const auto& parsed : {schema, schema_of(from_model(**schema->model()))}) {
-    const Schema& model = **parsed->model();
-    REQUIRE(model.fields.size() == 6);
-    CHECK(model.name == "Order");
-    CHECK(model.fields[1].doc == "d");
-    CHECK(model.fields[2].schema->non_null().type == Type::enumeration);
-    CHECK(&model.fields[4].schema->non_null() == &model);
-    const auto rewritten = [&parsed](const std::string& text) {
-      Arena arena;
-      Bytes out;
-      const Status status =
-          (*parsed->encoder())->encode(*(*parsed->decoder())->decode(as_bytes(text), arena), out);
-      return status ? std::string(as_text(out)) : outcome(status);
-    };
-    CHECK(rewritten(requoted("{'either':'s','id':1,'x':[{}]}")) ==
-          requoted("{'id':1,'state':'b','either':'s','x':[{}]}"));
-    CHECK(rewritten(requoted("{'id':0}")) == "field id: violates minimum 1");
-  }
+  const Schema& model = **parsed->model();
+  REQUIRE(model.fields.size() == 6);
+  CHECK(model.name == "Order");
+  CHECK(model.fields[1].doc == "d");
+  CHECK(model.fields[2].schema->non_null().type == Type::enumeration);
+  CHECK(&model.fields[4].schema->non_null() == &model);
+  const auto rewritten = [&parsed](const std::string& text) {
+    Arena arena;
+    Bytes out;
+    const Status status =
+        (*parsed->encoder())->encode(*(*parsed->decoder())->decode(as_bytes(text), arena), out);
+    return status ? std::string(as_text(out)) : outcome(status);
+  };
+  CHECK(rewritten(requoted("{'either':'s','id':1,'x':[{}]}")) ==
+        requoted("{'id':1,'state':'b','either':'s','x':[{}]}"));
+  CHECK(rewritten(requoted("{'id':0}")) == "field id: violates minimum 1");
 }
 
-TEST_CASE("JSON Schema: the types of the model survive") {
+TEST_CASE("JSON Schema: annotations name the types that JSON lacks") {
   SchemaPool pool;
   const Schema* small = pool.primitive(Type::int8);
-  for (const Schema* type : std::initializer_list<const Schema*>{
-           small, pool.primitive(Type::float32), pool.primitive(Type::bytes), pool.primitive(Type::any),
-           pool.decimal(10, 2), pool.primitive(Type::int32, Logical::date),
-           pool.primitive(Type::int64, Logical::timestamp_micros), pool.add({.type = Type::fixed, .size = 3}),
-           pool.array(small), pool.map(small, small), pool.map(pool.primitive(Type::string), small),
-           pool.optional(small)}) {
-    INFO(from_model(*type));
-    const auto parsed = schema_of(from_model(*type));
+  const std::string tiny = "{'type':'integer','connect.type':'int8'}";
+  const std::pair<std::string, const Schema*> cases[] = {
+      {tiny, small},
+      {"{'type':'number','connect.type':'float32'}", pool.primitive(Type::float32)},
+      {"{'type':'string','connect.type':'bytes'}", pool.primitive(Type::bytes)},
+      {"{}", pool.primitive(Type::any)},
+      {"{'type':'number','connect.type':'bytes','title':'org.apache.kafka.connect.data.Decimal',"
+       "'connect.parameters':{'scale':'2','connect.decimal.precision':'10'}}",
+       pool.decimal(10, 2)},
+      {"{'type':'integer','connect.type':'int32','title':'org.apache.kafka.connect.data.Date'}",
+       pool.primitive(Type::int32, Logical::date)},
+      {"{'type':'integer','logicalType':'timestamp-micros'}",
+       pool.primitive(Type::int64, Logical::timestamp_micros)},
+      {"{'type':'string','connect.type':'bytes','connect.parameters':{'connect.fixed.size':'3'}}",
+       pool.add({.type = Type::fixed, .size = 3})},
+      {"{'type':'array','items':" + tiny + "}", pool.array(small)},
+      {"{'type':'array','connect.type':'map','items':{'type':'array','items':[" + tiny + "," + tiny + "]}}",
+       pool.map(small, small)},
+      {"{'type':'object','additionalProperties':" + tiny + "}",
+       pool.map(pool.primitive(Type::string), small)},
+      {"{'oneOf':[{'type':'null'}," + tiny + "]}", pool.optional(small)}};
+  for (const auto& [text, type] : cases) {
+    INFO(text);
+    const auto parsed = schema_of(text);
     const auto essence = [](const Schema& s) {
       return std::tuple(s.type, s.logical, s.size, s.precision, s.scale, s.fields.size(),
                         s.key ? s.key->type : Type::null, s.element ? s.element->type : Type::null);

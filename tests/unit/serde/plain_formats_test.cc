@@ -135,7 +135,7 @@ TEST_CASE_METHOD(PlainRow, "delimited: quotes, nulls and the number of columns")
   CHECK(decoded(*decoder, "1,a") == "expected 3 columns, found fewer");
   CHECK(decoded(*decoder, "1,a,2,") == "expected 3 columns, found more");
   CHECK(decoded(*decoder, "1,\"a,2") == "field note: a quoted column must end with its quote");
-  CHECK(decoded(**delimited_decoder(row, {.fields = {{.name = "note"}}}, {'\t'}), "x\ta,b\ty") ==
+  CHECK(decoded(**delimited_decoder(row, {.fields = {{.name = "note"}}}, '\t'), "x\ta,b\ty") ==
         R"([null,"a,b",null])");
   CHECK_FALSE(delimited_encoder(*pool.record("", {{"nested", &row}})).ok());
 }

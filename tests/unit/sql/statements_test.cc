@@ -82,22 +82,14 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: a command names what it needs, 
   CHECK(sql::apply(table.command, before, functions).code() == ErrorCode::unsupported_version);
 }
 
-TEST_CASE_METHOD(SandboxWithStream,
-                 "statements: a command of the first plan version keeps its types and its meaning") {
-  const Command old{
-      .statement =
-          "CREATE TABLE t AS SELECT k, SUM(1.5) AS total, ROUND(MAX(1.5)) AS whole, LOG(100) AS digits, "
-          "COUNT(*) * NULL "
-          "AS none, PARSE_DATE('2026', 'uuuu[Q]') AS day FROM s GROUP BY k HAVING COUNT(*) > '1';",
-      .facts = {{"plan.version", "1"}}};
+TEST_CASE_METHOD(SandboxWithStream, "statements: a command of the first plan version is not planned again") {
+  Command old = prepared("CREATE TABLE t AS SELECT k, SUM(1.5) FROM s GROUP BY k;").command;
+  const auto [fact, value] = GENERATE(std::pair("plan.version", "1"), std::pair("plan.version", "1.ksql5"),
+                                      std::pair("key.schema.v1", "true"));
+  old.facts[fact] = value;
   const Result<Change> change = sql::apply(old, sandbox.environment().catalog, functions);
-  REQUIRE(change.ok());
-  const QueryPlan& plan = *change->query->plan;
-  CHECK(plan.columns[1].type == SqlType::decimal(12, 1));
-  CHECK(plan.columns[2].type == SqlType::decimal(2, 0));
-  Arena arena;
-  RowContext context({}, arena);
-  CHECK(*Expression(plan.projection[2].expression).evaluate(context) == Value::real(2));
+  REQUIRE(change.code() == ErrorCode::unsupported_version);
+  CHECK(change.error().message.find("ksql.service.id") != std::string::npos);
 }
 
 TEST_CASE_METHOD(SandboxWithStream,

@@ -30,6 +30,12 @@ constexpr LogicalType kLogicalTypes[] = {
 
 }  // namespace
 
+std::string legal_name(std::string_view name) {
+  std::string legal(name.empty() || (name[0] >= '0' && name[0] <= '9') ? "_" : "");
+  for (const char c : name) legal += is_name_character(c) ? c : '_';
+  return legal;
+}
+
 std::string_view keyword_of(Type type) {
   switch (type) {
     case Type::int32:

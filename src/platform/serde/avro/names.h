@@ -16,6 +16,9 @@ inline bool is_name_character(char c) {
          (c & 0x80) != 0;
 }
 
+/// `name` with '_' for each character that Avro forbids in a name. The result is also a Protobuf identifier.
+std::string legal_name(std::string_view name);
+
 /// "int", "record", "union", ...
 std::string_view keyword_of(Type type);
 std::optional<Type> primitive_named(std::string_view keyword);

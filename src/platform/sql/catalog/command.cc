@@ -16,8 +16,14 @@ namespace {
 
 /// Releases without the dialect of KSQL 5 must refuse its commands.
 std::string plan_version(const Environment& environment) {
-  return fmt::format("{}{}", has_first_plan_version(environment) ? 1 : 2,
-                     is_ksql5(environment) ? ".ksql5" : "");
+  return is_ksql5(environment) ? "2.ksql5" : "2";
+}
+
+/// Builds before the first release planned by version 1, and then continued the subjects of such plans.
+bool needs_first_plan_version(const Environment& stored) {
+  const std::string version = plan_setting(stored, kPlanVersionKey);
+  return version == "1" || version == "1.ksql5" || plan_flag(stored, "key.schema.v1") ||
+         plan_flag(stored, "value.schema.v1");
 }
 
 /// Runs one statement on a copy of the catalog. prepare() and apply() differ only in the environment.
@@ -82,7 +88,7 @@ class CommandRun {
   }
 
   Status check_writable(const std::string& topic) const {
-    if (!is_system_topic(topic) || has_first_plan_version(environment_)) return {};
+    if (!is_system_topic(topic)) return {};
     return refusal(name_.position, "The system topic '{}' is read-only.", topic);
   }
 
@@ -105,7 +111,7 @@ class CommandRun {
         TRY(check_upgrade("A SOURCE stream or table cannot be replaced"));
       if (!derived && catalog_.creator(name_.text)) TRY(check_upgrade("Its columns come from its query"));
     }
-    if (statement_.or_replace && statement_.read_only && !has_first_plan_version(environment_))
+    if (statement_.or_replace && statement_.read_only)
       return refusal(statement_.position, "A SOURCE stream or table cannot be replaced. Remove OR REPLACE.");
     if (derived) return create_as();
     TRY_ASSIGN(const SourcePtr source, put(definition().declare()));
@@ -128,8 +134,8 @@ class CommandRun {
     }
     TRY_ASSIGN(plan.sink, put(definition().derive(plan)));
     const PersistentQueryPtr before = catalog_.creator(name_.text);
+    keep_whole_rows(plan);
     if (before) TRY(check_upgrade(continue_query(*before->plan, plan)));
-    if (!before && !has_first_plan_version(environment_)) keep_whole_rows(plan);
     // A replaced query keeps its id, and with it its offsets and its state.
     const std::string id = before ? before->id : new_query_id((plan.table ? "CTAS_" : "CSAS_") + name_.text);
     return start(QueryKind::create_as, id, std::move(plan));
@@ -144,7 +150,7 @@ class CommandRun {
     TRY_ASSIGN(QueryPlan plan, analyze_query(statement_.query, {true, sink}, environment_));
     if (sink->table || plan.table)
       return refusal(name_.position, "INSERT INTO ... SELECT can only insert a stream into a stream.");
-    if (std::ranges::any_of(sink->columns, &Column::is_header) && !has_first_plan_version(environment_))
+    if (std::ranges::any_of(sink->columns, &Column::is_header))
       return refusal(name_.position, "A query cannot insert into {}, because it has header columns.",
                      quote_name(sink->name));
     std::vector<Column> expected;
@@ -342,12 +348,7 @@ bool is_command(ast::StatementKind kind) {
 
 Result<Prepared> prepare(const ast::Statement& statement, const Environment& environment) {
   ASSERT(environment.describe_topic != nullptr);
-  // A query keeps the rules of its plan version when it is replaced, because its state belongs to them.
-  Environment versioned = environment;
-  if (const PersistentQueryPtr before =
-          statement.or_replace ? environment.catalog.creator(statement.name.text) : nullptr)
-    versioned.settings[kPlanVersionKey] = before->plan->first_version ? "1" : "2";
-  return with_dialect_advice(versioned, [&](const Environment& in) {
+  return with_dialect_advice(environment, [&](const Environment& in) {
     // The settings that influence the plan are stored in the command, so that every server plans the same,
     // whatever its own configuration is by then.
     Command command{.statement = statement.text, .facts = default_plan_settings()};
@@ -359,6 +360,10 @@ Result<Prepared> prepare(const ast::Statement& statement, const Environment& env
 
 Result<Change> apply(const Command& command, const Catalog& catalog, const FunctionRegistry& functions) {
   const Environment replay{catalog, functions, command.facts};
+  if (needs_first_plan_version(replay))
+    return Error(ErrorCode::unsupported_version,
+                 "The command was planned by a build before the first release (plan version 1). Choose a new "
+                 "ksql.service.id, and create the streams and tables again.");
   if (plan_setting(replay, kPlanVersionKey) != plan_version(replay))
     return Error(ErrorCode::unsupported_version,
                  "The command was planned by a newer release. Upgrade this server.");

@@ -91,8 +91,7 @@ Result<Source> Definition::derive(const QueryPlan& plan) {
   TRY(read_topic_name(plan_setting(environment_, "ksql.output.topic.name.prefix") + source_.name));
   // An input without a key has the format NONE, which a result with a key cannot inherit.
   const bool gains_key = first.key.format == DataFormat::none && !plan.key.columns.empty();
-  const bool drops_key =
-      plan.partition_by && plan.partition_by->empty() && !has_first_plan_version(environment_);
+  const bool drops_key = plan.partition_by && plan.partition_by->empty();
   const Encoding none{.format = DataFormat::none};
   TRY(read_format(source_.key, drops_key ? &none : gains_key ? nullptr : &first.key));
   if (drops_key && source_.key.format != DataFormat::none)
@@ -159,7 +158,7 @@ Status Definition::check_columns() const {
     if (!names.insert(column.name).second)
       return refusal(position, "Duplicate column name `{}`.", column.name);
     if (column.is_key()) TRY(check_key_type(column.type, position));
-    if (!column.is_header() || has_first_plan_version(environment_)) continue;
+    if (!column.is_header()) continue;
     for (const Column* other = columns.data(); other != &column; ++other) {
       if (other->is_header() && (other->role != column.role || other->header_key == column.header_key))
         return refusal(position,

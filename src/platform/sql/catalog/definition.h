@@ -48,7 +48,6 @@ class Definition {
   Status complete_encoding(Encoding& encoding);
   Status choose_schema(Encoding& encoding);
   Status adopt_given_schema(Encoding& encoding);
-  Status continue_older_subject(Encoding& encoding);
   Status read_timestamp_unit();
 
   const ast::Statement& statement_;

@@ -73,12 +73,7 @@ Status Definition::read_format(Encoding& encoding, const Encoding* inherited) {
     encoding.delimiter = inherited->delimiter;
     encoding.nulls = inherited->nulls;
   }
-  encoding.first_version = has_first_plan_version(environment_);
-  if (const auto before = environment_.catalog.sources.find(source_.name);
-      before != environment_.catalog.sources.end())
-    encoding.first_version =
-        (encoding.part == serde::RecordPart::key ? before->second->key : before->second->value).first_version;
-  if (inherited && inherited->format == *format && is_protobuf_format(*format) && !encoding.first_version &&
+  if (inherited && inherited->format == *format && is_protobuf_format(*format) &&
       !property_of(encoding, "SCHEMA_ID"))
     encoding.schema_name = inherited->schema_name;
   if (encoding.registry_format()) {
@@ -141,7 +136,7 @@ Result<bool> Definition::wraps_single_column(const Encoding& encoding) const {
   if (word != "true" && word != "false") return refusal(position, "WRAP_SINGLE_VALUE must be true or false.");
   if (encoding.columns.size() > 1)
     return refusal(position, "WRAP_SINGLE_VALUE is only valid for a single value column.");
-  const bool is_delimited = encoding.format == DataFormat::delimited && !has_first_plan_version(environment_);
+  const bool is_delimited = encoding.format == DataFormat::delimited;
   if (word == "true" ? never || is_delimited : is_protobuf_format(encoding.format))
     return refusal(position, "The format {} does not support WRAP_SINGLE_VALUE={}.",
                    format_name(encoding.format), word);
@@ -234,7 +229,6 @@ Status Definition::complete_encoding(Encoding& encoding) {
   encoding.wrapped = wraps_single || encoding.columns.size() != 1;
   const bool has_schema = encoding.registry_format() && !encoding.columns.empty();
   if (has_schema) TRY(choose_schema(encoding));
-  if (has_schema && !encoding.schema_id && !encoding.first_version) TRY(continue_older_subject(encoding));
   if (const Status fits = encoding.check(); !fits) return error_at(statement_.position, fits.error().message);
   if (!has_schema) return {};
   if (property_of(encoding, "SCHEMA_ID") && encoding.schema_id) return adopt_given_schema(encoding);
@@ -262,22 +256,6 @@ Status Definition::adopt_given_schema(Encoding& encoding) {
       prepared_.register_schemas.push_back({encoding.subject, parsed.format(), parsed.canonical_text()});
   }
   if (encoding.schema_name.empty()) encoding.schema_name = name;
-  return {};
-}
-
-// A query that is dropped and created again continues its topic, whose keys contain the id of their schema.
-Status Definition::continue_older_subject(Encoding& encoding) {
-  std::string& fact = prepared_.command.facts[fmt::format("{}.schema.v1", serde::part_name(encoding.part))];
-  if (!replaying() && encoding.type().check_limits()) {
-    TRY_ASSIGN(const std::optional<KnownSchema> known, registered_schema(encoding));
-    const auto is_latest = [&](bool first_version) {
-      encoding.first_version = first_version;
-      const Result<NewSchema> schema = encoding.generate_schema();
-      return schema && schema->text == known->parsed->canonical_text();
-    };
-    if (known && !is_latest(false) && is_latest(true)) fact = "true";
-  }
-  encoding.first_version = !fact.empty();
   return {};
 }
 

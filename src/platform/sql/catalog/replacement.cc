@@ -86,23 +86,8 @@ std::string_view step_obstacle(const QueryPlan& before, const QueryPlan& after) 
   return "";
 }
 
-/// The joins go on storing what they have stored, and the new columns of their inputs.
+/// The joins continue to store what they have stored.
 std::string continue_joins(const QueryPlan& before, QueryPlan& after) {
-  for (size_t i = 0; i < after.inputs.size(); ++i) {
-    if (!is_stored_for_join(after, i)) continue;
-    std::vector<bool>& used = after.inputs[i].used;
-    const std::vector<SqlField> slots = row_layout(*after.inputs[i].source);
-    const SqlType old_slots = SqlType::structure(row_layout(*before.inputs[i].source));
-    for (size_t slot = 0; slot < slots.size(); ++slot) {
-      const std::optional<size_t> old_slot = old_slots.find(slots[slot].name);
-      const bool kept = !old_slot || before.inputs[i].used[*old_slot];
-      if (used[slot] && !kept)
-        return fmt::format(
-            "An earlier release created this join, and its state lacks the column `{}` of `{}`",
-            slots[slot].name, after.inputs[i].source->name);
-      used[slot] = kept;
-    }
-  }
   for (size_t i = 0; i < after.joins.size(); ++i) {
     const bool is_stored = after.table || i + 1 < after.joins.size();
     if (is_stored && after.joins[i].fills_key_slot && !before.joins[i].fills_key_slot)

@@ -83,10 +83,8 @@ class InputReader {
     // Any bytes are a STRING, so such a key needs no check.
     if (!is_primitive || key.columns[0].type.id() != TypeId::string || !key_copies_.empty())
       key_codec_ = make_codec(key, schemas);
-    // Equal keys must have equal bytes, however their producers spell them. A stream of plan version 1 passes
-    // the bytes on, so that its keys stay in their partitions.
-    if (key.registry_format() || (!is_primitive && (input.keyed || !key.first_version)))
-      normal_key_codec_ = make_codec(input.key, nullptr);
+    // Equal keys must have equal bytes, however their producers spell them.
+    if (key.registry_format() || !is_primitive) normal_key_codec_ = make_codec(input.key, nullptr);
   }
 
   /// The row is valid until the next call: a task has finished a record before it reads the next one.

@@ -265,15 +265,12 @@ Status Compiler::build_arithmetic(const ast::Expression& syntax, ExpressionNode&
   // For a negation both are the one operand.
   ExpressionNode& a = node.operands.front();
   ExpressionNode& b = node.operands.back();
-  if (!scope_.first_version && (a.type.id() == TypeId::null || b.type.id() == TypeId::null))
+  if (a.type.id() == TypeId::null || b.type.id() == TypeId::null)
     return error_at(syntax.position,
                     "arithmetic with NULL has no result; write CAST(NULL AS type) if that is meant");
-  if (a.type.id() == TypeId::null) convert(a, b.type);
-  if (b.type.id() == TypeId::null) convert(b, a.type);
   node.type = a.type;
   if (syntax.kind == ExpressionKind::add && a.type.id() == TypeId::string && b.type == a.type) {
     node.evaluator = evaluators::add_strings;
-    node.index = scope_.first_version ? 0 : 1;
     return {};
   }
   for (const ExpressionNode& operand : node.operands) {
@@ -310,8 +307,7 @@ Status Compiler::build_comparison(const ast::Expression& syntax, ExpressionNode&
     if (operand.type.is_temporal() && operand.type.id() > temporal.id()) temporal = operand.type;
   }
   // `code = 007` would not find '007'. Only IN converts such constants.
-  const bool strict = !scope_.first_version && !scope_.ksql5;
-  if (strict && evaluator != evaluators::in_list && has_string && (has_number || has_boolean)) {
+  if (!scope_.ksql5 && evaluator != evaluators::in_list && has_string && (has_number || has_boolean)) {
     return error_at(syntax.position,
                     fmt::format("cannot compare a STRING with a {}; check the quotes, or use CAST",
                                 has_number ? "number" : "BOOLEAN"));
@@ -325,7 +321,7 @@ Status Compiler::build_comparison(const ast::Expression& syntax, ExpressionNode&
       outcomes != evaluators::kEqual && outcomes != (evaluators::kLess | evaluators::kGreater);
   if (orders && has_number && !type.is_numeric())  // as strings, 10 would be less than 9
     return error_at(syntax.position, "cannot compare a STRING with a number; use CAST");
-  if (orders && (type.is_nested() || (strict && has_boolean)))
+  if (orders && (type.is_nested() || (!scope_.ksql5 && has_boolean)))
     return error_at(syntax.position, fmt::format("values of {} have no order", type.to_string()));
   node.evaluator = evaluator;
   node.index = outcomes;

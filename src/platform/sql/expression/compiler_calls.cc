@@ -172,8 +172,7 @@ Status Compiler::bind(const ast::Expression& syntax, const Candidate& chosen, Ex
   binding->name = syntax.text;
   binding->implementation = chosen.overload->implementation;
   binding->data = chosen.overload->data;
-  const bool keeps_scales =
-      binding->implementation.keeps_scales && &syntax == result_ && !scope_.first_version;
+  const bool keeps_scales = binding->implementation.keeps_scales && &syntax == result_;
   for (size_t i = 0; i < node.operands.size(); ++i) {
     ExpressionNode& operand = node.operands[i];
     if (scope_.has_parts && operand.evaluator == evaluators::call)

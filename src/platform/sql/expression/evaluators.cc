@@ -179,7 +179,6 @@ Value arithmetic(ExpressionNode& node, RowContext& context) {
 
 Value add_strings(ExpressionNode& node, RowContext& context) {
   const Value a = charged_operand(node, 0, context), b = charged_operand(node, 1, context);
-  if ((a.is_null() || b.is_null()) && node.index == 0) return {};
   const ByteView x = a.is_null() ? as_bytes(kNullText) : a.as_bytes();
   const ByteView y = b.is_null() ? as_bytes(kNullText) : b.as_bytes();
   const auto sum = context.arena.allocate(x.size() + y.size());

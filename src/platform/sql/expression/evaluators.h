@@ -31,7 +31,7 @@ Value simple_case(ExpressionNode& node, RowContext& context);
 
 Value negate(ExpressionNode& node, RowContext& context);
 Value arithmetic(ExpressionNode& node, RowContext& context);   ///< index: an Arithmetic
-Value add_strings(ExpressionNode& node, RowContext& context);  ///< index: 1 if NULL is added as text
+Value add_strings(ExpressionNode& node, RowContext& context);  ///< NULL is added as text
 
 Value comparison(ExpressionNode& node, RowContext& context);  ///< index: the outcomes that give true
 Value is_distinct(ExpressionNode& node, RowContext& context);

@@ -30,7 +30,6 @@ struct Scope {
   size_t collect_set_limit = SIZE_MAX;   ///< ksql.functions.collect_set.limit
   bool has_parts = true;                 ///< ksql.nested.error.set.null: a part that fails is NULL by itself
   bool ksql5 = false;                    ///< ksql.dialect=5: the indexes of arrays count from 0
-  bool first_version = false;  ///< plan.version=1: a stored statement keeps its types and its meaning
 };
 
 class Expression {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "platform/serde/avro/from_model.h"
+#include "platform/serde/avro/names.h"
 
 namespace millrace::sql {
 namespace {
@@ -47,8 +47,7 @@ std::string encoding_obstacle(const Encoding& encoding) {
         (format == DataFormat::delimited && column.type.is_nested()))
       return fmt::format("does not support the type {} of `{}`", type_name(column.type.id()), column.name);
   }
-  if (std::string obstacle = encoding.first_version ? "" : converter_obstacle(encoding, encoding.type());
-      !obstacle.empty())
+  if (std::string obstacle = converter_obstacle(encoding, encoding.type()); !obstacle.empty())
     return obstacle;
   if (format != DataFormat::protobuf_nosr && (!encoding.registry_format() || encoding.schema_id)) return "";
   const Result<NewSchema> schema = encoding.generate_schema();
@@ -78,8 +77,7 @@ std::optional<serde::Format> Encoding::registry_format() const {
 bool Encoding::same_bytes(const Encoding& other) const {
   // The registry's formats never count as equal, because their bytes begin with a schema id.
   if (format != other.format || wrapped != other.wrapped || delimiter != other.delimiter ||
-      nulls != other.nulls || registry_format() ||
-      (format == DataFormat::delimited && first_version != other.first_version))
+      nulls != other.nulls || registry_format())
     return false;
   // Only a JSON object has the names of the columns in its bytes.
   if (format == DataFormat::json && wrapped) return columns == other.columns;

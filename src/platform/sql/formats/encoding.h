@@ -36,8 +36,6 @@ struct Encoding {
   std::string subject{};
   std::string schema_name{};           ///< of the Avro record or Protobuf message; can be empty
   std::optional<int32_t> schema_id{};  ///< to write with; default: a schema made from the columns
-  /// Generates schemas and DELIMITED text as plan version 1 did, because its keys must keep their bytes.
-  bool first_version = false;
   /// For INTERNAL: type() with its fields in the order in which they are written, if that is another.
   std::optional<SqlType> stored_type{};
 

@@ -7,7 +7,7 @@
 
 #include "base/contains.h"
 #include "base/text.h"
-#include "platform/serde/avro/from_model.h"
+#include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/hash_map_order.h"
 #include "platform/serde/json_codec.h"

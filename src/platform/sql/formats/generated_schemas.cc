@@ -9,9 +9,8 @@
 
 #include "base/contains.h"
 #include "base/text.h"
-#include "platform/serde/avro/from_model.h"
+#include "platform/serde/avro/names.h"
 #include "platform/serde/json_document.h"
-#include "platform/serde/json_schema/model.h"
 #include "platform/sql/formats/encoding.h"
 #include "platform/sql/formats/foreign_schema.h"
 
@@ -152,16 +151,15 @@ Json optional_json_schema(const SqlType& type) {
 /// Writes a proto3 file with the conventions of Connect's Protobuf converter.
 class ProtoFileWriter {
  public:
-  ProtoFileWriter(ProtobufNulls nulls, bool first_version) : nulls_(nulls), first_version_(first_version) {}
+  explicit ProtoFileWriter(ProtobufNulls nulls) : nulls_(nulls) {}
 
   Result<std::string> file(std::string_view full_name, std::span<const SqlField> fields) {
     const size_t dot = full_name.rfind('.');
-    const bool unnamed = full_name.empty() || (!first_version_ && full_name.starts_with(kDefaultName));
+    const bool unnamed = full_name.empty() || full_name.starts_with(kDefaultName);
     const std::string name = unnamed ? next_name() : std::string(full_name.substr(dot + 1));
     TRY_ASSIGN(const std::string body, message(name, fields));
     std::string text = "syntax = \"proto3\";\n";
     if (dot != full_name.npos) text += fmt::format("package {};\n", full_name.substr(0, dot));
-    if (first_version_) std::ranges::sort(imports_);
     for (const std::string_view path : imports_) text += fmt::format("import \"{}.proto\";\n", path);
     return text + body;
   }
@@ -178,12 +176,9 @@ class ProtoFileWriter {
       const SqlType& item = field.type.id() == TypeId::array ? field.type.element() : field.type;
       body += fmt::format("{} {} = {}", type, serde::avro::legal_name(field.name), ++number);
       if (item.id() == TypeId::decimal) {
-        const auto parameter = [&](std::string_view key, int32_t value) {
-          return first_version_ ? fmt::format(R"({{key: "{}", value: "{}"}})", key, value)
-                                : fmt::format(R"({{value: "{}", key: "{}"}})", value, key);
-        };
-        body += fmt::format(" [(confluent.field_meta) = {{params: [{}, {}]}}]",
-                            parameter("precision", item.precision()), parameter("scale", item.scale()));
+        body += fmt::format(R"( [(confluent.field_meta) = {{params: [{{value: "{}", key: "precision"}}, )"
+                            R"({{value: "{}", key: "scale"}}]}}])",
+                            item.precision(), item.scale());
       }
       body += ";\n";
     }
@@ -220,7 +215,6 @@ class ProtoFileWriter {
       case TypeId::bytes:
         return scalar("Bytes");
       case TypeId::decimal:
-        if (first_version_) imported("confluent/meta", "");
         return imported("confluent/type/decimal", "confluent.type.Decimal");
       case TypeId::date:
         return imported("google/type/date", "google.type.Date");
@@ -247,11 +241,10 @@ class ProtoFileWriter {
 
   std::string imported(std::string_view path, std::string_view type) {
     if (!contains(imports_, path)) imports_.push_back(path);
-    return fmt::format("{}{}", first_version_ ? "." : "", type);
+    return std::string(type);
   }
 
   const ProtobufNulls nulls_;
-  const bool first_version_;
   int messages_ = 0;
   std::vector<std::string_view> imports_;
 };
@@ -260,14 +253,8 @@ class ProtoFileWriter {
 
 Result<NewSchema> Encoding::generate_schema() const {
   NewSchema schema{.subject = subject, .format = registry_format().value_or(serde::Format::protobuf)};
-  serde::SchemaPool pool;
-  const serde::Schema& model = type().to_schema(pool)->non_null();
   if (schema.format == serde::Format::protobuf) {
-    TRY_ASSIGN(schema.text, ProtoFileWriter(nulls, first_version).file(schema_name, columns));
-  } else if (first_version && schema.format == serde::Format::avro) {
-    TRY_ASSIGN(schema.text, serde::avro::schema_text_from_model(model, schema_name));
-  } else if (first_version) {
-    schema.text = serde::json_schema::from_model(model);
+    TRY_ASSIGN(schema.text, ProtoFileWriter(nulls).file(schema_name, columns));
   } else if (schema.format == serde::Format::avro) {
     schema.text = serde::dump_json(AvroSchemaWriter().required(type(), schema_name, true));
   } else {

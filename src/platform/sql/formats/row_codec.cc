@@ -57,10 +57,9 @@ class FlatCodec final : public RowCodec {
       decoder_ = *serde::primitive_decoder(schema);
       encoder_ = *serde::primitive_encoder(schema);
     } else {
-      const serde::DelimitedStyle style{.delimiter = encoding.delimiter,
-                                        .commons_csv = !encoding.first_version};
-      decoder_ = *serde::delimited_decoder(schema, SchemaMapping(type, schema).projection(wanted), style);
-      encoder_ = *serde::delimited_encoder(schema, style);
+      decoder_ = *serde::delimited_decoder(schema, SchemaMapping(type, schema).projection(wanted),
+                                           encoding.delimiter);
+      encoder_ = *serde::delimited_encoder(schema, encoding.delimiter);
     }
   }
 
@@ -83,15 +82,12 @@ std::optional<int64_t> parse_json_time(serde::Logical logical, std::string_view 
 
 class JsonRowCodec final : public BufferedRowCodec {
  public:
-  JsonRowCodec(const SqlType& type, const std::vector<bool>& wanted, bool lenient, bool as_ksqldb)
+  JsonRowCodec(const SqlType& type, const std::vector<bool>& wanted, bool lenient)
       : schema_(*type.to_schema(pool_)),
         fields_(schema_.non_null().fields),
-        decoder_(serde::json_decoder(schema_, SchemaMapping(type, schema_).projection(wanted),
-                                     {.ignore_case = true,
-                                      .coerce = true,
-                                      .lenient = lenient,
-                                      .as_ksqldb = as_ksqldb,
-                                      .parse_time = parse_json_time})) {
+        decoder_(serde::json_decoder(
+            schema_, SchemaMapping(type, schema_).projection(wanted),
+            {.ignore_case = true, .coerce = true, .lenient = lenient, .parse_time = parse_json_time})) {
     for (const serde::Field& field : fields_) {
       std::string prefix = prefixes_.empty() ? "{" : ",";
       serde::append_json_string(field.name, prefix);
@@ -190,11 +186,11 @@ std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr&
 }
 
 std::unique_ptr<RowCodec> make_json_codec(const Encoding& encoding, const std::vector<bool>& wanted) {
-  return std::make_unique<JsonRowCodec>(encoding.type(), wanted, true, !encoding.first_version);
+  return std::make_unique<JsonRowCodec>(encoding.type(), wanted, /*lenient=*/true);
 }
 
 std::unique_ptr<RowCodec> make_strict_json_codec(const SqlType& type) {
-  return std::make_unique<JsonRowCodec>(type, std::vector<bool>(), false, false);
+  return std::make_unique<JsonRowCodec>(type, std::vector<bool>(), /*lenient=*/false);
 }
 
 bool is_null_row(const Encoding& encoding, std::span<const Value> row) {

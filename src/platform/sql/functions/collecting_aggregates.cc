@@ -164,8 +164,7 @@ constexpr Implementation by_offset() {
 
 // HISTOGRAM and ATTR
 
-Status bind_histogram(Binding& binding, const Scope& scope) {
-  if (scope.first_version) binding.implementation.takes_null = false;  // its state has not counted them
+Status bind_histogram(Binding& binding, const Scope&) {
   binding.state = SqlType::map(binding.types[0], TypeId::bigint);
   return {};
 }

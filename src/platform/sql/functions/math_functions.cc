@@ -55,24 +55,12 @@ Value round_number(FunctionCall& call, Rounding rounding) {
                     carries ? SqlType::decimal(type.precision() + 1, type.scale()) : type, call.context());
 }
 
-Status bind_carry(Binding& binding, const Scope& scope) {
-  SqlType& type = binding.result;
-  if (scope.first_version && type.id() == TypeId::decimal)
-    type = SqlType::decimal(type.precision() + 1, type.scale());
-  return {};
-}
-
-Status bind_rounded(Binding& binding, const Scope& scope) {
+Status bind_rounded(Binding& binding, const Scope&) {
   SqlType& type = binding.result;
   const bool whole = binding.types.size() == 1;
   if (type.id() == TypeId::integer || (whole && type.id() == TypeId::real)) type = TypeId::bigint;
   if (whole && type.id() == TypeId::decimal)
-    type = SqlType::decimal(std::max(type.precision() - type.scale(), scope.first_version ? 0 : 1), 0);
-  return bind_carry(binding, scope);
-}
-
-Status bind_logarithm(Binding& binding, const Scope& scope) {
-  if (scope.first_version) binding.implementation.body = of_real<::log10>;
+    type = SqlType::decimal(std::max(type.precision() - type.scale(), 1), 0);
   return {};
 }
 
@@ -108,9 +96,9 @@ void add_math_functions(FunctionRegistry& registry) {
   math.add("ABS(x NUMBER) NUMBER", "The number without its sign.", absolute_value);
   math.add("SIGN(x NUMBER) INTEGER", "-1, 0 or 1.", sign_of);
   math.add("CEIL(x NUMBER) NUMBER", "Rounds up to a whole number.",
-           {[](FunctionCall& call) { return round_number(call, Rounding::ceiling); }, bind_carry});
+           [](FunctionCall& call) { return round_number(call, Rounding::ceiling); });
   math.add("FLOOR(x NUMBER) NUMBER", "Rounds down to a whole number.",
-           {[](FunctionCall& call) { return round_number(call, Rounding::floor); }, bind_carry});
+           [](FunctionCall& call) { return round_number(call, Rounding::floor); });
   math.add("ROUND(x NUMBER, places INTEGER?) NUMBER",
            "Rounds to the nearest; a tie goes up, so -1.5 gives -1. Negative places round to tens, hundreds "
            "and so on. An INTEGER, and a DOUBLE without places, give a BIGINT.",
@@ -136,7 +124,7 @@ void add_math_functions(FunctionRegistry& registry) {
            [](FunctionCall& call) { return Value::real(std::pow(call.real(0), call.real(1))); });
   math.add("LN(x DOUBLE) DOUBLE", "The natural logarithm.", of_real<::log>);
   math.add("LOG(x DOUBLE) DOUBLE", "The logarithm; without a base the natural one, as in ksqlDB.",
-           {of_real<::log>, bind_logarithm});
+           of_real<::log>);
   math.add("LOG(base DOUBLE, x DOUBLE) DOUBLE", "", logarithm_to_base);
 
   math.add("PI() DOUBLE", "3.141592653589793.", [](FunctionCall&) { return Value::real(std::numbers::pi); });

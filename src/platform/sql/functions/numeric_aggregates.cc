@@ -51,12 +51,11 @@ Value sum_row(FunctionCall& call, Value sum) {
   return sum;
 }
 
-Status bind_sum(Binding& binding, const Scope& scope) {
+Status bind_sum(Binding& binding, const Scope&) {
   const SqlType& type = binding.result;
   if (type.id() != TypeId::decimal) return {};
   binding.state =
       SqlType::decimal(std::min(type.precision() + kSumExtraDigits, serde::kDecimalDigitsMax), type.scale());
-  if (scope.first_version) binding.result = binding.state;
   return {};
 }
 
@@ -139,11 +138,6 @@ Value deviation_of(FunctionCall& call, Value state) {
   return Value::real(std::sqrt(variance_of(call, state).as_real()));
 }
 
-Status bind_variance(Binding& binding, const Scope& scope) {
-  if (scope.first_version) binding.implementation.steps.result = deviation_of;
-  return bind_moments<3>(binding, scope);
-}
-
 Value correlation_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
   const double spread = std::sqrt(moments.xx * moments.yy);
@@ -182,7 +176,7 @@ void add_numeric_aggregates(FunctionRegistry& registry) {
   group.add("STDDEV_SAMPLE(x DOUBLE) DOUBLE",
             "The standard deviation of a sample; 0 for fewer than two values.", statistic<3>(deviation_of));
   group.add("STDDEV_SAMP(x DOUBLE) DOUBLE", "The variance, as in ksqlDB: the square of STDDEV_SAMPLE.",
-            {.bind = bind_variance, .steps = statistic<3>(variance_of).steps});
+            statistic<3>(variance_of));
   group.add("CORRELATION(x DOUBLE, y DOUBLE) DOUBLE", "Pearson's coefficient; NaN if x or y does not vary.",
             statistic<6>(correlation_of));
 }

@@ -94,10 +94,8 @@ Value parse_calendar_date(FunctionCall& call) {
   return days.ok() ? Value::integer(*days) : call.fail(days.error().message);
 }
 
-Status bind_parse_date(Binding& binding, const Scope& scope) {
-  if (!scope.first_version) return DatePatternArgument::check(binding, 1);
-  binding.implementation.body = parse_by_pattern<TypeId::date>;
-  return PatternArgument::check(binding, 1);
+Status bind_parse_date(Binding& binding, const Scope&) {
+  return DatePatternArgument::check(binding, 1);
 }
 
 /// For the arguments (unit, count, value).

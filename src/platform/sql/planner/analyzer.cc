@@ -48,7 +48,6 @@ class QueryAnalyzer {
   Result<QueryPlan> run(const Catalog& catalog) {
     TRY(from_.analyze(query_, catalog));
     TRY(check_clauses(query_, plan_.table, target_.persistent));
-    plan_.first_version = input_scope_.first_version;
     key_ = from_.key();
     if (query_.where) {
       TRY(check_where(*query_.where));

@@ -248,8 +248,7 @@ Result<std::vector<ast::SelectItem>> FromClause::expand(const ast::SelectItem& s
     // Header columns follow the values, but precede them in a pull query on a table.
     for (const bool headers : {pulls_table, !pulls_table}) {
       for (const Column& column : member.source->columns) {
-        if (!column.is_key() && (column.is_header() && !constants_.first_version) == headers)
-          names.push_back(column.name);
+        if (!column.is_key() && column.is_header() == headers) names.push_back(column.name);
       }
     }
     if (constants_.ksql5 && !persistent) names.insert(names.begin(), "ROWTIME");

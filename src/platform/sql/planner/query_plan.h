@@ -98,8 +98,7 @@ struct QueryPlan {
   /// The rows of this persistent table use the clock or random numbers. Pull queries cannot compute them again,
   /// and read them from kRowsStore.
   bool keeps_rows = false;
-  bool first_version = false;  ///< see has_first_plan_version()
-  SourcePtr sink{};            ///< null if the query writes no topic
+  SourcePtr sink{};  ///< null if the query writes no topic
   /// After CREATE OR REPLACE: Encoding::stored_type, by the names of stored_rows(). Each new field is at the end.
   std::map<std::string, SqlType> stored_types{};
 };

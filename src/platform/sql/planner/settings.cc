@@ -35,11 +35,6 @@ bool plan_flag(const Environment& environment, const std::string& key) {
   return lower_case(plan_setting(environment, key)) == "true";
 }
 
-bool has_first_plan_version(const Environment& environment) {
-  const std::string version = plan_setting(environment, kPlanVersionKey);
-  return version == "1" || version == "1.ksql5";
-}
-
 Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most) {
   if (const auto number = parse_integer(trim(property.value), least, most)) return *number;
   return refusal(property.name.position, "{} must be an integer from {} to {}.", property.name.text, least,
@@ -58,8 +53,7 @@ Result<Scope> constant_scope(const Environment& environment) {
                .collect_list_limit = static_cast<size_t>(list_limit),
                .collect_set_limit = static_cast<size_t>(set_limit),
                .has_parts = plan_flag(environment, "ksql.nested.error.set.null"),
-               .ksql5 = is_ksql5(environment),
-               .first_version = has_first_plan_version(environment)};
+               .ksql5 = is_ksql5(environment)};
 }
 
 Result<Value> evaluate_constant(const ast::Expression& expression, const SqlType& type, const Scope& scope,

@@ -7,14 +7,12 @@
 namespace millrace::sql {
 
 /// Stored with each command. Raised when a release plans a statement differently, because the state and the topics of
-/// a query belong to its plan. Version 2 has ksqlDB's schemas and DELIMITED text, and keeps whole rows in joins.
+/// a query belong to its plan. The first release has version 2.
 inline constexpr char kPlanVersionKey[] = "plan.version";
 
 std::string plan_setting(const Environment& environment, const std::string& key);
 /// Whether the setting is "true", in any case.
 bool plan_flag(const Environment& environment, const std::string& key);
-/// Whether a stored command with plan.version=1 is applied. It keeps its types and is not refused by newer checks.
-bool has_first_plan_version(const Environment& environment);
 
 /// Reads the value of a setting or of a WITH property.
 Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most);
