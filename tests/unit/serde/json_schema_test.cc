@@ -170,8 +170,8 @@ TEST_CASE("JSON Schema: a value that cannot be decided is refused, also under no
   check_mentions(validation_of(doubling("allOf", 20, "true", "'not':{'$ref':'#/$defs/0'}"), "1"),
                  "too many steps");
   check_mentions(validation_of("{'not':{'$ref':'#'}}", "1"), "too deeply");
-  check_mentions(validation_of("{'not':{'pattern':'(?i)(?=a)'}}", "'a'"), "not supported");
-  check_mentions(validation_of("{'not':{'pattern':'^(?!b)(a*)*b'}}", "'" + std::string(60, 'a') + "'"),
+  check_mentions(validation_of(R"({'not':{'pattern':'(?=a)\\y'}})", "'a'"), "not supported");
+  check_mentions(validation_of("{'not':{'pattern':'^(?!b)(a*)*[bc]'}}", "'" + std::string(60, 'a') + "'"),
                  "too many steps");
   check_mentions(validation_of("{'required':['a']}", "{'a':1,'a':2}"), "same name");
   const std::string letters = "'" + std::string(100'000, 'a') + "!'";
@@ -186,6 +186,9 @@ TEST_CASE("JSON Schema: patterns that need backtracking") {
                                               {R"((?<=^|ä)x+?y)", "äxxy", "axy"},
                                               {R"(^(a|bc)-\\1$)", "bc-bc", "a-bc"},
                                               {R"(^(?<q>[#+])\\w*\\k<q>$)", "+a+", "+a#"},
+                                              {R"(^(?!-)[\\w-.]+$)", "a-b.c", "a.b\\n"},
+                                              {R"(^(a)?b\\1(?=\\s))", "b\\u00a0", "ab "},
+                                              {"(?i)^(?!x)ab", "AB", "Xab"},
                                               {"^(?>a+)b|^a++a", "aab", "aaa"},
                                               {"^(?!x)(a?)*b{2,3}$", "aabb", "aabbbb"},
                                               {"^a{1001,}$", std::string(1001, 'a'), std::string(1000, 'a')}};

@@ -4,14 +4,16 @@
 #include <re2/re2.h>
 
 #include "base/text.h"
-#include "platform/serde/json_schema/backtracker.h"
+#include "base/utf8.h"
 
 namespace millrace::serde::json_schema {
 namespace {
 
 constexpr size_t kPatternBytesMax = 16 << 10;
-constexpr int64_t kUnicodeClassBytes = 32 << 10;  // in RE2's parser, which max_mem does not limit
-constexpr int64_t kBacktrackerBytesPerByte = 256;
+constexpr int64_t kUnicodeClassBytes = 32 << 10;    // in RE2's parser, which max_mem does not limit
+constexpr int64_t kPcreBytesPerPattern = 64 << 10;  // its limit for a compiled pattern
+constexpr int64_t kPcreCostPerUnit = 2;             // in steps of RE2
+constexpr size_t kPcreStartCost = 50;
 constexpr std::string_view kEcmaSpaces = R"(\t-\r\pZ\x{feff})";
 
 // `rest` starts after the backslash and is not empty.
@@ -31,16 +33,19 @@ std::string translate_escape(std::string_view& rest, bool in_class) {
   return {'\\', letter};
 }
 
-std::string in_re2_syntax(std::string_view rest, int64_t& bytes_left) {
+/// RE2 has another syntax for the names of groups than PCRE2, and does not need them.
+std::string translate(std::string_view rest, bool keeps_names, int64_t& bytes_left) {
   std::string result;
   bool in_class = false;
   while (!rest.empty()) {
     if (rest.size() > 1 && take_prefix(rest, "\\")) {
       if (rest[0] == 'p' || rest[0] == 'P') bytes_left -= kUnicodeClassBytes;
+      const bool is_set = rest.find_first_of("dDsSwW") == 0;
       result += translate_escape(rest, in_class);
+      if (in_class && is_set && rest.starts_with('-')) result += '\\';  // [\w-.] has no range
     } else if (!in_class && take_prefix(rest, "[^]")) {
       result += "(?s:.)";
-    } else if (!in_class && rest.starts_with("(?<") && !rest.starts_with("(?<=") &&
+    } else if (!in_class && !keeps_names && rest.starts_with("(?<") && !rest.starts_with("(?<=") &&
                !rest.starts_with("(?<!")) {
       take_until(rest, '>');  // the name of the group
       result += '(';
@@ -61,12 +66,27 @@ bool is_missing_feature(const RE2& failed) {
          (code == RE2::ErrorBadNamedCapture && failed.error_arg().starts_with("(?<"));
 }
 
+std::optional<bool> is_found_by_backtracking(const BacktrackingRegex& regex, std::string_view subject,
+                                             int64_t& cost_left) {
+  const auto charge = [&](size_t cost) {
+    cost_left -= kPcreCostPerUnit * static_cast<int64_t>(std::min<size_t>(cost, INT32_MAX));
+    return cost_left >= 0;
+  };
+  if (!charge(kPcreStartCost + subject.size()) || !is_utf8(as_bytes(subject))) return std::nullopt;
+  RegexMatcher matcher(regex, charge);
+  matcher.start(subject);
+  const Result<bool> is_found = matcher.find(0);
+  if (is_found.ok()) return *is_found;
+  cost_left = -1;  // also if the memory has run out
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<Pattern> Pattern::compile(std::string_view text, int64_t& bytes_left) {
   const Error too_large(ErrorCode::limit_exceeded, "the regular expressions of the schema are too large");
   if (text.size() > kPatternBytesMax) return too_large;
-  const std::string translated = in_re2_syntax(text, bytes_left);
+  const std::string translated = translate(text, /*keeps_names=*/false, bytes_left);
   RE2::Options options(RE2::Quiet);
   options.set_never_capture(true);
   // RE2 fills unused memory with a cache while it matches, so each pattern gets little more than it needs.
@@ -86,18 +106,17 @@ Result<Pattern> Pattern::compile(std::string_view text, int64_t& bytes_left) {
       pattern.compiled_ = std::move(compiled);
       return pattern;
     }
-    bytes_left -= kBacktrackerBytesPerByte * std::ssize(text);
-    pattern.backtracker_ = Backtracker::compile(text, [&](std::string_view part) {
-      const Result<Pattern> one = part == text ? Error(ErrorCode::parse_error) : compile(part, bytes_left);
-      return one.ok() ? one->compiled_ : nullptr;
-    });
+    bytes_left -= kPcreBytesPerPattern;
+    auto regex = BacktrackingRegex::compile(translate(text, /*keeps_names=*/true, bytes_left),
+                                            BacktrackingRegex::Dialect::ecma);
+    if (regex.ok()) pattern.backtracking_ = std::move(*regex);
     return pattern;
   }
   return too_large;
 }
 
 std::optional<bool> Pattern::is_found_in(std::string_view subject, int64_t& cost_left) const {
-  if (backtracker_ != nullptr) return backtracker_->is_found_in(subject, cost_left);
+  if (backtracking_) return is_found_by_backtracking(*backtracking_, subject, cost_left);
   if (compiled_ == nullptr) return std::nullopt;
   cost_left -= (std::ssize(subject) + 1) * compiled_->ProgramSize();  // the worst case
   if (cost_left < 0) return std::nullopt;

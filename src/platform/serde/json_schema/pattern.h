@@ -1,5 +1,5 @@
 // A regular expression of "pattern" or "patternProperties" (ECMA-262). RE2 matches it in linear time, or else
-// a Backtracker does.
+// PCRE2 does, within a budget.
 #pragma once
 
 #include <memory>
@@ -7,14 +7,13 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "platform/serde/backtracking_regex.h"
 
 namespace re2 {
 class RE2;
 }
 
 namespace millrace::serde::json_schema {
-
-class Backtracker;
 
 /// A bound for the cost of all searches in one validation or comparison: a fraction of a second.
 inline constexpr int64_t kMatchCostMax = 50'000'000;
@@ -32,7 +31,7 @@ class Pattern {
  private:
   std::string_view text_;
   std::shared_ptr<const re2::RE2> compiled_;
-  std::shared_ptr<const Backtracker> backtracker_;
+  std::optional<BacktrackingRegex> backtracking_;
 };
 
 }  // namespace millrace::serde::json_schema
