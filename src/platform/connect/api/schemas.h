@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/floor_division.h"
 #include "platform/serde/schema.h"
 
 namespace millrace::connect {
@@ -46,9 +47,7 @@ struct TimeType {
   int64_t per_second;  ///< 1000, 1,000,000 or 1,000,000,000
 
   /// Rounds down.
-  int64_t to_ms(int64_t count) const {
-    return count / (per_second / 1000) - (count % (per_second / 1000) < 0 ? 1 : 0);
-  }
+  int64_t to_ms(int64_t count) const { return floor_div(count, per_second / 1000); }
 };
 /// Nothing for other types, also for a date.
 std::optional<TimeType> time_type_of(serde::Logical logical);

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/floor_division.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 
@@ -233,7 +234,7 @@ Result<Value> Mapping::convert(Value value, Arena& arena) const {
         return Value::integer(product);
       return bad_record("the time {} is out of range", value.as_integer());
     case Step::divide:
-      return Value::integer(value.as_integer() / 1000 - (value.as_integer() % 1000 < 0 ? 1 : 0));
+      return Value::integer(floor_div(value.as_integer(), 1000));
     case Step::narrow:
       TRY(serde::check_shape(*to_, value));
       break;

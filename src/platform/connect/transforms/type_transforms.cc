@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "base/floor_division.h"
 #include "base/text.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
@@ -281,14 +282,14 @@ class TimestampConverter final : public TypeTransform {
 
   Result<Value> convert(const Schema* from, Value value, const Schema& to, Arena& arena) override {
     TRY_ASSIGN(int64_t ms, unix_ms_of(from, value));
-    const int64_t time_of_day = (ms % kMsPerDay + kMsPerDay) % kMsPerDay;
+    const int64_t time_of_day = floor_mod(ms, kMsPerDay);
     if (to.type == Type::string) {
       buffer_.clear();
       pattern_->append(ms, cctz::utc_time_zone(), buffer_);
       return arena.string(buffer_);
     }
     if (to.logical == Logical::date) {
-      const int64_t days = ms / kMsPerDay - (ms % kMsPerDay < 0 ? 1 : 0);
+      const int64_t days = floor_div(ms, kMsPerDay);
       if (!serde::in_range(Type::int32, days)) return bad_record("the time {} is out of range", ms);
       return Value::integer(from != nullptr ? days : days * kMsPerDay);
     }

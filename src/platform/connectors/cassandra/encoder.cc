@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 
 #include "base/endian.h"
+#include "base/floor_division.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/connect/converters/json_data.h"
@@ -84,7 +85,7 @@ std::optional<int64_t> unit_ns_of(const serde::Schema* schema) {
 }
 
 Result<int64_t> in_unit(int64_t count, int64_t from_ns, int64_t to_ns) {
-  if (from_ns < to_ns) return count / (to_ns / from_ns) - (count % (to_ns / from_ns) < 0 ? 1 : 0);
+  if (from_ns < to_ns) return floor_div(count, to_ns / from_ns);
   if (int64_t product = 0; !__builtin_mul_overflow(count, from_ns / to_ns, &product)) return product;
   return bad_record("the time {} is out of range", count);
 }

@@ -5,6 +5,7 @@
 #include <re2/re2.h>
 
 #include <nlohmann/json.hpp>
+#include "base/floor_division.h"
 #include "base/json_string.h"
 #include "base/text.h"
 #include "platform/connectors/avro_file.h"
@@ -59,10 +60,6 @@ bool resolve_source(const Field& row, PartitionField& field) {
   return field.transform == Transform::truncate ? can_be_cut : is_plain || type == boolean;
 }
 
-int64_t floor_divided(int64_t number, int64_t divisor) {
-  return number / divisor - (number % divisor < 0 ? 1 : 0);
-}
-
 /// MurmurHash3 for x86, 32 bits, with the seed 0.
 uint32_t murmur3(std::string_view bytes) {
   uint32_t hash = 0;
@@ -81,9 +78,8 @@ uint32_t murmur3(std::string_view bytes) {
 Value truncated(Value value, int32_t width) {
   if (value.kind() == serde::Kind::integer) {
     int64_t cut = 0;
-    return __builtin_mul_overflow(floor_divided(value.as_integer(), width), width, &cut)
-               ? Value()
-               : Value::integer(cut);
+    return __builtin_mul_overflow(floor_div(value.as_integer(), width), width, &cut) ? Value()
+                                                                                     : Value::integer(cut);
   }
   const ByteView bytes = value.as_bytes();
   size_t end = 0;
@@ -102,9 +98,8 @@ Value transformed(const PartitionField& field, Value value, serde::Arena& arena)
     if (value.kind() == serde::Kind::integer) value = arena.string(parquet::plain_of(value.as_integer()));
     return Value::integer(int64_t{murmur3(value.as_string()) & INT32_MAX} % field.parameter);
   }
-  if (field.transform == Transform::hour)
-    return Value::integer(floor_divided(value.as_integer(), kHourMicros));
-  const int64_t days = floor_divided(value.as_integer(), field.source == Type::date ? 1 : 24 * kHourMicros);
+  if (field.transform == Transform::hour) return Value::integer(floor_div(value.as_integer(), kHourMicros));
+  const int64_t days = floor_div(value.as_integer(), field.source == Type::date ? 1 : 24 * kHourMicros);
   if (field.transform == Transform::day) return Value::integer(days);
   const cctz::civil_day day = cctz::civil_day(1970, 1, 1) + days;
   const int64_t years = day.year() - 1970;

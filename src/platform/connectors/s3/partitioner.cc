@@ -2,6 +2,7 @@
 
 #include <re2/re2.h>
 
+#include "base/floor_division.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/connectors/s3/format.h"
@@ -22,7 +23,7 @@ constexpr size_t kPrefixBytesMax = 960;
 constexpr size_t kFolderBytesMax = 255;
 
 int64_t multiple_below(int64_t number, int64_t step) {
-  return number - (number % step + step) % step;
+  return number - floor_mod(number, step);
 }
 
 /// Nothing if there is no such field. A name with dots is tried as a whole, and then as a path.

@@ -3,8 +3,8 @@
 #include <cctz/civil_time.h>
 #include <fmt/format.h>
 
+#include "base/floor_division.h"
 #include "platform/serde/iso_time.h"
-#include "platform/sql/expression/calendar.h"
 
 namespace millrace::sql {
 

@@ -5,6 +5,8 @@
 
 namespace millrace::sql {
 
+inline constexpr int64_t kDayMs = 86'400'000;
+
 /// From a TIMESTAMP to its DATE or TIME, or from a DATE to its midnight.
 int64_t convert_temporal(int64_t value, TypeId from, TypeId to);
 /// Parts can be left out from the right: "2026-01", "12:30". A TIMESTAMP can end with Z, +01, +0100 or +01:00.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/contains.h"
+#include "base/floor_division.h"
 #include "base/text.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
@@ -460,8 +461,7 @@ Result<Value> SchemaMapping::scalar_to_sql(Value value, Arena& arena) const {
   if (id == TypeId::real) return Value::real(static_cast<double>(number));
   if (type_.is_temporal()) {
     const int64_t units = units_per_millisecond(schema_->logical);
-    // Rounds down, also before 1970.
-    number = number / units - (number % units < 0 ? 1 : 0);
+    number = floor_div(number, units);
   }
   if (id != TypeId::bigint && id != TypeId::timestamp && !serde::in_range(serde::Type::int32, number))
     return mismatch();

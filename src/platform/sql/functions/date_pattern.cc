@@ -5,8 +5,9 @@
 #include <algorithm>
 #include <array>
 
+#include "base/floor_division.h"
 #include "base/text.h"
-#include "platform/sql/expression/calendar.h"
+#include "platform/sql/expression/temporal.h"
 #include "platform/sql/functions/time_pattern.h"
 
 namespace millrace::sql {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "platform/sql/expression/calendar.h"
+#include "base/floor_division.h"
 
 namespace millrace::sql {
 namespace {

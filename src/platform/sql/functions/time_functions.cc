@@ -1,8 +1,9 @@
 // Dates and times. The default zone is UTC on every machine, so that all instances compute the same rows.
 #include <chrono>
 
-#include "platform/sql/expression/calendar.h"
+#include "base/floor_division.h"
 #include "platform/sql/expression/expression.h"
+#include "platform/sql/expression/temporal.h"
 #include "platform/sql/functions/date_pattern.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/functions/time_functions.h"

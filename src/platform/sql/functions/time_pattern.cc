@@ -6,8 +6,9 @@
 #include <charconv>
 #include <span>
 
+#include "base/floor_division.h"
 #include "base/text.h"
-#include "platform/sql/expression/calendar.h"
+#include "platform/sql/expression/temporal.h"
 
 namespace millrace::sql {
 namespace {
