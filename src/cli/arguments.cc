@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "cli/units.h"
 #include "io/local_file.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::cli {
 namespace {

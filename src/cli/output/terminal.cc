@@ -11,7 +11,7 @@
 #include <cstring>
 
 #include "io/posix_error.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 
 namespace millrace::cli {

@@ -1,14 +1,12 @@
 #include "platform/connectors/record_json.h"
 
-#include <cctz/civil_time.h>
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <charconv>
 #include <cmath>
 
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_writer.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors {
 
@@ -18,23 +16,18 @@ Status append_plain_json(connect::Datum datum, std::string& out) {
 }
 
 std::string iso_text(serde::Logical logical, int64_t number) {
-  if (logical == serde::Logical::date) {
-    const cctz::civil_day day = cctz::civil_day() + number;
-    const char* sign = day.year() < 0 ? "-" : day.year() > 9999 ? "+" : "";
-    return fmt::format("{}{:04}-{:02}-{:02}", sign, std::abs(day.year()), day.month(), day.day());
-  }
-  const std::optional<connect::TimeType> time = connect::time_type_of(logical);
-  if (!time) return {};
-  const int64_t per_day = 86'400 * time->per_second;
-  const int64_t in_day = (number % per_day + per_day) % per_day, seconds = in_day / time->per_second;
-  std::string clock = fmt::format("{:02}:{:02}:{:02}.{:0{}}", seconds / 3600, seconds / 60 % 60, seconds % 60,
-                                  in_day % time->per_second,
-                                  time->per_second == 1000        ? 3
-                                  : time->per_second == 1'000'000 ? 6
-                                                                  : 9);
-  if (time->kind == connect::TimeType::Kind::time_of_day) return number == in_day ? clock : "";
-  return iso_text(serde::Logical::date, number / per_day - (number % per_day < 0 ? 1 : 0)) + 'T' + clock +
-         (time->kind == connect::TimeType::Kind::instant ? "Z" : "");
+  serde::TimeText text;
+  if (logical == serde::Logical::date) return std::string(text.date(number).view());
+  const std::optional<connect::TimeType> type = connect::time_type_of(logical);
+  if (!type) return {};
+  const serde::Time time = serde::Time::of(number, type->per_second);
+  int digits = 0;
+  for (int64_t rest = type->per_second; rest > 1; rest /= 10) ++digits;
+  if (type->kind == connect::TimeType::Kind::time_of_day)
+    return time.days() == 0 ? std::string(text.time(time, digits).view()) : "";
+  text.timestamp(time, digits);
+  if (type->kind == connect::TimeType::Kind::instant) text.add('Z');
+  return std::string(text.view());
 }
 
 Status enter_part(connect::Datum& part, int depth, size_t bytes) {

@@ -6,8 +6,8 @@
 
 #include "base/text.h"
 #include "platform/rest/errors.h"
-#include "platform/serde/iso_time.h"
 #include "platform/serde/json_codec.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::rest {
 namespace {

@@ -5,7 +5,7 @@
 #include "io/posix_random.h"
 #include "platform/rest/members.h"
 #include "platform/rest/routes.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::rest {
 namespace {

@@ -6,7 +6,7 @@
 #include "platform/rest/object_splitter.h"
 #include "platform/rest/routes.h"
 #include "platform/serde/cpu_budget.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::rest {
 namespace {

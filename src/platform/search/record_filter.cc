@@ -4,8 +4,8 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "platform/serde/iso_time.h"
 #include "platform/serde/json_codec.h"
+#include "platform/serde/time/iso_time.h"
 #include "platform/sql/expression/expression.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/syntax/parser.h"

@@ -86,16 +86,16 @@ TEST_CASE("a reader holds back times but not numbers, and only up to the limit")
 TEST_CASE("every time is read back from its SQL text") {
   for (int64_t micros = -200'000'000'000'000'000; micros < 400'000'000'000'000'000;
        micros += 299'999'999'999'983) {
-    const database::Time time = database::Time::of(micros, 1'000'000);
+    const serde::Time time = serde::Time::of(micros, 1'000'000);
     std::string text;
-    database::append_timestamp(time, "+00", text);
-    const auto parsed = database::parse_timestamp(text);
+    serde::append_timestamp(time, "+00", text);
+    const auto parsed = serde::parse_timestamp(text);
     REQUIRE((parsed && parsed->is_utc && parsed->time == time && time.count(1'000'000) == micros));
   }
-  CHECK(database::parse_timestamp("1970-01-01T00:53:28+00:53:28").value().time == database::Time());
+  CHECK(serde::parse_timestamp("1970-01-01T00:53:28+00:53:28").value().time == serde::Time());
   for (const char* text :
        {"", "0000-00-00", "2026-02-29", "2026-01-01 24:00:01", "2026-01-01 10", "2026-01-01 10:00+"})
-    CHECK(!database::parse_timestamp(text));
+    CHECK(!serde::parse_timestamp(text));
 }
 
 TEST_CASE("the URLs of the Java drivers") {

@@ -5,7 +5,7 @@
 #include "platform/connectors/s3/partitioner.h"
 #include "platform/connectors/s3/plan.h"
 #include "platform/connectors/s3/projection.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors::s3 {
 

@@ -5,7 +5,7 @@
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/connect/transforms/renaming.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::connect::transforms {
 namespace {

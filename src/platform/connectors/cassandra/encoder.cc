@@ -21,7 +21,7 @@ using serde::Type;
 using serde::Value;
 
 constexpr int64_t kMilliNanos = 1'000'000;
-constexpr int64_t kDayNanos = database::kDaySeconds * database::kSecondNanos;
+constexpr int64_t kDayNanos = serde::kDaySeconds * serde::kSecondNanos;
 /// A node closes the connection after a frame of 16 MiB.
 constexpr size_t kRowBytesMax = 15 << 20;
 
@@ -75,7 +75,7 @@ bool can_encode(const Column& column) {
 
 std::optional<int64_t> unit_ns_of(const serde::Schema* schema) {
   if (const std::optional<connect::TimeType> time = connect::time_type_of(schema))
-    return database::kSecondNanos / time->per_second;
+    return serde::kSecondNanos / time->per_second;
   std::string_view name = schema == nullptr ? std::string_view() : schema->non_null().name;
   if (!take_prefix(name, "org.apache.kafka.connect.data.") && !take_prefix(name, "io.debezium.time."))
     return std::nullopt;
@@ -208,8 +208,8 @@ Status Encoder::put_time(TypeId type, Datum datum, std::string& out) {
     const std::string_view text = datum.value.as_string();
     unit = type == TypeId::time ? 1 : kMilliNanos;
     if (type == TypeId::time) {
-      if (const auto time = database::parse_time_of_day(text)) count = time->count(database::kSecondNanos);
-    } else if (const auto parsed = database::parse_timestamp(text)) {
+      if (const auto time = serde::parse_time_of_day(text)) count = time->count(serde::kSecondNanos);
+    } else if (const auto parsed = serde::parse_timestamp(text)) {
       count = (parsed->is_utc || type == TypeId::date ? parsed->time : times_.zone.to_utc(parsed->time))
                   .count(1000);
     }

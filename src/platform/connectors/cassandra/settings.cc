@@ -181,7 +181,7 @@ Result<TableSettings> table_of(std::string_view path, const service::Settings& a
   const std::string codec_prefix = fmt::format("topic.{}.codec.", table.topic);
   TRY_ASSIGN(const service::Options codec, options_behind(codec_prefix, kCodecOptions, all, codec_values));
   if (codec.is_set("unit")) table.times.unit_ns = kUnitNanos[index_in(kUnits, codec.text("unit"))];
-  const Result<database::Zone> zone = database::Zone::named(codec.text("timeZone"));
+  const Result<serde::Zone> zone = serde::Zone::named(codec.text("timeZone"));
   if (!zone.ok()) return wrong_setting(codec_prefix + "timeZone", zone.error().message);
   table.times.zone = *zone;
   return table;

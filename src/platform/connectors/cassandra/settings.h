@@ -2,7 +2,7 @@
 #pragma once
 
 #include "platform/connectors/channel.h"
-#include "platform/connectors/database/sql_time.h"
+#include "platform/serde/time/zone.h"
 
 namespace millrace::connectors::cassandra {
 
@@ -20,7 +20,7 @@ struct Selector {
 /// topic.TOPIC.codec.*
 struct TimeRules {
   std::optional<int64_t> unit_ns;  ///< of a number without a logical type
-  database::Zone zone;
+  serde::Zone zone;
 };
 
 /// topic.TOPIC.KEYSPACE.TABLE.*

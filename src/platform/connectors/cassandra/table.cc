@@ -23,7 +23,7 @@ bool is_column(std::string_view target) {
 /// Rounded up, because 0 means no expiry.
 Result<int64_t> ttl_seconds(int64_t ttl, int64_t unit_ns) {
   if (ttl < 0) return bad_record("the time to live is negative");
-  TRY_ASSIGN(const int64_t seconds, in_unit(-ttl, unit_ns, database::kSecondNanos));
+  TRY_ASSIGN(const int64_t seconds, in_unit(-ttl, unit_ns, serde::kSecondNanos));
   return -seconds;
 }
 

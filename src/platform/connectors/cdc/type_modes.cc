@@ -1,74 +1,28 @@
 #include "platform/connectors/cdc/type_modes.h"
 
-#include <cctz/civil_time.h>
 #include <fmt/ranges.h>
 
 #include <charconv>
 #include <cmath>
 
-#include "platform/connectors/database/sql_time.h"
+#include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::cdc {
 namespace {
 
 using serde::Kind;
+using serde::TimeText;
 using serde::Type;
 
 constexpr int64_t kSecondMicros = 1'000'000;
-constexpr int64_t kDayMicros = database::kDaySeconds * kSecondMicros;
-/// For IsoText::time(): without trailing zeros.
-constexpr int kFewestDigits = -1;
+constexpr int64_t kDayMicros = serde::kDaySeconds * kSecondMicros;
 
-int64_t floor_of(int64_t count, int64_t unit) {
-  return count / unit - (count % unit < 0 ? 1 : 0);
+Value in_utc(serde::TimeText& text, Arena& arena) {
+  return arena.string(text.add('Z').view());
 }
-
-/// ISO 8601 in UTC, as java.time writes it.
-class IsoText {
- public:
-  IsoText& date(int64_t days) {
-    const cctz::civil_day day = cctz::civil_day(1970, 1, 1) + days;
-    if (day.year() < 0 || day.year() > 9999) add(day.year() < 0 ? '-' : '+');
-    int width = 4;
-    for (int64_t rest = std::abs(day.year()) / 10'000; rest > 0; rest /= 10) ++width;
-    return number(std::abs(day.year()), width).add('-').number(day.month(), 2).add('-').number(day.day(), 2);
-  }
-  IsoText& time(int64_t micros, int digits) {
-    const int64_t seconds = micros / kSecondMicros;
-    number(seconds / 3600, 2).add(':').number(seconds / 60 % 60, 2).add(':').number(seconds % 60, 2);
-    const size_t point = size_;
-    add('.').number(micros % kSecondMicros, 6);
-    if (digits != kFewestDigits) size_ = point + 1 + static_cast<size_t>(std::min(digits, 6));
-    while (digits == kFewestDigits && text_[size_ - 1] == '0') --size_;
-    if (size_ == point + 1) size_ = point;
-    return *this;
-  }
-  IsoText& timestamp(int64_t micros, int digits) {
-    const int64_t rest = micros % kDayMicros;
-    return date(floor_of(micros, kDayMicros)).add('T').time(rest < 0 ? rest + kDayMicros : rest, digits);
-  }
-  Value finish(Arena& arena) {
-    add('Z');
-    return arena.string({text_, size_});
-  }
-
- private:
-  IsoText& add(char c) {
-    text_[size_++] = c;
-    return *this;
-  }
-  IsoText& number(int64_t value, int width) {
-    for (int i = width; i-- > 0; value /= 10)
-      text_[size_ + static_cast<size_t>(i)] = static_cast<char>('0' + value % 10);
-    size_ += static_cast<size_t>(width);
-    return *this;
-  }
-
-  char text_[48];
-  size_t size_ = 0;
-};
 
 Result<Value> variable_scale(Value decimal, Arena& arena) {
   if (decimal.is_wide_decimal() && decimal.scale() > 0) {
@@ -94,7 +48,8 @@ Error beyond_time_mode(std::string_view what) {
 Value zoned_timestamp(int64_t unix_micros, int digits, Arena& arena) {
   if (unix_micros == kInfiniteMicros || unix_micros == kMinusInfiniteMicros)
     return Value::string(unix_micros > 0 ? "infinity" : "-infinity");
-  return IsoText().timestamp(unix_micros, digits).finish(arena);
+  return in_utc(TimeText().timestamp(serde::Time::of(unix_micros, kSecondMicros), std::min(digits, 6)),
+                arena);
 }
 
 Result<Value> ValueForm::convert(Value value, Arena& arena) const {
@@ -126,11 +81,12 @@ Result<Value> ValueForm::convert(Value value, Arena& arena) const {
     case hex:
       return arena.string(fmt::format("{:02x}", fmt::join(value.as_bytes(), "")));
     case date_text:
-      return IsoText().date(count).finish(arena);
+      return in_utc(TimeText().date(count), arena);
     case time_of_day_millis:
     case time_text:
       if (count < 0 || count > kDayMicros) return beyond_time_mode("a time outside the day");
-      if (conversion == time_text) return IsoText().time(count, kFewestDigits).finish(arena);
+      if (conversion == time_text)
+        return in_utc(TimeText().time(serde::Time::of(count, kSecondMicros), TimeText::kFewestDigits), arena);
       [[fallthrough]];
     case time_millis:
       if (!serde::in_range(Type::int32, count / 1000))
@@ -138,7 +94,7 @@ Result<Value> ValueForm::convert(Value value, Arena& arena) const {
       return Value::integer(count / 1000);
     case timestamp_millis:
       if (is_infinite) return Value::integer(count > 0 ? database::kInfinityMs : database::kMinusInfinityMs);
-      return Value::integer(floor_of(count, 1000));
+      return Value::integer(floor_div(count, 1000));
     case time_nanos:
     case timestamp_nanos:
       if (is_infinite) return value;
@@ -146,7 +102,7 @@ Result<Value> ValueForm::convert(Value value, Arena& arena) const {
         return beyond_time_mode("a timestamp outside the years 1678 to 2261");
       return Value::integer(count * 1000);
     case timestamp_text:
-      return zoned_timestamp(count, kFewestDigits, arena);
+      return zoned_timestamp(count, TimeText::kFewestDigits, arena);
   }
   return value;
 }

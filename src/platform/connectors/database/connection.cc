@@ -65,9 +65,9 @@ std::string Connection::quoted(const TableName& table) const {
          (table.schema.empty() ? "" : quoted(table.schema) + ".") + quoted(table.name);
 }
 
-std::string Connection::timestamp_literal(Time time, bool is_zoned) const {
+std::string Connection::timestamp_literal(serde::Time time, bool is_zoned) const {
   std::string out = "'";
-  append_timestamp(time, is_zoned ? "+00:00" : "", out);
+  serde::append_timestamp(time, is_zoned ? "+00:00" : "", out);
   return out + "'";
 }
 

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "platform/connectors/database/address.h"
-#include "platform/connectors/database/sql_time.h"
+#include "platform/serde/time/time.h"
 
 namespace millrace::connectors::database {
 
@@ -185,7 +185,7 @@ class Connection {
   /// A timestamp column in a form that can be sorted, and compared with timestamp_literal().
   virtual std::string comparable_timestamp(const std::string& expression) const { return expression; }
   /// `time` is UTC for a zoned column, otherwise local.
-  virtual std::string timestamp_literal(Time time, bool is_zoned) const;
+  virtual std::string timestamp_literal(serde::Time time, bool is_zoned) const;
 
  protected:
   Result<Rows> remaining_rows(size_t width);

@@ -108,9 +108,9 @@ std::string Dialect::type_name(const Column& column, bool is_key) const {
                      is_open ? kDecimalDigitsMax / 2 : std::max<int>(column.scale, 0));
 }
 
-std::string Dialect::timestamp_literal(Time time, bool is_zoned) const {
+std::string Dialect::timestamp_literal(serde::Time time, bool is_zoned) const {
   std::string text;
-  append_timestamp(time, "", text);
+  serde::append_timestamp(time, "", text);
   if (kind == Kind::oracle) return fmt::format("TIMESTAMP '{}'", text);
   if (kind == Kind::snowflake) return fmt::format("CAST('{}' AS TIMESTAMP_NTZ(9))", text);
   // A string takes the type of the column. DATETIME counts in 1/300 s, so its .003 is later than that of a DATETIME2, and

@@ -43,7 +43,7 @@ struct Dialect {
   std::string_view passing_errors;
 
   std::string type_name(const Column& column, bool is_key) const;
-  std::string timestamp_literal(Time time, bool is_zoned) const;
+  std::string timestamp_literal(serde::Time time, bool is_zoned) const;
   /// The SQLSTATE by which an error is handled.
   std::string_view state_of(std::string_view reported, int32_t number) const;
   /// Corrects a column that has the driver's own type code, or a standard one that does not fit it.

@@ -208,7 +208,7 @@ class Odbc final : public Connection {
     for (const char* from : {"", " FROM DUAL", " FROM SYSIBM.SYSDUMMY1"}) {
       const Result<Rows> rows = query(fmt::format("SELECT CURRENT_TIMESTAMP{}", from), 1);
       if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
-      if (const auto now = rows.ok() && !rows->empty() ? parse_timestamp((*rows)[0][0]) : std::nullopt)
+      if (const auto now = rows.ok() && !rows->empty() ? serde::parse_timestamp((*rows)[0][0]) : std::nullopt)
         return DatabaseClock{now->time.count(1000).value_or(0), 0};
     }
     return Error(ErrorCode::invalid_config, "the database does not answer SELECT CURRENT_TIMESTAMP");
@@ -242,7 +242,7 @@ class Odbc final : public Connection {
     return wanted == int64 ? "DECIMAL(19)" : "VARCHAR(4000)";
   }
 
-  std::string timestamp_literal(Time time, bool is_zoned) const override {
+  std::string timestamp_literal(serde::Time time, bool is_zoned) const override {
     if (dialect_ != nullptr) return dialect_->timestamp_literal(time, is_zoned);
     return fmt::format("{{ts {}}}", Connection::timestamp_literal(time, false));
   }
@@ -269,8 +269,8 @@ class Odbc final : public Connection {
 
   Result<DatabaseClock> clock_with_offset() {
     TRY_ASSIGN(const Rows rows, query(std::string(dialect_->clock_query), 2));
-    const auto utc = rows.empty() ? std::nullopt : parse_timestamp(rows[0][0]);
-    const auto local = rows.empty() ? std::nullopt : parse_timestamp(rows[0][1]);
+    const auto utc = rows.empty() ? std::nullopt : serde::parse_timestamp(rows[0][0]);
+    const auto local = rows.empty() ? std::nullopt : serde::parse_timestamp(rows[0][1]);
     if (!utc || !local) return Error(ErrorCode::invalid_config, "the database does not tell its time");
     // The clock may have been read twice.
     const std::chrono::seconds offset(local->time.seconds - utc->time.seconds);

@@ -203,7 +203,7 @@ class Sqlite final : public Connection {
         "julianday({0} / 1000.0, 'unixepoch') ELSE {0} END)",
         expression);
   }
-  std::string timestamp_literal(Time time, bool) const override {
+  std::string timestamp_literal(serde::Time time, bool) const override {
     return fmt::format("strftime('%Y-%m-%d %H:%M:%f', {})", Connection::timestamp_literal(time, false));
   }
 

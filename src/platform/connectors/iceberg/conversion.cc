@@ -6,10 +6,10 @@
 #include <cmath>
 
 #include "base/text.h"
-#include "platform/connectors/database/sql_time.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/scalar_text.h"
+#include "platform/serde/time/time.h"
 
 namespace millrace::connectors::iceberg {
 namespace {
@@ -208,24 +208,23 @@ Value Conversion::time_of(Value value) const {
       if (number % 1000 != 0) return {};
       micros = number / 1000;
     } else {
-      const int64_t unit = meaning_.type == Type::date   ? database::kDaySeconds * kSecondMicros
+      const int64_t unit = meaning_.type == Type::date   ? serde::kDaySeconds * kSecondMicros
                            : meaning_.per_second == 1000 ? 1000
                                                          : 1;
       if (__builtin_mul_overflow(number, unit, &micros)) return {};
     }
   } else {
     if (value.kind() != Kind::string) return {};
-    std::optional<database::Time> time;
+    std::optional<serde::Time> time;
     if (type == Type::time) {
-      time = database::parse_time_of_day(value.as_string());
-    } else if (const std::optional<database::ParsedTime> parsed =
-                   database::parse_timestamp(value.as_string())) {
+      time = serde::parse_time_of_day(value.as_string());
+    } else if (const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(value.as_string())) {
       time = parsed->time;
     }
     if (!time || time->nanos % 1000 != 0 || !time->count(kSecondMicros)) return {};
     micros = *time->count(kSecondMicros);
   }
-  constexpr int64_t kDayMicros = database::kDaySeconds * kSecondMicros;
+  constexpr int64_t kDayMicros = serde::kDaySeconds * kSecondMicros;
   if (type == Type::date) return micros % kDayMicros == 0 ? Value::integer(micros / kDayMicros) : Value();
   return type == Type::time && (micros < 0 || micros >= kDayMicros) ? Value() : Value::integer(micros);
 }

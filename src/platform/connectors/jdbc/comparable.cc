@@ -44,11 +44,11 @@ std::optional<std::string> comparable_real(std::string_view text, const char* pa
   return fmt::format(fmt::runtime(pattern), number == 0 ? 0 : number);
 }
 
-database::Time in_precision(database::Time time, int digits, bool rounds) {
+serde::Time in_precision(serde::Time time, int digits, bool rounds) {
   int64_t unit = 1;
   for (int i = std::clamp(digits, 0, 9); i < 9; ++i) unit *= 10;
   const int64_t nanos = (time.nanos + (rounds ? unit / 2 : 0)) / unit * unit;
-  return {time.seconds + nanos / database::kSecondNanos, nanos % database::kSecondNanos};
+  return {time.seconds + nanos / serde::kSecondNanos, nanos % serde::kSecondNanos};
 }
 
 /// A database may reorder the members of objects, and print numbers in another way.
@@ -132,7 +132,7 @@ bool scalar_loses_digits(std::string_view given, const database::Column& column)
     const size_t separator = given.find_last_of(" T", colon);
     return separator != given.npos && has_digit_after(given.substr(separator + 1), 0);
   }
-  if (column.type == time && given.size() > kTimeSizeMax && database::parse_timestamp(given)) return true;
+  if (column.type == time && given.size() > kTimeSizeMax && serde::parse_timestamp(given)) return true;
   const size_t point = given.find('.', colon);
   return point != given.npos &&
          has_digit_after(given.substr(point + 1), static_cast<size_t>(std::max<int>(column.scale, 0)));
@@ -197,17 +197,17 @@ std::string comparable_text(std::string_view given, const database::Column& colu
       std::erase_if(*out, [](char c) { return c == '-' || c == '{' || c == '}'; });
       break;
     case date:
-      if (const auto parsed = database::parse_timestamp(given))
-        database::append_date(parsed->time.days(), out.emplace());
+      if (const auto parsed = serde::parse_timestamp(given))
+        serde::append_date(parsed->time.days(), out.emplace());
       break;
     case time:
-      if (const auto parsed = database::parse_time_of_day(given))
-        database::append_time_of_day(in_precision(*parsed, column.scale, rounds_times), out.emplace());
+      if (const auto parsed = serde::parse_time_of_day(given))
+        serde::append_time_of_day(in_precision(*parsed, column.scale, rounds_times), out.emplace());
       break;
     case timestamp:
     case zoned_timestamp:
-      if (const auto parsed = database::parse_timestamp(given))
-        database::append_timestamp(in_precision(parsed->time, column.scale, rounds_times), "", out.emplace());
+      if (const auto parsed = serde::parse_timestamp(given))
+        serde::append_timestamp(in_precision(parsed->time, column.scale, rounds_times), "", out.emplace());
       break;
     default:
       break;

@@ -7,6 +7,7 @@
 #include "base/contains.h"
 #include "base/text.h"
 #include "platform/connect/api/schemas.h"
+#include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 #include "security/crypto.h"
@@ -27,10 +28,10 @@ constexpr NamedType kDebeziumTypes[] = {
     {"time.Date", SqlType::date},
     {"time.Time", SqlType::time, 1000},
     {"time.MicroTime", SqlType::time},
-    {"time.NanoTime", SqlType::time, database::kSecondNanos},
+    {"time.NanoTime", SqlType::time, serde::kSecondNanos},
     {"time.Timestamp", SqlType::timestamp, 1000},
     {"time.MicroTimestamp", SqlType::timestamp},
-    {"time.NanoTimestamp", SqlType::timestamp, database::kSecondNanos},
+    {"time.NanoTimestamp", SqlType::timestamp, serde::kSecondNanos},
     {"time.ZonedTimestamp", SqlType::zoned_timestamp},
     {"time.MicroDuration", SqlType::interval},
     {"data.Json", SqlType::json},
@@ -191,26 +192,26 @@ Result<Parameter> FieldEncoder::integer(int64_t number, const FieldType& type,
     text_ = number == INT64_MAX ? "infinity" : number == INT64_MIN ? "-infinity" : text_ + " microseconds";
     return Parameter{Parameter::Kind::text};
   }
-  const database::Time time = database::Time::of(number, type.per_second);
+  const serde::Time time = serde::Time::of(number, type.per_second);
   if (meaning == SqlType::date) {
     if (!in_range(serde::Type::int32, number))
       return Error(ErrorCode::invalid_record, "a date must be a number of days");
     if (std::abs(number) >= database::kInfinityDays)
       return Parameter{Parameter::Kind::text, number > 0 ? "infinity" : "-infinity"};
-    database::append_date(number, text_);
+    serde::append_date(number, text_);
   } else if (meaning == SqlType::time) {
     // MySQL's TIME is a duration. PostgreSQL refuses what is no time of day.
     if (time.seconds < -kTimeSecondsMax || time.seconds >= kTimeSecondsMax)
       return Error(ErrorCode::invalid_record, "a time must have less than 839 hours");
     if (number < 0) text_ += '-';
-    database::append_time_of_day(database::Time::of(std::abs(number), type.per_second), text_);
+    serde::append_time_of_day(serde::Time::of(std::abs(number), type.per_second), text_);
   } else if (number >= database::kInfinityMs || number <= database::kMinusInfinityMs) {
     return Parameter{Parameter::Kind::text, number > 0 ? "infinity" : "-infinity"};
   } else if (!is_temporal(given) && (number > kPlausibleMsMax || number < -kPlausibleMsMax)) {
     return Error(ErrorCode::invalid_record,
                  "the number is too large for milliseconds: name the field in timestamp.fields.list");
   } else if (type.is_local) {
-    database::append_timestamp(time, column.type == SqlType::zoned_timestamp ? "+00:00" : "", text_);
+    serde::append_timestamp(time, column.type == SqlType::zoned_timestamp ? "+00:00" : "", text_);
   } else {
     append_instant(time, column);
   }
@@ -221,11 +222,11 @@ Result<Parameter> FieldEncoder::string(connect::Datum datum, const database::Col
   const std::string_view text = datum.value.as_string();
   if (column.type == SqlType::zoned_timestamp && (text.starts_with('+') || text.starts_with('-'))) {
     // PostgreSQL does not read ISO 8601's years with a sign.
-    if (const auto parsed = database::parse_timestamp(text); parsed && parsed->is_utc)
+    if (const auto parsed = serde::parse_timestamp(text); parsed && parsed->is_utc)
       append_instant(parsed->time, column);
   } else if (column.type == SqlType::timestamp) {
     // PostgreSQL would ignore the offset, and MySQL would refuse it.
-    if (const auto parsed = database::parse_timestamp(text); parsed && parsed->is_utc)
+    if (const auto parsed = serde::parse_timestamp(text); parsed && parsed->is_utc)
       append_instant(parsed->time, column);
   } else if (column.type == SqlType::binary && datum.schema == nullptr) {
     const std::optional<Bytes> decoded = security::from_base64(text);
@@ -284,9 +285,9 @@ Status FieldEncoder::append_array(connect::Datum datum, const FieldType& type, c
   return {};
 }
 
-void FieldEncoder::append_instant(database::Time utc, const database::Column& column) {
+void FieldEncoder::append_instant(serde::Time utc, const database::Column& column) {
   const bool is_zoned = column.type == SqlType::zoned_timestamp;
-  database::append_timestamp(is_zoned ? utc : zone_.to_local(utc), is_zoned ? "+00:00" : "", text_);
+  serde::append_timestamp(is_zoned ? utc : zone_.to_local(utc), is_zoned ? "+00:00" : "", text_);
 }
 
 }  // namespace millrace::connectors::jdbc

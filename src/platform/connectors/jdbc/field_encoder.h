@@ -2,6 +2,7 @@
 #pragma once
 
 #include "platform/connectors/jdbc/sink_settings.h"
+#include "platform/serde/time/zone.h"
 
 namespace millrace::connectors::jdbc {
 
@@ -19,7 +20,7 @@ struct FieldType {
 /// For one thread.
 class FieldEncoder {
  public:
-  explicit FieldEncoder(const database::Zone& zone) : zone_(zone) {}
+  explicit FieldEncoder(const serde::Zone& zone) : zone_(zone) {}
 
   /// The result refers to `datum` or `arena`. Whether the value fits the column is left to the database. Error:
   /// invalid_record.
@@ -35,9 +36,9 @@ class FieldEncoder {
   Result<database::Parameter> nested(connect::Datum datum, const FieldType& type);
   Status append_array(connect::Datum datum, const FieldType& type, const database::Column& column, int depth,
                       std::string& out);
-  void append_instant(database::Time utc, const database::Column& column);
+  void append_instant(serde::Time utc, const database::Column& column);
 
-  const database::Zone& zone_;
+  const serde::Zone& zone_;
   std::string text_;
 };
 

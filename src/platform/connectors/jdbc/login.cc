@@ -13,7 +13,7 @@ Result<Login> read_login(const service::Options& options, const connect::Context
   const std::optional<std::string> zone_name = options.is_set("db.timezone")
                                                    ? options.text("db.timezone")
                                                    : options.settings().find("database.time_zone");
-  const Result<database::Zone> zone = database::Zone::named(zone_name.value_or("UTC"));
+  const Result<serde::Zone> zone = serde::Zone::named(zone_name.value_or("UTC"));
   if (!zone.ok()) return connect::wrong_setting("db.timezone", zone.error().message);
   if (zone_name && address->product == database::Product::postgresql)
     address->variables["TimeZone"] = *zone_name;

@@ -3,12 +3,13 @@
 
 #include "platform/connect/api/plugin.h"
 #include "platform/connectors/database/connection.h"
+#include "platform/serde/time/zone.h"
 
 namespace millrace::connectors::jdbc {
 
 struct Login {
   database::Address address;
-  database::Zone zone;
+  serde::Zone zone;
   bool zone_is_set = false;  ///< false: `zone` is the default, UTC
 };
 

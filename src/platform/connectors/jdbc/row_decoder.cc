@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
 
 namespace millrace::connectors::jdbc {
@@ -27,11 +28,11 @@ std::optional<Value> real_of(std::string_view text) {
 }
 
 /// SQLite's Java driver stores dates and times as milliseconds.
-std::optional<database::ParsedTime> time_in_cell(std::string_view text) {
-  if (const auto parsed = database::parse_timestamp(text)) return parsed;
-  if (const auto time = database::parse_time_of_day(text)) return database::ParsedTime{*time, false};
+std::optional<serde::ParsedTime> time_in_cell(std::string_view text) {
+  if (const auto parsed = serde::parse_timestamp(text)) return parsed;
+  if (const auto time = serde::parse_time_of_day(text)) return serde::ParsedTime{*time, false};
   const std::optional<int64_t> ms = parse_integer(text);
-  return ms ? std::optional(database::ParsedTime{database::Time::of(*ms, 1000), true}) : std::nullopt;
+  return ms ? std::optional(serde::ParsedTime{serde::Time::of(*ms, 1000), true}) : std::nullopt;
 }
 
 bool has_date(const database::Column& column) {
@@ -111,7 +112,7 @@ std::optional<Value> RowDecoder::value_of(const database::Column& column, const 
     return timestamp_of(schema, text, arena);
   if (column.type == SqlType::date || column.type == SqlType::time) {
     if (text.ends_with("infinity")) return Value::integer(text.starts_with('-') ? INT32_MIN : INT32_MAX);
-    const std::optional<database::ParsedTime> parsed = time_in_cell(text);
+    const std::optional<serde::ParsedTime> parsed = time_in_cell(text);
     if (!parsed) return std::nullopt;
     const int64_t number =
         column.type == SqlType::date ? parsed->time.days() : parsed->time.count(1000).value_or(INT64_MAX);
@@ -147,22 +148,22 @@ std::optional<Value> RowDecoder::timestamp_of(const serde::Schema& schema, std::
   const bool is_logical = schema.logical != serde::Logical::none;
   if (is_logical && text.ends_with("infinity"))
     return Value::integer(text.starts_with('-') ? database::kMinusInfinityMs : database::kInfinityMs);
-  const std::optional<database::ParsedTime> parsed = time_in_cell(text);
+  const std::optional<serde::ParsedTime> parsed = time_in_cell(text);
   if (!parsed) return std::nullopt;
-  const database::Zone& zone = settings_->login.zone;
-  const database::Time utc = parsed->is_utc ? parsed->time : zone.to_utc(parsed->time);
+  const serde::Zone& zone = settings_->login.zone;
+  const serde::Time utc = parsed->is_utc ? parsed->time : zone.to_utc(parsed->time);
   if (is_logical) return integer_or_nothing(utc.count(1000));
 
   const std::string& form = settings_->timestamp_granularity;
   const bool has_nanos = form.starts_with("nanos");
   if (form.ends_with("datetime_string")) {
     std::string iso;
-    database::append_timestamp({zone.to_local(utc).seconds, 0}, "", iso);
+    serde::append_timestamp({zone.to_local(utc).seconds, 0}, "", iso);
     iso[iso.find(' ')] = 'T';
     return arena.string(
         fmt::format("{}.{:0{}}", iso, has_nanos ? utc.nanos : utc.nanos / 1000, has_nanos ? 9 : 6));
   }
-  const std::optional<int64_t> count = utc.count(has_nanos ? database::kSecondNanos : 1'000'000);
+  const std::optional<int64_t> count = utc.count(has_nanos ? serde::kSecondNanos : 1'000'000);
   return count && schema.type == Type::string ? arena.string(std::to_string(*count))
                                               : integer_or_nothing(count);
 }

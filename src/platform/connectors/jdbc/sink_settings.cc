@@ -20,7 +20,7 @@ Status read_confluent_keys(const service::Options& options, SinkSettings& s) {
   const std::string unit = options.text("timestamp.precision.mode");
   s.timestamp_per_second = unit == "milliseconds"   ? 1000
                            : unit == "microseconds" ? 1'000'000
-                                                    : database::kSecondNanos;
+                                                    : serde::kSecondNanos;
   for (const std::string& entry : options.list("topics.to.tables.mapping")) {
     std::string_view table = entry;
     const std::string_view topic = take_until(table, ':');

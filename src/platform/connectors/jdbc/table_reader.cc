@@ -47,9 +47,9 @@ Result<Position> Position::parse(std::string_view json) {
   // They are left over if a user has moved the offset.
   if (position.last_rows.newest() != position.number) position.last_rows = {};
   if (const std::optional<int64_t> ms = serde::integer_member(*object, "timestamp")) {
-    position.time = database::Time::of(*ms, 1000);
+    position.time = serde::Time::of(*ms, 1000);
     position.time->nanos = serde::integer_member(*object, "timestamp_nanos").value_or(position.time->nanos);
-    if (position.time->nanos < 0 || position.time->nanos >= database::kSecondNanos)
+    if (position.time->nanos < 0 || position.time->nanos >= serde::kSecondNanos)
       return Error(ErrorCode::invalid_config,
                    "timestamp_nanos is the fraction of the second, from 0 to 999999999");
   }
@@ -169,7 +169,7 @@ Status TableReader::restore(const connect::SourceContext& context) {
   TRY_ASSIGN(position_, Position::parse(stored.value_or("{}")));
   if (!position_.number) position_.number = settings_.initial_number;
   if (!position_.time && settings_.initial_ms.value_or(-1) >= 0)
-    position_.time = database::Time::of(*settings_.initial_ms, 1000);
+    position_.time = serde::Time::of(*settings_.initial_ms, 1000);
   if (position_.time && !is_zoned_) position_.time = settings_.login.zone.to_local(*position_.time);
   return {};
 }
@@ -294,8 +294,8 @@ std::string TableReader::number_condition(int64_t now_ms, int64_t horizon_ms) {
   return fmt::format("{0} <= {1}{2} ORDER BY {0}", number_column_, *complete_, after);
 }
 
-database::Time TableReader::column_time(int64_t unix_ms, const database::DatabaseClock& clock) const {
-  const database::Time utc = database::Time::of(unix_ms, 1000);
+serde::Time TableReader::column_time(int64_t unix_ms, const database::DatabaseClock& clock) const {
+  const serde::Time utc = serde::Time::of(unix_ms, 1000);
   if (has_own_zone_) return settings_.login.zone.to_local(utc);
   return {utc.seconds + (is_zoned_ ? 0 : clock.offset_seconds), utc.nanos};
 }
@@ -306,7 +306,7 @@ std::string TableReader::time_condition(const database::DatabaseClock& clock, in
   const int64_t end_ms =
       std::max<int64_t>(std::min(horizon_ms - kHorizonMarginMs, clock.unix_ms - settings_.delay_ms), 0);
   if (end_ms == 0) return "";
-  const database::Time end{column_time(end_ms, clock).seconds, 0};
+  const serde::Time end{column_time(end_ms, clock).seconds, 0};
   std::string sql = fmt::format("{} < {}", time_expression_, connection_.timestamp_literal(end, is_zoned_));
   if (position_.time) {
     const std::string last = connection_.timestamp_literal(*position_.time, is_zoned_);
@@ -386,7 +386,7 @@ void TableReader::add_offset(connect::SourceBatch& batch) {
 
 Status TableReader::advance(std::span<const database::Cell> row) {
   if (settings_.by_time) {
-    const std::optional<database::ParsedTime> parsed = database::parse_timestamp(row.back().value_or(""));
+    const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(row.back().value_or(""));
     if (!parsed)
       return Error(ErrorCode::invalid_record,
                    "a value of the timestamp column is no valid time; timestamp.initial skips such rows");

@@ -10,7 +10,7 @@ namespace millrace::connectors::jdbc {
 /// The last row that has been read. As JSON it is the offset of Confluent's connector.
 struct Position {
   std::optional<int64_t> number{};
-  std::optional<database::Time> time{};  ///< UTC
+  std::optional<serde::Time> time{};  ///< UTC
 
   // Confluent's connector ignores the others.
   std::string table_id{};  ///< TableHistory::identity
@@ -74,7 +74,7 @@ class TableReader {
   /// Empty if no row is ready.
   std::string number_condition(int64_t now_ms, int64_t horizon_ms);
   std::string time_condition(const database::DatabaseClock& clock, int64_t horizon_ms);
-  database::Time column_time(int64_t unix_ms, const database::DatabaseClock& clock) const;
+  serde::Time column_time(int64_t unix_ms, const database::DatabaseClock& clock) const;
   Status advance(std::span<const database::Cell> row);
   /// Does nothing if the position has not changed.
   void add_offset(connect::SourceBatch& batch);
@@ -92,8 +92,8 @@ class TableReader {
 
   // Times are as the column has them: UTC only if `is_zoned_`.
   Position position_;
-  std::optional<database::Time> open_time_;  // timestamp mode: of the last row; more rows may have the same
-  std::string stored_offset_ = "{}";         // of the last batch that had one
+  std::optional<serde::Time> open_time_;  // timestamp mode: of the last row; more rows may have the same
+  std::string stored_offset_ = "{}";      // of the last batch that had one
 
   std::optional<int64_t> highest_;  // of the last mark()
   // The highest number at the last check_history(), if it was below the position.

@@ -8,8 +8,8 @@
 #include "io/local_file.h"
 #include "platform/connectors/http_target.h"
 #include "platform/connectors/s3/xml.h"
-#include "platform/serde/iso_time.h"
 #include "platform/serde/json_document.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors::s3 {
 namespace {

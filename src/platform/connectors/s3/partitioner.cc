@@ -1,13 +1,12 @@
 #include "platform/connectors/s3/partitioner.h"
 
-#include <re2/re2.h>
-
 #include "base/floor_division.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/connectors/s3/format.h"
-#include "platform/serde/iso_time.h"
 #include "platform/serde/scalar_text.h"
+#include "platform/serde/time/iso_time.h"
+#include "platform/serde/time/zone.h"
 
 namespace millrace::connectors::s3 {
 namespace {
@@ -77,10 +76,9 @@ Result<Partitioner> Partitioner::of(const service::Options& options) {
   made.tombstone_folder_ = without_empty_folders(options.text("tombstone.encoded.partition"));
   made.offset_digits_ = options.number("filename.offset.zero.pad.width");
   made.time_field_ = options.text("timestamp.field");
-  // cctz would open any path.
-  const std::string zone = options.text("timezone");
-  if (!RE2::FullMatch(zone, R"([A-Z][\w+-]*(/[\w+-]+)*)") || !cctz::load_time_zone(zone, &made.zone_))
-    return wrong_setting("timezone", "expected a zone such as UTC or Europe/London");
+  const std::optional<cctz::time_zone> zone = serde::load_zone(options.text("timezone"));
+  if (!zone) return wrong_setting("timezone", "expected a zone such as UTC or Europe/London");
+  made.zone_ = *zone;
 
   const std::string clock = short_class_name(options.text("timestamp.extractor"), "timestampextractor");
   if (clock != "wallclock" && clock != "record" && clock != "recordfield")

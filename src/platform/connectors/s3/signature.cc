@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::s3 {

@@ -110,7 +110,7 @@ Result<Columns> Columns::of(const service::Options& options, connect::Context& c
 }
 
 Status Columns::read_time_settings(const service::Options& options) {
-  const Result<database::Zone> zone = database::Zone::named(options.text("parser.timestamp.timezone"));
+  const Result<serde::Zone> zone = serde::Zone::named(options.text("parser.timestamp.timezone"));
   if (!zone.ok()) return connect::wrong_setting("parser.timestamp.timezone", zone.error().message);
   zone_ = *zone;
   for (const std::string& text : options.list("parser.timestamp.date.formats")) {
@@ -204,21 +204,21 @@ Result<Value> Columns::value_of(const Schema& field, Value cell, serde::Arena& a
 }
 
 std::optional<int64_t> Columns::time_of(Logical logical, std::string_view text) const {
-  std::optional<database::ParsedTime> parsed;
+  std::optional<serde::ParsedTime> parsed;
   for (size_t i = 0; i < formats_.size() && !parsed; ++i) {
     if (const Result<int64_t> ms =
             formats_[i].pattern.parse(text, context_->wall_ms(), connect::DatePattern::Rest::refused))
-      parsed = {database::Time::of(*ms, 1000), formats_[i].has_offset};
+      parsed = {serde::Time::of(*ms, 1000), formats_[i].has_offset};
   }
   if (!parsed)
     parsed =
-        database::parse_timestamp((logical == Logical::time_millis ? "1970-01-01T" : "") + std::string(text));
+        serde::parse_timestamp((logical == Logical::time_millis ? "1970-01-01T" : "") + std::string(text));
   if (!parsed)
     return logical == Logical::timestamp_millis && formats_.empty() ? parse_integer(text) : std::nullopt;
-  database::Time time = parsed->time;
+  serde::Time time = parsed->time;
   if (logical == Logical::date) return time.days();
   if (logical == Logical::timestamp_millis) return (parsed->is_utc ? time : zone_.to_utc(time)).count(1000);
-  time.seconds -= time.days() * database::kDaySeconds;
+  time.seconds -= time.days() * serde::kDaySeconds;
   return time.count(1000);
 }
 

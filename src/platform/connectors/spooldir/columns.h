@@ -3,8 +3,8 @@
 
 #include "platform/connect/api/date_pattern.h"
 #include "platform/connect/api/plugin.h"
-#include "platform/connectors/database/sql_time.h"
 #include "platform/serde/codec.h"
+#include "platform/serde/time/zone.h"
 
 namespace millrace::connectors::spooldir {
 
@@ -43,7 +43,7 @@ class Columns {
   std::optional<std::string> generated_name_;
   std::optional<size_t> timestamp_field_;
   std::vector<TimeFormat> formats_;
-  database::Zone zone_;
+  serde::Zone zone_;
   std::map<const serde::Schema*, std::shared_ptr<serde::Decoder>> decoders_;  // for cells that hold JSON
 };
 

@@ -11,7 +11,7 @@
 #include "io/descriptor.h"
 #include "io/posix_error.h"
 #include "platform/connect/api/plugin.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors::spooldir {
 namespace {

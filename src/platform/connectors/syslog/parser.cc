@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "base/take_char.h"
 #include "base/text.h"
-#include "platform/connectors/take_char.h"
 
 namespace millrace::connectors::syslog {
 namespace {
@@ -43,7 +43,7 @@ struct ValueList {
 
 class Parser {
  public:
-  Parser(int64_t now_ms, const database::Zone& zone, serde::Arena& arena)
+  Parser(int64_t now_ms, const serde::Zone& zone, serde::Arena& arena)
       : now_ms_(now_ms), zone_(zone), arena_(arena), out_(arena.values(field::count)) {}
 
   std::span<Value> parse(std::string_view text) {
@@ -72,14 +72,14 @@ class Parser {
     return true;
   }
 
-  bool set_time(database::ParsedTime parsed) {
+  bool set_time(serde::ParsedTime parsed) {
     const auto ms = (parsed.is_utc ? parsed.time : zone_.to_utc(parsed.time)).count(1000);
     if (ms) out_[field::timestamp] = Value::integer(*ms);
     return ms.has_value();
   }
 
   bool read_iso_time(std::string_view word) {
-    const auto parsed = word.size() > 10 ? database::parse_timestamp(word) : std::nullopt;
+    const auto parsed = word.size() > 10 ? serde::parse_timestamp(word) : std::nullopt;
     return parsed && set_time(*parsed);
   }
 
@@ -135,16 +135,16 @@ class Parser {
     std::string_view word = take_until(rest, ' ');
     const auto year = parse_integer(word, 1970, 9999);
     if (year) word = take_until(rest, ' ');
-    const auto time = database::parse_time_of_day(word);
+    const auto time = serde::parse_time_of_day(word);
     if (!day || !time) return false;
     // Without a year, the latest such month that is at most the next one.
     const auto month = static_cast<int64_t>(found / 4 + 1);
     const cctz::civil_day epoch(1970);
-    const cctz::civil_month next = cctz::civil_month(epoch + now_ms_ / 1000 / database::kDaySeconds) + 1;
+    const cctz::civil_month next = cctz::civil_month(epoch + now_ms_ / 1000 / serde::kDaySeconds) + 1;
     const cctz::civil_day date(year.value_or(next.year() - (month > next.month() ? 1 : 0)), month, *day);
     if (date.day() != *day) return false;
     text = rest;
-    return set_time({{(date - epoch) * database::kDaySeconds + time->seconds, time->nanos}});
+    return set_time({{(date - epoch) * serde::kDaySeconds + time->seconds, time->nanos}});
   }
 
   bool take_rfc3164(std::string_view& text) {
@@ -236,7 +236,7 @@ class Parser {
   }
 
   const int64_t now_ms_;
-  const database::Zone& zone_;
+  const serde::Zone& zone_;
   serde::Arena& arena_;
   const std::span<Value> out_;
   ValueList pairs_;
@@ -276,7 +276,7 @@ std::optional<Frame> Framer::next(std::string_view& input, bool at_end) {
   return Frame{take(size + 1).substr(0, size)};
 }
 
-std::span<Value> parse_message(std::string_view text, int64_t now_ms, const database::Zone& zone,
+std::span<Value> parse_message(std::string_view text, int64_t now_ms, const serde::Zone& zone,
                                serde::Arena& arena) {
   return Parser(now_ms, zone, arena).parse(text);
 }

@@ -2,8 +2,8 @@
 // RFC 5424, RFC 3164 and ArcSight's Common Event Format. Neither step can fail.
 #pragma once
 
-#include "platform/connectors/database/sql_time.h"
 #include "platform/serde/arena.h"
+#include "platform/serde/time/zone.h"
 
 namespace millrace::connectors::syslog {
 
@@ -61,7 +61,7 @@ enum : uint8_t {
 
 /// All fields except remote_address. They refer to `text`, which is UTF-8, and to `arena`. A text of no known format has
 /// the type UNKNOWN. `zone` is for times without an offset.
-std::span<serde::Value> parse_message(std::string_view text, int64_t now_ms, const database::Zone& zone,
+std::span<serde::Value> parse_message(std::string_view text, int64_t now_ms, const serde::Zone& zone,
                                       serde::Arena& arena);
 
 }  // namespace millrace::connectors::syslog

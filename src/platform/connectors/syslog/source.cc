@@ -77,11 +77,11 @@ constexpr service::Option kOptions[] = {
 
 struct Config {
   ReceiverConfig receiver;
-  database::Zone zone;
+  serde::Zone zone;
 };
 
 Result<Config> config_of(const service::Options& options, connect::Context& context) {
-  const Result<database::Zone> zone = database::Zone::named(options.text("syslog.timezone"));
+  const Result<serde::Zone> zone = serde::Zone::named(options.text("syslog.timezone"));
   if (!zone.ok()) return connect::wrong_setting("syslog.timezone", zone.error().message);
   ReceiverConfig receiver{
       .address = {options.text("syslog.listen.address"),

@@ -11,9 +11,9 @@
 #include "platform/connectors/web/template.h"
 #include "platform/connectors/web/web.h"
 #include "platform/http/syntax.h"
-#include "platform/serde/iso_time.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_document.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors::web {
 namespace {

@@ -6,7 +6,7 @@
 #include "platform/console/api/record_search.h"
 #include "platform/registry/client/editable_json.h"
 #include "platform/registry/client/json_lines.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 
 namespace millrace::console {

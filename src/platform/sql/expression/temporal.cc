@@ -1,10 +1,9 @@
 #include "platform/sql/expression/temporal.h"
 
-#include <cctz/civil_time.h>
 #include <fmt/format.h>
 
 #include "base/floor_division.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 
 namespace millrace::sql {
 
@@ -45,16 +44,15 @@ std::optional<int64_t> parse_temporal(TypeId type, std::string_view text) {
 }
 
 void append_temporal(TypeId type, int64_t value, std::string& out) {
-  if (type != TypeId::time) {
-    const cctz::civil_day day = cctz::civil_day(1970, 1, 1) + convert_temporal(value, type, TypeId::date);
-    const std::string_view sign = day.year() < 0 ? "-" : day.year() > 9999 ? "+" : "";
-    out += fmt::format("{}{:04}-{:02}-{:02}", sign, std::abs(day.year()), day.month(), day.day());
-    if (type == TypeId::date) return;
-    out += 'T';
+  serde::TimeText text;
+  if (type == TypeId::date) {
+    text.date(value);
+  } else if (const serde::Time time = serde::Time::of(value, 1000); type == TypeId::timestamp) {
+    text.timestamp(time, 3);
+  } else {
+    text.time(time.time_of_day(), time.nanos == 0 ? 0 : 3);
   }
-  const int64_t ms = convert_temporal(value, TypeId::timestamp, TypeId::time);
-  out += fmt::format("{:02}:{:02}:{:02}", ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60);
-  if (type == TypeId::timestamp || ms % 1000 != 0) out += fmt::format(".{:03}", ms % 1000);
+  out += text.view();
 }
 
 }  // namespace millrace::sql

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "base/text.h"
+#include "platform/serde/time/zone.h"
 #include "platform/sql/functions/time_pattern.h"
 
 namespace millrace::sql {
@@ -152,12 +153,12 @@ struct TimeReader {
     const bool prefixed = accept("UTC") || accept("GMT") || accept("UT");
     if (take_offset(rest, {}) || prefixed)
       return set_zone(upper_case(start.substr(0, start.size() - rest.size())));
-    const std::string_view region = region_prefix(rest);
+    const std::string_view region = serde::region_prefix(rest);
     return !region.starts_with('+') && !region.starts_with('-') && set_zone(region) && accept(region);
   }
 
   bool read_abbreviation() {
-    const size_t size = region_prefix(rest).size();
+    const size_t size = serde::region_prefix(rest).size();
     const auto accept_whole = [&](std::string_view word) { return word.size() == size && accept(word); };
     for (const ZoneAbbreviations& entry : kZoneAbbreviations) {
       standard_time = accept_whole(entry.standard);

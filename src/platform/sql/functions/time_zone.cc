@@ -1,30 +1,14 @@
 #include "platform/sql/functions/time_zone.h"
 
 #include <fmt/core.h>
-#include <sys/stat.h>
-
-#include <cstdlib>
 
 #include "base/text.h"
+#include "platform/serde/time/zone.h"
 
 namespace millrace::sql {
 namespace {
 
-constexpr size_t kRegionBytesMax = 64;
 constexpr int32_t kOffsetPartSeconds[] = {3600, 60, 1};
-
-// cctz opens any path and remembers every name for ever, so it gets only the names of the database's files.
-bool is_region(std::string_view name) {
-  if (name.empty() || name[0] < 'A' || name[0] > 'Z' || region_prefix(name) != name ||
-      name.find("//") != std::string_view::npos)
-    return false;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-  const char* folder = std::getenv("TZDIR");
-  const std::string path =
-      fmt::format("{}/{}", folder != nullptr && *folder != '\0' ? folder : "/usr/share/zoneinfo", name);
-  struct stat file{};
-  return ::stat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode);
-}
 
 std::optional<int32_t> whole_offset(std::string_view text) {
   const bool colons = text.find(':') != std::string_view::npos;
@@ -52,10 +36,11 @@ Result<TimeZone> TimeZone::find(std::string_view name) {
     if (zone.id_.empty()) zone.id_ += 'Z';
     return zone;
   }
-  if (is_region(name) && cctz::load_time_zone(zone.id_, &zone.region_.emplace())) return zone;
+  zone.region_ = serde::load_zone(zone.id_);
+  if (zone.region_) return zone;
   return Error(
       ErrorCode::invalid_argument,
-      is_region("UTC")
+      serde::is_region("UTC")
           ? "unknown time zone: write a region such as 'Europe/London', 'UTC' or an offset such as '+02:00'"
           : "the time zone database is missing: install tzdata");
 }
@@ -114,12 +99,6 @@ std::optional<int32_t> take_offset(std::string_view& text, OffsetStyle style) {
   if (text[0] == '-') seconds = -seconds;
   text.remove_prefix(end);
   return seconds;
-}
-
-std::string_view region_prefix(std::string_view text) {
-  text = text.substr(0, kRegionBytesMax);
-  return text.substr(
-      0, text.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/_+-"));
 }
 
 }  // namespace millrace::sql

@@ -44,7 +44,4 @@ struct OffsetStyle {
 void append_offset(int32_t offset, OffsetStyle style, std::string& out);
 /// Removes an offset from the start of `text`, if there is one.
 std::optional<int32_t> take_offset(std::string_view& text, OffsetStyle style);
-/// The characters of a region's id at the start of `text`.
-std::string_view region_prefix(std::string_view text);
-
 }  // namespace millrace::sql

@@ -2,7 +2,7 @@
 #include <nlohmann/json.hpp>
 #include "base/text.h"
 #include "client/admin/group_description.h"
-#include "platform/serde/iso_time.h"
+#include "platform/serde/time/iso_time.h"
 #include "platform/sql/planner/queries.h"
 #include "platform/sql/service/cluster.h"
 #include "platform/sql/service/handlers.h"

@@ -4,14 +4,15 @@
 
 #include "base/json_string.h"
 #include "base/text.h"
-#include "platform/connectors/database/sql_time.h"
+#include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/time/time.h"
 
 namespace millrace::connectors::cdc::postgres {
 namespace {
 
-using database::kDaySeconds;
-using database::Time;
+using serde::kDaySeconds;
+using serde::Time;
 
 constexpr int64_t kSecondMicros = 1'000'000;
 /// What Debezium has for the dates `infinity` and `-infinity`. No finite date has these numbers.
@@ -96,7 +97,7 @@ Value bits_of(std::string_view text, Arena& arena) {
 Result<Value> date_of(std::string_view text) {
   if (const int sign = infinity_sign(text))
     return Value::integer(sign > 0 ? kInfiniteDays : kMinusInfiniteDays);
-  const auto parsed = database::parse_timestamp(text);
+  const auto parsed = serde::parse_timestamp(text);
   if (!parsed || !serde::in_range(serde::Type::int32, parsed->time.days())) return malformed_text();
   return Value::integer(parsed->time.days());
 }
@@ -104,7 +105,7 @@ Result<Value> date_of(std::string_view text) {
 Result<Value> timestamp_of(std::string_view text) {
   if (const int sign = infinity_sign(text))
     return Value::integer(sign > 0 ? kInfiniteMicros : kMinusInfiniteMicros);
-  const auto parsed = database::parse_timestamp(text);
+  const auto parsed = serde::parse_timestamp(text);
   if (!parsed) return malformed_text();
   if (const auto micros = parsed->time.count(kSecondMicros)) return Value::integer(*micros);
   return Error(ErrorCode::invalid_record,
@@ -123,7 +124,7 @@ Result<Value> zoned_time_of(std::string_view text, Arena& arena) {
   if (text == "24:00:00+00") return Value::string("24:00:00Z");
   fmt::memory_buffer out;
   fmt::format_to(fmt::appender(out), "1970-01-01 {}", text);
-  const auto parsed = database::parse_timestamp({out.data(), out.size()});
+  const auto parsed = serde::parse_timestamp({out.data(), out.size()});
   if (!parsed) return malformed_text();
   const int64_t second = parsed->time.seconds - parsed->time.days() * kDaySeconds;
   out.clear();
@@ -272,7 +273,7 @@ Result<Value> canonical_of(const TextFormat& format, std::string_view text, Aren
     case Syntax::date:
       return date_of(text);
     case Syntax::time:
-      if (const auto time = database::parse_time_of_day(text))
+      if (const auto time = serde::parse_time_of_day(text))
         return Value::integer(time->seconds * kSecondMicros + time->nanos / 1000);
       return malformed_text();
     case Syntax::zoned_time:

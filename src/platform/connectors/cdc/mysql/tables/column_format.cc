@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/time/time.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {
@@ -18,17 +19,8 @@ Error not_of_type() {
   return Error(ErrorCode::invalid_record, "the value does not have the column's type");
 }
 
-/// Since 1970, in the proleptic Gregorian calendar.
 std::optional<int64_t> days_of(const CivilTime& time) {
-  constexpr int32_t kBefore[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
-  if (time.month < 1 || time.month > 12 || time.day < 1 || time.year < 0) return std::nullopt;
-  const int64_t year = time.year;
-  const bool is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-  if (time.day > kBefore[time.month] - kBefore[time.month - 1] + (is_leap && time.month == 2 ? 1 : 0))
-    return std::nullopt;
-  const int64_t leap_days =
-      (year + 3) / 4 - (year + 99) / 100 + (year + 399) / 400 + (is_leap && time.month > 2 ? 1 : 0);
-  return year * 365 + leap_days + kBefore[time.month - 1] + time.day - 1 - 719'528;
+  return time.year < 0 ? std::nullopt : serde::days_of_date(time.year, time.month, time.day);
 }
 
 /// Takes up to nine digits and the character after them.

@@ -1,21 +1,16 @@
-// Dates and times as SQL writes them, in the proleptic Gregorian calendar.
+// Dates and times in the proleptic Gregorian calendar, and their text as SQL writes it.
 #pragma once
 
-#include <cctz/time_zone.h>
-
 #include <optional>
+#include <string>
+#include <string_view>
 
-#include "base/result.h"
+#include "base/floor_division.h"
 
-namespace millrace::connectors::database {
+namespace millrace::serde {
 
 inline constexpr int64_t kDaySeconds = 86'400;
 inline constexpr int64_t kSecondNanos = 1'000'000'000;
-/// PostgreSQL's `infinity` and `-infinity` in milliseconds, as its Java driver has them.
-inline constexpr int64_t kInfinityMs = 9'223'372'036'825'200'000;
-inline constexpr int64_t kMinusInfinityMs = -9'223'372'036'832'400'000;
-/// Debezium has this for the date `infinity`, and less than its negative for `-infinity`. No finite date is so far away.
-inline constexpr int64_t kInfinityDays = 2'146'033'979;
 
 /// Since 1970-01-01 00:00, in UTC or on a local clock.
 struct Time {
@@ -26,9 +21,13 @@ struct Time {
   static Time of(int64_t count, int64_t per_second);
   /// Rounded down. Nothing if it does not fit.
   std::optional<int64_t> count(int64_t per_second) const;
-  int64_t days() const { return seconds / kDaySeconds - (seconds % kDaySeconds < 0 ? 1 : 0); }
+  int64_t days() const { return floor_div(seconds, kDaySeconds); }
+  Time time_of_day() const { return {floor_mod(seconds, kDaySeconds), nanos}; }
   auto operator<=>(const Time&) const = default;
 };
+
+/// Days since 1970. Nothing if the calendar has no such day.
+std::optional<int64_t> days_of_date(int64_t year, int64_t month, int64_t day);
 
 struct ParsedTime {
   Time time;
@@ -45,17 +44,4 @@ void append_date(int64_t days, std::string& out);
 void append_time_of_day(Time time, std::string& out);
 void append_timestamp(Time time, std::string_view offset, std::string& out);
 
-/// The zone of columns that have none.
-class Zone {
- public:
-  /// Error: invalid_config, unless `name` is in the IANA database.
-  static Result<Zone> named(const std::string& name);
-
-  Time to_utc(Time local) const;
-  Time to_local(Time utc) const;
-
- private:
-  std::optional<cctz::time_zone> zone_;  // none for UTC
-};
-
-}  // namespace millrace::connectors::database
+}  // namespace millrace::serde

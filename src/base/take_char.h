@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-namespace millrace::connectors {
+namespace millrace {
 
 inline bool take_char(std::string_view& text, char c) {
   if (!text.starts_with(c)) return false;
@@ -11,4 +11,4 @@ inline bool take_char(std::string_view& text, char c) {
   return true;
 }
 
-}  // namespace millrace::connectors
+}  // namespace millrace
