@@ -4,22 +4,16 @@
 
 #include <fmt/format.h>
 
+#include "base/floor_division.h"
 #include "base/text.h"
 
 namespace millrace::connect {
 namespace {
 
-constexpr std::string_view kMonthNames[] = {"January",   "February", "March",    "April",
-                                            "May",       "June",     "July",     "August",
-                                            "September", "October",  "November", "December"};
-constexpr std::string_view kDayNames[] = {"Monday", "Tuesday",  "Wednesday", "Thursday",
-                                          "Friday", "Saturday", "Sunday"};
-constexpr std::string_view kEraNames[] = {"BC", "AD"};
-constexpr std::string_view kHalfDayNames[] = {"AM", "PM"};
-
-bool is_pattern_letter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
+using serde::kDayNames;
+using serde::kEraNames;
+using serde::kHalfDayNames;
+using serde::kMonthNames;
 
 void append_padded(int64_t number, size_t width, std::string& out) {
   if (number < 0) out += '-';
@@ -34,11 +28,6 @@ void append_zone_offset(int seconds, size_t digits, std::string& out) {
   append_padded(std::abs(seconds) / 3600, 2, out);
   if (digits > 2) out += ':';
   if (digits > 1) append_padded(std::abs(seconds) / 60 % 60, 2, out);
-}
-
-std::pair<int64_t, int64_t> seconds_and_millis(int64_t unix_ms) {
-  const int64_t millis = (unix_ms % 1000 + 1000) % 1000;
-  return {unix_ms / 1000 - (unix_ms % 1000 < 0 ? 1 : 0), millis};
 }
 
 /// Removes a full name, or its first three letters, in any case.
@@ -76,30 +65,10 @@ std::optional<int64_t> take_zone_offset(std::string_view& text) {
 
 Result<DatePattern> DatePattern::compile(std::string_view pattern, Dialect dialect) {
   const std::string_view letters =
-      dialect == Dialect::joda ? "GYyxMwDdEeaHkKhmsSzZ" : "GYyMLwWDdFEuaHkKhmsSzZX";
+      dialect == Dialect::joda ? "GYyxMwDdEeaHkKhmsSzZ" : serde::kSimpleDateFormatLetters;
   DatePattern out;
   out.dialect_ = dialect;
-  bool quoted = false;
-  for (size_t i = 0; i < pattern.size(); ++i) {
-    const char c = pattern[i];
-    if (c == '\'' && pattern.substr(i + 1, 1) != "'") {
-      quoted = !quoted;
-    } else if (quoted || !is_pattern_letter(c)) {
-      if (out.parts_.empty() || out.parts_.back().letter != 0) out.parts_.emplace_back();
-      out.parts_.back().text += c;
-      if (c == '\'') ++i;
-    } else {
-      const size_t count = std::min(pattern.find_first_not_of(c, i), pattern.size()) - i;
-      if (letters.find(c) == letters.npos || (c == 'X' && count > 3)) {
-        return Error(
-            ErrorCode::invalid_argument,
-            fmt::format("{} is no field of a date; put text into single quotes", pattern.substr(i, count)));
-      }
-      out.parts_.push_back({c, count});
-      i += count - 1;
-    }
-  }
-  if (quoted) return Error(ErrorCode::invalid_argument, "a quote is not closed");
+  TRY_ASSIGN(out.parts_, serde::parse_date_pattern(pattern, letters, "'"));
   return out;
 }
 
@@ -111,7 +80,7 @@ std::string DatePattern::format(int64_t unix_ms, const cctz::time_zone& zone) co
 
 void DatePattern::append(int64_t unix_ms, const cctz::time_zone& zone, std::string& out) const {
   const bool joda = dialect_ == Dialect::joda;
-  const auto [seconds, millis] = seconds_and_millis(unix_ms);
+  const int64_t seconds = floor_div(unix_ms, 1000), millis = floor_mod(unix_ms, 1000);
   const auto local = zone.lookup(cctz::time_point<cctz::seconds>(cctz::seconds(seconds)));
   const cctz::civil_second time = local.cs;
   const cctz::civil_day day(time);
@@ -138,7 +107,7 @@ void DatePattern::append(int64_t unix_ms, const cctz::time_zone& zone, std::stri
       case 'D': number(cctz::get_yearday(day)); break;
       case 'd': number(time.day()); break;
       case 'F': number((time.day() + 6) / 7); break;
-      case 'E': name(kDayNames[weekday]); break;
+      case 'E': name(kDayNames[(weekday + 1) % 7]); break;
       case 'e':
       case 'u': number(weekday + 1); break;
       case 'a': out += kHalfDayNames[time.hour() / 12]; break;
@@ -175,12 +144,8 @@ bool DatePattern::take(size_t index, std::string_view& text, Fields& fields) con
   const Part& part = parts_[index];
   if (part.letter == 0) return take_prefix(text, part.text);
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
-  const auto is_number = [](const Part& p) {
-    return p.letter == 'M' || p.letter == 'L' ? p.count < 3
-                                              : p.letter != 0 && std::strchr("GEazZX", p.letter) == nullptr;
-  };
   // The number of letters limits the digits only where another number follows directly.
-  const bool abuts = index + 1 < parts_.size() && is_number(parts_[index + 1]);
+  const bool abuts = index + 1 < parts_.size() && parts_[index + 1].is_number();
   const auto set = [](int64_t& field, std::optional<int64_t> value, int64_t plus = 0) {
     field = value.value_or(0) + plus;
     return value.has_value();

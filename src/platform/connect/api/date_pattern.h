@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "platform/serde/time/date_elements.h"
 
 namespace millrace::connect {
 
@@ -35,12 +36,7 @@ class DatePattern {
   Result<int64_t> parse(std::string_view text, int64_t now_ms, Rest policy = Rest::ignored) const;
 
  private:
-  /// A run of one letter, or literal text if `letter` is 0.
-  struct Part {
-    char letter = 0;
-    size_t count = 0;
-    std::string text{};
-  };
+  using Part = serde::DateElement;
   struct Fields;
 
   bool take(size_t index, std::string_view& text, Fields& fields) const;

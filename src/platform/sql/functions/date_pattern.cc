@@ -14,16 +14,10 @@ namespace millrace::sql {
 namespace {
 
 constexpr size_t kDatePatternBytesMax = 256;
-constexpr std::string_view kDateLetters = "GyYMLwWDdFEuaHkKhmsSzZX";
 constexpr int64_t kFirstGregorianDay = -141'427;  // 1582-10-15
 
 Error date_error(std::string message) {
   return {ErrorCode::invalid_argument, std::move(message)};
-}
-
-bool is_date_number(const DatePattern::Element& element) {
-  if (element.letter == 'M' || element.letter == 'L') return element.count < 3;
-  return element.letter != 0 && std::string_view("GEazZX").find(element.letter) == std::string_view::npos;
 }
 
 /// Days since 1970 of the first day of a month, which counts from 0 and can be out of range.
@@ -48,8 +42,8 @@ class DateReader {
   size_t unread() const { return rest_.size(); }
 
   /// `fixed` if another number follows directly.
-  bool read(const DatePattern::Element& element, bool fixed) {
-    if (is_date_number(element)) return read_number(element, fixed);
+  bool read(const serde::DateElement& element, bool fixed) {
+    if (element.is_number()) return read_number(element, fixed);
     switch (element.letter) {
       case 0:
         return take_prefix(rest_, element.text);
@@ -121,7 +115,7 @@ class DateReader {
     return best == 'd' && order('E') > 0 ? 'F' : best;
   }
 
-  bool read_number(const DatePattern::Element& element, bool fixed) {
+  bool read_number(const serde::DateElement& element, bool fixed) {
     if (!fixed) rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\n\v\f\r"), rest_.size()));
     const std::string_view field = fixed ? rest_.substr(0, element.count) : rest_;
     const std::string_view digits = field.substr(0, field.find_first_not_of("0123456789"));
@@ -162,7 +156,7 @@ class DateReader {
     return false;
   }
 
-  bool read_offset(const DatePattern::Element& element) {
+  bool read_offset(const serde::DateElement& element) {
     const bool iso = element.letter == 'X' || (element.letter == 'Z' && element.count == 2);
     if (iso && take_prefix(rest_, "Z")) return set('Z', 0);
     const bool named = !iso && (take_prefix(rest_, "GMT") || take_prefix(rest_, "UTC"));
@@ -184,29 +178,7 @@ Result<DatePattern> DatePattern::compile(std::string_view pattern) {
   if (pattern.size() > kDatePatternBytesMax)
     return date_error(fmt::format("the time pattern is longer than {} bytes", kDatePatternBytesMax));
   DatePattern compiled;
-  std::vector<Element>& elements = compiled.elements_;
-  bool quoted = false;
-  while (!pattern.empty()) {
-    const char c = pattern[0];
-    if (!quoted && (c | 0x20) >= 'a' && (c | 0x20) <= 'z') {
-      const size_t count = std::min(pattern.find_first_not_of(c), pattern.size());
-      if (kDateLetters.find(c) == kDateLetters.npos || (c == 'X' && count > 3))
-        return date_error(
-            fmt::format("the time pattern has no field {0}. For literal text in an SQL string write ''{0}''",
-                        pattern.substr(0, count)));
-      elements.push_back({c, count});
-      pattern.remove_prefix(count);
-      continue;
-    }
-    if (elements.empty() || elements.back().letter != 0) elements.emplace_back();
-    pattern.remove_prefix(1);
-    if (c == '\'' && !take_prefix(pattern, "'")) {
-      quoted = !quoted;
-    } else {
-      elements.back().text += c;
-    }
-  }
-  if (quoted) return date_error("the time pattern has a quote that is not closed");
+  TRY_ASSIGN(compiled.elements_, serde::parse_date_pattern(pattern, serde::kSimpleDateFormatLetters, "''"));
   return compiled;
 }
 
@@ -214,7 +186,7 @@ Result<int64_t> DatePattern::parse(std::string_view text, std::chrono::system_cl
   const auto today = std::chrono::floor<std::chrono::days>(now).time_since_epoch().count();
   DateReader reader(text, (cctz::civil_day() + today).year() - 80);
   for (size_t i = 0; i < elements_.size(); ++i) {
-    if (!reader.read(elements_[i], i + 1 < elements_.size() && is_date_number(elements_[i + 1])))
+    if (!reader.read(elements_[i], i + 1 < elements_.size() && elements_[i + 1].is_number()))
       return date_error(
           fmt::format("the text does not match the pattern at index {}", text.size() - reader.unread()));
   }

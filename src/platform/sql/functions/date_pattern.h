@@ -7,19 +7,13 @@
 #include <vector>
 
 #include "base/result.h"
+#include "platform/serde/time/date_elements.h"
 
 namespace millrace::sql {
 
 /// Immutable, so threads can share it.
 class DatePattern {
  public:
-  /// A run of equal letters, or a literal.
-  struct Element {
-    char letter = 0;  ///< 0 for a literal
-    size_t count = 0;
-    std::string text{};
-  };
-
   static Result<DatePattern> compile(std::string_view pattern);
 
   /// Days since 1970. Text after the date is ignored. A year of two digits is at most 80 years before `now`.
@@ -27,7 +21,7 @@ class DatePattern {
   Result<int64_t> parse(std::string_view text, std::chrono::system_clock::time_point now) const;
 
  private:
-  std::vector<Element> elements_;
+  std::vector<serde::DateElement> elements_;
 };
 
 }  // namespace millrace::sql

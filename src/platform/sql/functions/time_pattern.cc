@@ -8,6 +8,7 @@
 
 #include "base/floor_division.h"
 #include "base/text.h"
+#include "platform/serde/time/date_elements.h"
 #include "platform/sql/expression/temporal.h"
 
 namespace millrace::sql {
@@ -280,16 +281,9 @@ struct TimeWriter {
 }  // namespace
 
 std::string_view PatternElement::name_of(int64_t value) const {
-  static constexpr char kMonths[][10] = {"January",   "February", "March",    "April",
-                                         "May",       "June",     "July",     "August",
-                                         "September", "October",  "November", "December"};
-  static constexpr char kDays[][10] = {"Sunday",   "Monday", "Tuesday", "Wednesday",
-                                       "Thursday", "Friday", "Saturday"};
   static constexpr char kQuarters[][12] = {"1st quarter", "2nd quarter", "3rd quarter", "4th quarter"};
   static constexpr char kShortQuarters[][3] = {"Q1", "Q2", "Q3", "Q4"};
   static constexpr char kEras[][14] = {"Before Christ", "Anno Domini"};
-  static constexpr char kShortEras[][3] = {"BC", "AD"};
-  static constexpr char kHalfDays[][3] = {"AM", "PM"};
   const auto pick = [&](const auto& names, int64_t first) {
     if (value < first || value - first >= std::ssize(names)) return std::string_view();
     const std::string_view full = names[value - first];
@@ -298,15 +292,15 @@ std::string_view PatternElement::name_of(int64_t value) const {
   };
   switch (field) {
     case TimeField::month:
-      return pick(kMonths, 1);
+      return pick(serde::kMonthNames, 1);
     case TimeField::day_of_week:
-      return pick(kDays, 1);
+      return pick(serde::kDayNames, 1);
     case TimeField::quarter:
       return letters > 3 ? pick(kQuarters, 1) : pick(kShortQuarters, 1);
     case TimeField::era:
-      return letters > 3 ? pick(kEras, 0) : pick(kShortEras, 0);
+      return letters > 3 ? pick(kEras, 0) : pick(serde::kEraNames, 0);
     default:
-      return pick(kHalfDays, 0);
+      return pick(serde::kHalfDayNames, 0);
   }
 }
 
