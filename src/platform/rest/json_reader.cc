@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "platform/rest/errors.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/time/iso_time.h"
 
@@ -36,25 +37,7 @@ std::string_view token_of(lazy::value& value) {
 
 /// RFC 8259, section 6. simdjson itself refuses numbers that do not fit into 64 bits.
 bool is_json_number(std::string_view text) {
-  size_t at = 0;
-  const auto take = [&](char c) {
-    const bool there = at < text.size() && text[at] == c;
-    if (there) ++at;
-    return there;
-  };
-  const auto digits = [&] {
-    const size_t first = at;
-    while (at < text.size() && text[at] >= '0' && text[at] <= '9') ++at;
-    return at > first;
-  };
-  take('-');
-  if (!take('0') && !digits()) return false;
-  if (take('.') && !digits()) return false;
-  if (take('e') || take('E')) {
-    if (!take('+')) take('-');
-    if (!digits()) return false;
-  }
-  return at == text.size();
+  return !text.empty() && serde::json_number_size(text) == text.size();
 }
 
 /// Clients differ in what they escape. An equal key must get the same bytes, and so the same partition.

@@ -7,6 +7,7 @@
 #include <span>
 
 #include "base/text.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/json_codec.h"
 
 namespace millrace::search {
@@ -57,19 +58,7 @@ class MaskingCopier {
     return name.ok() && name->kind() == serde::Kind::string ? name->as_string() : "";
   }
 
-  std::string_view take_token() {
-    rest_ = trim(rest_);
-    size_t size = 1;
-    if (rest_.starts_with('"')) {
-      while (size < rest_.size() && rest_[size] != '"') size += rest_[size] == '\\' ? 2U : 1U;
-      ++size;
-    } else {
-      size = std::max<size_t>(rest_.find_first_of("{}[]:, \t\r\n"), 1);
-    }
-    const std::string_view token = rest_.substr(0, size);
-    rest_.remove_prefix(token.size());
-    return token;
-  }
+  std::string_view take_token() { return serde::take_json_token(rest_); }
 
   std::string_view rest_;
   serde::Arena arena_;

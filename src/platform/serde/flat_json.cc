@@ -4,6 +4,7 @@
 
 #include "base/short_bytes.h"
 #include "base/utf8.h"
+#include "platform/serde/json/tokens.h"
 
 namespace millrace::serde {
 namespace {
@@ -72,25 +73,6 @@ size_t flat_token_size(std::string_view text) {
 }
 
 }  // namespace
-
-size_t json_number_size(std::string_view text) {
-  size_t at = 0;
-  const auto take = [&](char first, char second = 0) {
-    const bool found = at < text.size() && (text[at] == first || (second != 0 && text[at] == second));
-    at += found ? 1 : 0;
-    return found;
-  };
-  const auto digits = [&] {
-    const size_t start = at;
-    while (at < text.size() && text[at] >= '0' && text[at] <= '9') ++at;
-    return at != start;
-  };
-  take('-');
-  if ((!take('0') && !digits()) || (take('.') && !digits())) return 0;
-  if (!take('e', 'E')) return at;
-  take('+', '-');
-  return digits() ? at : 0;
-}
 
 void FlatJson::learn(std::string_view text,
                      const std::function<std::optional<Target>(std::string_view)>& target_of) {

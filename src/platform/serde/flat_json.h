@@ -11,9 +11,6 @@
 
 namespace millrace::serde {
 
-/// The end of the number (RFC 8259, section 6) at the start of `text`; 0 if there is none.
-size_t json_number_size(std::string_view text);
-
 class FlatJson {
  public:
   /// Where the value of a member goes.

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/flat_json.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_repair.h"
 #include "platform/serde/scalar_text.h"

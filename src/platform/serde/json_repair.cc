@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/text.h"
+#include "platform/serde/json/tokens.h"
 
 namespace millrace::serde {
 namespace {
@@ -36,13 +37,10 @@ unsigned escaped_unit(std::string_view text) {
 
 size_t end_of_first_value(std::string_view text) {
   size_t depth = 0;
-  bool in_string = false;
   for (size_t i = text.find_first_not_of(" \t\r\n"); i < text.size(); ++i) {
     const char c = text[i];
     if (c == '"') {
-      in_string = !in_string;
-    } else if (in_string) {
-      i += c == '\\' ? 1 : 0;
+      i += json_string_size(text.substr(i)) - 1;
     } else if (c == '{' || c == '[') {
       ++depth;
     } else if (depth == 0) {
@@ -51,7 +49,7 @@ size_t end_of_first_value(std::string_view text) {
     } else if (c == '}' || c == ']') {
       --depth;
     }
-    if (depth == 0 && !in_string) return i + 1;
+    if (depth == 0) return i + 1;
   }
   return text.size();
 }

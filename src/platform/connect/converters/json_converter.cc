@@ -5,6 +5,7 @@
 
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/plugins.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/json_codec.h"
 
 namespace millrace::connect::converters {
@@ -77,7 +78,7 @@ class JsonConverter final : public Converter {
   Result<Datum> read_envelope(std::string_view json, Arena& arena) {
     std::string_view schema, payload;
     size_t count = 0;
-    JsonParts parts(json);
+    serde::JsonChildren parts(json);
     for (std::string_view name, text; parts.next(name, text); ++count) {
       if (name == R"("schema")") schema = text;
       if (name == R"("payload")") payload = text;

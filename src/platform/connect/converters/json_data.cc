@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_scalars.h"
 #include "platform/serde/json_writer.h"
@@ -270,7 +271,7 @@ class JsonSchemaMember {
     const auto child = [&](std::string_view name) -> Result<const Schema*> {
       const Value* value = member(name, Kind::map);
       if (value == nullptr) return bad_record("a schema has no \"{}\"", name);
-      return parse(*value, text_of(json, name), depth + 1);
+      return parse(*value, serde::json_member_text(json, name), depth + 1);
     };
     const Value* type = member("type", Kind::string);
     if (type == nullptr) return bad_record("a schema has no \"type\"");
@@ -286,7 +287,8 @@ class JsonSchemaMember {
       TRY_ASSIGN(schema.element, child(schema.type == Type::map ? "values" : "items"));
     }
     if (schema.type == Type::record)
-      TRY(parse_fields(member("fields", Kind::array), text_of(json, "fields"), depth, schema));
+      TRY(parse_fields(member("fields", Kind::array), serde::json_member_text(json, "fields"), depth,
+                       schema));
     if (const Value* name = member("name", Kind::string)) schema.name = name->as_string();
     if (const Value* doc = member("doc", Kind::string)) schema.doc = doc->as_string();
     if (const Value* version = member("version", Kind::integer))
@@ -297,7 +299,8 @@ class JsonSchemaMember {
     if (schema.name == kDecimalName && result->logical != Logical::decimal)
       return bad_record("a Decimal needs the type bytes and the parameter \"scale\"");
     // From the text, because a Value without a schema would round a decimal.
-    if (const std::string_view text = text_of(json, "default"); !text.empty() && text != "null") {
+    if (const std::string_view text = serde::json_member_text(json, "default");
+        !text.empty() && text != "null") {
       Arena arena;
       TRY_ASSIGN(JsonReader reader, JsonReader::make(*result, *result, false));
       const Result<Datum> datum = reader.read(as_bytes(text), arena);
@@ -310,15 +313,6 @@ class JsonSchemaMember {
   }
 
  private:
-  static std::string_view text_of(std::string_view object, std::string_view wanted) {
-    std::string_view found;
-    JsonParts parts(object);
-    for (std::string_view name, text; parts.next(name, text);) {
-      if (name == json_quoted(wanted)) found = text;
-    }
-    return found;
-  }
-
   static Status parse_parameters(std::span<const Value> items, Schema& schema) {
     Parameters parameters;
     if (items.size() > kSchemaNodesMax / 10) return bad_record("a schema has too many parameters");
@@ -334,7 +328,7 @@ class JsonSchemaMember {
   Status parse_fields(const Value* fields, std::string_view json, int depth, Schema& schema) {
     if (fields == nullptr) return bad_record("a struct has no \"fields\"");
     std::set<std::string_view> names;
-    JsonParts parts(json);
+    serde::JsonChildren parts(json);
     for (const Value field : fields->items()) {
       const Value* name = field.kind() == Kind::map ? field.find("field") : nullptr;
       if (name == nullptr || name->kind() != Kind::string) return bad_record("a field has no name");
@@ -420,34 +414,6 @@ Result<Datum> JsonReader::read(ByteView json, Arena& arena) {
   TRY_ASSIGN(const Value decoded, decoder_->decode(json, arena));
   TRY_ASSIGN(const Value value, mapping_.apply(decoded, arena));
   return Datum{schema_, value};
-}
-
-JsonParts::JsonParts(std::string_view json) : rest_(trim(json)), is_object_(rest_.starts_with('{')) {
-  if (!take_prefix(rest_, is_object_ ? "{" : "[")) rest_ = {};
-}
-
-bool JsonParts::next(std::string_view& name, std::string_view& text) {
-  size_t start = 0;
-  name = {};
-  for (size_t i = 0, depth = 0; i < rest_.size(); ++i) {
-    const char c = rest_[i];
-    if (c == '"') {
-      for (++i; i < rest_.size() && rest_[i] != '"'; ++i) i += rest_[i] == '\\' ? 1u : 0u;
-    } else if (c == '{' || c == '[') {
-      ++depth;
-    } else if (depth > 0) {
-      if (c == '}' || c == ']') --depth;
-    } else if (c == ':' && start == 0) {
-      name = trim(rest_.substr(0, i));
-      start = i + 1;
-    } else if (c == ',' || c == (is_object_ ? '}' : ']')) {
-      text = trim(rest_.substr(start, i - start));
-      complete_ = c != ',' && i + 1 == rest_.size() && !text.empty();
-      rest_ = c == ',' ? rest_.substr(i + 1) : std::string_view();
-      return !text.empty() && (!is_object_ || name.size() >= 2);
-    }
-  }
-  return false;
 }
 
 }  // namespace millrace::connect::converters

@@ -45,21 +45,4 @@ class JsonReader {
 /// The reverse of append_json_schema(). Error: invalid_record.
 Result<const Schema*> parse_json_schema_member(std::string_view json, Schemas& schemas);
 
-/// The texts of the members of an object, with their quoted names, or of the items of an array. It only finds their
-/// ends, so each text must still be parsed.
-class JsonParts {
- public:
-  explicit JsonParts(std::string_view json);
-
-  /// False at the end, and if the text is broken.
-  bool next(std::string_view& name, std::string_view& text);
-  /// Whether next() has reached the closing bracket, and nothing follows that.
-  bool complete() const { return complete_; }
-
- private:
-  std::string_view rest_;
-  bool is_object_ = false;
-  bool complete_ = false;
-};
-
 }  // namespace millrace::connect::converters

@@ -2,6 +2,7 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_schema/compatibility.h"
 #include "platform/serde/json_schema/document.h"
@@ -11,28 +12,6 @@
 namespace millrace::serde {
 namespace json_schema {
 namespace {
-
-// Appends valid JSON without white space and needless escapes. Numbers stay as they are written.
-void append_compact(std::string_view json, std::string& out) {
-  std::unique_ptr<Decoder> decoder;
-  Arena arena;
-  for (size_t i = 0; i < json.size(); ++i) {
-    if (json[i] != '"') {
-      if (json[i] > ' ') out += json[i];
-      continue;
-    }
-    const size_t start = i;
-    for (++i; i < json.size() && json[i] != '"';) i += json[i] == '\\' ? 2U : 1U;
-    const std::string_view literal = json.substr(start, i + 1 - start);
-    if (literal.find('\\') == literal.npos) {
-      out += literal;
-      continue;
-    }
-    if (!decoder) decoder = schemaless_json_decoder();
-    const auto text = decoder->decode(as_bytes(literal), arena);
-    out += text ? text_of(*text) : std::string(literal);
-  }
-}
 
 // Keeps its buffers between records.
 class TextValidator {
@@ -85,7 +64,7 @@ class ValidatingEncoder final : public Encoder {
 class ParsedJsonSchema final : public ParsedSchema {
  public:
   ParsedJsonSchema(Graph graph, std::string_view text) : graph_(std::move(graph)) {
-    append_compact(text, text_);
+    append_compact_json(text, text_);
   }
 
   Format format() const override { return Format::json_schema; }
@@ -138,7 +117,7 @@ class ParsedJsonSchema final : public ParsedSchema {
   Status to_json(ByteView data, std::string& out, MessagePath) const override {
     Arena arena;
     TRY(schemaless_json_decoder()->decode(data, arena));
-    append_compact(as_text(data), out);
+    append_compact_json(as_text(data), out);
     return {};
   }
 
@@ -146,7 +125,7 @@ class ParsedJsonSchema final : public ParsedSchema {
     std::vector<MissingProperty> missing;
     TRY(TextValidator().check(graph_, as_bytes(json), &missing));
     std::string compact;
-    append_compact(json, compact);
+    append_compact_json(json, compact);
     if (!missing.empty()) {
       Result<std::string> completed = with_defaults(compact, missing);
       if (!completed.ok()) return Error(ErrorCode::invalid_record, completed.error().message);

@@ -2,6 +2,7 @@
 #include <cmath>
 #include "base/text.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_repair.h"
 #include "platform/sql/expression/cast.h"
@@ -22,17 +23,6 @@ std::optional<Value> decode_json_text(FunctionCall& call, std::string_view text)
   const auto value = call.cache<JsonCache>().decoder->decode(as_bytes(text), call.arena());
   if (!value || !call.context().charge_for(*value)) return std::nullopt;
   return *value;
-}
-
-/// Removes a whole string or one other character from valid JSON.
-std::string_view take_json_token(std::string_view& json) {
-  size_t last = 0;
-  if (json[0] == '"') {
-    for (last = 1; last < json.size() && json[last] != '"';) last += json[last] == '\\' ? 2u : 1u;
-  }
-  const std::string_view token = json.substr(0, last + 1);
-  json.remove_prefix(token.size());
-  return token;
 }
 
 /// The first value of `json`, to which the text is then cut. As in ksqlDB, any other text can follow.
@@ -68,12 +58,9 @@ std::string_view compact_json(FunctionCall& call, size_t argument, bool plain_nu
   std::string& out = call.cache<JsonCache>().out;
   out.clear();
   while (!json.empty()) {
-    if (json[0] == '-' || (json[0] >= '0' && json[0] <= '9')) {
-      const std::string_view number = json.substr(0, json.find_first_not_of("0123456789.+-eE"));
-      json.remove_prefix(number.size());
-      append_json_number(call, number, plain_numbers, out);
-    } else if (const std::string_view token = take_json_token(json); token.size() == 1) {
-      if (token[0] > ' ') out += token[0];
+    const std::string_view token = serde::take_json_token(json);
+    if (serde::json_number_size(token) > 0) {
+      append_json_number(call, token, plain_numbers, out);
     } else if (token.find('\\') == token.npos) {
       out += token;
     } else if (const auto text = decode_json_text(call, token)) {
@@ -93,15 +80,10 @@ Value unquote_json(FunctionCall& call, std::string_view json) {
 /// The texts of the items of a compact array, or the names and texts of the members of an object.
 std::span<Value> json_children(FunctionCall& call, std::string_view json) {
   ValueList children(call.context());
-  json.remove_prefix(1);
-  const char* start = json.data();
-  for (int depth = 0; !json.empty();) {
-    const std::string_view child(start, json.data());
-    const char c = take_json_token(json)[0];
-    depth += (c == '[' || c == '{') - (c == ']' || c == '}');
-    if (depth < 0 ? child.empty() : depth > 0 || (c != ',' && c != ':')) continue;
-    children.add(c == ':' ? unquote_json(call, child) : Value::string(child));
-    start = json.data();
+  serde::JsonChildren parts(json);
+  for (std::string_view name, text; parts.next(name, text);) {
+    if (!name.empty()) children.add(unquote_json(call, name));
+    children.add(Value::string(text));
   }
   return call.context().failed() ? std::span<Value>() : children.values();
 }
@@ -117,7 +99,7 @@ Value take_path_step(FunctionCall& call, std::string_view& path) {
   }
   Value step;
   if (path.starts_with('"')) {
-    const std::string_view quoted = take_json_token(path);
+    const std::string_view quoted = serde::take_json_token(path);
     if (quoted.size() > 1) step = unquote_json(call, quoted);
   } else if (take_prefix(path, "'")) {
     step = Value::string(take_until(path, '\''));

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/time/time.h"
 
 namespace millrace::connectors::cdc::mysql {
@@ -119,11 +120,8 @@ Value address_value(ByteView data, Arena& arena) {
 Value json_without_blanks(std::string_view text, Arena& arena) {
   const MutableByteView out = arena.allocate(text.size());
   size_t size = 0;
-  bool is_in_string = false, is_escaped = false;
-  for (const char c : text) {
-    if (c != ' ' || is_in_string) out[size++] = static_cast<uint8_t>(c);
-    if (c == '"' && !is_escaped) is_in_string = !is_in_string;
-    is_escaped = c == '\\' && !is_escaped;
+  while (!text.empty()) {
+    for (const uint8_t byte : as_bytes(serde::take_json_token(text))) out[size++] = byte;
   }
   return Value::string(valid_utf8(as_text(out.first(size)), arena));
 }
