@@ -10,7 +10,7 @@ using namespace millrace::connectors::cdc::mysql;
 
 namespace {
 
-ByteView next_part(Cursor& in) {
+ByteView next_part(ByteReader& in) {
   const size_t size = in.byte();
   return in.bytes(std::min(size, in.rest().size()));
 }
@@ -30,7 +30,7 @@ void decode_rows(const TableMap& map, const RowsEvent& event) {
   Result<RowDecoder> decoder = RowDecoder::make(map, table);
   if (!decoder.ok() || !decoder->check(event).ok()) return;
   Arena arena;
-  for (Cursor rows(event.rows); !rows.at_end(); arena.reset()) {
+  for (ByteReader rows(event.rows); !rows.at_end(); arena.reset()) {
     const Result<RowDecoder::Decoded> row = decoder->decode(event, rows, arena);
     if (!row.ok()) return;
     for (const Row image : {row->before, row->after})
@@ -38,12 +38,12 @@ void decode_rows(const TableMap& map, const RowsEvent& event) {
   }
 }
 
-void read_table(Cursor in) {
+void read_table(ByteReader in) {
   const uint8_t form = in.byte();
   std::vector<MappedColumn> columns;
-  for (Cursor types(next_part(in)); !types.at_end();)
-    columns.push_back(
-        {types.byte(), static_cast<uint16_t>(types.number(2)), (form & 8) != 0 && columns.size() == 1});
+  for (ByteReader types(next_part(in)); !types.at_end();)
+    columns.push_back({types.byte(), static_cast<uint16_t>(types.little_endian(2)),
+                       (form & 8) != 0 && columns.size() == 1});
   if (columns.empty()) return;
   const Bytes all(32, 0xFF), some(32, 0xB5);
   const size_t size = (columns.size() + 7) / 8;
@@ -71,7 +71,7 @@ void read_transaction(const Transaction& transaction) {
   }
 }
 
-void read_events(Cursor in, bool is_mariadb) {
+void read_events(ByteReader in, bool is_mariadb) {
   EventParser events;
   TransactionParser transactions(
       {is_mariadb, true, 1000, [](auto, std::string_view table) { return table != "x"; }});
@@ -98,7 +98,7 @@ void read_events(Cursor in, bool is_mariadb) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  Cursor in(ByteView(data, size));
+  ByteReader in(ByteView(data, size));
   const int mode = in.byte() % 6;
   if (mode < 2) {
     read_events(in, mode == 1);

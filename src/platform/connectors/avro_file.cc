@@ -2,10 +2,10 @@
 
 #include <snappy.h>
 
+#include "base/byte_reader.h"
 #include "base/endian.h"
 #include "base/text.h"
 #include "io/posix_random.h"
-#include "platform/connectors/byte_input.h"
 #include "platform/connectors/deflate.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/parser.h"
@@ -26,10 +26,10 @@ Result<std::string> inflate_avro_block(std::string_view codec, std::string_view 
   if (codec == "deflate") return inflate_raw(block, kAvroReadBlockBytesMax);
   const bool snappy = codec == "snappy" && block.size() >= 4;
   if (!snappy && codec != "zstandard") return damaged_avro("its codec is " + std::string(codec));
-  ByteInput input{block};
-  const Result<Bytes> bytes = record::Codecs().decompress(
-      snappy ? record::Codec::snappy : record::Codec::zstd,
-      as_bytes(input.take(block.size() - (snappy ? 4 : 0))), kAvroReadBlockBytesMax);
+  ByteReader input{block};
+  const Result<Bytes> bytes =
+      record::Codecs().decompress(snappy ? record::Codec::snappy : record::Codec::zstd,
+                                  input.bytes(block.size() - (snappy ? 4 : 0)), kAvroReadBlockBytesMax);
   if (!bytes) return damaged_avro(bytes.error().message);
   if (snappy && input.big_endian(4) != crc32_of(as_text(*bytes)))
     return damaged_avro("the checksum of a block is wrong");
@@ -96,28 +96,28 @@ Status AvroFileWriter::end_block(std::string& out) {
 
 Status read_avro_file(std::string_view file,
                       const std::function<Status(const serde::Schema&, serde::Value)>& visit) {
-  ByteInput input{file};
-  const auto sized = [&] { return input.take(static_cast<uint64_t>(input.signed_varint())); };
-  if (input.take(kAvroMagic.size()) != kAvroMagic) return damaged_avro("it has another format");
+  ByteReader input{file};
+  const auto sized = [&] { return input.text(static_cast<uint64_t>(input.signed_varint())); };
+  if (input.text(kAvroMagic.size()) != kAvroMagic) return damaged_avro("it has another format");
   std::string_view schema, codec = "null";
   while (int64_t count = input.signed_varint()) {
     if (count < 0) input.varint();  // the size of the entries
-    for (; count != 0 && !input.failed; count += count < 0 ? 1 : -1) {
+    for (; count != 0 && input.ok(); count += count < 0 ? 1 : -1) {
       const std::string_view key = sized(), value = sized();
       if (key == "avro.schema") schema = value;
       if (key == "avro.codec") codec = value;
     }
   }
-  const std::string_view marker = input.take(16);
+  const std::string_view marker = input.text(16);
   Result<serde::avro::Document> document = serde::avro::parse_document(schema);
   if (!document) return damaged_avro(document.error().message);
   // With its count before it and a zero after it, a block is an array.
   const serde::Schema* records = document->pool.array(document->root);
   const std::unique_ptr<serde::Decoder> decoder = serde::avro::binary_decoder(*records, *records);
-  for (serde::Arena arena; !input.rest.empty(); arena.reset()) {
+  for (serde::Arena arena; !input.at_end(); arena.reset()) {
     const int64_t count = input.signed_varint();
     TRY_ASSIGN(const std::string block, inflate_avro_block(codec, sized()));
-    if (count < 0 || input.take(16) != marker) return damaged_avro("a block has no end");
+    if (count < 0 || input.text(16) != marker) return damaged_avro("a block has no end");
     std::string array;
     append_avro_long(count, array);
     if (count > 0) array.append(block) += '\0';
@@ -125,7 +125,7 @@ Status read_avro_file(std::string_view file,
     if (!values) return damaged_avro(values.error().message);
     for (const serde::Value value : values->items()) TRY(visit(*document->root, value));
   }
-  return input.failed ? damaged_avro("it is incomplete") : Status();
+  return !input.ok() ? damaged_avro("it is incomplete") : Status();
 }
 
 }  // namespace millrace::connectors

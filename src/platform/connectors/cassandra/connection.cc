@@ -111,7 +111,7 @@ Result<Connection::Answer> Connection::next_answer() {
   constexpr size_t kHasWarnings = 8;
   deadline_.renew();
   if (const Status received = receive(kHeaderBytes); !received.ok()) return about_node(received.error());
-  ByteInput in{std::string_view(in_).substr(read_)};
+  ByteReader in{std::string_view(in_).substr(read_)};
   const size_t version = in.big_endian(1), flags = in.big_endian(1), stream = in.big_endian(2);
   const auto opcode = static_cast<uint8_t>(in.big_endian(1));
   const size_t size = in.big_endian(4);
@@ -120,12 +120,12 @@ Result<Connection::Answer> Connection::next_answer() {
         {ErrorCode::invalid_config, "the answer is not of protocol version 4; check port and ssl.provider"});
   if (const Status received = receive(kHeaderBytes + size); !received.ok())
     return about_node(received.error());
-  in = {std::string_view(in_).substr(read_ + kHeaderBytes, size)};
+  in = ByteReader(std::string_view(in_).substr(read_ + kHeaderBytes, size));
   read_ += kHeaderBytes + size;
   for (size_t warnings = flags == 0 ? 0 : in.big_endian(2); warnings > 0; --warnings)
     take_sized(in, 2);  // the node logs them
-  if (opcode == opcodes::error) return Answer{stream, opcode, parse_error(in.rest)};
-  return Answer{stream, opcode, std::string(in.rest)};
+  if (opcode == opcodes::error) return Answer{stream, opcode, parse_error(in.rest_as_text())};
+  return Answer{stream, opcode, std::string(in.rest_as_text())};
 }
 
 Status Connection::receive(size_t size) {

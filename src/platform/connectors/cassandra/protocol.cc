@@ -10,7 +10,7 @@ constexpr int kTypeDepthMax = 32;
 constexpr size_t kRowsKind = 2;
 constexpr size_t kPreparedKind = 4;
 
-Column read_type(std::string_view name, ByteInput& in, int depth) {
+Column read_type(std::string_view name, ByteReader& in, int depth) {
   Column column{std::string(name), static_cast<TypeId>(in.big_endian(2))};
   size_t parts = column.type == TypeId::map                                  ? 2
                  : column.type == TypeId::list || column.type == TypeId::set ? 1
@@ -25,17 +25,17 @@ Column read_type(std::string_view name, ByteInput& in, int depth) {
   }
   if (column.type == TypeId::udt || column.type == TypeId::tuple) parts = in.big_endian(2);
   if (depth > kTypeDepthMax) in.fail();
-  while (column.parts.size() < parts && !in.failed)
+  while (column.parts.size() < parts && in.ok())
     column.parts.push_back(read_type(column.type == TypeId::udt ? take_sized(in, 2) : "", in, depth + 1));
   return column;
 }
 
-std::vector<Column> read_metadata(size_t kind, ByteInput& in) {
+std::vector<Column> read_metadata(size_t kind, ByteReader& in) {
   const bool has_one_table = (in.big_endian(4) & 1) != 0;
   const size_t count = in.big_endian(4);
-  if (kind == kPreparedKind) in.take(2 * in.big_endian(4));  // the positions of the partition key
+  if (kind == kPreparedKind) in.text(2 * in.big_endian(4));  // the positions of the partition key
   std::vector<Column> columns;
-  while (columns.size() < count && !in.failed) {
+  while (columns.size() < count && in.ok()) {
     if (columns.empty() || !has_one_table) {
       take_sized(in, 2);  // the keyspace
       take_sized(in, 2);  // the table
@@ -60,34 +60,34 @@ void put_sized(std::string_view bytes, size_t width, std::string& out) {
   out += bytes;
 }
 
-std::string_view take_sized(ByteInput& in, size_t width) {
+std::string_view take_sized(ByteReader& in, size_t width) {
   const size_t size = in.big_endian(width);
-  return in.take(size > INT32_MAX ? 0 : size);
+  return in.text(size > INT32_MAX ? 0 : size);
 }
 
 Result<Prepared> parse_prepared(std::string_view body) {
-  ByteInput in{body};
+  ByteReader in{body};
   if (in.big_endian(4) != kPreparedKind) return malformed_result();
   Prepared prepared{std::string(take_sized(in, 2)), read_metadata(kPreparedKind, in)};
-  if (in.failed) return malformed_result();
+  if (!in.ok()) return malformed_result();
   return prepared;
 }
 
 Result<Rows> parse_rows(std::string_view body, size_t columns) {
   ASSERT(columns > 0);
-  ByteInput in{body};
+  ByteReader in{body};
   if (in.big_endian(4) != kRowsKind || read_metadata(kRowsKind, in).size() != columns)
     return malformed_result();
   Rows rows;
-  for (const size_t count = in.big_endian(4); rows.size() < count && !in.failed;) {
+  for (const size_t count = in.big_endian(4); rows.size() < count && in.ok();) {
     for (std::string& cell : rows.emplace_back(columns)) cell = take_sized(in, 4);
   }
-  if (in.failed) return malformed_result();
+  if (!in.ok()) return malformed_result();
   return rows;
 }
 
 Error parse_error(std::string_view body) {
-  ByteInput in{body};
+  ByteReader in{body};
   const size_t code = in.big_endian(4);
   const std::string text = fmt::format("Cassandra: {}", take_sized(in, 2).substr(0, 1000));
   const auto says = [lower = lower_case(text)](std::string_view phrases) {

@@ -3,8 +3,8 @@
 
 #include <vector>
 
+#include "base/byte_reader.h"
 #include "base/result.h"
-#include "platform/connectors/byte_input.h"
 
 namespace millrace::connectors::cassandra {
 
@@ -61,7 +61,7 @@ void put_number(int64_t number, size_t width, std::string& out);
 /// After their length in `width` bytes.
 void put_sized(std::string_view bytes, size_t width, std::string& out);
 /// The reverse. A negative length gives no bytes.
-std::string_view take_sized(ByteInput& in, size_t width);
+std::string_view take_sized(ByteReader& in, size_t width);
 
 // From the body of a RESULT. Error: parse_error.
 Result<Prepared> parse_prepared(std::string_view body);

@@ -3,9 +3,9 @@
 
 #include <fmt/format.h>
 
+#include "base/byte_reader.h"
 #include "base/text.h"
 #include "platform/connect/api/names.h"
-#include "platform/connectors/byte_input.h"
 #include "platform/connectors/parquet/encoding.h"
 
 namespace millrace::connectors::iceberg {
@@ -263,7 +263,7 @@ ManifestWriter::ManifestWriter(Manifest manifest, PartitionSpec spec, const Meta
 }
 
 Status ManifestWriter::add(const DataFile& file) {
-  ByteInput partition{file.partition};
+  ByteReader partition{file.partition};
   for (size_t i = 0; i < ranges_.size(); ++i) {
     Range& range = ranges_[i];
     if (partition.varint() == 0) {
@@ -273,11 +273,11 @@ Status ManifestWriter::add(const DataFile& file) {
     const Type type = spec_.fields[i].result;
     std::pair<int64_t, std::string> value{
         type == Type::boolean ? partition.varint() != 0 : partition.signed_varint(), ""};
-    if (has_bytes(type)) value = {0, std::string(partition.take(static_cast<uint64_t>(value.first)))};
+    if (has_bytes(type)) value = {0, std::string(partition.text(static_cast<uint64_t>(value.first)))};
     if (!range.lower || value < *range.lower) range.lower = value;
     if (!range.upper || value > *range.upper) range.upper = value;
   }
-  if (partition.failed || !partition.rest.empty())
+  if (!partition.ok() || !partition.at_end())
     return bad_metadata("the partition of a file does not fit its spec");
   const bool added = file.snapshot == manifest_.snapshot;
   ++manifest_.files[added ? 0 : 1];

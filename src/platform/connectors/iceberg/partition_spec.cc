@@ -5,11 +5,11 @@
 #include <re2/re2.h>
 
 #include <nlohmann/json.hpp>
+#include "base/byte_reader.h"
 #include "base/floor_division.h"
 #include "base/json_string.h"
 #include "base/text.h"
 #include "platform/connectors/avro_file.h"
-#include "platform/connectors/byte_input.h"
 #include "platform/connectors/parquet/encoding.h"
 #include "platform/serde/decimal.h"
 
@@ -63,8 +63,8 @@ bool resolve_source(const Field& row, PartitionField& field) {
 /// MurmurHash3 for x86, 32 bits, with the seed 0.
 uint32_t murmur3(std::string_view bytes) {
   uint32_t hash = 0;
-  for (ByteInput input{bytes}; !input.rest.empty();) {
-    const size_t size = std::min<size_t>(input.rest.size(), 4);
+  for (ByteReader input{bytes}; !input.at_end();) {
+    const size_t size = std::min<size_t>(input.rest().size(), 4);
     hash ^= std::rotl(static_cast<uint32_t>(input.little_endian(size)) * 0xcc9e2d51u, 15) * 0x1b873593u;
     if (size == 4) hash = std::rotl(hash, 13) * 5 + 0xe6546b64u;
   }

@@ -1,8 +1,8 @@
 #include "platform/connectors/iceberg/row_finder.h"
 
+#include "base/byte_reader.h"
 #include "base/endian.h"
 #include "base/text.h"
-#include "platform/connectors/byte_input.h"
 #include "platform/connectors/parquet/reader.h"
 #include "platform/serde/decimal.h"
 
@@ -12,8 +12,8 @@ namespace {
 using serde::Kind;
 using serde::Value;
 
-std::string_view take_sized(ByteInput& input) {
-  return input.take(static_cast<uint64_t>(input.signed_varint()));
+std::string_view take_sized(ByteReader& input) {
+  return input.text(static_cast<uint64_t>(input.signed_varint()));
 }
 
 /// Big-endian without the sign, so that the order of the bytes is that of the numbers.
@@ -67,7 +67,7 @@ Result<std::vector<Deletion>> RowFinder::find(const ChangedKeys& keys, std::span
   TRY(list_files(manifests));
   std::vector<std::string_view> first_parts;
   for (const auto& [key, place] : keys) {
-    ByteInput parts{key};
+    ByteReader parts{key};
     first_parts.push_back(take_sized(parts));
   }
   std::ranges::sort(first_parts);
@@ -188,7 +188,7 @@ Status RowFinder::search(Rows& rows, const ChangedKeys& keys) {
     if (keys.contains(key)) matches.push_back(position);
     ++position;
   };
-  for (ByteInput cached{rows.keys}; !cached.rest.empty();) look_at(take_sized(cached));
+  for (ByteReader cached{rows.keys}; !cached.at_end();) look_at(take_sized(cached));
   if (rows.keys.empty()) {
     // The cache saves most for small files, where the requests take longer than the reading.
     Environment& environment = table_.environment();

@@ -2,9 +2,9 @@
 
 #include <fmt/ranges.h>
 
+#include "base/byte_reader.h"
 #include "base/endian.h"
 #include "base/json_string.h"
-#include "platform/connectors/byte_input.h"
 #include "platform/connectors/iceberg/router.h"
 #include "platform/connectors/iceberg/row_shaper.h"
 
@@ -14,9 +14,9 @@ namespace {
 /// `key` is from append_key_part().
 std::string key_text(std::span<const Field> id_columns, std::string_view key) {
   std::string text;
-  ByteInput parts{key};
+  ByteReader parts{key};
   for (const Field& column : id_columns) {
-    const std::string_view part = parts.take(static_cast<uint64_t>(parts.signed_varint()));
+    const std::string_view part = parts.text(static_cast<uint64_t>(parts.signed_varint()));
     const bool is_number = part.size() == 8 && (column.type < Type::string || column.type == Type::decimal);
     text.append(text.empty() ? "" : ", ").append(column.name) += '=';
     text += is_number ? std::to_string(load_be<int64_t>(as_bytes(part).data()) ^ INT64_MIN)

@@ -33,9 +33,9 @@ uint64_t size_of(const ThriftValue& value) {
 }
 
 /// Appends `count` numbers of up to 64 bits.
-void unpack(ByteInput& input, uint64_t width, uint64_t count, std::vector<uint64_t>& out) {
-  const ByteView bytes = as_bytes(input.take((count * width + 7) / 8));
-  for (uint64_t i = 0, bit = 0; i < count && !input.failed; ++i) {
+void unpack(ByteReader& input, uint64_t width, uint64_t count, std::vector<uint64_t>& out) {
+  const ByteView bytes = input.bytes((count * width + 7) / 8);
+  for (uint64_t i = 0, bit = 0; i < count && input.ok(); ++i) {
     uint64_t number = 0;
     for (uint64_t have = 0; have < width;) {
       const uint64_t step = std::min(8 - bit % 8, width - have);
@@ -48,13 +48,13 @@ void unpack(ByteInput& input, uint64_t width, uint64_t count, std::vector<uint64
 }
 
 /// The hybrid of run lengths and packed bits. Returns fewer than `count` numbers if it is damaged.
-std::vector<uint64_t> read_hybrid(ByteInput input, uint64_t width, uint64_t count) {
+std::vector<uint64_t> read_hybrid(ByteReader input, uint64_t width, uint64_t count) {
   std::vector<uint64_t> out;
-  while (out.size() < count && width <= 32 && !input.failed) {
+  while (out.size() < count && width <= 32 && input.ok()) {
     const uint64_t head = input.varint(), left = count - out.size(), length = std::min(head >> 1, left);
     if (head & 1) {
       unpack(input, width, std::min(length * 8, left), out);
-    } else if (const uint64_t number = input.little_endian((width + 7) / 8); !input.failed) {
+    } else if (const uint64_t number = input.little_endian((width + 7) / 8); input.ok()) {
       out.insert(out.end(), length, number);
     }
   }
@@ -62,14 +62,14 @@ std::vector<uint64_t> read_hybrid(ByteInput input, uint64_t width, uint64_t coun
 }
 
 /// DELTA_BINARY_PACKED. Returns `count` numbers, also if `input` fails.
-std::vector<uint64_t> read_deltas(ByteInput& input, uint64_t count) {
+std::vector<uint64_t> read_deltas(ByteReader& input, uint64_t count) {
   const uint64_t block = input.varint(), parts = input.varint();
   if (input.varint() != count || parts == 0 || block < parts || block > 65536) input.fail();
   std::vector<uint64_t> out{static_cast<uint64_t>(input.signed_varint())};
-  while (out.size() < count && !input.failed) {
+  while (out.size() < count && input.ok()) {
     const auto least = static_cast<uint64_t>(input.signed_varint());
     size_t at = out.size();
-    for (const uint8_t width : as_bytes(input.take(parts))) {
+    for (const uint8_t width : input.bytes(parts)) {
       if (out.size() >= count) break;
       width <= 64 ? unpack(input, width, block / parts, out) : input.fail();
     }
@@ -137,12 +137,12 @@ class ColumnCursor {
  private:
   /// Makes `ahead_` this long, if the column has enough left.
   Status fill(uint64_t bytes) {
-    if (ahead_.rest.size() >= bytes || unread_bytes_ == 0) return {};
+    if (ahead_.rest().size() >= bytes || unread_bytes_ == 0) return {};
     const uint64_t size = std::min(unread_bytes_, std::max(bytes, kWindowBytes));
     TRY_ASSIGN(const std::string more, read_(position_, size));
     position_ += size;
     unread_bytes_ -= size;
-    ahead_.rest = window_ = std::string(ahead_.rest) + more;
+    ahead_.replace_rest(window_ = std::string(ahead_.rest_as_text()) + more);
     return {};
   }
 
@@ -178,21 +178,21 @@ class ColumnCursor {
     if (std::max(size_of(header[2]), size_of(header[3])) > kPieceBytesMax || count > kPageValuesMax)
       return unreadable("a page is too large");
     TRY(fill(size_of(header[3])));
-    ByteInput input{ahead_.take(size_of(header[3]))};
-    if (ahead_.failed) return unreadable("a column ends early");
-    if (header[4].id != 0 && static_cast<uint32_t>(header[4].number) != crc32_of(input.rest))
+    ByteReader input{ahead_.text(size_of(header[3]))};
+    if (!ahead_.ok()) return unreadable("a column ends early");
+    if (header[4].id != 0 && static_cast<uint32_t>(header[4].number) != crc32_of(input.rest_as_text()))
       return unreadable("the checksum of a page is wrong");
     if (count == 0) return {};
 
     std::string_view levels;
     if (type == kDataPageV2) {
-      input.take(size_of(details[6]));
-      levels = input.take(size_of(details[5]));
+      input.text(size_of(details[6]));
+      levels = input.text(size_of(details[5]));
     }
     if (type != kDataPageV2 || details[7].id == 0 || details[7].number != 0) {
       std::string& page = type == kDictionaryPage ? dictionary_page_ : page_;
-      TRY_ASSIGN(page, inflate(input.rest, size_of(header[2])));
-      input.rest = page;
+      TRY_ASSIGN(page, inflate(input.rest_as_text(), size_of(header[2])));
+      input.replace_rest(page);
     }
     if (type == kDictionaryPage) {
       TRY(decode(input, kPlain, count));
@@ -201,8 +201,8 @@ class ColumnCursor {
     }
     const int64_t encoding = details[type == kDataPage ? 2 : 4].number;
     if (!leaf_.optional) return decode(input, encoding, count);
-    if (type == kDataPage && details[3].number == kRle) levels = input.take(input.little_endian(4));
-    const std::vector<uint64_t> defined = read_hybrid({levels}, 1, count);
+    if (type == kDataPage && details[3].number == kRle) levels = input.text(input.little_endian(4));
+    const std::vector<uint64_t> defined = read_hybrid(ByteReader(levels), 1, count);
     if (defined.size() != count) return unreadable("the levels of a page are damaged");
     auto present = static_cast<size_t>(std::ranges::count(defined, 1u));
     if (present > 0) TRY(decode(input, encoding, present));
@@ -212,7 +212,7 @@ class ColumnCursor {
   }
 
   /// Fills `values_`.
-  Status decode(ByteInput input, int64_t encoding, uint64_t count) {
+  Status decode(ByteReader input, int64_t encoding, uint64_t count) {
     const Physical physical = leaf_.physical;
     const bool is_bytes = physical == Physical::bytes || physical == Physical::fixed;
     std::vector<uint64_t> numbers;
@@ -222,9 +222,9 @@ class ColumnCursor {
         if (index < dictionary_.size()) values_.push_back(dictionary_[index]);
       }
     } else if (encoding == kPlain && is_bytes) {
-      while (values_.size() < count && !input.failed) {
+      while (values_.size() < count && input.ok()) {
         const uint64_t size = physical == Physical::fixed ? leaf_.fixed_bytes : input.little_endian(4);
-        values_.push_back(Value::bytes(as_bytes(input.take(size))));
+        values_.push_back(Value::bytes(input.bytes(size)));
       }
     } else if (encoding == kPlain) {
       unpack(input,
@@ -233,7 +233,7 @@ class ColumnCursor {
                                                                             : 64,
              count, numbers);
     } else if (encoding == kRle && physical == Physical::boolean) {
-      numbers = read_hybrid({input.take(input.little_endian(4))}, 1, count);
+      numbers = read_hybrid(ByteReader(input.bytes(input.little_endian(4))), 1, count);
     } else if (encoding == kDeltaPacked && !is_bytes) {
       numbers = read_deltas(input, count);
     } else if ((encoding == kDeltaLengths || encoding == kDeltaBytes) && is_bytes) {
@@ -243,17 +243,17 @@ class ColumnCursor {
       return unreadable(fmt::format("its encoding {} is not supported", encoding));
     }
     for (const uint64_t bits : numbers) values_.push_back(number_of(physical, bits));
-    return input.failed || values_.size() != count ? unreadable("a page is damaged") : Status();
+    return !input.ok() || values_.size() != count ? unreadable("a page is damaged") : Status();
   }
 
   /// Each value begins with `shared` bytes of the one before it.
-  void decode_suffixes(ByteInput& input, const std::vector<uint64_t>& shared) {
+  void decode_suffixes(ByteReader& input, const std::vector<uint64_t>& shared) {
     const std::vector<uint64_t> sizes = read_deltas(input, shared.size());
     std::string value;
     for (size_t i = 0, total = 0; i < sizes.size() && shared[i] <= value.size() && total <= kPieceBytesMax;
          ++i) {
       value.resize(shared[i]);
-      value += input.take(sizes[i]);
+      value += input.text(sizes[i]);
       values_.push_back(arena_.bytes(as_bytes(value)));
       total += value.size();
     }
@@ -266,7 +266,7 @@ class ColumnCursor {
   uint64_t position_;
   uint64_t unread_bytes_;
   std::string window_;
-  ByteInput ahead_{};  // the end of window_
+  ByteReader ahead_{};  // the end of window_
   std::string dictionary_page_;
   std::vector<Value> dictionary_;
   std::string page_;
@@ -296,9 +296,9 @@ Status read_columns(const ReadRange& read, uint64_t file_bytes, std::span<const 
   };
   const uint64_t footer_size = load_native<uint32_t>(&tail[tail.size() - 8]);
   TRY_ASSIGN(const std::string footer_bytes, read_exactly(file_bytes - 8 - footer_size, footer_size));
-  ByteInput input{footer_bytes};
+  ByteReader input{footer_bytes};
   const ThriftValue footer = ThriftValue::read(input);
-  if (input.failed) return unreadable("its footer is damaged or too large");
+  if (!input.ok()) return unreadable("its footer is damaged or too large");
 
   std::vector<std::optional<Leaf>> leaves;
   for (const WantedColumn& column : columns) {

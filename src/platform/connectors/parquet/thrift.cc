@@ -6,7 +6,7 @@ namespace {
 constexpr int kThriftDepthMax = 16;
 constexpr size_t kThriftValuesMax = 4'000'000;
 
-void read_value(ByteInput& input, uint64_t type, int depth, size_t& count, ThriftValue& out) {
+void read_value(ByteReader& input, uint64_t type, int depth, size_t& count, ThriftValue& out) {
   if (depth > kThriftDepthMax || ++count > kThriftValuesMax) return input.fail();
   switch (type) {
     case ThriftStruct::kTrue:
@@ -21,14 +21,14 @@ void read_value(ByteInput& input, uint64_t type, int depth, size_t& count, Thrif
     case ThriftStruct::kI8:
     case ThriftStruct::kDouble:
     case ThriftStruct::kBinary:
-      out.bytes = input.take(type == ThriftStruct::kBinary ? input.varint()
+      out.bytes = input.text(type == ThriftStruct::kBinary ? input.varint()
                              : type == ThriftStruct::kI8   ? 1
                                                            : 8);
       return;
     case ThriftStruct::kList: {
       const uint64_t head = input.little_endian(1);
       const uint64_t element = std::max<uint64_t>(head & 15, ThriftStruct::kI8);  // a boolean has a byte here
-      for (uint64_t left = head >> 4 == 15 ? input.varint() : head >> 4; left > 0 && !input.failed; --left)
+      for (uint64_t left = head >> 4 == 15 ? input.varint() : head >> 4; left > 0 && input.ok(); --left)
         read_value(input, element, depth + 1, count, out.items.emplace_back());
       return;
     }
@@ -49,7 +49,7 @@ void read_value(ByteInput& input, uint64_t type, int depth, size_t& count, Thrif
 
 }  // namespace
 
-ThriftValue ThriftValue::read(ByteInput& input) {
+ThriftValue ThriftValue::read(ByteReader& input) {
   ThriftValue value;
   size_t count = 0;
   read_value(input, ThriftStruct::kStruct, 0, count, value);

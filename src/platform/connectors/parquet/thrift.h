@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/byte_reader.h"
 #include "base/varint.h"
-#include "platform/connectors/byte_input.h"
 
 namespace millrace::connectors::parquet {
 
@@ -62,7 +62,7 @@ struct ThriftValue {
   std::vector<ThriftValue> items{};  ///< the fields of a struct, or the elements of a list
 
   /// Reads a struct. Sets and maps, which Parquet does not use, make `input` fail, as do more than four million values.
-  static ThriftValue read(ByteInput& input);
+  static ThriftValue read(ByteReader& input);
   /// A field of a struct. One that is absent has the id 0 and no content.
   const ThriftValue& operator[](int64_t field) const;
 };

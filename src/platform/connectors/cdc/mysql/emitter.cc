@@ -95,7 +95,7 @@ Result<bool> Emitter::emit() {
     if (progress_.events < kept->index) progress_ = {kept->index, 0, progress_.queries};
     events_.set_replaying(progress_ < done_);
     if (event_.type == annotate_rows || event_.type == rows_query) {
-      Cursor text(event_.body);
+      ByteReader text(event_.body);
       if (event_.type == rows_query) text.byte();  // the lowest byte of the length
       // A query is in its client's character set, and can have binary literals.
       query_ = valid_utf8(as_text(text.rest()), events_.arena());
@@ -256,7 +256,7 @@ Status Emitter::emit_rows() {
   const PreparedTable& table = decoder_->table();
   const Source where = source(table.name.catalog, table.name.name);
   // The values refer to the copy.
-  Cursor rest(table.table ? arena.bytes(rows_.rows).as_bytes() : rows_.rows);
+  ByteReader rest(table.table ? arena.bytes(rows_.rows).as_bytes() : rows_.rows);
   for (; !rest.at_end() && !events_.is_full(); ++progress_.rows) {
     const size_t bytes_before = rest.rest().size();
     TRY_ASSIGN(const RowDecoder::Decoded row, decoder_->decode(rows_, rest, arena));

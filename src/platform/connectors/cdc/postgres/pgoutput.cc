@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/byte_reader.h"
 #include "base/endian.h"
 #include "base/text.h"
 
@@ -11,48 +12,19 @@ namespace {
 /// The protocol counts from 2000-01-01.
 constexpr uint64_t kEpochMicros = 946'684'800'000'000;
 
-/// After a read beyond the end, all reads give zeros and ok() is false.
-class FieldReader {
- public:
-  explicit FieldReader(ByteView data) : rest_(data) {}
+char take_letter(ByteReader& in) {
+  return static_cast<char>(in.byte());
+}
 
-  bool ok() const { return ok_; }
-  bool at_end() const { return rest_.empty(); }
-  void fail() {
-    ok_ = false;
-    rest_ = {};
-  }
+int64_t take_unix_micros(ByteReader& in) {
+  return static_cast<int64_t>(in.big_endian<uint64_t>() + kEpochMicros);
+}
 
-  ByteView bytes(size_t size) {
-    if (size > rest_.size()) {
-      fail();
-      return {};
-    }
-    return std::exchange(rest_, rest_.subspan(size)).first(size);
-  }
-  template <class T>
-  T number() {
-    const ByteView field = bytes(sizeof(T));
-    return field.empty() ? T{} : load_be<T>(field.data());
-  }
-  char letter() { return static_cast<char>(number<uint8_t>()); }
-  int64_t unix_micros() { return static_cast<int64_t>(number<uint64_t>() + kEpochMicros); }
-  std::string_view name() {
-    const std::string_view text = as_text(bytes(as_text(rest_).find('\0')));
-    bytes(1);
-    return text;
-  }
-
- private:
-  ByteView rest_;
-  bool ok_ = true;
-};
-
-void read_tuple(FieldReader& in, std::vector<TupleCell>& cells) {
-  for (size_t left = in.number<uint16_t>(); left > 0 && in.ok(); --left) {
-    const char state = in.letter();
+void read_tuple(ByteReader& in, std::vector<TupleCell>& cells) {
+  for (size_t left = in.big_endian<uint16_t>(); left > 0 && in.ok(); --left) {
+    const char state = take_letter(in);
     if (state == 't')
-      cells.push_back({TupleCell::State::text, as_text(in.bytes(in.number<uint32_t>()))});
+      cells.push_back({TupleCell::State::text, as_text(in.bytes(in.big_endian<uint32_t>()))});
     else if (state == 'n' || state == 'u')
       cells.push_back({state == 'n' ? TupleCell::State::null : TupleCell::State::unchanged});
     else
@@ -60,58 +32,59 @@ void read_tuple(FieldReader& in, std::vector<TupleCell>& cells) {
   }
 }
 
-void read_change(FieldReader& in, Message& message) {
-  message.table = in.number<Oid>();
+void read_change(ByteReader& in, Message& message) {
+  message.table = in.big_endian<Oid>();
   message.before.clear();
   message.after.clear();
-  char tuple = in.letter();
+  char tuple = take_letter(in);
   message.is_before_whole = tuple == 'O';
   message.has_before = message.kind != Message::Kind::insert && (tuple == 'O' || tuple == 'K');
   if (message.has_before) {
     read_tuple(in, message.before);
     if (message.kind == Message::Kind::remove) return;
-    tuple = in.letter();
+    tuple = take_letter(in);
   }
   if (tuple != 'N' || message.kind == Message::Kind::remove) in.fail();
   read_tuple(in, message.after);
 }
 
-void read_relation(FieldReader& in, RelationMessage& relation) {
-  relation = {.oid = in.number<Oid>(),
-              .schema = std::string(in.name()),
-              .name = std::string(in.name()),
-              .identity = in.letter()};
-  for (size_t left = in.number<uint16_t>(); left > 0 && in.ok(); --left) {
-    const bool is_identity = (in.number<uint8_t>() & 1) != 0;
-    relation.columns.push_back({std::string(in.name()), in.number<Oid>(), in.number<int32_t>(), is_identity});
+void read_relation(ByteReader& in, RelationMessage& relation) {
+  relation = {.oid = in.big_endian<Oid>(),
+              .schema = std::string(in.terminated_text()),
+              .name = std::string(in.terminated_text()),
+              .identity = take_letter(in)};
+  for (size_t left = in.big_endian<uint16_t>(); left > 0 && in.ok(); --left) {
+    const bool is_identity = (in.byte() & 1) != 0;
+    relation.columns.push_back(
+        {std::string(in.terminated_text()), in.big_endian<Oid>(), in.big_endian<int32_t>(), is_identity});
   }
 }
 
-void read_output(FieldReader& in, Message& message) {
+void read_output(ByteReader& in, Message& message) {
   using enum Message::Kind;
-  message.kind = static_cast<Message::Kind>(in.letter());
+  message.kind = static_cast<Message::Kind>(take_letter(in));
   switch (message.kind) {
     case begin:
-      message.lsn = in.number<Lsn>();
-      message.unix_micros = in.unix_micros();
-      message.xid = in.number<uint32_t>();
+      message.lsn = in.big_endian<Lsn>();
+      message.unix_micros = take_unix_micros(in);
+      message.xid = in.big_endian<uint32_t>();
       break;
     case commit:
       in.bytes(9);  // flags, and the start of the record
-      message.lsn = in.number<Lsn>();
-      message.unix_micros = in.unix_micros();
+      message.lsn = in.big_endian<Lsn>();
+      message.unix_micros = take_unix_micros(in);
       break;
     case origin:
-      message.lsn = in.number<Lsn>();
-      message.name = in.name();
+      message.lsn = in.big_endian<Lsn>();
+      message.name = in.terminated_text();
       break;
     case relation:
       read_relation(in, message.relation);
       break;
     case type:
       in.bytes(4);
-      in.name();
-      in.name();
+      in.terminated_text();
+      in.terminated_text();
       break;
     case insert:
     case update:
@@ -119,17 +92,17 @@ void read_output(FieldReader& in, Message& message) {
       read_change(in, message);
       break;
     case truncate: {
-      size_t left = in.number<uint32_t>();
+      size_t left = in.big_endian<uint32_t>();
       in.bytes(1);  // CASCADE and RESTART IDENTITY
       for (message.truncated.clear(); left > 0 && in.ok(); --left)
-        message.truncated.push_back(in.number<Oid>());
+        message.truncated.push_back(in.big_endian<Oid>());
       break;
     }
     case logical:
-      message.is_transactional = (in.number<uint8_t>() & 1) != 0;
-      message.lsn = in.number<Lsn>();
-      message.name = in.name();
-      message.content = in.bytes(in.number<uint32_t>());
+      message.is_transactional = (in.byte() & 1) != 0;
+      message.lsn = in.big_endian<Lsn>();
+      message.name = in.terminated_text();
+      message.content = in.bytes(in.big_endian<uint32_t>());
       break;
     default:
       in.fail();
@@ -149,15 +122,15 @@ std::string lsn_text(Lsn lsn) {
 }
 
 Status decode_message(ByteView data, Message& message) {
-  FieldReader in(data);
-  const char frame = in.letter();
+  ByteReader in(data);
+  const char frame = take_letter(in);
   message.kind = Message::Kind::keepalive;
-  message.lsn = message.frame_lsn = in.number<Lsn>();
+  message.lsn = message.frame_lsn = in.big_endian<Lsn>();
   in.bytes(frame == 'w' ? 16 : 8);  // the end of the WAL, and the server's clock
   if (frame == 'w')
     read_output(in, message);
   else if (frame == 'k')
-    message.wants_reply = in.letter() != 0;
+    message.wants_reply = take_letter(in) != 0;
   else
     in.fail();
   if (in.ok() && in.at_end()) return {};

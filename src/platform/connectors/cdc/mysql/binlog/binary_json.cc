@@ -59,8 +59,8 @@ class JsonMembers {
   explicit JsonMembers(const JsonNode& container)
       : data_(container.data),
         width_(container.type == JsonType::large_object || container.type == JsonType::large_array ? 4 : 2) {
-    Cursor in(data_);
-    count_ = in.number(width_);
+    ByteReader in(data_);
+    count_ = in.little_endian(width_);
     in.bytes(width_);
     if (container.is_object()) keys_ = in.bytes(count_ * (width_ + 2));
     entries_ = in.bytes(count_ * (width_ + 1));
@@ -79,9 +79,9 @@ class JsonMembers {
       member.data = data_.subspan(offset);
     }
     if (keys_.empty()) return member;
-    Cursor key_entry(keys_.subspan(index * (width_ + 2))), key(data_);
-    key.bytes(key_entry.number(width_));
-    member.key = key.text(key_entry.number(2));
+    ByteReader key_entry(keys_.subspan(index * (width_ + 2))), key(data_);
+    key.bytes(key_entry.little_endian(width_));
+    member.key = key.text(key_entry.little_endian(2));
     if (!key.ok()) return malformed("a JSON value");
     return member;
   }
@@ -151,7 +151,7 @@ class JsonPrinter {
 
  private:
   /// After a length with 7 bits in each byte.
-  static ByteView sized(Cursor& in) {
+  static ByteView sized(ByteReader& in) {
     uint64_t size = 0;
     for (int shift = 0; shift < 35; shift += 7) {
       const uint8_t byte = in.byte();
@@ -163,19 +163,19 @@ class JsonPrinter {
 
   Status print_scalar(const JsonNode& node) {
     using enum JsonType;
-    Cursor in(node.data);
+    ByteReader in(node.data);
     if (node.type == literal) {
       const uint8_t which = in.byte();
       out_ += which == 0 ? "null" : which == 1 ? "true" : "false";
     } else if (node.type <= uint64) {
       const int form = static_cast<int>(node.type) - static_cast<int>(int16);
       const size_t size = size_t{2} << form / 2;
-      const uint64_t bits = in.number(size);
+      const uint64_t bits = in.little_endian(size);
       const fmt::format_int text =
           form % 2 == 0 ? fmt::format_int(sign_extended(bits, size)) : fmt::format_int(bits);
       out_.append(text.data(), text.size());
     } else if (node.type == real) {
-      const auto number = std::bit_cast<double>(in.number(8));
+      const auto number = std::bit_cast<double>(in.little_endian(8));
       if (!std::isfinite(number)) return malformed("a JSON number");
       append_json_real(number, out_);
     } else if (node.type == string) {
@@ -193,14 +193,14 @@ class JsonPrinter {
     constexpr uint8_t kTimestamp = 7, kDate = 10, kTime = 11, kDatetime = 12, kDecimal = 246;
     constexpr size_t kBase64Line = 76;
     const auto to = std::back_inserter(out_);
-    Cursor in(data);
+    ByteReader in(data);
     if (column_type == kDecimal) {
       const size_t precision = in.byte(), scale = in.byte();
       TRY_ASSIGN(const serde::Value number, unpack_decimal(in.rest(), precision, scale, arena_));
       out_ += serde::decimal_to_text(number);
     } else if (column_type == kTimestamp || (column_type >= kDate && column_type <= kDatetime)) {
       // From the lowest bit: 24 microseconds, 6 seconds, 6 minutes, 5 hours (10 in a time), 5 days, 13 * year + month.
-      const uint64_t stored = in.number(8);
+      const uint64_t stored = in.little_endian(8);
       const bool is_negative = stored >> 63 != 0;
       const uint64_t bits = is_negative ? 0 - stored : stored;
       out_ += is_negative ? "\"-" : "\"";
@@ -267,12 +267,12 @@ Status open_json_node(JsonNode& node, size_t& budget) {
   return {};
 }
 
-Status apply_json_change(JsonNode& root, Cursor& changes, size_t& budget, serde::Arena& arena) {
+Status apply_json_change(JsonNode& root, ByteReader& changes, size_t& budget, serde::Arena& arena) {
   enum Operation : uint8_t { replace, insert, remove };
   const Error misfit(ErrorCode::invalid_record, "a partial update does not fit its JSON value");
   const uint8_t operation = changes.byte();
-  std::string_view path = changes.text(changes.packed());
-  JsonNode value = json_root(operation == remove ? ByteView() : changes.bytes(changes.packed()));
+  std::string_view path = changes.text(take_packed(changes));
+  JsonNode value = json_root(operation == remove ? ByteView() : changes.bytes(take_packed(changes)));
   if (!changes.ok() || operation > remove || !take_prefix(path, "$")) return malformed("a partial update");
 
   JsonNode* node = &root;
@@ -313,7 +313,7 @@ Status append_binary_json(ByteView document, ByteView changes, serde::Arena& are
   JsonNode root = json_root(document);
   const size_t input_bytes = document.size() + changes.size();
   size_t budget = input_bytes;
-  for (Cursor in(changes); !in.at_end();) TRY(apply_json_change(root, in, budget, arena));
+  for (ByteReader in(changes); !in.at_end();) TRY(apply_json_change(root, in, budget, arena));
   return JsonPrinter(input_bytes, arena, out).print(root, 0);
 }
 

@@ -11,7 +11,7 @@ namespace millrace::connectors::cdc::mysql {
 // The length before compression follows, big-endian.
 Result<ByteView> inflated(ByteView data, Bytes& buffer) {
   constexpr size_t kDeflateRatioMax = 1032;
-  Cursor in(data);
+  ByteReader in(data);
   const uint8_t head = in.byte();
   if (head == 0) return in.rest();
   const uint64_t size = big_endian(in.bytes(head & 7));
@@ -34,11 +34,12 @@ Result<ByteView> inflated(ByteView data, Bytes& buffer) {
 // Fields of type, length and value until the type 0, and then the payload.
 Status PayloadReader::start(ByteView body) {
   constexpr uint64_t kAlgorithm = 2, kPlainSize = 3, kZstd = 0, kNone = 255;
-  Cursor in(body);
+  ByteReader in(body);
   uint64_t algorithm = kNone;
   bytes_left_ = 0;
-  while (const uint64_t type = in.packed()) {
-    const uint64_t value = Cursor(in.bytes(in.packed())).packed();
+  while (const uint64_t type = take_packed(in)) {
+    ByteReader field_value(in.bytes(take_packed(in)));
+    const uint64_t value = take_packed(field_value);
     if (type == kAlgorithm) algorithm = value;
     if (type == kPlainSize) bytes_left_ = value;
   }

@@ -11,12 +11,12 @@ constexpr size_t kChecksumBytes = 4;
 
 /// Returns the position of the next event, modulo 2^32; 0 if the event does not have it.
 Result<uint64_t> parse_event_header(ByteView data, Event& event) {
-  Cursor in(data);
-  event.unix_seconds = static_cast<uint32_t>(in.number(4));
+  ByteReader in(data);
+  event.unix_seconds = static_cast<uint32_t>(in.little_endian(4));
   event.type = static_cast<EventType>(in.byte());
-  event.server_id = static_cast<uint32_t>(in.number(4));
-  const uint64_t size = in.number(4), next = in.number(4);
-  event.flags = static_cast<uint16_t>(in.number(2));
+  event.server_id = static_cast<uint32_t>(in.little_endian(4));
+  const uint64_t size = in.little_endian(4), next = in.little_endian(4);
+  event.flags = static_cast<uint16_t>(in.little_endian(2));
   event.body = in.rest();
   if (!in.ok() || size != data.size()) return malformed("the header of an event");
   return next;
@@ -28,14 +28,14 @@ bool ends_with_checksum(ByteView data) {
 }
 
 /// An integer of MySQL's serialization library: the trailing ones of the first byte count the further bytes.
-uint64_t serialized_number(Cursor& in) {
+uint64_t serialized_number(ByteReader& in) {
   const uint8_t first = in.byte();
   const auto more = static_cast<size_t>(std::countr_one(first));
-  return more == 8 ? in.number(8) : (in.number(more) << 8 | first) >> (more + 1);
+  return more == 8 ? in.little_endian(8) : (in.little_endian(more) << 8 | first) >> (more + 1);
 }
 
 // A version, a size and the last field that must be understood; then each field after its number.
-void parse_tagged_gtid(Cursor& in, GtidEvent& out) {
+void parse_tagged_gtid(ByteReader& in, GtidEvent& out) {
   enum Field : uint8_t { uuid = 1, number = 2, tag = 3, commit_here = 6, commit_at_origin = 7 };
   for (int i = 0; i < 3; ++i) serialized_number(in);
   for (uint64_t field = 0; !in.at_end() && (field = serialized_number(in)) <= commit_at_origin;) {
@@ -52,21 +52,22 @@ void parse_tagged_gtid(Cursor& in, GtidEvent& out) {
   }
 }
 
-void parse_mysql_gtid(Cursor& in, GtidEvent& out) {
+void parse_mysql_gtid(ByteReader& in, GtidEvent& out) {
   constexpr uint64_t kOriginFollows = uint64_t{1} << 55;
   in.byte();
   assign_uuid(in.bytes(16), out.gtid.source);
-  out.gtid.number = in.number(8);
+  out.gtid.number = in.little_endian(8);
   if (in.rest().size() < 17 + 7) return;  // before 8.0
   in.bytes(17);
-  const uint64_t micros = in.number(7);
-  out.commit_unix_micros = static_cast<int64_t>((micros & kOriginFollows) != 0 ? in.number(7) : micros);
+  const uint64_t micros = in.little_endian(7);
+  out.commit_unix_micros =
+      static_cast<int64_t>((micros & kOriginFollows) != 0 ? in.little_endian(7) : micros);
 }
 
-void parse_mariadb_gtid(Cursor& in, uint32_t server_id, GtidEvent& out) {
+void parse_mariadb_gtid(ByteReader& in, uint32_t server_id, GtidEvent& out) {
   constexpr uint8_t kStandalone = 1, kHasCommitId = 2, kHasXid = 64 | 128, kStartsOrUndoesAlter = 2 | 8;
-  out.gtid.number = in.number(8);
-  fmt::format_to(std::back_inserter(out.gtid.source), "{}-{}", in.number(4), server_id);
+  out.gtid.number = in.little_endian(8);
+  fmt::format_to(std::back_inserter(out.gtid.source), "{}-{}", in.little_endian(4), server_id);
   const uint8_t flags = in.byte();
   if ((flags & kHasCommitId) != 0) in.bytes(8);
   if ((flags & kHasXid) != 0) {
@@ -79,20 +80,20 @@ void parse_mariadb_gtid(Cursor& in, uint32_t server_id, GtidEvent& out) {
 }
 
 /// The variables have no lengths, so the servers write new ones last, and a reader stops at one that it does not know.
-void parse_status_variables(Cursor in, LoggedStatement& out, bool is_mariadb) {
+void parse_status_variables(ByteReader in, LoggedStatement& out, bool is_mariadb) {
   while (!in.at_end()) {
     switch (in.byte()) {
       case 0:
-        if (const uint64_t flags = in.number(4); is_mariadb)
+        if (const uint64_t flags = in.little_endian(4); is_mariadb)
           out.explicit_defaults_for_timestamp = (flags >> 24 & 1) != 0;
         break;
       case 1:
-        out.sql_mode = in.number(8);
+        out.sql_mode = in.little_endian(8);
         break;
       case 4:
-        out.client_collation = static_cast<uint16_t>(in.number(2));
+        out.client_collation = static_cast<uint16_t>(in.little_endian(2));
         in.bytes(2);
-        out.server_collation = static_cast<uint16_t>(in.number(2));
+        out.server_collation = static_cast<uint16_t>(in.little_endian(2));
         break;
       case 5:
         out.time_zone = in.text(in.byte());
@@ -158,8 +159,8 @@ Status EventParser::feed(ByteView packet) {
   }
 
   if (event_.type == rotate) {
-    Cursor in(event_.body);
-    position_.offset = in.number(8);
+    ByteReader in(event_.body);
+    position_.offset = in.little_endian(8);
     position_.file = as_text(in.rest());
     file_created_ = 0;
     if (position_.file.empty()) return malformed("a rotation");
@@ -191,7 +192,7 @@ Result<const Event*> EventParser::next() {
 Status parse_gtid(const Event& event, GtidEvent& out) {
   out.gtid.source.clear();  // keeps its memory
   out = {.gtid = {.source = std::move(out.gtid.source), .is_mariadb = event.type == EventType::mariadb_gtid}};
-  Cursor in(event.body);
+  ByteReader in(event.body);
   if (out.gtid.is_mariadb)
     parse_mariadb_gtid(in, event.server_id, out);
   else if (event.type == EventType::tagged_gtid)
@@ -207,14 +208,14 @@ Status parse_gtid(const Event& event, GtidEvent& out) {
 }
 
 Result<QueryEvent> parse_query(const Event& event, bool is_mariadb, Bytes& buffer) {
-  Cursor in(event.body);
-  QueryEvent query{.thread = static_cast<uint32_t>(in.number(4))};
+  ByteReader in(event.body);
+  QueryEvent query{.thread = static_cast<uint32_t>(in.little_endian(4))};
   in.bytes(4);  // the duration
   const size_t database_size = in.byte();
   in.bytes(2);  // the error
-  const uint64_t variables_size = in.number(2);
+  const uint64_t variables_size = in.little_endian(2);
   if (event.type == EventType::execute_load_query) in.bytes(13);
-  parse_status_variables(Cursor(in.bytes(variables_size)), query.statement, is_mariadb);
+  parse_status_variables(ByteReader(in.bytes(variables_size)), query.statement, is_mariadb);
   query.statement.database = in.text(database_size);
   in.byte();
   if (!in.ok()) return malformed("a query event");
@@ -227,12 +228,12 @@ Result<QueryEvent> parse_query(const Event& event, bool is_mariadb, Bytes& buffe
 }
 
 Result<MapEvent> parse_map(const Event& event) {
-  Cursor in(event.body);
-  MapEvent map{.table_id = in.number(6)};
+  ByteReader in(event.body);
+  MapEvent map{.table_id = in.little_endian(6)};
   in.bytes(2);
   map.content = in.rest();
   for (std::string_view* name : {&map.database, &map.table}) {
-    *name = in.text(in.packed());
+    *name = in.text(take_packed(in));
     in.byte();
   }
   if (!in.ok()) return malformed("a table map");
@@ -241,15 +242,15 @@ Result<MapEvent> parse_map(const Event& event) {
 }
 
 Result<TableMap> parse_columns(const MapEvent& event, std::vector<MappedColumn>& columns) {
-  Cursor in(event.content.subspan(event.names.size()));
-  const ByteView types = in.bytes(in.packed());
-  Cursor metadata(in.bytes(in.packed()));
+  ByteReader in(event.content.subspan(event.names.size()));
+  const ByteView types = in.bytes(take_packed(in));
+  ByteReader metadata(in.bytes(take_packed(in)));
   const ByteView nullable = in.bytes((types.size() + 7) / 8);
   if (!in.ok() || types.empty()) return malformed("a table map");
   columns.clear();
   for (size_t i = 0; i < types.size(); ++i)
     columns.push_back({.type = types[i],
-                       .metadata = static_cast<uint16_t>(metadata.number(metadata_bytes(types[i]))),
+                       .metadata = static_cast<uint16_t>(metadata.little_endian(metadata_bytes(types[i]))),
                        .is_nullable = (nullable[i / 8] >> i % 8 & 1) != 0});
   if (!metadata.ok() || !metadata.at_end())
     return Error(
@@ -272,9 +273,9 @@ Result<RowsEvent> parse_rows(const Event& event) {
                          : event.type >= compressed_write_rows_v1 ? compressed_write_rows_v1
                          : event.type >= write_rows               ? write_rows
                                                                   : write_rows_v1;
-  Cursor in(event.body);
-  RowsEvent rows{.table_id = in.number(6)};
-  const uint64_t flags = in.number(2);
+  ByteReader in(event.body);
+  RowsEvent rows{.table_id = in.little_endian(6)};
+  const uint64_t flags = in.little_endian(2);
   rows.ends_statement = (flags & 1) != 0;
   rows.checks_foreign_keys = (flags & 2) == 0;
   rows.is_partial = event.type == partial_update_rows;
@@ -282,8 +283,8 @@ Result<RowsEvent> parse_rows(const Event& event) {
   rows.operation =
       rows.is_partial ? Change::Operation::update
                       : static_cast<Change::Operation>(static_cast<int>(event.type) - static_cast<int>(form));
-  if (form == write_rows || form == compressed_write_rows) in.bytes(in.number(2) - 2);
-  rows.column_count = in.packed();
+  if (form == write_rows || form == compressed_write_rows) in.bytes(in.little_endian(2) - 2);
+  rows.column_count = take_packed(in);
   for (size_t i = 0; i < (rows.operation == Change::Operation::update ? 2 : 1); ++i)
     rows.present[i] = in.bytes(rows.column_count / 8 + (rows.column_count % 8 != 0 ? 1 : 0));
   rows.rows = in.rest();

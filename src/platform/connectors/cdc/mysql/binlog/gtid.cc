@@ -117,8 +117,8 @@ std::string GtidSet::text() const {
 // The count of sources in 8 bytes; with tags it is 1 << 56 | count << 8 | 1. Each source: the UUID; with tags, twice
 // the tag's size in one byte, and the tag; the count of intervals, and the first number and the end of each.
 Result<GtidSet> GtidSet::decode(ByteView data) {
-  Cursor in(data);
-  const uint64_t head = in.number(8);
+  ByteReader in(data);
+  const uint64_t head = in.little_endian(8);
   const bool has_tags = head >> 56 == 1;
   GtidSet set;
   std::string source;
@@ -127,8 +127,8 @@ Result<GtidSet> GtidSet::decode(ByteView data) {
     const std::string_view tag = has_tags ? in.text(in.byte() / 2) : "";
     if (!tag.empty() && !is_gtid_tag(tag)) return malformed("a set of GTIDs");
     if (!tag.empty()) source.append(":").append(tag);
-    for (uint64_t count = in.number(8); count > 0; --count) {
-      const uint64_t first = in.number(8), end = in.number(8);
+    for (uint64_t count = in.little_endian(8); count > 0; --count) {
+      const uint64_t first = in.little_endian(8), end = in.little_endian(8);
       if (first == 0 || end <= first || end - 1 > kGtidNumberMax) return malformed("a set of GTIDs");
       set.add(source, {first, end - 1});
     }

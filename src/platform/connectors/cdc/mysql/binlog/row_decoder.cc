@@ -189,7 +189,7 @@ Status RowDecoder::check(const RowsEvent& event) const {
   return {};
 }
 
-Result<RowDecoder::Decoded> RowDecoder::decode(const RowsEvent& event, Cursor& rows, Arena& arena) {
+Result<RowDecoder::Decoded> RowDecoder::decode(const RowsEvent& event, ByteReader& rows, Arena& arena) {
   using enum Change::Operation;
   const size_t size = rows.rest().size();
   TRY_ASSIGN(const Image first, decode_image(event, nullptr, rows, arena));
@@ -202,11 +202,11 @@ Result<RowDecoder::Decoded> RowDecoder::decode(const RowsEvent& event, Cursor& r
   return Decoded{update, first.values, second.values, false, second.changes_reference};
 }
 
-Result<RowDecoder::Image> RowDecoder::decode_image(const RowsEvent& event, const Image* first, Cursor& rows,
-                                                   Arena& arena) {
+Result<RowDecoder::Image> RowDecoder::decode_image(const RowsEvent& event, const Image* first,
+                                                   ByteReader& rows, Arena& arena) {
   const ByteView present = event.present[first != nullptr ? 1 : 0];
   // A bit for each JSON column of the table.
-  const bool has_partial_values = first != nullptr && event.is_partial && (rows.packed() & 1) != 0;
+  const bool has_partial_values = first != nullptr && event.is_partial && (take_packed(rows) & 1) != 0;
   const ByteView partial = rows.bytes(has_partial_values ? (json_count_ + 7) / 8 : 0);
   size_t present_count = 0;
   for (size_t i = 0; i < present.size(); ++i) {  // the bits after the last column can be set
@@ -227,7 +227,7 @@ Result<RowDecoder::Image> RowDecoder::decode_image(const RowsEvent& event, const
     if (!has_bit(present, i)) continue;
     const bool is_null = has_bit(nulls, null_index++);
     const ByteView data =
-        is_null ? ByteView() : rows.bytes(column.has_length ? rows.number(column.size) : column.size);
+        is_null ? ByteView() : rows.bytes(column.has_length ? rows.little_endian(column.size) : column.size);
     if (!rows.ok()) return malformed("a row of " + table_->name.text());
     if (table_->row_end == i) image.is_history = !is_open_row_end(data);
     if (format.is_referenced && first == nullptr && !is_null) column.referenced = data;

@@ -24,7 +24,7 @@ class RowDecoder {
   /// Must precede decode(). Error: invalid_record; not_found if the event lacks a captured column.
   Status check(const RowsEvent& event) const;
   /// Takes one row from `rows`, to which the result refers. Error: invalid_record, with the column's name.
-  Result<Decoded> decode(const RowsEvent& event, Cursor& rows, Arena& arena);
+  Result<Decoded> decode(const RowsEvent& event, ByteReader& rows, Arena& arena);
 
  private:
   enum class Encoding : uint8_t {
@@ -62,7 +62,7 @@ class RowDecoder {
 
   static std::optional<Column> column_of(MappedColumn mapped, const ColumnFormat& format);
   /// `first` is null for the first image.
-  Result<Image> decode_image(const RowsEvent& event, const Image* first, Cursor& rows, Arena& arena);
+  Result<Image> decode_image(const RowsEvent& event, const Image* first, ByteReader& rows, Arena& arena);
   Result<Value> decode_value(const Column& column, const ColumnFormat& format, ByteView data, Arena& arena);
   Result<Value> json_value(ByteView document, ByteView changes, Arena& arena);
 

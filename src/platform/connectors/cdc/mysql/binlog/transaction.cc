@@ -66,7 +66,7 @@ Result<bool> TransactionParser::add(const Event& event, const std::string& file)
     case xid:
       return close(event, Outcome::commit);
     case xa_prepare:  // also for XA COMMIT ... ONE PHASE
-      return close(event, Cursor(event.body).byte() != 0 ? Outcome::commit : Outcome::xa_prepare);
+      return close(event, ByteReader(event.body).byte() != 0 ? Outcome::commit : Outcome::xa_prepare);
     case table_map:
       TRY(add_map(event));
       return false;
