@@ -9,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "io/posix_error.h"
 #include "io/posix_random.h"
@@ -52,7 +53,7 @@ Bytes random_bytes(size_t count) {
 }
 
 std::string random_password() {
-  return fmt::format("{:02x}", fmt::join(random_bytes(24), ""));
+  return hex_of(random_bytes(24));
 }
 
 Status write_private_files(const std::string& folder, const FileTexts& files) {

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "base/contains.h"
+#include "base/hex.h"
 #include "base/json_string.h"
 #include "platform/serde/value.h"
 #include "security/crypto.h"
@@ -17,8 +18,7 @@ inline std::vector<std::string> placeholder_forms(const std::string& text) {
   if (text.empty()) return {};
   const std::string url = security::to_base64(as_bytes(text), security::Base64::url);
   return {text, security::to_base64(as_bytes(text)), url + std::string((4 - url.size() % 4) % 4, '='),
-          fmt::format("{:02x}", fmt::join(as_bytes(text), "")),
-          fmt::format("{{{0}:{0}}}", json_quoted(text))};
+          hex_of(as_bytes(text)), fmt::format("{{{0}:{0}}}", json_quoted(text))};
 }
 
 /// Debezium's placeholder is a string or bytes; in an array the only item, or a number for each byte; in a map the only entry.

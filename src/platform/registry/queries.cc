@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
+#include "base/hex.h"
 #include "base/json_string.h"
 #include "base/text.h"
 #include "platform/registry/client/contract.h"
@@ -128,7 +129,7 @@ Checked<std::vector<SubjectVersion>> places_of_id(const RegistryCall& call) {
 
 Checked<const Store::Uses*> places_of_guid(const RegistryCall& call) {
   const std::string text = call.request.param("guid");
-  const std::optional<Uuid> guid = serde::guid_from_text(text);
+  const std::optional<Uuid> guid = uuid_of_text(text);
   if (guid && !call.store.uses(*guid).empty()) return &call.store.uses(*guid);
   return Refusal{Code::schema_not_found, fmt::format("Schema {} not found", text)};
 }

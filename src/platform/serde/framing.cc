@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "base/endian.h"
+#include "base/hex.h"
 #include "base/varint.h"
 
 namespace millrace::serde {
@@ -14,10 +15,6 @@ namespace {
 constexpr uint8_t kIdMagic = 0;
 constexpr uint8_t kGuidMagic = 1;
 constexpr int32_t kMessageIndexesMax = 100;
-
-bool follows_hyphen(size_t guid_byte) {
-  return guid_byte == 4 || guid_byte == 6 || guid_byte == 8 || guid_byte == 10;
-}
 
 void append_message_index(int64_t index, Bytes& out) {
   uint8_t buffer[kMaxVarint64];
@@ -46,23 +43,7 @@ std::string_view schema_header_name(RecordPart part) {
 std::string tag_text(const SchemaTag& tag) {
   const Uuid* guid = std::get_if<Uuid>(&tag);
   if (guid == nullptr) return std::to_string(std::get<int32_t>(tag));
-  std::string text;
-  for (size_t i = 0; i < guid->bytes.size(); ++i) {
-    if (follows_hyphen(i)) text += '-';
-    for (const int shift : {4, 0}) text += "0123456789abcdef"[guid->bytes[i] >> shift & 15];
-  }
-  return text;
-}
-
-std::optional<Uuid> guid_from_text(std::string_view text) {
-  if (text.size() != 36) return std::nullopt;
-  Uuid guid;
-  const char* at = text.data();
-  for (size_t i = 0; i < guid.bytes.size(); ++i, at += 2) {
-    if (follows_hyphen(i) && *at++ != '-') return std::nullopt;
-    if (std::from_chars(at, at + 2, guid.bytes[i], 16).ptr != at + 2) return std::nullopt;
-  }
-  return guid;
+  return std::string(UuidText(guid->bytes).view());
 }
 
 void append_tag(const SchemaTag& tag, Format format, MessagePath message, Bytes& out) {

@@ -28,7 +28,6 @@ using SchemaTag = std::variant<int32_t, Uuid>;
 
 /// The id in decimal, or the GUID in the form 8-4-4-4-12.
 std::string tag_text(const SchemaTag& tag);
-std::optional<Uuid> guid_from_text(std::string_view text);
 
 void append_tag(const SchemaTag& tag, Format format, MessagePath message, Bytes& out);
 

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "base/hex.h"
 #include "platform/serde/framing.h"
 #include "platform/serde/json_codec.h"
 #include "results.h"
@@ -246,13 +247,13 @@ TEST_CASE("protobuf: schema tags and message indexes") {
   CHECK(tagged(1, Format::protobuf, {0}) == Bytes{0, 0, 0, 0, 1, 0});
   CHECK(tagged(1, Format::protobuf, {1, 0}) == Bytes{0, 0, 0, 0, 1, 4, 2, 0});
   const std::string guid = "00112233-4455-6677-8899-aabbccddeeff";
-  const Bytes header = tagged(*guid_from_text(guid), Format::protobuf, {70});
+  const Bytes header = tagged(*uuid_of_text(guid), Format::protobuf, {70});
   const Frame frame = *Frame::read(as_bytes("datum"), ByteView(header));
   std::vector<int32_t> indexes;
   CHECK(tag_text(frame.tag()) == guid);
   CHECK(as_text(*frame.payload(Format::protobuf, indexes)) == "datum");
   CHECK(indexes == std::vector{70});
-  CHECK_FALSE(guid_from_text("0g" + guid.substr(2)));
+  CHECK_FALSE(uuid_of_text("0g" + guid.substr(2)));
   for (const Bytes& bad : {Bytes(), Bytes(4), Bytes(16, 1), Bytes(20, 2)})
     CHECK_FALSE(Frame::read(bad, {}).ok());
   for (const Bytes& bad : {Bytes(5), Bytes{0, 0, 0, 0, 1, 1}, Bytes{0, 0, 0, 0, 1, 4, 2}})

@@ -4,6 +4,7 @@
 
 #include "base/endian.h"
 #include "base/floor_division.h"
+#include "base/hex.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/connect/converters/json_data.h"
@@ -55,14 +56,9 @@ bool is_object(Datum datum) {
 }
 
 std::optional<std::string> uuid_bytes(std::string_view text) {
-  std::string bytes;
-  for (const size_t digits : {8U, 4U, 4U, 4U, 12U}) {
-    const std::string_view group = digits == 12 ? text : take_until(text, '-');
-    const auto number = parse_integer(group, 0, INT64_MAX, 16);
-    if (!number || group.size() != digits) return std::nullopt;
-    put_number(*number, digits / 2, bytes);
-  }
-  return bytes;
+  const std::optional<Uuid> uuid = uuid_of_text(text);
+  if (!uuid) return std::nullopt;
+  return std::string(as_text(uuid->bytes));
 }
 
 }  // namespace

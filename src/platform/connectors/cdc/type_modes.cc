@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/hex.h"
 #include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/time/iso_time.h"
@@ -79,7 +80,7 @@ Result<Value> ValueForm::convert(Value value, Arena& arena) const {
       return arena.string(text.append((4 - text.size() % 4) % 4, '='));
     }
     case hex:
-      return arena.string(fmt::format("{:02x}", fmt::join(value.as_bytes(), "")));
+      return arena.string(hex_of(value.as_bytes()));
     case date_text:
       return in_utc(TimeText().date(count), arena);
     case time_of_day_millis:

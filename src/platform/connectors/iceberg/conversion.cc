@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
@@ -27,14 +28,8 @@ Value or_null(const Result<Value>& value) {
 
 Value uuid_of(std::string digits, serde::Arena& arena) {
   std::erase(digits, '-');
-  if (digits.size() != 32) return {};
   const MutableByteView bytes = arena.allocate(16);
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    const std::optional<uint8_t> byte = parse_integer<uint8_t>({&digits[2 * i], 2}, 0, 255, 16);
-    if (!byte) return {};
-    bytes[i] = *byte;
-  }
-  return Value::bytes(bytes);
+  return decode_hex(digits, bytes) ? Value::bytes(bytes) : Value();
 }
 
 Value variable_decimal_of(Value pair) {

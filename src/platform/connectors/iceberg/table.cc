@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/hex.h"
 #include "base/json_string.h"
 #include "io/posix_random.h"
 
@@ -97,9 +98,8 @@ std::string Table::folder(std::string_view kind) const {
 
 std::string Table::new_location(std::string_view kind, std::string_view suffix,
                                 std::string_view prefix) const {
-  std::string uuid = fmt::format("{:02x}", fmt::join(io::PosixRandom().uuid().bytes, ""));
-  for (const size_t at : {8u, 13u, 18u, 23u}) uuid.insert(at, 1, '-');
-  return fmt::format("{}{}{}{}", folder(kind), prefix, uuid, suffix);
+  const UuidText uuid(io::PosixRandom().uuid().bytes);
+  return fmt::format("{}{}{}{}", folder(kind), prefix, uuid.view(), suffix);
 }
 
 }  // namespace millrace::connectors::iceberg

@@ -4,16 +4,13 @@
 
 #include <algorithm>
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::s3 {
 namespace {
-
-std::string hex_of(const Bytes& bytes) {
-  return fmt::format("{:02x}", fmt::join(bytes, ""));
-}
 
 std::string sha256_of(std::string_view text) {
   return hex_of(security::digest(security::Hash::sha256, as_bytes(text)));

@@ -5,6 +5,7 @@
 #include <deque>
 #include <mutex>
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/connectors/web/call_settings.h"
@@ -148,9 +149,7 @@ class Webhook final : public connect::SourceTask {
     std::string_view given = request.header(signature_header_);
     take_prefix(given, "sha256=");
     const Bytes expected = security::hmac(security::Hash::sha256, as_bytes(secret_), as_bytes(request.body));
-    std::string hex;
-    for (const uint8_t byte : expected) hex += fmt::format("{:02x}", byte);
-    return security::equal_secrets(as_bytes(lower_case(given)), as_bytes(hex)) ||
+    return security::equal_secrets(as_bytes(lower_case(given)), as_bytes(hex_of(expected))) ||
            security::equal_secrets(as_bytes(given), as_bytes(security::to_base64(expected)));
   }
 

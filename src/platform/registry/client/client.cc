@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "io/posix_clock.h"
 #include "platform/registry/client/contract.h"
@@ -189,7 +190,7 @@ Result<RegisteredSchema> Client::fetch(const std::string& path, const SchemaCont
       .id = static_cast<int32_t>(id.value_or(0)),
       .subject = serde::string_member(answer, "subject").value_or(""),
       .version = static_cast<int32_t>(serde::integer_member(answer, "version").value_or(0)),
-      .guid = serde::guid_from_text(serde::string_member(answer, "guid").value_or("")).value_or(Uuid()),
+      .guid = uuid_of_text(serde::string_member(answer, "guid").value_or("")).value_or(Uuid()),
       .content = std::make_shared<const SchemaContent>(std::move(*content))};
 }
 

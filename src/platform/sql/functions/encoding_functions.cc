@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <openssl/evp.h>
 #include <bit>
+#include "base/hex.h"
 #include "base/text.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/unicode.h"
@@ -17,25 +18,14 @@ std::optional<uint32_t> read_hex(std::string_view digits) {
   return parse_integer<uint32_t>(digits, 0, UINT32_MAX, 16);
 }
 
-void append_hex_digits(ByteView bytes, bool upper, std::string& out) {
-  const char* digits = upper ? "0123456789ABCDEF" : "0123456789abcdef";
-  for (const uint8_t byte : bytes) out += {digits[byte / 16], digits[byte % 16]};
-}
-
 /// Also reads 0x1f and X'1f'. Only after 0x may the number of digits be odd.
 Value bytes_from_hex(FunctionCall& call, std::string_view text) {
   if (text.size() > 2 && text.ends_with('\'') && (take_prefix(text, "X'") || take_prefix(text, "x'")))
     text.remove_suffix(1);
-  if (!take_prefix(text, "0x") && text.size() % 2 != 0) return call.fail("the text is not valid hex");
-  const auto bytes = call.arena().allocate((text.size() + 1) / 2);
-  for (uint8_t& byte : bytes) {
-    const size_t digits = 2 - text.size() % 2;
-    const auto number = read_hex(text.substr(0, digits));
-    if (!number) return call.fail("the text is not valid hex");
-    byte = static_cast<uint8_t>(*number);
-    text.remove_prefix(digits);
-  }
-  return Value::bytes(bytes);
+  const bool lacks_digit = take_prefix(text, "0x") && text.size() % 2 != 0;
+  const std::string digits = std::string(lacks_digit ? "0" : "").append(text);
+  const auto bytes = call.arena().allocate(digits.size() / 2);
+  return decode_hex(digits, bytes) ? Value::bytes(bytes) : call.fail("the text is not valid hex");
 }
 
 Value text_to_bytes(FunctionCall& call) {
@@ -81,7 +71,8 @@ Value bytes_to_text(FunctionCall& call, Value bytes, bool upper_hex) {
   if (encoding == "utf8") return Value::string(valid_utf8(bytes.as_string(), call.arena()));
   std::string& out = call.buffer();
   if (encoding == "hex") {
-    append_hex_digits(bytes.as_bytes(), upper_hex, out);
+    out = hex_of(bytes.as_bytes());
+    if (upper_hex) out = upper_case(out);
   } else if (encoding == "base64") {
     out = security::to_base64(bytes.as_bytes());
   } else if (encoding == "ascii") {
@@ -157,7 +148,7 @@ Value md5_text(FunctionCall& call) {
   if (EVP_Digest(call.text(0).data(), call.text(0).size(), digest, nullptr, EVP_md5(), nullptr) != 1)
     return call.fail("OpenSSL does not allow this digest");
   std::string& out = call.buffer();
-  append_hex_digits(digest, false, out);
+  out = hex_of(digest);
   return call.copy_result(out);
 }
 

@@ -1,6 +1,7 @@
 // RANDOM and UUID.
 #include <fmt/format.h>
 #include "base/endian.h"
+#include "base/hex.h"
 #include "io/posix_random.h"
 #include "platform/sql/functions/built_in.h"
 
@@ -29,10 +30,10 @@ Value random_fraction(FunctionCall& call) {
 }
 
 Value uuid_text(uint64_t high, uint64_t low, Arena& arena) {
-  char text[36];
-  fmt::format_to(text, "{:08x}-{:04x}-{:04x}-{:04x}-{:012x}", high >> 32, high >> 16 & 0xffff, high & 0xffff,
-                 low >> 48, low & 0xffff'ffff'ffff);
-  return arena.string({text, sizeof(text)});
+  uint8_t bytes[16];
+  store_be(bytes, high);
+  store_be(bytes + 8, low);
+  return arena.string(UuidText(bytes).view());
 }
 
 /// Version 4, variant 2 (RFC 9562).
@@ -45,7 +46,7 @@ Value random_uuid(FunctionCall& call) {
 Value uuid_of_bytes(FunctionCall& call) {
   const ByteView bytes = call[0].as_bytes();
   if (bytes.size() != 16) return {};
-  return uuid_text(load_be<uint64_t>(&bytes[0]), load_be<uint64_t>(&bytes[8]), call.arena());
+  return call.arena().string(UuidText(bytes).view());
 }
 
 }  // namespace

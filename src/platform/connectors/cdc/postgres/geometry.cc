@@ -53,7 +53,7 @@ Value shape_of(std::string_view name, WkbType type, std::span<const Value> coord
 
 /// PostGIS's extended WKB: the byte order, the type with a flag for the SRID, the SRID.
 std::optional<Value> postgis_of(Syntax syntax, std::string_view text, Arena& arena) {
-  const std::optional<Value> wkb = decode_hex(text, arena);
+  const std::optional<Value> wkb = value_of_hex(text, arena);
   if (!wkb || wkb->as_bytes().size() < 9) return std::nullopt;
   const ByteView bytes = wkb->as_bytes();
   const auto number_at = [&](size_t at) {

@@ -1,5 +1,6 @@
 #include "platform/connectors/cdc/postgres/settings.h"
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "platform/connectors/cdc/postgres/text_format.h"
 #include "platform/connectors/cdc/snapshot.h"
@@ -120,12 +121,11 @@ Result<Settings> Settings::read(const service::Options& options, const connect::
       settings.publication.find_first_of("'\"\\,") != std::string::npos)
     return wrong_setting("publication.name", "expected one name of up to 63 bytes, without quotes");
   if (std::string_view digits = settings.placeholder; take_prefix(digits, "hex:")) {
-    Arena arena;
-    const std::optional<Value> bytes = decode_hex(digits, arena);
-    if (!bytes || digits.find_first_not_of("0123456789abcdefABCDEF") != digits.npos)
+    const std::optional<std::string> bytes = bytes_of_hex(digits);
+    if (!bytes)
       return wrong_setting("unavailable.value.placeholder",
                            "expected pairs of hexadecimal digits after hex:");
-    settings.placeholder = bytes->as_string();
+    settings.placeholder = *bytes;
   }
   TRY_ASSIGN(settings.address, address_of(options, context));
   TRY_ASSIGN(settings.stream_parameters, stream_parameters_of(options.text("slot.stream.params")));

@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "base/hex.h"
 #include "base/json_string.h"
 #include "base/text.h"
 #include "platform/connectors/database/infinity.h"
@@ -267,7 +268,7 @@ Result<Value> canonical_of(const TextFormat& format, std::string_view text, Aren
     case Syntax::money:
       return money_of(text, format, arena);
     case Syntax::bytea:
-      return or_malformed(take_prefix(text, "\\x") ? decode_hex(text, arena) : std::nullopt);
+      return or_malformed(take_prefix(text, "\\x") ? value_of_hex(text, arena) : std::nullopt);
     case Syntax::bits:
       return bits_of(text, arena);
     case Syntax::date:
@@ -338,12 +339,9 @@ Result<Value> array_of(const TextFormat& format, std::string_view text, Arena& a
 
 }  // namespace
 
-std::optional<Value> decode_hex(std::string_view digits, Arena& arena) {
-  if (digits.size() % 2 != 0) return std::nullopt;
+std::optional<Value> value_of_hex(std::string_view digits, Arena& arena) {
   const MutableByteView bytes = arena.allocate(digits.size() / 2);
-  const auto nibble = [&](size_t at) { return (digits[at] & 15) + (digits[at] > '9' ? 9 : 0); };
-  for (size_t i = 0; i < bytes.size(); ++i)
-    bytes[i] = static_cast<uint8_t>(nibble(2 * i) * 16 + nibble(2 * i + 1));
+  if (!decode_hex(digits, bytes)) return std::nullopt;
   return Value::bytes(bytes);
 }
 

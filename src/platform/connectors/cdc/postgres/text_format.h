@@ -58,6 +58,6 @@ Result<Value> decode_text(const TextFormat& format, std::string_view text, Arena
 /// For the syntaxes from `point` on. Nothing if the text is malformed.
 std::optional<Value> decode_geometry(Syntax syntax, std::string_view text, Arena& arena);
 /// Pairs of hexadecimal digits.
-std::optional<Value> decode_hex(std::string_view digits, Arena& arena);
+std::optional<Value> value_of_hex(std::string_view digits, Arena& arena);
 
 }  // namespace millrace::connectors::cdc::postgres

@@ -10,21 +10,6 @@ namespace {
 constexpr size_t kTagSizeMax = 32;
 constexpr uint64_t kGtidNumberMax = INT64_MAX - 1;
 
-std::optional<Bytes> uuid_of_text(std::string_view text) {
-  if (text.size() != kUuidTextSize) return std::nullopt;
-  Bytes uuid;
-  for (size_t i = 0; i < text.size(); i += 2) {
-    if (i == 8 || i == 13 || i == 18 || i == 23) {
-      if (text[i] != '-') return std::nullopt;
-      ++i;
-    }
-    const auto byte = parse_integer<uint8_t>(text.substr(i, 2), 0, 255, 16);
-    if (!byte) return std::nullopt;
-    uuid.push_back(*byte);
-  }
-  return uuid;
-}
-
 bool is_gtid_tag(std::string_view text) {
   return !text.empty() && text.size() <= kTagSizeMax && text[0] > '9' &&
          text.find_first_not_of("abcdefghijklmnopqrstuvwxyz_0123456789") == std::string_view::npos;
@@ -57,13 +42,7 @@ std::string Gtid::text() const {
 }
 
 void assign_uuid(ByteView uuid, std::string& out) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  out.assign(kUuidTextSize, '-');
-  for (size_t i = 0, at = 0; i < uuid.size(); ++i) {
-    if (i == 4 || i == 6 || i == 8 || i == 10) ++at;
-    out[at++] = kDigits[uuid[i] >> 4];
-    out[at++] = kDigits[uuid[i] & 15];
-  }
+  out = uuid.size() == 16 ? UuidText(uuid).view() : "";
 }
 
 Result<GtidSet> GtidSet::parse(std::string_view text) {
@@ -142,7 +121,7 @@ Bytes GtidSet::encode() const {
   Bytes out;
   append_little_endian(has_tags ? uint64_t{1} << 56 | sources_.size() << 8 | 1 : sources_.size(), 8, out);
   for (const auto& [source, intervals] : sources_) {
-    const Bytes uuid = uuid_of_text(source.substr(0, kUuidTextSize)).value_or(Bytes(16));
+    const auto uuid = uuid_of_text(source.substr(0, kUuidTextSize)).value_or(Uuid()).bytes;
     out.insert(out.end(), uuid.begin(), uuid.end());
     const std::string_view tag = tag_of(source);
     if (has_tags) out.push_back(static_cast<uint8_t>(2 * tag.size()));

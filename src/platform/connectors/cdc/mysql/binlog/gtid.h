@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 
+#include "base/hex.h"
 #include "platform/connectors/cdc/mysql/binlog/cursor.h"
 
 namespace millrace::connectors::cdc::mysql {
@@ -59,7 +60,6 @@ class GtidSet {
   std::map<std::string, Gtid, std::less<>> domains_;
 };
 
-inline constexpr size_t kUuidTextSize = 36;
 /// Replaces `out` by the text of 16 bytes.
 void assign_uuid(ByteView uuid, std::string& out);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/serde/decimal.h"
@@ -81,16 +82,6 @@ Result<Value> geometry_value(ByteView data, bool is_point, Arena& arena) {
   if (!is_point) return arena.record({wkb, srid, Value()});
   return arena.record({Value::real(little_endian_at<double>(data, 9)),
                        Value::real(little_endian_at<double>(data, 17)), wkb, srid});
-}
-
-Value uuid_value(ByteView data, Arena& arena) {
-  const MutableByteView text = arena.allocate(36);
-  for (size_t i = 0, out = 0; i < 16; ++i) {
-    if (i == 4 || i == 6 || i == 8 || i == 10) text[out++] = '-';
-    for (const int nibble : {data[i] >> 4, data[i] & 15})
-      text[out++] = static_cast<uint8_t>("0123456789abcdef"[nibble]);
-  }
-  return Value::string(as_text(text));
 }
 
 /// As MariaDB prints it. Unlike RFC 5952, it also shortens a single group of zeros.
@@ -212,7 +203,7 @@ Result<Value> ColumnFormat::of_bytes(ByteView data, Arena& arena) const {
       return Value::array(items);
     }
     case ColumnKind::uuid:
-      return uuid_value(zero_padded(data, 16, arena), arena);
+      return arena.string(UuidText(zero_padded(data, 16, arena).first(16)).view());
     case ColumnKind::inet4:
     case ColumnKind::inet6:
       return address_value(zero_padded(data, kind == ColumnKind::inet4 ? 4 : 16, arena), arena);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/hex.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"

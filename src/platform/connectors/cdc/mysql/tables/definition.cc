@@ -250,14 +250,4 @@ std::string hex_literal(std::string_view bytes) {
   return fmt::format("x'{:02x}'", fmt::join(as_bytes(bytes), ""));
 }
 
-std::optional<std::string> bytes_of_hex(std::string_view digits) {
-  std::string bytes;
-  for (; digits.size() >= 2; digits.remove_prefix(2)) {
-    const std::optional<uint8_t> byte = parse_integer<uint8_t>(digits.substr(0, 2), 0, 255, 16);
-    if (!byte) return std::nullopt;
-    bytes += static_cast<char>(*byte);
-  }
-  return digits.empty() ? std::optional(bytes) : std::nullopt;
-}
-
 }  // namespace millrace::connectors::cdc::mysql

@@ -168,7 +168,5 @@ bool same_name(std::string_view a, std::string_view b);
 std::string quoted_name(std::string_view name);
 /// x'00ff'
 std::string hex_literal(std::string_view bytes);
-/// Nothing unless `digits` are pairs of hexadecimal digits.
-std::optional<std::string> bytes_of_hex(std::string_view digits);
 
 }  // namespace millrace::connectors::cdc::mysql

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "base/hex.h"
 #include "base/text.h"
 
 namespace millrace::connectors::cdc::mysql {
