@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connect/transforms/change_event.h"
 #include "platform/connect/transforms/renaming.h"
 #include "platform/serde/json_document.h"
@@ -208,9 +209,8 @@ class OutboxRouter final : public Transform {
                         timestamp_);
     if (const std::optional<TimeType> type = time_type_of(time.schema))
       return type->to_ms(time.value.as_integer());
-    return time.value.as_integer() / (name.ends_with("MicroTimestamp")  ? 1000
-                                      : name.ends_with("NanoTimestamp") ? 1'000'000
-                                                                        : 1);
+    const std::optional<TimeType> type = debezium_time_type(name);
+    return type ? type->to_ms(time.value.as_integer()) : time.value.as_integer();
   }
 
   /// Without a schema for a tombstone.

@@ -7,6 +7,7 @@
 #include "base/hex.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
@@ -70,14 +71,13 @@ bool can_encode(const Column& column) {
 }
 
 std::optional<int64_t> unit_ns_of(const serde::Schema* schema) {
-  if (const std::optional<connect::TimeType> time = connect::time_type_of(schema))
-    return serde::kSecondNanos / time->per_second;
-  std::string_view name = schema == nullptr ? std::string_view() : schema->non_null().name;
-  if (!take_prefix(name, "org.apache.kafka.connect.data.") && !take_prefix(name, "io.debezium.time."))
-    return std::nullopt;
-  if (name == "Date") return kDayNanos;
-  const int64_t unit = take_prefix(name, "Nano") ? 1 : take_prefix(name, "Micro") ? 1000 : kMilliNanos;
-  return name.starts_with("Time") ? std::optional(unit) : std::nullopt;
+  if (schema == nullptr) return std::nullopt;
+  const serde::Schema& type = schema->non_null();
+  if (type.name == connect::kDateName || type.name == connect::kDebeziumDateName) return kDayNanos;
+  std::optional<connect::TimeType> time = connect::time_type_of(&type);
+  if (!time) time = connect::debezium_time_type(type.name);
+  if (!time) return std::nullopt;
+  return serde::kSecondNanos / time->per_second;
 }
 
 Result<int64_t> in_unit(int64_t count, int64_t from_ns, int64_t to_ns) {

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connect/api/schemas.h"
 
 namespace millrace::connectors::iceberg {
@@ -13,18 +14,6 @@ using serde::Kind;
 constexpr int16_t kDecimalDigits = 38;
 /// More than parquet::Layout accepts. It bounds the time for a record with very many members.
 constexpr size_t kStructFieldsMax = 10'001;
-
-/// After "io.debezium.time.". Format 2 has no nanoseconds, so a new column for them is a long.
-constexpr std::pair<std::string_view, Meaning> kDebeziumTimes[] = {
-    {"Date", {Type::date}},
-    {"Time", {Type::time}},
-    {"MicroTime", {Type::time, 1'000'000}},
-    {"NanoTime", {Type::int64, 1'000'000'000}},
-    {"Timestamp", {Type::timestamp}},
-    {"MicroTimestamp", {Type::timestamp, 1'000'000}},
-    {"NanoTimestamp", {Type::int64, 1'000'000'000}},
-    {"ZonedTimestamp", {Type::timestamptz}},
-};
 
 std::optional<Type> type_for(Datum datum) {
   if (const std::optional<Type> named = meaning_of(datum.schema).type) return named;
@@ -139,22 +128,19 @@ class Widening {
 Meaning meaning_of(const serde::Schema* schema) {
   if (schema == nullptr) return {};
   const serde::Schema& type = schema->non_null();
-  if (type.logical == serde::Logical::date) return {Type::date};
-  if (const std::optional<connect::TimeType> time = connect::time_type_of(&type)) {
+  if (type.logical == serde::Logical::date || type.name == connect::kDebeziumDateName) return {Type::date};
+  if (type.name == connect::kDebeziumZonedTimestampName) return {Type::timestamptz};
+  std::optional<connect::TimeType> time = connect::time_type_of(&type);
+  if (!time) time = connect::debezium_time_type(type.name);
+  if (time) {
     using enum connect::TimeType::Kind;
-    return {time->per_second > 1'000'000 ? Type::int64
-            : time->kind == time_of_day  ? Type::time
-            : time->kind == instant      ? Type::timestamptz
-                                         : Type::timestamp,
-            time->per_second};
+    // Format 2 has no nanoseconds, so a new column for them is a long.
+    if (time->per_second > 1'000'000) return {Type::int64, time->per_second};
+    if (time->kind == time_of_day) return {Type::time, time->per_second};
+    return {time->kind == instant ? Type::timestamptz : Type::timestamp, time->per_second};
   }
   if (type.name == "io.debezium.data.VariableScaleDecimal")
     return {.type = Type::string, .has_own_scale = true};
-  if (std::string_view name = type.name; take_prefix(name, "io.debezium.time.")) {
-    for (const auto& [known, meaning] : kDebeziumTimes) {
-      if (name == known) return meaning;
-    }
-  }
   return {};
 }
 

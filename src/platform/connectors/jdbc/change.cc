@@ -2,6 +2,7 @@
 
 #include "base/contains.h"
 #include "base/text.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connectors/placeholder.h"
 
 namespace millrace::connectors::jdbc {
@@ -52,11 +53,13 @@ class Members {
   bool is_valid_ = false;
 };
 
-/// A change event of Debezium.
-bool is_envelope(Datum value, const Members& members) {
-  if (value.schema != nullptr && !value.schema->non_null().name.ends_with("Envelope")) return false;
-  return members.text("op").size() == 1 &&
-         !Members(members.find("source").value_or(Datum())).text("connector").empty();
+Result<Change::Kind> kind_of(connect::ChangeEvent::Operation operation) {
+  using enum connect::ChangeEvent::Operation;
+  if (operation == write) return Change::Kind::write;
+  if (operation == remove) return Change::Kind::remove;
+  if (operation == truncate) return Change::Kind::truncate;
+  if (operation == message) return Change::Kind::none;
+  return bad_record("the operation of the change event is none of c, r, i, u, d, t and m");
 }
 
 bool is_listed(std::span<const std::string> list, std::string_view topic, std::string_view field) {
@@ -73,11 +76,10 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   is_partial = false;
   Datum value = record.value, source;
   kind = value.value.is_null() ? Kind::remove : Kind::write;
-  if (const Members envelope(value); is_envelope(value, envelope)) {
-    const char op = envelope.text("op")[0];
-    kind = op == 'd' ? Kind::remove : op == 't' ? Kind::truncate : op == 'm' ? Kind::none : Kind::write;
-    source = *envelope.find("source");
-    value = envelope.find("after").value_or(Datum());
+  if (const std::optional<connect::ChangeEvent> event = connect::ChangeEvent::of(value)) {
+    TRY_ASSIGN(kind, kind_of(event->operation));
+    source = event->source;
+    value = event->after;
   }
   if (kind == Kind::remove && !settings.deletes && !settings.is_debezium)
     return bad_record(

@@ -6,6 +6,7 @@
 
 #include "base/contains.h"
 #include "base/text.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connect/api/schemas.h"
 #include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
@@ -21,17 +22,10 @@ using database::SqlType;
 struct NamedType {
   std::string_view name;  // after "io.debezium."
   SqlType type;
-  int64_t per_second = 1'000'000;
 };
 
 constexpr NamedType kDebeziumTypes[] = {
     {"time.Date", SqlType::date},
-    {"time.Time", SqlType::time, 1000},
-    {"time.MicroTime", SqlType::time},
-    {"time.NanoTime", SqlType::time, serde::kSecondNanos},
-    {"time.Timestamp", SqlType::timestamp, 1000},
-    {"time.MicroTimestamp", SqlType::timestamp},
-    {"time.NanoTimestamp", SqlType::timestamp, serde::kSecondNanos},
     {"time.ZonedTimestamp", SqlType::zoned_timestamp},
     {"time.MicroDuration", SqlType::interval},
     {"data.Json", SqlType::json},
@@ -80,7 +74,10 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
     column.type = plain_type(*type);
     column.precision = type->precision;
     column.scale = type->scale.value_or(0);
-    if (const std::optional<connect::TimeType> time = connect::time_type_of(type)) {
+    std::optional<connect::TimeType> time = connect::debezium_time_type(type->name);
+    if (!time) time = connect::time_type_of(type);
+    if (time) {
+      column.type = time->kind == connect::TimeType::Kind::time_of_day ? SqlType::time : SqlType::timestamp;
       result.per_second = time->per_second;
       result.is_local = time->kind == connect::TimeType::Kind::local_timestamp;
     }
@@ -91,7 +88,7 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
       if (known.name != logical) continue;
       column.type = known.type;
       column.scale = 30;  // for VariableScaleDecimal, where a column needs one
-      result.per_second = known.per_second;
+      result.per_second = 1'000'000;
       result.is_local = true;
     }
   }

@@ -1,0 +1,60 @@
+#include "platform/connect/api/change_event.h"
+
+#include "base/text.h"
+
+namespace millrace::connect {
+namespace {
+
+bool is_object_member(const std::optional<Datum>& member) {
+  return member && (member->value.kind() == serde::Kind::record || member->value.kind() == serde::Kind::map);
+}
+
+}  // namespace
+
+std::optional<ChangeEvent> ChangeEvent::of(Datum value) {
+  const std::optional<Datum> op = member_of(value, "op");
+  if (!op || op->value.kind() != serde::Kind::string) return std::nullopt;
+  const std::optional<Datum> source = member_of(value, "source");
+  if (!source || !(source->value.is_null() || is_object_member(source))) return std::nullopt;
+  const std::optional<Datum> before = member_of(value, "before"), after = member_of(value, "after");
+  const bool has_row = is_object_member(before) || is_object_member(after);
+  // A truncation and a message have no row. But a flat row whose columns of these names are null is no event.
+  const bool has_event_source =
+      is_object_member(source) && (before || after || member_of(*source, "connector"));
+  if (!has_row && !has_event_source) return std::nullopt;
+  return ChangeEvent{operation_named(op->value.as_string()), before.value_or(Datum()),
+                     after.value_or(Datum()), *source};
+}
+
+ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
+  switch (letter.size() == 1 ? letter[0] | 0x20 : 0) {
+    case 'c':
+    case 'r':
+    case 'u':
+    case 'i':
+      return Operation::write;
+    case 'd':
+      return Operation::remove;
+    case 't':
+      return Operation::truncate;
+    case 'm':
+      return Operation::message;
+    default:
+      return Operation::unknown;
+  }
+}
+
+std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
+  if (!take_prefix(schema_name, "io.debezium.time.")) return std::nullopt;
+  int64_t per_second = 1000;
+  if (take_prefix(schema_name, "Micro")) {
+    per_second = 1'000'000;
+  } else if (take_prefix(schema_name, "Nano")) {
+    per_second = 1'000'000'000;
+  }
+  if (schema_name == "Time") return TimeType{TimeType::Kind::time_of_day, per_second};
+  if (schema_name == "Timestamp") return TimeType{TimeType::Kind::local_timestamp, per_second};
+  return std::nullopt;
+}
+
+}  // namespace millrace::connect

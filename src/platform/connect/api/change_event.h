@@ -1,0 +1,27 @@
+// The change events of Debezium, as sinks see them.
+#pragma once
+
+#include "platform/connect/api/record.h"
+#include "platform/connect/api/schemas.h"
+
+namespace millrace::connect {
+
+struct ChangeEvent {
+  enum class Operation : uint8_t { write, remove, truncate, message, unknown };
+
+  /// Nothing for any other value. An event is recognized by its fields, because converters and queries drop or change
+  /// the name of its schema. Debezium's transforms go by that name, and so do ours (transforms/change_event.h).
+  static std::optional<ChangeEvent> of(Datum value);
+  /// "c", "r", "u", "i", "d", "t" or "m", in any case.
+  static Operation operation_named(std::string_view letter);
+
+  Operation operation = Operation::unknown;
+  Datum before, after, source;  ///< each can be null
+};
+
+/// For the schema names io.debezium.time.Time and Timestamp, and their Micro and Nano forms. None of them has a zone.
+std::optional<TimeType> debezium_time_type(std::string_view schema_name);
+inline constexpr std::string_view kDebeziumDateName = "io.debezium.time.Date";
+inline constexpr std::string_view kDebeziumZonedTimestampName = "io.debezium.time.ZonedTimestamp";
+
+}  // namespace millrace::connect
