@@ -5,8 +5,8 @@
 #include "base/contains.h"
 #include "cli/output/progress_line.h"
 #include "cli/output/terminal.h"
-#include "cli/topics/replica_sizes.h"
 #include "cli/units.h"
+#include "client/admin/log_dirs.h"
 
 namespace millrace::cli {
 
@@ -26,13 +26,14 @@ class CopiedBytes {
   const std::string& text() {
     const int64_t now_ms = session_.mono_ms();
     if (now_ms < next_ms_) return text_;
-    const Result<ReplicaSizes> sizes = replica_sizes(session_, partitions_);
+    const Result<client::ReplicaSizes> sizes =
+        client::replica_sizes(session_, session_.client().view(), partitions_);
     // A slow broker must not delay the start of further moves by much.
     next_ms_ = now_ms + std::max(kMeasureEveryMs, 10 * (session_.mono_ms() - now_ms));
     if (!sizes.ok()) return text_;
     int64_t copied = 0, total = 0;
     for (const client::PartitionMove& m : moves_) {
-      const std::optional<int64_t> size = partition_size(*sizes, {m.topic, m.partition});
+      const std::optional<int64_t> size = client::partition_size(*sizes, {m.topic, m.partition});
       for (const int32_t broker : m.to) {
         if (!size || contains(m.from, broker)) continue;
         const auto& replicas = sizes->at({m.topic, m.partition});

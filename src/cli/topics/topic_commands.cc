@@ -6,11 +6,11 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/topics/config_commands.h"
-#include "cli/topics/replica_sizes.h"
 #include "cli/topics/topic_durability.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
 #include "client/admin/group_description.h"
+#include "client/admin/log_dirs.h"
 #include "client/admin/records.h"
 #include "client/admin/retention.h"
 #include "client/admin/topics.h"
@@ -54,10 +54,10 @@ std::optional<std::map<std::string, std::string>> own_configs(Session& session, 
 }
 
 /// Of one replica of each partition; empty if a partition's size is not known.
-Cell topic_size(const ReplicaSizes& sizes, const client::TopicInfo& topic) {
+Cell topic_size(const client::ReplicaSizes& sizes, const client::TopicInfo& topic) {
   int64_t sum = 0;
   for (const client::PartitionInfo& p : topic.partitions) {
-    const std::optional<int64_t> bytes = partition_size(sizes, {topic.name, p.id});
+    const std::optional<int64_t> bytes = client::partition_size(sizes, {topic.name, p.id});
     if (!bytes) return {};
     sum += *bytes;
   }
@@ -86,11 +86,12 @@ Status confirm_deletion(Session& session, const TopicAlter& options) {
   TRY_ASSIGN(const client::ConfigChanges changes, parse_changes(options.set, options.unset));
   const Result<int64_t> deleted = client::offsets_deleted_by(session, options.name, changes, [&] {
     std::map<int32_t, int64_t> bytes;
-    const Result<ReplicaSizes> sizes = replica_sizes(session, std::nullopt);
+    const Result<client::ReplicaSizes> sizes =
+        client::replica_sizes(session, session.client().view(), std::nullopt);
     if (!sizes.ok()) return bytes;
     for (const auto& [where, replicas] : *sizes) {
       if (where.topic == options.name)
-        bytes[where.partition] = partition_size(*sizes, where).value_or(INT64_MAX);
+        bytes[where.partition] = client::partition_size(*sizes, where).value_or(INT64_MAX);
     }
     return bytes;
   });
@@ -146,8 +147,9 @@ ExitCode run(const TopicCreate& options, const CommandContext& context) {
 Status execute(const TopicList& options, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const client::ClusterView view, session->metadata(std::nullopt));
-  TRY_ASSIGN(const ReplicaSizes sizes,
-             view.topics().empty() ? ReplicaSizes() : replica_sizes(*session, std::nullopt));
+  TRY_ASSIGN(const client::ReplicaSizes sizes,
+             view.topics().empty() ? client::ReplicaSizes()
+                                   : client::replica_sizes(*session, session->client().view(), std::nullopt));
   Table table({{"topic", "TOPIC"},
                {"partitions", "PARTITIONS"},
                {"replication_factor", "REPLICATION"},

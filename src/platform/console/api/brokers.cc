@@ -58,7 +58,7 @@ Answer get_cluster(const Call& call) {
   for (const auto& [id, broker] : state.brokers) {
     if (broker.alive) requests[id] = {};
   }
-  const auto disks = ask_each(session, std::move(requests));
+  const auto disks = answers_of(session, std::move(requests));
   const ConnectTopics of_connect(call);
   Json brokers = Json::array();
   for (const auto& [id, broker] : state.brokers) {

@@ -1,7 +1,7 @@
 #include "platform/console/survey/each_broker.h"
 
 #include "base/text.h"
-#include "wire/messages/describe_log_dirs.h"
+#include "client/admin/log_dirs.h"
 #include "wire/messages/list_groups.h"
 #include "wire/messages/list_offsets.h"
 
@@ -42,7 +42,7 @@ PartitionNumbers offsets_of(client::Session& session, const std::vector<const cl
     }
   }
   PartitionNumbers out = unknown_numbers(topics);
-  for (const auto& [broker, response] : ask_each(session, std::move(requests))) {
+  for (const auto& [broker, response] : answers_of(session, std::move(requests))) {
     for (const auto& topic : response.topics) {
       for (const auto& p : topic.partitions) {
         if (p.error_code == 0)
@@ -56,31 +56,23 @@ PartitionNumbers offsets_of(client::Session& session, const std::vector<const cl
 
 PartitionNumbers sizes_of(client::Session& session, const client::ClusterView& view,
                           const std::vector<const client::TopicInfo*>& topics) {
-  wire::DescribeLogDirsRequest request;
-  request.topics.reset();
+  std::optional<client::PartitionsByTopic> wanted;
   if (topics.size() == 1) {
-    request.topics.emplace().emplace_back().topic = topics[0]->name;
-    for (const client::PartitionInfo& p : topics[0]->partitions)
-      request.topics->back().partitions.push_back(p.id);
+    std::set<int32_t>& ids = wanted.emplace()[topics[0]->name];
+    for (const client::PartitionInfo& p : topics[0]->partitions) ids.insert(p.id);
   }
-  std::map<int32_t, wire::DescribeLogDirsRequest> requests;
-  for (const auto& [id, broker] : view.brokers()) requests[id] = request;
   PartitionNumbers out = unknown_numbers(topics);
-  for (const auto& [broker, response] : ask_each(session, std::move(requests))) {
-    for (const auto& directory : response.results) {
-      for (const auto& topic : directory.topics) {
-        for (const auto& p : topic.partitions)
-          raise_number(out, topic.name, p.partition_index, p.partition_size);
-      }
-    }
-  }
+  const Result<client::ReplicaSizes> sizes = client::replica_sizes(session, view, wanted);
+  if (!sizes.ok()) return out;
+  for (const auto& [where, replicas] : *sizes)
+    raise_number(out, where.topic, where.partition, *client::partition_size(*sizes, where));
   return out;
 }
 
 GroupList groups_of(client::Session& session, const client::ClusterView& view) {
   std::map<int32_t, wire::ListGroupsRequest> requests;
   for (const auto& [id, broker] : view.brokers()) requests[id] = {};
-  auto responses = ask_each(session, std::move(requests));
+  auto responses = answers_of(session, std::move(requests));
   GroupList out;
   for (const auto& [id, broker] : view.brokers()) {
     if (!responses.contains(id) || responses[id].error_code != 0) out.silent.push_back(id);

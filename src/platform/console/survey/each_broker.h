@@ -1,30 +1,18 @@
 // Asks several brokers at once, so that one that does not answer costs only its own part.
 #pragma once
 
+#include "client/ask_each.h"
 #include "client/offsets.h"
 #include "client/session.h"
 
 namespace millrace::console {
 
-/// One attempt for each broker, of at most three seconds. The result lacks the brokers that did not answer.
-template <class Request, class Response = typename Request::Response>
-std::map<int32_t, Response> ask_each(client::Session& session, std::map<int32_t, Request> requests,
-                                     int16_t version_max = INT16_MAX) {
-  using Responses = std::map<int32_t, Response>;
-  if (requests.empty()) return {};
-  const client::CallOptions options{
-      .timeout_ms = std::min<int64_t>(session.timeout_ms(), 3'000), .version_max = version_max, .once = true};
-  Result<Responses> all = session.wait<Responses>([&](client::Done<Responses> done) {
-    const auto gathered = std::make_shared<std::pair<size_t, Responses>>(requests.size(), Responses());
-    for (auto& entry : requests) {
-      session.client().call<Request>(client::Target::broker(entry.first), std::move(entry.second), options,
-                                     nullptr, [gathered, id = entry.first, done](Result<Response> response) {
-                                       if (response.ok()) gathered->second[id] = std::move(*response);
-                                       if (--gathered->first == 0) done(std::move(gathered->second));
-                                     });
-    }
-  });
-  return all.ok() ? std::move(*all) : Responses();
+/// As client::ask_each(). A page that is being closed needs no reason for the lack of answers.
+template <class Request>
+auto answers_of(client::Session& session, std::map<int32_t, Request> requests,
+                int16_t version_max = INT16_MAX) {
+  auto answers = client::ask_each(session, std::move(requests), version_max);
+  return answers.ok() ? std::move(*answers) : std::map<int32_t, typename Request::Response>();
 }
 
 /// For each topic, a number for each partition by its id; -1: unknown.

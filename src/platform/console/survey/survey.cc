@@ -97,7 +97,7 @@ class Surveying {
       }
     }
     if (offsets.empty()) return false;
-    for (const auto& [broker, response] : ask_each(session_, std::move(offsets), kLastOffsetsByName)) {
+    for (const auto& [broker, response] : answers_of(session_, std::move(offsets), kLastOffsetsByName)) {
       for (const auto& group : response.groups) {
         for (const auto& topic : group.topics) {
           for (const auto& p : topic.partitions) {
@@ -108,8 +108,8 @@ class Surveying {
         }
       }
     }
-    count_members(ask_each(session_, std::move(classic)));
-    count_members(ask_each(session_, std::move(consumer)));
+    count_members(answers_of(session_, std::move(classic)));
+    count_members(answers_of(session_, std::move(consumer)));
     return true;
   }
 
