@@ -7,6 +7,10 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_CXX_COMPILE_OPTIONS_PIE -fPIC)  # programs and libraries share the precompiled headers
 # Without the first option g++ inlines no exported function in position-independent code.
 add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition;-fno-plt>")
+if(NOT CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
+  # As on x86-64. A fused multiply-add rounds once instead of twice, so SQL's results would depend on the processor.
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 
 set(MILLRACE_SANITIZE "" CACHE STRING "address,undefined | thread | empty")
@@ -69,7 +73,12 @@ if(MILLRACE_SANITIZE)
 endif()
 
 if(MILLRACE_HARDEN)
-  add_compile_options(-fstack-protector-strong -fstack-clash-protection -fcf-protection)
+  add_compile_options(-fstack-protector-strong -fstack-clash-protection)
+  if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
+    add_compile_options(-fcf-protection)
+  elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    add_compile_options(-mbranch-protection=standard)
+  endif()
   add_compile_definitions(_GLIBCXX_ASSERTIONS)
   add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
   add_link_options(-Wl,-z,relro,-z,now)

@@ -5,6 +5,11 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
+#define MILLRACE_CRC_TARGET __attribute__((target("sse4.2")))
+#elif defined(__aarch64__) && !defined(__clang__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#define MILLRACE_CRC_TARGET __attribute__((target("+crc")))
 #endif
 
 namespace millrace {
@@ -29,6 +34,33 @@ constexpr std::array<std::array<uint32_t, 256>, 8> make_tables() {
 constexpr auto kTables = make_tables();
 
 #if defined(__x86_64__)
+
+bool has_crc_instruction() {
+  return __builtin_cpu_supports("sse4.2");
+}
+MILLRACE_CRC_TARGET uint64_t add_word(uint64_t crc, uint64_t word) {
+  return _mm_crc32_u64(crc, word);
+}
+MILLRACE_CRC_TARGET uint32_t add_byte(uint32_t crc, uint8_t byte) {
+  return _mm_crc32_u8(crc, byte);
+}
+
+#elif defined(MILLRACE_CRC_TARGET)
+
+// The instructions are optional in ARMv8.0.
+bool has_crc_instruction() {
+  return (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+}
+MILLRACE_CRC_TARGET uint64_t add_word(uint64_t crc, uint64_t word) {
+  return __crc32cd(static_cast<uint32_t>(crc), word);
+}
+MILLRACE_CRC_TARGET uint32_t add_byte(uint32_t crc, uint8_t byte) {
+  return __crc32cb(crc, byte);
+}
+
+#endif
+
+#if defined(MILLRACE_CRC_TARGET)
 
 // Appending `bytes` zero bytes is linear in the crc, so four byte-indexed tables compute it. The tables are
 // used to combine the CRCs of the stripes.
@@ -76,9 +108,8 @@ uint64_t load_word(const uint8_t* p) {
 // Three independent streams hide the instruction's latency of three cycles. Processes whole rounds only, and
 // advances `p` and `n`. With `prefetch`, as many bytes from `target` on are loaded into the cache meanwhile.
 template <size_t stripe, bool prefetch = false>
-__attribute__((target("sse4.2"))) uint64_t three_stripes(const ShiftTable& by_stripe, uint64_t a,
-                                                         const uint8_t*& p, size_t& n,
-                                                         const uint8_t* target = nullptr) {
+MILLRACE_CRC_TARGET uint64_t three_stripes(const ShiftTable& by_stripe, uint64_t a, const uint8_t*& p,
+                                           size_t& n, const uint8_t* target = nullptr) {
   while (n >= 3 * stripe) {
     uint64_t b = 0;
     uint64_t c = 0;
@@ -86,9 +117,9 @@ __attribute__((target("sse4.2"))) uint64_t three_stripes(const ShiftTable& by_st
       for (size_t i = 0; prefetch && i < 3; ++i, target += kCacheLine) __builtin_prefetch(target, 0, 2);
 #pragma GCC unroll 8
       for (size_t i = line; i < line + kCacheLine; i += 8) {
-        a = _mm_crc32_u64(a, load_word(p + i));
-        b = _mm_crc32_u64(b, load_word(p + stripe + i));
-        c = _mm_crc32_u64(c, load_word(p + 2 * stripe + i));
+        a = add_word(a, load_word(p + i));
+        b = add_word(b, load_word(p + stripe + i));
+        c = add_word(c, load_word(p + 2 * stripe + i));
       }
     }
     a = shift(by_stripe, shift(by_stripe, static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b)) ^
@@ -99,16 +130,28 @@ __attribute__((target("sse4.2"))) uint64_t three_stripes(const ShiftTable& by_st
   return a;
 }
 
-__attribute__((target("sse4.2"))) uint32_t crc32c_sse42(ByteView data, uint32_t crc) {
+MILLRACE_CRC_TARGET uint32_t crc32c_instruction(ByteView data, uint32_t crc) {
   const uint8_t* p = data.data();
   size_t n = data.size();
   uint64_t a = three_stripes<kLongStripe>(kShiftLong, static_cast<uint32_t>(~crc), p, n);
   a = three_stripes<kShortStripe>(kShiftShort, a, p, n);
-  for (; n >= 8; p += 8, n -= 8) a = _mm_crc32_u64(a, load_word(p));
+  for (; n >= 8; p += 8, n -= 8) a = add_word(a, load_word(p));
   auto tail = static_cast<uint32_t>(a);
-  for (; n > 0; ++p, --n) tail = _mm_crc32_u8(tail, *p);
+  for (; n > 0; ++p, --n) tail = add_byte(tail, *p);
   return ~tail;
 }
+
+MILLRACE_CRC_TARGET uint32_t crc32c_prefetching(ByteView data, uint32_t crc, const uint8_t* target) {
+  const uint8_t* p = data.data();
+  size_t n = data.size();
+  uint64_t a = three_stripes<kLongStripe, true>(kShiftLong, static_cast<uint32_t>(~crc), p, n, target);
+  a = three_stripes<kShortStripe, true>(kShiftShort, a, p, n, target + (data.size() - n));
+  return crc32c_instruction({p, n}, ~static_cast<uint32_t>(a));
+}
+
+#endif
+
+#if defined(__x86_64__)
 
 // x^n modulo the polynomial, reflected.
 constexpr int64_t power_of_x(int n) {
@@ -152,29 +195,20 @@ __attribute__((target("avx,pclmul"))) uint32_t crc32c_mixed(ByteView data, uint3
       for (size_t i = 0; i < kLanes; ++i) {
         lanes[i] = _mm_xor_si128(fold<kStep>(lanes[i]), load_vector(p + at + i * sizeof(__m128i)));
         const uint8_t* const word = stripes + at / 2 + i * 8;
-        a = _mm_crc32_u64(a, load_word(word));
-        b = _mm_crc32_u64(b, load_word(word + kLongStripe));
-        c = _mm_crc32_u64(c, load_word(word + 2 * kLongStripe));
+        a = add_word(a, load_word(word));
+        b = add_word(b, load_word(word + kLongStripe));
+        c = add_word(c, load_word(word + 2 * kLongStripe));
       }
     }
     __m128i all = lanes[0];
 #pragma GCC unroll 4
     for (size_t i = 1; i < kLanes; ++i) all = _mm_xor_si128(fold<sizeof(__m128i)>(all), lanes[i]);
-    const uint64_t folded = _mm_crc32_u64(_mm_crc32_u64(0, static_cast<uint64_t>(_mm_cvtsi128_si64(all))),
-                                          static_cast<uint64_t>(_mm_extract_epi64(all, 1)));
+    const uint64_t folded = add_word(add_word(0, static_cast<uint64_t>(_mm_cvtsi128_si64(all))),
+                                     static_cast<uint64_t>(_mm_extract_epi64(all, 1)));
     for (const uint64_t next : {uint64_t{0}, folded, a, b, c})
       crc = shift(kShiftLong, crc) ^ static_cast<uint32_t>(next);
   }
-  return crc32c_sse42(data, ~crc);
-}
-
-__attribute__((target("sse4.2"))) uint32_t crc32c_prefetching(ByteView data, uint32_t crc,
-                                                              const uint8_t* target) {
-  const uint8_t* p = data.data();
-  size_t n = data.size();
-  uint64_t a = three_stripes<kLongStripe, true>(kShiftLong, static_cast<uint32_t>(~crc), p, n, target);
-  a = three_stripes<kShortStripe, true>(kShiftShort, a, p, n, target + (data.size() - n));
-  return crc32c_sse42({p, n}, ~static_cast<uint32_t>(a));
+  return crc32c_instruction(data, ~crc);
 }
 
 #endif
@@ -199,15 +233,17 @@ uint32_t crc32c(ByteView data, uint32_t crc) {
 #if defined(__x86_64__)
   if (data.size() >= kMixedBlock && __builtin_cpu_supports("avx") && __builtin_cpu_supports("pclmul"))
     return crc32c_mixed(data, crc);
-  if (__builtin_cpu_supports("sse4.2")) return crc32c_sse42(data, crc);
+#endif
+#if defined(MILLRACE_CRC_TARGET)
+  if (has_crc_instruction()) return crc32c_instruction(data, crc);
 #endif
   return crc32c_table(data, crc);
 }
 
 uint32_t copy_with_crc32c(ByteView from, uint8_t* to, uint32_t crc) {
   if (from.empty()) return crc;
-#if defined(__x86_64__)
-  crc = __builtin_cpu_supports("sse4.2") ? crc32c_prefetching(from, crc, to) : crc32c_table(from, crc);
+#if defined(MILLRACE_CRC_TARGET)
+  crc = has_crc_instruction() ? crc32c_prefetching(from, crc, to) : crc32c_table(from, crc);
 #else
   crc = crc32c(from, crc);
 #endif

@@ -23,8 +23,6 @@ namespace {
 constexpr size_t kPiecesPerWrite = 256;
 static_assert(kPiecesPerWrite <= IOV_MAX);
 
-constexpr size_t kPageBytes = 4096;
-
 // cachestat(2), Linux 6.5; the C library of Debian 12 does not declare it yet.
 constexpr long kCachestatNumber = 451;
 struct CacheRange {
@@ -232,7 +230,8 @@ bool PosixFile::is_cached(uint64_t position, size_t length) const {
   CacheRange range{position, length};
   CacheState state{};
   if (::syscall(kCachestatNumber, descriptor.get(), &range, &state, 0U) == 0) {
-    const uint64_t pages = (position + length - 1) / kPageBytes - position / kPageBytes + 1;
+    const auto page_bytes = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));  // up to 64 KiB on ARM
+    const uint64_t pages = (position + length - 1) / page_bytes - position / page_bytes + 1;
     return state.cached >= pages;
   }
   // An older kernel: check only the first, middle and last byte.
