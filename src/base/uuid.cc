@@ -1,6 +1,6 @@
 #include "base/uuid.h"
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "broker/broker.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/forwarding.h"

@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "link/service.h"
 #include "security/acls/audit_log.h"
 

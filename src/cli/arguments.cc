@@ -4,7 +4,7 @@
 #include <limits>
 #include <optional>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/units.h"
 #include "io/local_file.h"
 #include "platform/serde/time/iso_time.h"

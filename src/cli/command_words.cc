@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/contains.h"
-#include "base/similar_names.h"
-#include "base/text.h"
+#include "base/strings/similar_names.h"
+#include "base/strings/text.h"
 
 namespace millrace::cli {
 namespace {

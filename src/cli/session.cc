@@ -2,8 +2,8 @@
 
 #include <cstdlib>
 
-#include "base/properties.h"
-#include "base/text.h"
+#include "base/strings/properties.h"
+#include "base/strings/text.h"
 #include "client/addresses.h"
 #include "client/client_properties.h"
 #include "io/local_file.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <span>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::cli {
 namespace {

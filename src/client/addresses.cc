@@ -1,6 +1,6 @@
 #include "client/addresses.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::client {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "base/properties.h"
-#include "base/text.h"
+#include "base/strings/properties.h"
+#include "base/strings/text.h"
 
 namespace millrace::client {
 namespace {

@@ -6,11 +6,11 @@
 #include <map>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/group_configs.h"
-#include "control/placement.h"
+#include "control/partitions/placement.h"
 #include "meta/coordinator_topics.h"
 #include "meta/min_insync.h"
 #include "meta/options.h"

@@ -9,7 +9,7 @@
 
 #include "base/ids.h"
 #include "base/uuid.h"
-#include "control/partition_index.h"
+#include "control/partitions/partition_index.h"
 #include "control/requests.h"
 #include "meta/records.h"
 

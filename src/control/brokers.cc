@@ -9,7 +9,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/features.h"
-#include "control/placement.h"
+#include "control/partitions/placement.h"
 #include "meta/min_insync.h"
 
 namespace millrace::control {

@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "base/assert.h"
-#include "base/protobuf_bytes.h"
+#include "base/binary/protobuf_bytes.h"
 #include "proto/controller.pb.h"
 
 namespace millrace::control {

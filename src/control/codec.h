@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "control/broker_requests.h"
-#include "control/partition_requests.h"
+#include "control/partitions/partition_requests.h"
 #include "control/requests.h"
 
 namespace millrace::control {

@@ -20,12 +20,12 @@
 #include "control/broker_requests.h"
 #include "control/defaults_check.h"
 #include "control/features.h"
-#include "control/partition_change.h"
-#include "control/partition_index.h"
-#include "control/partition_requests.h"
+#include "control/partitions/partition_change.h"
+#include "control/partitions/partition_index.h"
+#include "control/partitions/partition_requests.h"
+#include "control/partitions/unclean_recovery.h"
 #include "control/requests.h"
 #include "control/security_requests.h"
-#include "control/unclean_recovery.h"
 #include "meta/image.h"
 
 namespace millrace::control {

@@ -6,7 +6,7 @@
 
 #include "control/controller.h"
 #include "control/draft.h"
-#include "control/placement.h"
+#include "control/partitions/placement.h"
 #include "control/topic_name.h"
 #include "meta/options.h"
 #include "meta/unsupported_settings.h"

@@ -5,7 +5,7 @@
 //   a number below 2^52 from the cluster id  +  1,024 for each millisecond since 2020 (below 2^51 until 2089).
 #include <algorithm>
 
-#include "base/crc32c.h"
+#include "base/binary/crc32c.h"
 #include "control/broker_epoch.h"
 #include "control/controller.h"
 

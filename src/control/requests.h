@@ -1,6 +1,6 @@
 // Requests to the controller about topics and configurations, and the replies, as plain structs; request
 // handlers convert them from and to wire messages. Brokers: control/broker_requests.h; partitions:
-// control/partition_requests.h.
+// control/partitions/partition_requests.h.
 #pragma once
 
 #include <map>

@@ -7,7 +7,7 @@
 
 #include "control/controller.h"
 #include "control/draft.h"
-#include "control/placement.h"
+#include "control/partitions/placement.h"
 #include "meta/coordinator_topics.h"
 #include "meta/options.h"
 

@@ -21,8 +21,8 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/monitoring/trace.h"
 #include "base/time.h"
-#include "base/trace.h"
 #include "group/messages.h"
 #include "group/output.h"
 #include "group/shard_context.h"

@@ -5,7 +5,7 @@
 #include <array>
 #include <memory>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "base/user_budget.h"
 #include "group/counters.h"
 #include "group/limits.h"

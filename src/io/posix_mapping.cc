@@ -19,8 +19,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "io/posix_error.h"
 
 namespace millrace::io {

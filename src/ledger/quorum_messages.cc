@@ -2,10 +2,10 @@
 
 #include <limits>
 
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
+#include "base/binary/protobuf_bytes.h"
 #include "base/contains.h"
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/protobuf_bytes.h"
 #include "proto/controller.pb.h"
 
 namespace millrace::ledger {

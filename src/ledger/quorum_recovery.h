@@ -4,7 +4,7 @@
 //
 // The brokers' logs may be newer or older than these metadata, so no stored leader, ISR or epoch is trusted: every
 // partition loses its leader, skips many leader epochs, and waits until the logs of its replicas have been compared
-// (control/unclean_recovery.h).
+// (control/partitions/unclean_recovery.h).
 //
 // The new quorum has another id, so former voters that come back cannot disturb it. They follow it without a
 // vote (broker/quorum/quorum.h).

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "base/protobuf_bytes.h"
+#include "base/binary/protobuf_bytes.h"
 #include "proto/raft.pb.h"
 
 namespace millrace::ledger {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/loop.h"

@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "ledger/raft_codec.h"
 #include "log/segment/file_names.h"
 #include "record/batch_iterator.h"

@@ -26,8 +26,8 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "log/directory/commit_file.h"

@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "ledger/stored_bytes.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::link {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/trace.h"
-#include "base/trace_limits.h"
+#include "base/monitoring/trace.h"
+#include "base/monitoring/trace_limits.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "link/server_connection.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "io/clock.h"
 #include "io/random.h"
 #include "security/acls/audit_log.h"

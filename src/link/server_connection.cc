@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "link/connection_set.h"
 #include "link/server_login.h"
 #include "wire/reader.h"

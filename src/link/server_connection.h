@@ -12,7 +12,7 @@
 #include <deque>
 #include <memory>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "io/clock.h"
 #include "io/network.h"
 #include "link/service.h"

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/monitoring/trace.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "base/trace.h"
 #include "io/disk.h"
 
 namespace millrace::log {

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "meta/config_view.h"
 
 namespace millrace::meta {

@@ -8,7 +8,7 @@
 #include <cmath>
 #include <limits>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::meta {
 namespace {

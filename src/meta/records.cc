@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/protobuf_bytes.h"
-#include "base/utf8.h"
+#include "base/binary/protobuf_bytes.h"
+#include "base/strings/utf8.h"
 #include "proto/metadata.pb.h"
 
 namespace millrace::meta {

@@ -7,9 +7,9 @@
 #include <functional>
 
 #include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/protobuf_bytes.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
+#include "base/binary/protobuf_bytes.h"
 #include "meta/image.h"
 #include "proto/snapshot.pb.h"
 

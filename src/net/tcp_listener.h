@@ -9,7 +9,7 @@
 #include <mutex>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "io/disk.h"
 #include "io/network.h"
 #include "net/asio_loop.h"

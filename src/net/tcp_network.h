@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "io/disk.h"
 #include "io/network.h"
 #include "net/asio_loop.h"

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "security/tls_config.h"
 
 namespace millrace::net {

@@ -15,8 +15,8 @@
 #include <string>
 
 #include "base/ids.h"
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "base/uuid.h"
 #include "io/clock.h"
 #include "io/disk.h"

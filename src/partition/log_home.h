@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "log/segment/segment_writer.h"
 #include "partition/directory_state.h"
 #include "partition/write/commit_recorder.h"

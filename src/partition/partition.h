@@ -16,7 +16,7 @@
 #include <span>
 #include <string>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "partition/local_replica.h"
 #include "partition/log_exchange.h"
 #include "partition/log_lookup.h"

@@ -1,6 +1,6 @@
 #include "record/batch.h"
 
-#include "base/crc32c.h"
+#include "base/binary/crc32c.h"
 
 namespace millrace::record {
 

@@ -9,8 +9,8 @@
 
 #include <cstdint>
 
+#include "base/binary/endian.h"
 #include "base/bytes.h"
-#include "base/endian.h"
 #include "base/ids.h"
 #include "base/result.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/crc32c.h"
-#include "base/varint.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/varint.h"
 
 namespace millrace::record {
 

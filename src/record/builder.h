@@ -6,7 +6,7 @@
 #include <optional>
 #include <span>
 
-#include "base/byte_buffer.h"
+#include "base/binary/byte_buffer.h"
 #include "record/batch.h"
 #include "record/codec.h"
 #include "record/record.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "record/codec_contexts.h"
 
 namespace millrace::record {

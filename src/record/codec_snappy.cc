@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "record/codec_contexts.h"
 
 namespace millrace::record {

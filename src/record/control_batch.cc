@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::record {
 

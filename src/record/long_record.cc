@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/utf8.h"
-#include "base/varint.h"
+#include "base/binary/varint.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::record {
 

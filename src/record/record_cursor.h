@@ -1,7 +1,7 @@
 // The fields of a record (record.h), inline, for a loop that cannot afford a call for each record.
 #pragma once
 
-#include "base/varint.h"
+#include "base/binary/varint.h"
 #include "record/record.h"
 
 namespace millrace::record {

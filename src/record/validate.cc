@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 #include "record/batch_iterator.h"
 #include "record/builder.h"
 #include "record/long_record.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/properties.h"
+#include "base/strings/properties.h"
 
 namespace millrace::security {
 namespace {

@@ -10,7 +10,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "broker/cluster/credentials.h"
 #include "io/local_file.h"
 #include "millrace/version.h"

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "base/metrics.h"
-#include "base/trace_levels.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace_levels.h"
 #include "broker/broker_server.h"
 #include "io/posix_clock.h"
 #include "io/posix_disk.h"

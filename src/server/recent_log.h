@@ -6,8 +6,8 @@
 #include <mutex>
 #include <string>
 
-#include "base/metrics.h"
-#include "base/trace.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
 
 namespace millrace::server {
 

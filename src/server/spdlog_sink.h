@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 
 namespace millrace::server {
 

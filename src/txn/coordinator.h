@@ -8,7 +8,7 @@
 
 #include <map>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "txn/draft.h"
 
 namespace millrace::txn {

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <limits>
 
-#include "base/varint.h"
+#include "base/binary/varint.h"
 
 namespace millrace::wire {
 

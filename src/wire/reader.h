@@ -10,8 +10,8 @@
 #include <optional>
 #include <string>
 
+#include "base/binary/endian.h"
 #include "base/bytes.h"
-#include "base/endian.h"
 #include "base/result.h"
 #include "base/uuid.h"
 #include "wire/records.h"

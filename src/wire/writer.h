@@ -9,10 +9,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/binary/endian.h"
+#include "base/binary/varint.h"
 #include "base/bytes.h"
-#include "base/endian.h"
 #include "base/uuid.h"
-#include "base/varint.h"
 #include "wire/records.h"
 
 namespace millrace::wire {

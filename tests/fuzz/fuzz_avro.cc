@@ -1,10 +1,10 @@
 // Avro, plain JSON and delimited text. The input is a writer's schema, a reader's schema and a record,
 // separated by line breaks. A built-in schema replaces one that does not parse.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/printer.h"
 #include "platform/serde/delimited.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 using namespace millrace;
 using namespace millrace::serde;

@@ -3,8 +3,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "record/batch_iterator.h"
 #include "record/control_batch.h"
 #include "record/opened_batch.h"

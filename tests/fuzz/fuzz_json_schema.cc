@@ -1,6 +1,6 @@
 // A JSON Schema, a second one and a record. Random bytes are seldom JSON, so if the first byte is odd the others
 // choose keywords and values. Otherwise they are the three texts, separated by the byte 0xff.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/json_schema/model.h"
 #include "platform/serde/parsed_schema.h"
 

@@ -1,6 +1,6 @@
 // The first byte chooses a dialect. The others are statements that 0xff separates, applied to one table, and then a
 // table map.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
 #include "platform/connectors/cdc/mysql/tables/table_map.h"
 

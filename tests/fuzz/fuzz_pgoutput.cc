@@ -2,7 +2,7 @@
 // byte has the modes and the rest is the text of a value, and of a default.
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/postgres/column_type.h"
 #include "platform/connectors/cdc/postgres/options.h"
 #include "platform/connectors/cdc/postgres/position.h"

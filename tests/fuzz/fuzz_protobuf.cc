@@ -1,6 +1,6 @@
 // Protobuf schemas and data. libprotobuf gives the fuzzer no coverage, so the input mostly edits a valid schema:
 // the first byte selects its source or its descriptor; edits of three bytes follow up to 0xff; then a record.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/framing.h"
 #include "platform/serde/protobuf/protobuf.h"
 #include "security/crypto.h"

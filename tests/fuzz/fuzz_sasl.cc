@@ -1,6 +1,6 @@
 // SASL messages to a server and to a client, tokens, key sets and JAAS text. The first byte chooses the target,
 // and the byte 0xff separates two messages. Without a password or a private key no login may succeed.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "security/sasl/jaas.h"
 #include "security/sasl/sasl_client.h"
 #include "support/listed_credentials.h"

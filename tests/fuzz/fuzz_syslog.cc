@@ -1,6 +1,6 @@
 // Two bytes choose the limit and the size of the reads, and the others are a stream of syslog. Its frames must not depend
 // on the reads, and the fields of a message in UTF-8 must be UTF-8.
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/syslog/parser.h"
 
 using namespace millrace;

@@ -1,6 +1,6 @@
 // The readers of an Iceberg table's files, which other programs write. Five bytes choose a frame, two damage it, and the
 // others are a Parquet page or an Avro block in it. The only error must be `corrupt`.
-#include "platform/connectors/avro_file.h"
+#include "platform/connectors/formats/avro_file.h"
 #include "support/parquet_page.h"
 
 using namespace millrace;

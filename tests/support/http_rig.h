@@ -1,7 +1,7 @@
 // An HTTP server on streams in memory and virtual time, with one route of each kind.
 #pragma once
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/http/front.h"
 #include "support/manual_loop.h"
 #include "support/scripted_stream.h"

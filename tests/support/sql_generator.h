@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/syntax/lexer.h"

@@ -14,8 +14,8 @@
 #include <string>
 
 #include "base/ids.h"
-#include "base/metrics.h"
-#include "base/trace.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
 #include "io/clock.h"
 #include "ledger/quorum_messages.h"
 

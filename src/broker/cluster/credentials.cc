@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/properties.h"
+#include "base/strings/properties.h"
 
 namespace millrace::broker {
 namespace {

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "control/broker_requests.h"
 #include "io/clock.h"
 #include "io/loop.h"

@@ -1,5 +1,5 @@
 // Describes this broker's logs of the partitions that cannot be served, for its heartbeats. The controller compares
-// them in an unclean election (control/unclean_recovery.h). Used on the control loop.
+// them in an unclean election (control/partitions/unclean_recovery.h). Used on the control loop.
 #pragma once
 
 #include <set>

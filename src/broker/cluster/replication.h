@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker/request/view.h"
-#include "control/partition_requests.h"
+#include "control/partitions/partition_requests.h"
 #include "partition/replication/replica_fetcher.h"
 
 namespace millrace::broker {

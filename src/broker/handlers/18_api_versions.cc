@@ -7,7 +7,7 @@
 #include <array>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "broker/dispatcher.h"
 #include "broker/handlers/handlers.h"
 #include "broker/request/authorization.h"

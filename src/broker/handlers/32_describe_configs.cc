@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "base/broker_report.h"
 #include "base/contains.h"
+#include "base/monitoring/broker_report.h"
 #include "broker/handlers/handlers.h"
 #include "broker/monitoring/reports.h"
 #include "broker/request/authorization.h"

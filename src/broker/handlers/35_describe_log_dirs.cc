@@ -13,7 +13,7 @@
 #include "broker/request/handler_context.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
-#include "control/placement.h"
+#include "control/partitions/placement.h"
 #include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::broker {

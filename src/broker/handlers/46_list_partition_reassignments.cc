@@ -4,7 +4,7 @@
 #include "broker/handlers/named_partitions.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
-#include "control/ongoing_reassignments.h"
+#include "control/partitions/ongoing_reassignments.h"
 #include "wire/messages/list_partition_reassignments.h"
 
 namespace millrace::broker {

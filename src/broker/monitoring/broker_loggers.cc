@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/trace_levels.h"
+#include "base/monitoring/trace_levels.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
 #include "control/requests.h"

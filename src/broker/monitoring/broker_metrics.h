@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/ids.h"
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 
 namespace millrace::meta {
 class Image;

@@ -4,7 +4,7 @@
 #include <cctype>
 #include <cmath>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "base/user_budget.h"
 #include "broker/monitoring/client_subscriptions.h"
 #include "broker/monitoring/otlp.h"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "base/uuid.h"
 #include "io/clock.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
+#include "base/binary/crc32c.h"
 #include "meta/options.h"
 
 namespace millrace::broker {

@@ -10,8 +10,8 @@
 #include <bit>
 #include <optional>
 
-#include "base/text.h"
-#include "base/varint.h"
+#include "base/binary/varint.h"
+#include "base/strings/text.h"
 
 namespace millrace::broker {
 namespace {

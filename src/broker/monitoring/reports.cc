@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/broker_report.h"
+#include "base/monitoring/broker_report.h"
 #include "broker/request/handler_context.h"
 #include "wire/messages/describe_configs.h"
 

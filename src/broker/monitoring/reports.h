@@ -1,4 +1,4 @@
-// Answers a DescribeConfigs request whose only resource is a report (base/broker_report.h).
+// Answers a DescribeConfigs request whose only resource is a report (base/monitoring/broker_report.h).
 #pragma once
 
 #include <string>

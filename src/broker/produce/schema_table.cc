@@ -1,6 +1,6 @@
 #include "broker/produce/schema_table.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "meta/image.h"
 #include "meta/options.h"
 

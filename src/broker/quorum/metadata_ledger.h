@@ -13,7 +13,7 @@
 #include <string>
 #include <utility>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "broker/quorum/peers.h"
 #include "control/controller.h"
 #include "ledger/raft_runner.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/network.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "meta/config_view.h"
 #include "security/quotas/quota.h"
 

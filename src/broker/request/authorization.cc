@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "broker/request/handler_context.h"
 
 namespace millrace::broker {

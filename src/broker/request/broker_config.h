@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/metrics.h"
-#include "base/trace.h"
-#include "base/trace_levels.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
+#include "base/monitoring/trace_levels.h"
 #include "broker/request/write_path_options.h"
 #include "io/clock.h"
 #include "io/disk.h"

@@ -8,9 +8,9 @@
 #include <memory>
 #include <utility>
 
-#include "base/metrics.h"
-#include "base/trace.h"
-#include "base/trace_limits.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
+#include "base/monitoring/trace_limits.h"
 #include "broker/fetch/fetch_sessions.h"
 #include "broker/request/refused_batches.h"
 #include "broker/request/view.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "broker/request/authorization.h"
 #include "broker/request/broker_requests.h"
 #include "security/quotas/quota_usage.h"

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "base/metrics.h"
-#include "base/trace.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
 #include "broker/request/view.h"
 #include "io/clock.h"
 #include "io/disk.h"

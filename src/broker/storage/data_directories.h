@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "broker/request/write_path_options.h"
 #include "io/clock.h"
 #include "io/disk.h"

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "base/metrics.h"
-#include "base/trace.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/loop.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "log/directory/commit_file.h"
 #include "log/directory/data_directory.h"
 #include "meta/image.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "broker/request/view.h"
 #include "broker/storage/data_directories.h"
 #include "broker/storage/found_partitions.h"

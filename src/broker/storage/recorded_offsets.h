@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "broker/request/view.h"
 #include "log/directory/commit_file.h"
 #include "log/directory/data_directory.h"

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "broker/request/view.h"
 #include "broker/storage/partition_host.h"
 #include "io/clock.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "broker/request/view.h"
 
 namespace millrace::broker {

@@ -4,7 +4,7 @@
 
 #include <thread>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"

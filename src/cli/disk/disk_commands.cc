@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "base/contains.h"
-#include "base/properties.h"
-#include "base/text.h"
+#include "base/strings/properties.h"
+#include "base/strings/text.h"
 #include "cli/output/json.h"
 #include "cli/units.h"
 #include "io/posix_clock.h"

@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"

@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/output/terminal.h"
 
 namespace millrace::cli {

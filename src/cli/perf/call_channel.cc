@@ -3,7 +3,7 @@
 #include <array>
 #include <cstring>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::cli::perf {
 

@@ -1,7 +1,7 @@
 #include "cli/perf/call_kinds.h"
 
-#include "base/crc32c.h"
-#include "base/endian.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 
 namespace millrace::cli::perf {
 namespace {

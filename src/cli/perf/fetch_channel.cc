@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "wire/reader.h"
 
 namespace millrace::cli::perf {

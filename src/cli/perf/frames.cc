@@ -4,8 +4,8 @@
 #include <array>
 
 #include "base/assert.h"
-#include "base/endian.h"
-#include "base/varint.h"
+#include "base/binary/endian.h"
+#include "base/binary/varint.h"
 #include "record/builder.h"
 #include "wire/api_key.h"
 #include "wire/reader.h"

@@ -6,9 +6,9 @@
 #include <filesystem>
 
 #include "base/contains.h"
-#include "base/properties.h"
-#include "base/similar_names.h"
-#include "base/text.h"
+#include "base/strings/properties.h"
+#include "base/strings/similar_names.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/security/credential_files.h"

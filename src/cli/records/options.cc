@@ -1,5 +1,5 @@
 // The options of the commands for records and their schemas.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/command_table.h"
 #include "cli/records/consume_command.h"

@@ -11,7 +11,7 @@
 #include <cstring>
 #include <map>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"

@@ -1,6 +1,6 @@
 #include "cli/records/record_format.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/output/json.h"
 #include "cli/output/terminal.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "client/client_properties.h"
 

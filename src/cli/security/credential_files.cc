@@ -9,8 +9,8 @@
 #include <cstring>
 #include <filesystem>
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 #include "io/posix_error.h"
 #include "io/posix_random.h"
 

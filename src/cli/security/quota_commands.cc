@@ -5,7 +5,7 @@
 #include <charconv>
 
 #include "base/contains.h"
-#include "base/similar_names.h"
+#include "base/strings/similar_names.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/units.h"

@@ -6,8 +6,8 @@
 #include <cctype>
 
 #include "base/contains.h"
-#include "base/properties.h"
-#include "base/text.h"
+#include "base/strings/properties.h"
+#include "base/strings/text.h"
 #include "cli/security/certificate_authority.h"
 #include "cli/security/credential_files.h"
 #include "cli/units.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/sql/grid.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::cli {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/syntax/lexer.h"
 #include "platform/sql/syntax/printer.h"
 

@@ -11,7 +11,7 @@
 #include <fstream>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/sql/grid.h"
 #include "io/shared_library.h"
 

@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
+#include "platform/serde/json/document.h"
 #include "platform/serde/json/tokens.h"
-#include "platform/serde/json_document.h"
 
 namespace millrace::cli {
 namespace {

@@ -11,7 +11,7 @@
 #include <iostream>
 #include <sstream>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/output/json.h"
 #include "cli/sql/entities.h"
 #include "cli/sql/input.h"

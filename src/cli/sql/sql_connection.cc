@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "cli/output/json.h"
 #include "cli/records/registry_access.h"
 #include "cli/sql/entities.h"

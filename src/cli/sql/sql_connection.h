@@ -3,7 +3,7 @@
 
 #include "cli/sql/shell.h"
 #include "platform/http/client.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 #include "platform/sql/syntax/parser.h"
 
 namespace millrace::cli {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/similar_names.h"
-#include "base/text.h"
+#include "base/strings/similar_names.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/units.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/similar_names.h"
+#include "base/strings/similar_names.h"
 #include "platform/serde/arena.h"
 #include "platform/sql/functions/regex.h"
 

@@ -1,4 +1,4 @@
-// Reads a broker's metrics and latest log lines over the Kafka protocol (base/broker_report.h).
+// Reads a broker's metrics and latest log lines over the Kafka protocol (base/monitoring/broker_report.h).
 #pragma once
 
 #include <map>
@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/broker_report.h"
+#include "base/monitoring/broker_report.h"
 #include "client/session.h"
 
 namespace millrace::client {

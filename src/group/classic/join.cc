@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "group/classic/classic_protocol.h"
 #include "group/classic/subscription.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/crc32c.h"
+#include "base/binary/crc32c.h"
 
 namespace millrace::log {
 

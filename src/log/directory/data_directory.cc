@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "log/directory/checked_file.h"
 #include "log/directory/commit_file.h"
 #include "log/directory/partition_metadata.h"

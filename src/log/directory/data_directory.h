@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "base/uuid.h"
 #include "io/disk.h"
 #include "log/directory/checkpoints.h"

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "log/directory/data_directory.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"

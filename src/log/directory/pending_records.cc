@@ -6,8 +6,8 @@
 #include <span>
 #include <tuple>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "log/inspect/verify.h"
 #include "log/segment/file_names.h"
 

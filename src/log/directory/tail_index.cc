@@ -4,9 +4,9 @@
 #include <span>
 #include <tuple>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/zeros.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
+#include "base/binary/zeros.h"
 #include "log/directory/data_directory.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"

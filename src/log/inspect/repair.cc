@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "log/compaction/compaction_horizon.h"
 #include "log/directory/checked_file.h"
 #include "log/directory/commit_file.h"

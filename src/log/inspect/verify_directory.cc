@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/zeros.h"
+#include "base/binary/zeros.h"
 #include "log/directory/checked_file.h"
 #include "log/directory/data_directory.h"
 #include "log/directory/journal_file.h"

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 
 namespace millrace::log {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/zeros.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
+#include "base/binary/zeros.h"
 
 namespace millrace::log {
 

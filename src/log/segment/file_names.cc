@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::log {
 

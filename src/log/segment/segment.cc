@@ -6,7 +6,7 @@
 #include <array>
 #include <tuple>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::log {
 

@@ -1,6 +1,6 @@
 #include "log/segment/txn_index.h"
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::log {
 

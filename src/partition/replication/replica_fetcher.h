@@ -17,7 +17,7 @@
 #include <set>
 #include <vector>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/loop.h"

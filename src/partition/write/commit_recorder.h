@@ -24,8 +24,8 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "io/disk.h"
 #include "io/loop.h"
 #include "log/directory/commit_file.h"

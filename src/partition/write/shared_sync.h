@@ -22,8 +22,8 @@
 #include <string>
 #include <vector>
 
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "io/disk.h"
 #include "io/loop.h"
 #include "log/directory/journal_file.h"

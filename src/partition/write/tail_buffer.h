@@ -24,8 +24,8 @@
 #include <string>
 #include <vector>
 
-#include "base/metrics.h"
-#include "base/trace.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
 #include "io/disk.h"
 #include "log/directory/tail_index.h"
 #include "log/segment/tail_file.h"

@@ -9,7 +9,7 @@
 #include <mutex>
 #include <vector>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/posix_host.h"
 
 namespace millrace::blocking {

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "platform/connect/rest/call.h"
 #include "platform/service/callers.h"
 #include "platform/service/peers.h"

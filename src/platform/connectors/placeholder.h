@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include "base/contains.h"
-#include "base/hex.h"
-#include "base/json_string.h"
+#include "base/strings/hex.h"
+#include "base/strings/json_string.h"
 #include "platform/serde/value.h"
 #include "security/crypto.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/console/options.h"
 #include "platform/console/upstream.h"
 #include "platform/http/syntax.h"

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "io/posix_random.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/console/upstream.h"

@@ -9,7 +9,7 @@
 #include "platform/console/console_config.h"
 #include "platform/http/server.h"
 #include "platform/http/sessions.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::console {
 

@@ -4,7 +4,7 @@
 
 #include "platform/console/console_config.h"
 #include "platform/console/user_slots.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::console {
 

@@ -1,7 +1,7 @@
 #include "platform/http/call.h"
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "base/user_budget.h"
 #include "platform/http/browser_rules.h"
 #include "platform/http/sessions.h"

@@ -4,7 +4,7 @@
 
 #include <mutex>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/shared_library.h"
 #include "net/tls_context.h"
 #include "platform/http/syntax.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <ctime>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/http/connection.h"
 
 namespace millrace::http {

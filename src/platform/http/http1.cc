@@ -1,7 +1,7 @@
 // HTTP/1.1 and 1.0 (RFC 9112). The parser is strict wherever a proxy might read the same bytes differently: lines
 // end with CRLF, headers are not folded, and a body has exactly one length. After an error the connection closes.
 // Pipelined requests are served one after the other. The only upgrade is to a WebSocket.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/http/call.h"
 #include "platform/http/syntax.h"
 #include "platform/http/websocket.h"

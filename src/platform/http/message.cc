@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/http/syntax.h"
 #include "security/crypto.h"
 

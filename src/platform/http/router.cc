@@ -6,8 +6,8 @@
 #include <map>
 
 #include "base/assert.h"
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "millrace/version.h"
 
 namespace millrace::http {

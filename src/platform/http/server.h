@@ -4,8 +4,8 @@
 #include <memory>
 #include <vector>
 
+#include "base/monitoring/trace.h"
 #include "base/time.h"
-#include "base/trace.h"
 #include "platform/http/routes.h"
 #include "platform/http/server_config.h"
 

@@ -4,7 +4,7 @@
 
 #include <mutex>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 
 namespace millrace::http {
 

@@ -2,7 +2,7 @@
 
 #include <cstdlib>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::http {
 namespace {

@@ -7,7 +7,7 @@
 #include <array>
 
 #include "base/assert.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "security/crypto.h"
 
 namespace millrace::http {

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "base/user_budget.h"
 #include "platform/registry/client/contract.h"
 #include "platform/serde/framing.h"

@@ -1,6 +1,6 @@
 #include "platform/registry/forwarded.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::registry {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/registry/endpoints.h"
 
 namespace millrace::registry {

@@ -4,9 +4,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
-#include "base/hex.h"
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/endpoints.h"
 #include "platform/serde/framing.h"

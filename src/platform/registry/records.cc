@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/http/message.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/client/subject_name.h"

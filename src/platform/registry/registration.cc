@@ -1,7 +1,7 @@
 // The endpoints that take a schema: registration, lookup and the compatibility test.
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/compatibility.h"
 #include "platform/registry/endpoints.h"

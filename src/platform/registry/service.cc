@@ -1,7 +1,7 @@
 #include "platform/registry/service.h"
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "io/posix_random.h"
 #include "platform/registry/changes.h"
 #include "platform/registry/history.h"

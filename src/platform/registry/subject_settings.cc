@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/compatibility.h"
 #include "platform/registry/endpoints.h"

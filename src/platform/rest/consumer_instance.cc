@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/rest/errors.h"
 #include "platform/rest/json_reader.h"
 #include "wire/messages/offset_commit.h"

@@ -4,12 +4,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/registry/client/client.h"
 #include "platform/rest/errors.h"
 #include "platform/rest/json_reader.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/document.h"
 #include "security/crypto.h"
 
 namespace millrace::rest {

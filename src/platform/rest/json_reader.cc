@@ -4,10 +4,10 @@
 
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/rest/errors.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/json/tokens.h"
-#include "platform/serde/json_codec.h"
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::rest {

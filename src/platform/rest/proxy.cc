@@ -1,6 +1,6 @@
 #include "platform/rest/proxy.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::rest {
 namespace {

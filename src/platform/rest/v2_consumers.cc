@@ -1,7 +1,7 @@
 // API v2: the routes of consumer instances.
 #include <re2/re2.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/posix_random.h"
 #include "platform/rest/members.h"
 #include "platform/rest/routes.h"

@@ -1,7 +1,7 @@
 // API v2: produces a list of records. No record is sent unless all of them can be converted.
 #include <fmt/format.h>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/rest/json_reader.h"
 #include "platform/rest/routes.h"
 #include "platform/serde/cpu_budget.h"

@@ -1,5 +1,5 @@
 // API v3: ACLs. The URL of an ACL is the search that finds it.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/acls.h"
 #include "platform/rest/v3_address.h"
 

@@ -1,6 +1,6 @@
 // API v3: the cluster, its brokers, topics, partitions, replicas and reassignments.
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/cluster_state.h"
 #include "client/admin/topics.h"
 #include "platform/rest/v3_address.h"

@@ -1,5 +1,5 @@
 // API v3: consumer groups, their members and their lag.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/rest/v3_address.h"
 
 namespace millrace::rest {

@@ -1,7 +1,7 @@
 // API v3: produces a stream or a batch of records. Each record succeeds or fails by itself.
 #include <fmt/format.h>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/rest/json_reader.h"
 #include "platform/rest/object_splitter.h"
 #include "platform/rest/routes.h"

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <span>
 
-#include "base/text.h"
+#include "base/strings/text.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/json/tokens.h"
-#include "platform/serde/json_codec.h"
 
 namespace millrace::search {
 namespace {

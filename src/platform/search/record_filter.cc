@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/text.h"
-#include "base/utf8.h"
-#include "platform/serde/json_codec.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/time/iso_time.h"
 #include "platform/sql/expression/expression.h"
 #include "platform/sql/functions/registry.h"

@@ -1,7 +1,7 @@
 #include "platform/search/record_query.h"
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 
 namespace millrace::search {
 

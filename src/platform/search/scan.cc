@@ -6,7 +6,7 @@
 #include <array>
 #include <deque>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/search/record_text.h"
 
 namespace millrace::search {

@@ -6,8 +6,8 @@
 #include <charconv>
 #include <cstring>
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/sql/expression/unicode.h"
 
 namespace millrace::search {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <vector>
 
-#include "base/short_bytes.h"
+#include "base/binary/short_bytes.h"
 #include "platform/serde/value.h"
 
 namespace millrace::serde {

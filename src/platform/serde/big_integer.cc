@@ -3,7 +3,7 @@
 #include <openssl/bn.h>
 #include <openssl/crypto.h>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::serde {
 namespace {

@@ -6,8 +6,8 @@
 #include <charconv>
 #include <cstdlib>
 
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "platform/serde/big_integer.h"
 
 namespace millrace::serde {

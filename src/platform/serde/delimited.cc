@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/scalar_text.h"
 
 namespace millrace::serde {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::serde {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/endian.h"
-#include "base/hex.h"
-#include "base/varint.h"
+#include "base/binary/endian.h"
+#include "base/binary/varint.h"
+#include "base/strings/hex.h"
 
 namespace millrace::serde {
 namespace {

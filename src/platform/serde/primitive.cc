@@ -4,7 +4,7 @@
 
 #include <bit>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::serde {
 

@@ -3,7 +3,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "security/crypto.h"
 

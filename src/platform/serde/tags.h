@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::serde {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/configs.h"
 #include "platform/service/callers.h"
 #include "security/crypto.h"

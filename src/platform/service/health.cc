@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 
 namespace millrace::service {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/service/options.h"
 

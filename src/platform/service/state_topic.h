@@ -5,7 +5,7 @@
 // only some brokers of a new cluster may be running. A topic that disappears after it had records is an error.
 #pragma once
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "platform/blocking/producer.h"
 #include "platform/blocking/topic_follower.h"
 

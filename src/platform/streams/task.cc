@@ -6,7 +6,7 @@
 #include <charconv>
 #include <deque>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/fetched_batch.h"
 #include "platform/streams/operators/topics.h"
 #include "platform/streams/state/task_state.h"

@@ -1,6 +1,6 @@
 #include "security/acls/audit_log.h"
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::security {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/error.h"
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "security/acls/acl.h"
 
 namespace millrace::security {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::security {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "security/ip_address.h"
 
 namespace millrace::security {

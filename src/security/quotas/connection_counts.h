@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "base/result.h"
 #include "security/quotas/token_buckets.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <tuple>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "security/quotas/quota.h"
 #include "security/quotas/token_buckets.h"
 

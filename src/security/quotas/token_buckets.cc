@@ -7,7 +7,7 @@
 #include <memory>
 #include <span>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "security/crypto.h"
 
 namespace millrace::security {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::security {
 

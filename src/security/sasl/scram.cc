@@ -1,6 +1,6 @@
 #include "security/sasl/scram.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::security {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/edit_distance.h"
+#include "base/strings/edit_distance.h"
 #include "meta/options.h"
 
 namespace millrace::server {

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "security/acls/authorizer.h"
 #include "server/config/listeners.h"
 #include "server/config/service_roles.h"

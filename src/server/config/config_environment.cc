@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "base/properties.h"
+#include "base/strings/properties.h"
 #include "io/posix_error.h"
 #include "server/config/config.h"
 #include "server/config/image_variables.h"

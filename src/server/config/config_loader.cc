@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/properties.h"
-#include "base/text.h"
+#include "base/strings/properties.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "meta/options.h"
 #include "meta/unsupported_settings.h"

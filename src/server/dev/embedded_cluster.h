@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "server/config/config.h"
 #include "server/dev/embedded_limits.h"
 #include "server/dev/gated_network.h"

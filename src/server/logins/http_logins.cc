@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "broker/cluster/login_credentials.h"
 
 namespace millrace::server {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "net/tcp_network.h"
 #include "server/config/config.h"
 #include "server/dev/gated_network.h"

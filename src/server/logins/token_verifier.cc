@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/http/client.h"
 

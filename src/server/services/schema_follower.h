@@ -9,7 +9,7 @@
 #include <mutex>
 #include <thread>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "server/services/schema_check.h"
 
 namespace millrace::broker {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/config/listeners.h"
 #include "platform/connectors/built_in.h"
 #include "platform/console/service.h"

@@ -1,6 +1,6 @@
 #include "sim/clients/sent_batch.h"
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "wire/messages/init_producer_id.h"
 
 namespace millrace::sim {

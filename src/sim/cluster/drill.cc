@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "record/batch_iterator.h"
 #include "record/builder.h"
 #include "sim/clients/sent_batch.h"

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "base/binary/endian.h"
+#include "base/binary/zeros.h"
 #include "base/contains.h"
-#include "base/endian.h"
-#include "base/zeros.h"
 #include "broker/cluster/cluster_clock.h"
 #include "broker/cluster/membership.h"
 #include "broker/quorum/metadata_ledger.h"

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/metrics.h"
-#include "base/trace.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
 #include "broker/broker_server.h"
 #include "io/host.h"
 #include "link/request_memory.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "sim/clients/client_process.h"
 
 namespace millrace::sim {

@@ -1,5 +1,5 @@
 // Retention, checkpoints, compaction, scrub, offline checks and configuration.
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "log/inspect/scrub.h"
 #include "log/inspect/verify.h"
 #include "log/segment/file_names.h"

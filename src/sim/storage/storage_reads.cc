@@ -1,5 +1,5 @@
 // Consumers.
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "record/batch_iterator.h"
 #include "sim/storage/storage_run.h"
 

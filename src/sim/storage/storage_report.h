@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 #include <string>
 #include <utility>
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "sim/storage/storage_sim.h"
 #include "sim/world/scheduler.h"
 

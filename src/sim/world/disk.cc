@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <functional>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/zeros.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
+#include "base/binary/zeros.h"
 #include "log/directory/tail_index.h"
 
 namespace millrace::sim {

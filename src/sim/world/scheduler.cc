@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::sim {
 

@@ -6,11 +6,11 @@
 //                                  reader's binary and JSON encodings, and JSON in the writer's binary one.
 #include <iostream>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/json_encoding.h"
 #include "platform/serde/avro/printer.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "security/crypto.h"
 
 namespace millrace::serde {

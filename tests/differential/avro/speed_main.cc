@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <ctime>
 
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/parsed_schema.h"
 
 using namespace millrace;

@@ -4,9 +4,9 @@
 #include <cmath>
 #include <iostream>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "security/crypto.h"
 #include "support/connect_plugins.h"
 

@@ -7,7 +7,7 @@
 #include <iostream>
 
 #include "platform/blocking/session.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/streams/runtime/application.h"
 #include "platform/streams/state/state_directory.h"
 #include "platform/streams/topology_builder.h"

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "platform/streams/topology_builder.h"
 
 namespace millrace::sim {

@@ -1,16 +1,16 @@
 #include <map>
 #include <random>
 
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
+#include "base/binary/varint.h"
 #include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/endian.h"
 #include "base/error.h"
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
+#include "base/monitoring/trace.h"
 #include "base/persistent_map.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "base/uuid.h"
-#include "base/varint.h"
 #include "support/catch.h"
 
 namespace millrace {

@@ -1,4 +1,4 @@
-#include "base/properties.h"
+#include "base/strings/properties.h"
 
 #include "support/catch.h"
 

@@ -1,9 +1,9 @@
-#include "base/trace_levels.h"
+#include "base/monitoring/trace_levels.h"
 
 #include <string>
 #include <vector>
 
-#include "base/trace_limits.h"
+#include "base/monitoring/trace_limits.h"
 #include "support/catch.h"
 
 using namespace millrace;

@@ -4,7 +4,7 @@
 
 #include <cmath>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "cli/perf/call_kinds.h"
 #include "cli/perf/fetch_channel.h"
 #include "cli/perf/histogram.h"

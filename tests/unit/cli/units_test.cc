@@ -1,7 +1,7 @@
 // Sizes, durations and similar names.
 #include "cli/units.h"
 
-#include "base/similar_names.h"
+#include "base/strings/similar_names.h"
 #include "support/catch.h"
 
 namespace millrace::cli {

@@ -3,7 +3,7 @@
 
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/registry_schemas.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "support/catch.h"
 #include "support/connect_plugins.h"
 

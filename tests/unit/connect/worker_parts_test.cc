@@ -1,4 +1,4 @@
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/config/secrets.h"
 #include "platform/connect/store/offset_file.h"
 #include "platform/connect/store/offset_store.h"

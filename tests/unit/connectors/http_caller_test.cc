@@ -1,4 +1,4 @@
-#include "platform/connectors/http_caller.h"
+#include "platform/connectors/transport/http_caller.h"
 
 #include "support/catch.h"
 

@@ -1,7 +1,7 @@
 // The readers of Parquet and Avro files, with our own files. tests/e2e/connect/iceberg has those of other writers.
 #include <catch2/catch.hpp>
 
-#include "platform/connectors/avro_file.h"
+#include "platform/connectors/formats/avro_file.h"
 #include "platform/connectors/parquet/reader.h"
 #include "platform/connectors/parquet/writer.h"
 #include "support/parquet_page.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "control/controller.h"
-#include "control/ongoing_reassignments.h"
+#include "control/partitions/ongoing_reassignments.h"
 #include "support/catch.h"
 
 namespace millrace::control {

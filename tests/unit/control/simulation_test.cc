@@ -5,7 +5,7 @@
 #include <random>
 #include <set>
 
-#include "control/placement.h"
+#include "control/partitions/placement.h"
 #include "meta/min_insync.h"
 #include "unit/control/cluster_fixture.h"
 

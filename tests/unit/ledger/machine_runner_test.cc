@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "ledger/partition_reader.h"
 #include "record/batch_iterator.h"
 #include "support/partition_rig.h"

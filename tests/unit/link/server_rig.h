@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "link/connection_set.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"

@@ -1,7 +1,7 @@
 // The files of a partition, byte for byte. Expected bytes are written out by hand from the layouts in the
 // headers.
-#include "base/crc32c.h"
-#include "base/endian.h"
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "log/directory/checkpoints.h"
 #include "log/directory/commit_file.h"
 #include "log/directory/data_directory.h"

@@ -1,7 +1,7 @@
 // Pending records continue a segment, and never change another copy of the partition.
 #include "log/directory/pending_records.h"
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "log_fixture.h"
 
 namespace millrace::log {

@@ -1,7 +1,7 @@
 // Opening after everything that can happen to a tail, an index, a snapshot or a directory.
 #include <random>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "log/directory/partition_metadata.h"
 #include "log_fixture.h"
 

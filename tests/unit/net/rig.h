@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "net/asio_loop.h"
 #include "net/tcp_network.h"
 #include "support/catch.h"

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/endian.h"
 #include "record/builder.h"
 #include "support/catch.h"
 

@@ -5,7 +5,7 @@
 #include <new>
 #include <string>
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 #include "fixtures.h"
 #include "golden.h"
 #include "record/long_record.h"

@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/registry/endpoints.h"
 #include "platform/registry/writer.h"
 #include "support/catch.h"

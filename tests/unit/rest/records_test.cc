@@ -4,7 +4,7 @@
 #include "platform/rest/errors.h"
 #include "platform/rest/json_reader.h"
 #include "platform/rest/object_splitter.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 #include "support/catch.h"
 
 namespace millrace::rest {

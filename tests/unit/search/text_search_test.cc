@@ -2,7 +2,7 @@
 
 #include <random>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "support/catch.h"
 
 using millrace::lower_case;

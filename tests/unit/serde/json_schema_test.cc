@@ -6,7 +6,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/json_schema/document.h"
 #include "platform/serde/json_schema/model.h"
 #include "platform/serde/json_schema/validation.h"

@@ -2,8 +2,8 @@
 #include <nlohmann/json.hpp>
 
 #include "platform/serde/delimited.h"
-#include "platform/serde/json_document.h"
-#include "platform/serde/json_scalars.h"
+#include "platform/serde/json/document.h"
+#include "platform/serde/json/scalars.h"
 #include "platform/serde/primitive.h"
 #include "unit/serde/results.h"
 

@@ -3,9 +3,9 @@
 
 #include <fmt/format.h>
 
-#include "base/hex.h"
+#include "base/strings/hex.h"
 #include "platform/serde/framing.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "results.h"
 
 namespace millrace::serde::protobuf_test {

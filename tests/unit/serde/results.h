@@ -1,7 +1,7 @@
 // Results in tests: the value or the message, and a failed test if it is the other one.
 #pragma once
 
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "support/catch.h"
 
 namespace millrace::serde::testing {

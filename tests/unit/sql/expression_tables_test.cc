@@ -4,7 +4,7 @@
 #include <set>
 #include <sstream>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "unit/sql/expression_rig.h"
 
 namespace millrace::sql {

@@ -1,7 +1,7 @@
 // What the tables in tests/sql/expressions cannot say: several rows, limits, and extreme arguments.
 #include <random>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "unit/sql/expression_rig.h"
 
 namespace millrace::sql {

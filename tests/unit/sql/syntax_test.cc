@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/printer.h"

@@ -1,6 +1,6 @@
 #include "platform/connect/api/change_event.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connect {
 namespace {

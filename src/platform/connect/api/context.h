@@ -4,8 +4,8 @@
 
 #include <atomic>
 
+#include "base/monitoring/trace.h"
 #include "base/result.h"
-#include "base/trace.h"
 #include "platform/connect/api/schemas.h"
 #include "platform/service/budget.h"
 

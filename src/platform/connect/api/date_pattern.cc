@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/floor_division.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connect {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
+#include "base/binary/crc32c.h"
 #include "base/uuid.h"
 #include "client/fetched_batch.h"
 #include "platform/serde/schema.h"

@@ -2,11 +2,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connect {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "base/crc32c.h"
+#include "base/binary/crc32c.h"
 #include "platform/connect/api/connector.h"
 
 namespace millrace::connect {

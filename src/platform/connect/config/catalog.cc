@@ -1,7 +1,7 @@
 #include "platform/connect/config/catalog.h"
 
-#include "base/edit_distance.h"
-#include "base/text.h"
+#include "base/strings/edit_distance.h"
+#include "base/strings/text.h"
 
 namespace millrace::connect {
 

@@ -2,8 +2,8 @@
 
 #include <re2/re2.h>
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/config/catalog.h"
 #include "platform/connect/config/client_settings.h"
 #include "platform/connect/config/connector_options.h"

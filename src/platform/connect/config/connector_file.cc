@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/properties.h"
-#include "base/text.h"
+#include "base/strings/properties.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 
 namespace millrace::connect {

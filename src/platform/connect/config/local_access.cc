@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/connect/api/plugin.h"
 #include "platform/connect/config/catalog.h"

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/http/message.h"
 
 namespace millrace::connect {

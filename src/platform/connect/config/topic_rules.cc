@@ -2,7 +2,7 @@
 
 #include <re2/re2.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/plugin.h"
 
 namespace millrace::connect {

@@ -1,6 +1,6 @@
 #include "platform/connect/config/worker_config.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/config/client_settings.h"
 #include "platform/connect/config/listeners.h"
 #include "platform/connect/converters/converters.h"

@@ -5,8 +5,8 @@
 
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/plugins.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/json/tokens.h"
-#include "platform/serde/json_codec.h"
 
 namespace millrace::connect::converters {
 namespace {

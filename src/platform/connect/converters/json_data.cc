@@ -3,13 +3,13 @@
 #include <map>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/scalars.h"
 #include "platform/serde/json/tokens.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_scalars.h"
-#include "platform/serde/json_writer.h"
+#include "platform/serde/json/writer.h"
 #include "platform/serde/value_budget.h"
 #include "security/crypto.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/floor_division.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::connect::converters {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/proxy.h"
 #include "platform/connect/converters/plugins.h"
 #include "platform/connect/converters/registry_options.h"
@@ -10,7 +10,7 @@
 #include "platform/registry/client/client.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/framing.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::connect::converters {
 namespace {

@@ -3,12 +3,12 @@
 #include <map>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::connect::converters {
 namespace {

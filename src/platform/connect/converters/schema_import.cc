@@ -5,7 +5,7 @@
 #include "base/contains.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/serde/avro/names.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::connect::converters {
 namespace {

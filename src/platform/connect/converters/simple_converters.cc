@@ -1,7 +1,7 @@
 // The converters for strings, bytes, numbers and headers.
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/converters/converters.h"
 #include "platform/connect/converters/plugins.h"
 #include "platform/connect/converters/value_text.h"

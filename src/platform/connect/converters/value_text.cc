@@ -1,9 +1,9 @@
 #include "platform/connect/converters/value_text.h"
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
 
 namespace millrace::connect::converters {

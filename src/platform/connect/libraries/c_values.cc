@@ -1,7 +1,7 @@
 #include "platform/connect/libraries/c_values.h"
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/serde/decimal.h"
 

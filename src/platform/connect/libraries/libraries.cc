@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/libraries/c_values.h"
 #include "platform/service/libraries.h"
 

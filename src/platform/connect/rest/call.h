@@ -5,7 +5,7 @@
 
 #include "platform/connect/worker.h"
 #include "platform/http/routes.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connect {
 

@@ -1,5 +1,5 @@
 // /connectors, without the offsets.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "millrace/version.h"
 #include "platform/connect/config/catalog.h"
 #include "platform/connect/config/connector_file.h"

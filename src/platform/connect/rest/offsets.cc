@@ -1,5 +1,5 @@
 // /connectors/NAME/offsets (KIP-875). The offsets of a sink are those of its consumer group.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/group_changes.h"
 #include "platform/connect/rest/call.h"
 #include "platform/connect/store/sink_checkpoints.h"

@@ -1,5 +1,5 @@
 // The REST interface of Kafka Connect 4.3 as a table, and its few routes that concern no connector.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "millrace/version.h"
 #include "platform/connect/rest/call.h"
 

@@ -2,7 +2,7 @@
 
 #include <bit>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connect {
 namespace {

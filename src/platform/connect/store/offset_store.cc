@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
-#include "platform/serde/json_document.h"
+#include "base/strings/json_string.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connect {
 namespace {

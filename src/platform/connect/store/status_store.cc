@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "millrace/version.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connect {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 
 namespace millrace::connect {
 

@@ -1,6 +1,6 @@
 #include "platform/connect/task/log_writer.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/configs.h"
 
 namespace millrace::connect {

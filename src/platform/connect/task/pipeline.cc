@@ -1,7 +1,7 @@
 #include "platform/connect/task/pipeline.h"
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/connect/config/catalog.h"
 #include "platform/connect/converters/converters.h"
 

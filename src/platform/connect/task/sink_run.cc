@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/group_description.h"
 #include "client/admin/records.h"
 #include "platform/blocking/consumer.h"

@@ -7,7 +7,7 @@
 #include "platform/blocking/producer.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connect {
 namespace {

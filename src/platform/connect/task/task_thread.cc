@@ -1,6 +1,6 @@
 #include "platform/connect/task/task_thread.h"
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/connect/task/run.h"
 

@@ -1,5 +1,5 @@
 // Debezium's ExtractNewRecordState and ByLogicalTableRouter.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/names.h"
 #include "platform/connect/transforms/change_event.h"
 #include "platform/connect/transforms/renaming.h"

@@ -1,5 +1,5 @@
 // Confluent's Drop, ExtractTopic and TombstoneHandler, from their documentation. content_filter.cc has its Filter.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/connect/transforms/renaming.h"
 

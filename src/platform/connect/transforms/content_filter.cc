@@ -11,7 +11,7 @@
 
 #include <charconv>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/serde/scalar_text.h"
 

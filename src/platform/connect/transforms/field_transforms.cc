@@ -3,7 +3,7 @@
 #include <bit>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/hash_map_order.h"

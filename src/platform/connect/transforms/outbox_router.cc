@@ -1,11 +1,11 @@
 // Debezium's outbox router: an insert into the outbox table becomes the message that the application has put there.
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/transforms/change_event.h"
 #include "platform/connect/transforms/renaming.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connect::transforms {
 namespace {

@@ -1,6 +1,6 @@
 #include "platform/connect/transforms/part_transform.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connect::transforms {
 namespace {

@@ -1,7 +1,7 @@
 // The transforms of a record's topic, timestamp and headers, Filter, and the predicates.
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/connect/transforms/renaming.h"

@@ -1,6 +1,6 @@
 #include "platform/connect/transforms/renaming.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connect::transforms {
 

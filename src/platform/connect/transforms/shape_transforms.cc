@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/transforms/part_transform.h"
 
 namespace millrace::connect::transforms {

@@ -3,7 +3,7 @@
 #include <cmath>
 
 #include "base/floor_division.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/serde/decimal.h"

@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "platform/connect/verify/verification.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connect {
 

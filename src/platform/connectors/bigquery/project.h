@@ -1,8 +1,8 @@
 // The REST interface (v2) of the datasets of one project, with the login of a service account.
 #pragma once
 
-#include "platform/connectors/http_caller.h"
-#include "platform/serde/json_document.h"
+#include "platform/connectors/transport/http_caller.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::bigquery {
 

@@ -5,11 +5,11 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "base/text.h"
-#include "platform/connectors/record_json.h"
+#include "base/strings/text.h"
+#include "platform/connectors/formats/record_json.h"
 #include "platform/http/syntax.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::connectors::bigquery {
 namespace {

@@ -2,8 +2,8 @@
 // them. Each row has an insertId, by which BigQuery tries for about a minute to drop a repetition.
 #include <nlohmann/json.hpp>
 
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/text.h"
 #include "platform/connectors/batch_sink.h"
 #include "platform/connectors/bigquery/bigquery.h"
 #include "platform/connectors/bigquery/options.h"

@@ -2,15 +2,15 @@
 
 #include <arpa/inet.h>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "base/floor_division.h"
-#include "base/hex.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
 
 namespace millrace::connectors::cassandra {

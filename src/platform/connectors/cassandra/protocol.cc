@@ -1,6 +1,6 @@
 #include "platform/connectors/cassandra/protocol.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/context.h"
 
 namespace millrace::connectors::cassandra {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "base/byte_reader.h"
+#include "base/binary/byte_reader.h"
 #include "base/result.h"
 
 namespace millrace::connectors::cassandra {

@@ -1,6 +1,6 @@
 #include "platform/connectors/cassandra/settings.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cassandra {
 namespace {

@@ -1,7 +1,7 @@
 // The settings of the Cassandra sink, checked and parsed.
 #pragma once
 
-#include "platform/connectors/channel.h"
+#include "platform/connectors/transport/channel.h"
 #include "platform/serde/time/zone.h"
 
 namespace millrace::connectors::cassandra {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "platform/connectors/cdc/events.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::cdc {
 

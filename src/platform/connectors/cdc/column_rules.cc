@@ -3,7 +3,7 @@
 #include <fmt/ranges.h>
 #include <openssl/evp.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc {
 namespace {

@@ -1,6 +1,6 @@
 #include "platform/connectors/cdc/table.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/names.h"
 #include "platform/connectors/database/sink_offsets.h"
 

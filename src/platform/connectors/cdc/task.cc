@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <ranges>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/backfill.h"
 #include "platform/connectors/cdc/verifier.h"
 

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/hex.h"
+#include "base/strings/hex.h"
 #include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/time/iso_time.h"

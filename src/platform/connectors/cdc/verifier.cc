@@ -4,8 +4,8 @@
 
 #include "base/contains.h"
 #include "platform/connectors/cdc/backfill.h"
+#include "platform/connectors/database/source_rows.h"
 #include "platform/connectors/placeholder.h"
-#include "platform/connectors/source_rows.h"
 
 namespace millrace::connectors::cdc {
 namespace {

@@ -1,7 +1,7 @@
 #include "platform/connectors/database/address.h"
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/database/dialect.h"
 
 namespace millrace::connectors::database {

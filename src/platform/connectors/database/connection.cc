@@ -1,6 +1,6 @@
 #include "platform/connectors/database/connection.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/database/drivers.h"
 
 namespace millrace::connectors::database {

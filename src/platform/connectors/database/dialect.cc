@@ -3,7 +3,7 @@
 #include <sql.h>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::database {
 namespace {

@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::database {
 

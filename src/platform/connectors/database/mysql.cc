@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/posix_clock.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/drivers.h"

@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/dialect.h"
 #include "platform/connectors/database/drivers.h"

@@ -4,8 +4,8 @@
 #include <poll.h>
 #include <postgresql/libpq-fe.h>
 
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/drivers.h"
 

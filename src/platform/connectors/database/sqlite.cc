@@ -2,7 +2,7 @@
 #include <poll.h>
 #include <sqlite3.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/drivers.h"
 

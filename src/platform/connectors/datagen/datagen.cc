@@ -3,12 +3,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/connectors/datagen/generator.h"
 #include "platform/connectors/datagen/quickstarts.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::datagen {
 namespace {

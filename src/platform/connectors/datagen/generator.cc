@@ -2,10 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/json_encoding.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::datagen {
 namespace {

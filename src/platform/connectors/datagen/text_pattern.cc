@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::datagen {
 

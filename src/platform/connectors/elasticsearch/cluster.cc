@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/http/gzip.h"
 
 namespace millrace::connectors::elasticsearch {

@@ -2,8 +2,8 @@
 // Elastic's `compatible-with`.
 #pragma once
 
-#include "platform/connectors/http_caller.h"
-#include "platform/serde/json_document.h"
+#include "platform/connectors/transport/http_caller.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::elasticsearch {
 

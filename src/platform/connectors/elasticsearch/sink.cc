@@ -7,9 +7,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "base/json_string.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/batch_sink.h"
 #include "platform/connectors/elasticsearch/conflicts.h"
 #include "platform/connectors/elasticsearch/elasticsearch.h"

@@ -7,14 +7,14 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/crc32c.h"
-#include "base/json_string.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
 #include "platform/connectors/file/file.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors {
 namespace {

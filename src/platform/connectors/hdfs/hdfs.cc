@@ -7,12 +7,12 @@
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/posix_random.h"
-#include "platform/connectors/http_target.h"
 #include "platform/connectors/s3/options.h"
 #include "platform/connectors/s3/sink_config.h"
-#include "platform/serde/json_document.h"
+#include "platform/connectors/transport/http_target.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::hdfs {
 namespace {

@@ -5,10 +5,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
-#include "base/text.h"
-#include "platform/connectors/http_target.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/connectors/iceberg/storage.h"
+#include "platform/connectors/transport/http_target.h"
 
 namespace millrace::connectors::iceberg {
 namespace {

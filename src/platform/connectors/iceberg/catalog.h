@@ -4,9 +4,9 @@
 // fail the task. No error proves that a change was not made, because the HTTP client may send a request twice.
 #pragma once
 
-#include "platform/connectors/iceberg/metadata.h"
-#include "platform/connectors/oauth.h"
+#include "platform/connectors/iceberg/format/metadata.h"
 #include "platform/connectors/s3/credentials.h"
+#include "platform/connectors/transport/oauth.h"
 
 namespace millrace::connectors::iceberg {
 

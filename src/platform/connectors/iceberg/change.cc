@@ -1,6 +1,6 @@
 #include "platform/connectors/iceberg/change.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connectors/placeholder.h"
 #include "platform/serde/scalar_text.h"

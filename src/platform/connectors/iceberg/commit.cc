@@ -1,6 +1,6 @@
 #include "platform/connectors/iceberg/commit.h"
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "io/posix_random.h"
 
 namespace millrace::connectors::iceberg {

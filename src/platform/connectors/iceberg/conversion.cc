@@ -5,10 +5,10 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
 #include "platform/serde/time/time.h"
 

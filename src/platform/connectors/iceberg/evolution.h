@@ -2,7 +2,7 @@
 #pragma once
 
 #include "platform/connect/api/record.h"
-#include "platform/connectors/iceberg/schema.h"
+#include "platform/connectors/iceberg/format/schema.h"
 
 namespace millrace::connectors::iceberg {
 

@@ -4,8 +4,8 @@
 
 #include <set>
 
-#include "base/text.h"
-#include "platform/connectors/iceberg/manifest.h"
+#include "base/strings/text.h"
+#include "platform/connectors/iceberg/format/manifest.h"
 
 namespace millrace::connectors::iceberg {
 namespace {

@@ -1,7 +1,7 @@
 // Writes data files and position delete files, and describes them for a manifest. Errors: those of Storage.
 #pragma once
 
-#include "platform/connectors/iceberg/manifest.h"
+#include "platform/connectors/iceberg/format/manifest.h"
 #include "platform/connectors/iceberg/table.h"
 #include "platform/connectors/parquet/writer.h"
 

@@ -1,6 +1,6 @@
 #include "platform/connectors/iceberg/router.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::iceberg {
 

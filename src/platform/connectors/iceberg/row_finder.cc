@@ -1,8 +1,8 @@
 #include "platform/connectors/iceberg/row_finder.h"
 
-#include "base/byte_reader.h"
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/byte_reader.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "platform/connectors/parquet/reader.h"
 #include "platform/serde/decimal.h"
 

@@ -1,6 +1,6 @@
 #include "platform/connectors/iceberg/row_shaper.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/codec.h"
 
 namespace millrace::connectors::iceberg {

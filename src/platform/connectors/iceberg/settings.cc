@@ -1,7 +1,7 @@
 #include "platform/connectors/iceberg/settings.h"
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/placeholder.h"
 
 namespace millrace::connectors::iceberg {

@@ -2,7 +2,7 @@
 //
 // A commit happens only before the records of a put() are looked at. The dead letters of all earlier records are then
 // stored, so a task that skips those records after a kill loses none.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/iceberg/iceberg.h"
 #include "platform/connectors/iceberg/options.h"
 #include "platform/connectors/iceberg/router.h"

@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
 

@@ -4,7 +4,7 @@
 // Errors: not_found, unavailable() (also for a full disk), and others that fail the task.
 #pragma once
 
-#include "platform/connectors/iceberg/metadata.h"
+#include "platform/connectors/iceberg/format/metadata.h"
 #include "platform/connectors/s3/bucket.h"
 
 namespace millrace::connectors::iceberg {

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/hex.h"
-#include "base/json_string.h"
+#include "base/strings/hex.h"
+#include "base/strings/json_string.h"
 #include "io/posix_random.h"
 
 namespace millrace::connectors::iceberg {

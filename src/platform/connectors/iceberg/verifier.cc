@@ -2,9 +2,9 @@
 
 #include <fmt/ranges.h>
 
-#include "base/byte_reader.h"
-#include "base/endian.h"
-#include "base/json_string.h"
+#include "base/binary/byte_reader.h"
+#include "base/binary/endian.h"
+#include "base/strings/json_string.h"
 #include "platform/connectors/iceberg/router.h"
 #include "platform/connectors/iceberg/row_shaper.h"
 

@@ -1,7 +1,7 @@
 #include "platform/connectors/jdbc/change.h"
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connectors/placeholder.h"
 

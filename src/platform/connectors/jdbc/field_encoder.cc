@@ -5,12 +5,12 @@
 #include <cmath>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/api/schemas.h"
 #include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::jdbc {

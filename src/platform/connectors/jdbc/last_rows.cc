@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <map>
 
+#include "base/binary/crc32c.h"
 #include "base/contains.h"
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::jdbc {
 namespace {

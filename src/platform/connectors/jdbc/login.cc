@@ -1,6 +1,6 @@
 #include "platform/connectors/jdbc/login.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::jdbc {
 

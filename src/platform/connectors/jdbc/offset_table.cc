@@ -1,7 +1,7 @@
 #include "platform/connectors/jdbc/offset_table.h"
 
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/text.h"
 #include "io/posix_random.h"
 
 namespace millrace::connectors::jdbc {

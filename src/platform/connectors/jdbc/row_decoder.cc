@@ -1,7 +1,7 @@
 #include "platform/connectors/jdbc/row_decoder.h"
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
 

@@ -3,11 +3,11 @@
 #include <set>
 
 #include "io/posix_clock.h"
+#include "platform/connectors/database/source_rows.h"
 #include "platform/connectors/jdbc/commit_horizon.h"
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/jdbc/options.h"
 #include "platform/connectors/jdbc/table_reader.h"
-#include "platform/connectors/source_rows.h"
 
 namespace millrace::connectors::jdbc {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <re2/re2.h>
 
+#include "base/binary/crc32c.h"
 #include "base/contains.h"
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/database/sink_offsets.h"
 
 namespace millrace::connectors::jdbc {

@@ -3,9 +3,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "base/json_string.h"
-#include "base/text.h"
-#include "platform/serde/json_document.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::jdbc {
 namespace {

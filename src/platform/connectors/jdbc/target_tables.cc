@@ -1,7 +1,7 @@
 #include "platform/connectors/jdbc/target_tables.h"
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::jdbc {
 namespace {

@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <sys/mman.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/posix_error.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/drivers.h"

@@ -7,7 +7,7 @@
 #include <list>
 
 #include "io/descriptor.h"
-#include "platform/connectors/channel.h"
+#include "platform/connectors/transport/channel.h"
 
 struct mosquitto;
 

@@ -2,12 +2,12 @@
 // offset only lists the session's subscriptions, which a client cannot ask for: {"client": ID} has {FILTER: QOS, ...}.
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/connectors/mqtt/client.h"
 #include "platform/connectors/mqtt/mqtt.h"
 #include "platform/connectors/mqtt/options.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::mqtt {
 namespace {

@@ -1,7 +1,7 @@
 // One database of Neo4j, by its Query API: POST /db/NAME/query/v2. Each request is a transaction.
 #pragma once
 
-#include "platform/connectors/http_caller.h"
+#include "platform/connectors/transport/http_caller.h"
 
 namespace millrace::connectors::neo4j {
 

@@ -1,7 +1,7 @@
 // The task of the Neo4j sink. A batch of records of one topic is one transaction, which unwinds them into the topic's
 // template. The records are parameters, and never a part of the statement.
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/connectors/batch_sink.h"
 #include "platform/connectors/neo4j/database.h"
 #include "platform/connectors/neo4j/neo4j.h"

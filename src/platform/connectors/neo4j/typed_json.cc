@@ -1,8 +1,8 @@
 #include "platform/connectors/neo4j/typed_json.h"
 
-#include "base/json_string.h"
-#include "base/text.h"
-#include "platform/connectors/record_json.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
+#include "platform/connectors/formats/record_json.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/scalar_text.h"
 #include "security/crypto.h"

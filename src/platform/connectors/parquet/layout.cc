@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/endian.h"
-#include "base/utf8.h"
+#include "base/binary/endian.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/api/schemas.h"
 #include "platform/connectors/parquet/thrift.h"
 #include "platform/serde/codec.h"

@@ -6,7 +6,7 @@
 
 #include <deque>
 
-#include "platform/connectors/deflate.h"
+#include "platform/connectors/formats/deflate.h"
 #include "platform/connectors/parquet/encoding.h"
 #include "platform/connectors/parquet/thrift.h"
 #include "record/codec.h"

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "base/byte_reader.h"
-#include "base/varint.h"
+#include "base/binary/byte_reader.h"
+#include "base/binary/varint.h"
 
 namespace millrace::connectors::parquet {
 

@@ -3,9 +3,9 @@
 #include <openssl/evp.h>
 #include <re2/re2.h>
 
-#include "base/text.h"
-#include "platform/connectors/http_target.h"
+#include "base/strings/text.h"
 #include "platform/connectors/s3/xml.h"
+#include "platform/connectors/transport/http_target.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::s3 {

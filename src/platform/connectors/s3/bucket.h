@@ -2,9 +2,9 @@
 // depends on the order of a listing, because SeaweedFS has its own.
 #pragma once
 
-#include "platform/connectors/oauth.h"
 #include "platform/connectors/s3/credentials.h"
 #include "platform/connectors/s3/store.h"
+#include "platform/connectors/transport/oauth.h"
 
 namespace millrace::connectors::s3 {
 

@@ -4,11 +4,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
-#include "platform/connectors/http_target.h"
 #include "platform/connectors/s3/xml.h"
-#include "platform/serde/json_document.h"
+#include "platform/connectors/transport/http_target.h"
+#include "platform/serde/json/document.h"
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors::s3 {

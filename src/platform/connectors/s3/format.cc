@@ -1,15 +1,15 @@
 #include "platform/connectors/s3/format.h"
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/converters/registry_schemas.h"
-#include "platform/connectors/avro_file.h"
-#include "platform/connectors/deflate.h"
+#include "platform/connectors/formats/avro_file.h"
+#include "platform/connectors/formats/deflate.h"
 #include "platform/connectors/parquet/writer.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/parser.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_writer.h"
+#include "platform/serde/json/writer.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::s3 {

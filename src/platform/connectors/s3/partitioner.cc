@@ -1,8 +1,8 @@
 #include "platform/connectors/s3/partitioner.h"
 
 #include "base/floor_division.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/s3/format.h"
 #include "platform/serde/scalar_text.h"
 #include "platform/serde/time/iso_time.h"

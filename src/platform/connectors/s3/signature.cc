@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 #include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 

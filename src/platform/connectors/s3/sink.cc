@@ -28,12 +28,12 @@
 // the repetition, and no transform may put the present time into the folder.
 #include <map>
 
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/text.h"
 #include "platform/connectors/s3/plan.h"
 #include "platform/connectors/s3/projection.h"
 #include "platform/connectors/s3/sink_config.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
 
 namespace millrace::connectors::s3 {

@@ -6,8 +6,8 @@
 
 #include <filesystem>
 
-#include "base/crc32c.h"
-#include "base/utf8.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/utf8.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
 #include "platform/connect/api/plugin.h"

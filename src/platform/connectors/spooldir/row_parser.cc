@@ -1,9 +1,9 @@
 #include "platform/connectors/spooldir/row_parser.h"
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/converters/datum.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_repair.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/repair.h"
 
 namespace millrace::connectors::spooldir {
 

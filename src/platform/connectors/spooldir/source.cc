@@ -7,13 +7,13 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
 #include "platform/connectors/spooldir/folders.h"
 #include "platform/connectors/spooldir/options.h"
 #include "platform/connectors/spooldir/row_parser.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::spooldir {
 namespace {

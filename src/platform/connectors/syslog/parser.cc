@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/take_char.h"
-#include "base/text.h"
+#include "base/strings/take_char.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::syslog {
 namespace {

@@ -1,8 +1,8 @@
 // The sockets of the syslog source. They are read only during receive(), so a slow log slows down the senders over TCP.
 #pragma once
 
-#include "platform/connectors/channel.h"
 #include "platform/connectors/syslog/parser.h"
+#include "platform/connectors/transport/channel.h"
 
 namespace millrace::connectors::syslog {
 

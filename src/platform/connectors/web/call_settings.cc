@@ -1,6 +1,6 @@
 #include "platform/connectors/web/call_settings.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/web/template.h"
 #include "platform/http/syntax.h"
 

@@ -3,7 +3,7 @@
 
 #include <bitset>
 
-#include "platform/connectors/http_caller.h"
+#include "platform/connectors/transport/http_caller.h"
 
 namespace millrace::connectors::web {
 

@@ -1,6 +1,6 @@
 #include "platform/connectors/web/poller.h"
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "io/posix_clock.h"
 
 namespace millrace::connectors::web {

@@ -2,7 +2,7 @@
 // for an interval after its last page. The HTTP source and its preset for Salesforce differ only in their feeds.
 #pragma once
 
-#include "platform/connectors/http_caller.h"
+#include "platform/connectors/transport/http_caller.h"
 
 namespace millrace::connectors::web {
 

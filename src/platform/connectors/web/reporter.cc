@@ -1,7 +1,7 @@
 #include "platform/connectors/web/reporter.h"
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/connect/config/topic_rules.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connectors/web/template.h"

@@ -4,15 +4,15 @@
 // cannot be offsets. A row gets its stamp before its transaction commits, so only rows of a certain age are read.
 #include <nlohmann/json.hpp>
 
-#include "platform/connectors/record_json.h"
+#include "platform/connectors/formats/record_json.h"
 #include "platform/connectors/web/call_settings.h"
 #include "platform/connectors/web/poller.h"
 #include "platform/connectors/web/salesforce_options.h"
 #include "platform/connectors/web/template.h"
 #include "platform/connectors/web/web.h"
 #include "platform/http/syntax.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/document.h"
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::connectors::web {

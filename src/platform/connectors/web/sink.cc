@@ -1,9 +1,9 @@
 // The HTTP sink. A record counts as stored when the server has answered with 2xx.
 #include <re2/re2.h>
 
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/connectors/batch_sink.h"
-#include "platform/connectors/record_json.h"
+#include "platform/connectors/formats/record_json.h"
 #include "platform/connectors/web/call_settings.h"
 #include "platform/connectors/web/options.h"
 #include "platform/connectors/web/reporter.h"

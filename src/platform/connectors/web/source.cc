@@ -5,7 +5,7 @@
 // of it is written again.
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/web/call_settings.h"
 #include "platform/connectors/web/json_value.h"
 #include "platform/connectors/web/options.h"
@@ -13,8 +13,8 @@
 #include "platform/connectors/web/template.h"
 #include "platform/connectors/web/web.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/document.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::web {

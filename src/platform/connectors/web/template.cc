@@ -2,9 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "base/json_string.h"
-#include "base/text.h"
-#include "platform/connectors/record_json.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
+#include "platform/connectors/formats/record_json.h"
 #include "platform/http/message.h"
 
 namespace millrace::connectors::web {

@@ -5,9 +5,9 @@
 #include <deque>
 #include <mutex>
 
-#include "base/hex.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/web/call_settings.h"
 #include "platform/connectors/web/json_value.h"
 #include "platform/connectors/web/web.h"

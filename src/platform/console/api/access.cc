@@ -1,5 +1,5 @@
 // Users, ACLs and quotas, and the question which entry lets a user do something.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/acls.h"
 #include "client/admin/configs.h"
 #include "client/admin/quotas.h"

@@ -1,7 +1,7 @@
 // The state of the cluster; moves of replicas, transactions, log levels, and the faults of `millrace dev`.
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/nodes.h"
 #include "client/admin/partition_health.h"
 #include "client/admin/reassignment.h"

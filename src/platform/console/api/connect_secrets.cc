@@ -1,6 +1,6 @@
 #include "platform/console/api/connect_secrets.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/syntax/printer.h"
 
 namespace millrace::console {

@@ -1,8 +1,8 @@
 // Searching, following and exporting records.
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/console/api/record_search.h"
 #include "platform/registry/client/editable_json.h"
 #include "platform/registry/client/json_lines.h"

@@ -1,7 +1,7 @@
 // The subjects of the schema registry.
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/console/api/call.h"
 
 namespace millrace::console {

@@ -2,8 +2,8 @@
 // So read-only mode, masks and rights are checked on exactly the text that runs.
 #include <fmt/core.h>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/console/api/connect_secrets.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/printer.h"

@@ -1,6 +1,6 @@
 #include "platform/console/survey/each_broker.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/log_dirs.h"
 #include "wire/messages/list_groups.h"
 #include "wire/messages/list_offsets.h"

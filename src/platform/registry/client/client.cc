@@ -9,8 +9,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 #include "io/posix_clock.h"
 #include "platform/registry/client/contract.h"
 #include "platform/serde/framing.h"

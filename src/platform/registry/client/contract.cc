@@ -9,7 +9,7 @@
 #include <span>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::registry {
 namespace {

@@ -6,7 +6,7 @@
 #include "platform/registry/client/kept_json.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/names.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::registry {
 namespace {

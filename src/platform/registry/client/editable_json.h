@@ -1,6 +1,6 @@
 // The JSON in which a person edits a stored record, so that the edit changes nothing else.
 //
-// It is plain JSON (platform/serde/json_codec.h), except that a value of an Avro union with several branches besides null
+// It is plain JSON (platform/serde/json/codec.h), except that a value of an Avro union with several branches besides null
 // is tagged with its branch: {"Refund": {"amount": 5}}. Without the tag, an edit could move it into another branch.
 #pragma once
 

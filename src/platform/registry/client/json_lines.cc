@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
-#include "base/similar_names.h"
-#include "base/utf8.h"
+#include "base/strings/similar_names.h"
+#include "base/strings/utf8.h"
 #include "platform/registry/client/client.h"
 #include "platform/registry/client/editable_json.h"
 #include "security/crypto.h"

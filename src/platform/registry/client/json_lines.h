@@ -7,7 +7,7 @@
 #include "client/fetched_batch.h"
 #include "client/producer.h"
 #include "platform/registry/client/record_codec.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::registry {
 

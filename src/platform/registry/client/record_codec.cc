@@ -4,7 +4,7 @@
 
 #include "platform/registry/client/client.h"
 #include "platform/registry/client/kept_json.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {

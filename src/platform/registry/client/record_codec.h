@@ -42,7 +42,7 @@ struct RecordWriter {
   Status write(std::string_view json, Bytes& out) const;
   /// Appends only the datum. The record also needs the header serde::schema_header_name() with header_value().
   Status write_untagged(std::string_view json, Bytes& out) const;
-  /// As write_untagged(), from plain JSON (platform/serde/json_codec.h). A member that the schema lacks is an error.
+  /// As write_untagged(), from plain JSON (platform/serde/json/codec.h). A member that the schema lacks is an error.
   Status write_plain(std::string_view json, Bytes& out) const;
   /// As write_untagged(), but it is an error if a member would be dropped or a number rounded.
   Status write_strictly(std::string_view json, Bytes& out) const;
@@ -59,10 +59,10 @@ struct WrittenWith {
   serde::Format format;
 };
 
-/// `plain` is for people: unions have no wrapper and decimals are numbers (platform/serde/json_codec.h).
+/// `plain` is for people: unions have no wrapper and decimals are numbers (platform/serde/json/codec.h).
 enum class AvroJson : uint8_t { standard, plain };
 
-/// Appends a datum without its schema id as plain JSON (platform/serde/json_codec.h). `message` is the path of a
+/// Appends a datum without its schema id as plain JSON (platform/serde/json/codec.h). `message` is the path of a
 /// Protobuf message, and empty for the other formats. Errors: INVALID_RECORD.
 Status append_plain_json(const serde::ParsedSchema& schema, const std::vector<int32_t>& message,
                          ByteView datum, std::string& out);

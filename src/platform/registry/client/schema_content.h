@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/uuid.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 #include "platform/serde/parsed_schema.h"
 
 namespace millrace::registry {

@@ -5,7 +5,7 @@
 #include "platform/serde/avro/printer.h"
 #include "platform/serde/avro/resolution.h"
 #include "platform/serde/avro/tags.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::serde {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/byte_buffer.h"
-#include "base/varint.h"
+#include "base/binary/byte_buffer.h"
+#include "base/binary/varint.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/value_budget.h"

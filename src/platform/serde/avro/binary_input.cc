@@ -1,6 +1,6 @@
 #include "platform/serde/avro/binary_input.h"
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::serde::avro {
 

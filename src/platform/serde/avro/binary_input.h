@@ -5,7 +5,7 @@
 #include <bit>
 #include <utility>
 
-#include "base/varint.h"
+#include "base/binary/varint.h"
 #include "platform/serde/codec.h"
 #include "platform/serde/value_budget.h"
 

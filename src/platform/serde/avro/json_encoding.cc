@@ -5,8 +5,8 @@
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_writer.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/writer.h"
 #include "platform/serde/scalar_text.h"
 
 namespace millrace::serde::avro {

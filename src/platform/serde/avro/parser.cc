@@ -7,12 +7,12 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/json_encoding.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/avro/printer.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::serde::avro {
 

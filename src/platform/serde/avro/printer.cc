@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "platform/serde/avro/names.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::serde::avro {
 

@@ -1,7 +1,7 @@
 #include "platform/serde/json/tokens.h"
 
-#include "base/text.h"
-#include "platform/serde/json_codec.h"
+#include "base/strings/text.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::serde {
 

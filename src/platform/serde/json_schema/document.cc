@@ -6,9 +6,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/json_schema/instance.h"
 
 namespace millrace::serde::json_schema {

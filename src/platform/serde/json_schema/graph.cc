@@ -7,9 +7,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
-#include "base/text.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_document.h"
+#include "base/strings/text.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/document.h"
 #include "platform/serde/json_schema/uri.h"
 
 namespace millrace::serde::json_schema {

@@ -6,9 +6,9 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::serde::json_schema {
 namespace {

@@ -2,8 +2,8 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
+#include "platform/serde/json/codec.h"
 #include "platform/serde/json/tokens.h"
-#include "platform/serde/json_codec.h"
 #include "platform/serde/json_schema/compatibility.h"
 #include "platform/serde/json_schema/document.h"
 #include "platform/serde/json_schema/model.h"

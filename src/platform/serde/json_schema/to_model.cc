@@ -4,7 +4,7 @@
 
 #include "base/contains.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/json_schema/annotations.h"
 #include "platform/serde/json_schema/graph.h"
 #include "platform/serde/json_schema/model.h"

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cstdint>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::serde::json_schema {
 namespace {

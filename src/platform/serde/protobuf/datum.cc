@@ -6,9 +6,9 @@
 #include <google/protobuf/util/type_resolver_util.h>
 #include <google/protobuf/wire_format.h>
 
-#include "base/text.h"
-#include "base/utf8.h"
-#include "base/varint.h"
+#include "base/binary/varint.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/serde/value_budget.h"
 
 namespace millrace::serde::protobuf {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/protobuf/datum.h"
 #include "platform/serde/protobuf/descriptors.h"
 #include "platform/serde/protobuf/link_budget.h"

@@ -5,7 +5,7 @@
 #include <charconv>
 
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 
 namespace millrace::serde::protobuf {
 namespace {

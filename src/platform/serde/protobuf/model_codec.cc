@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/protobuf/datum.h"
 #include "platform/serde/protobuf/model.h"

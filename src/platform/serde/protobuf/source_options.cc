@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/protobuf/source.h"
 
 namespace millrace::serde::protobuf {

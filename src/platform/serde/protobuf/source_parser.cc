@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/protobuf/descriptors.h"
 #include "security/crypto.h"
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 #include "platform/serde/protobuf/source.h"
 
 namespace millrace::serde::protobuf {

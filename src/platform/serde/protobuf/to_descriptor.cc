@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/protobuf/descriptors.h"
 
 namespace millrace::serde::protobuf {

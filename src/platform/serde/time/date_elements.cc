@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/take_char.h"
+#include "base/strings/take_char.h"
 
 namespace millrace::serde {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/take_char.h"
+#include "base/strings/take_char.h"
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::serde {

@@ -1,7 +1,7 @@
 #include "platform/sql/catalog/catalog.h"
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/syntax/printer.h"
 

@@ -1,7 +1,7 @@
 #include "platform/sql/catalog/command.h"
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/catalog/definition.h"
 #include "platform/sql/catalog/replacement.h"
 #include "platform/sql/planner/analyzer.h"

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/functions/time_pattern.h"
 #include "platform/sql/planner/analyzer.h"
 #include "platform/sql/planner/dialect.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/catalog/definition.h"
 #include "platform/sql/formats/foreign_schema.h"
 #include "platform/sql/planner/messages.h"

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/sql/expression/decimals.h"
 #include "platform/sql/expression/temporal.h"

@@ -1,7 +1,7 @@
 // Compiler: the choice of an overload, and lambdas.
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/sql/expression/compiler.h"
 #include "platform/sql/expression/evaluators.h"

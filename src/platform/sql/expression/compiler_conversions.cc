@@ -1,7 +1,7 @@
 // Compiler: implicit conversions and constants.
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/compiler.h"

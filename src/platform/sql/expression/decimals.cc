@@ -6,7 +6,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "platform/serde/big_integer.h"
 #include "platform/serde/decimal.h"
 

@@ -5,7 +5,7 @@
 #include <clocale>
 #include <cwctype>
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::sql {
 namespace {

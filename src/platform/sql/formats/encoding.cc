@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/names.h"
 
 namespace millrace::sql {

@@ -7,11 +7,11 @@
 
 #include "base/contains.h"
 #include "base/floor_division.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/hash_map_order.h"
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/serde/protobuf/protobuf.h"
 #include "platform/serde/scalar_text.h"
 #include "platform/sql/expression/unicode.h"

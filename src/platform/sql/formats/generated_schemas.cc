@@ -8,9 +8,9 @@
 #include <set>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/avro/names.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 #include "platform/sql/formats/encoding.h"
 #include "platform/sql/formats/foreign_schema.h"
 

@@ -11,9 +11,9 @@
 
 #include <bit>
 
-#include "base/byte_buffer.h"
-#include "base/endian.h"
-#include "base/varint.h"
+#include "base/binary/byte_buffer.h"
+#include "base/binary/endian.h"
+#include "base/binary/varint.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/value_budget.h"
 #include "platform/sql/formats/row_codec.h"

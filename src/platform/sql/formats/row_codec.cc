@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "base/byte_buffer.h"
+#include "base/binary/byte_buffer.h"
 #include "platform/serde/delimited.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_scalars.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/scalars.h"
 #include "platform/serde/primitive.h"
 #include "platform/sql/expression/temporal.h"
 #include "platform/sql/formats/foreign_schema.h"

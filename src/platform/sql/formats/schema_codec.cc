@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/formats/foreign_schema.h"
 #include "platform/sql/formats/row_codec.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/expression.h"
 #include "platform/sql/expression/values.h"

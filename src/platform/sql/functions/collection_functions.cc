@@ -1,6 +1,6 @@
 // Functions of arrays and maps, and the table functions.
 #include <algorithm>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/functions/built_in.h"
 

@@ -6,7 +6,7 @@
 #include <array>
 
 #include "base/floor_division.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/expression/temporal.h"
 #include "platform/sql/functions/time_pattern.h"
 

@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 #include <openssl/evp.h>
 #include <bit>
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/unicode.h"
 #include "platform/sql/functions/built_in.h"

@@ -1,10 +1,10 @@
 // Functions of JSON in strings. Results are cut out of the text, so that numbers keep all their digits.
 #include <cmath>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/json/codec.h"
+#include "platform/serde/json/repair.h"
 #include "platform/serde/json/tokens.h"
-#include "platform/serde/json_codec.h"
-#include "platform/serde/json_repair.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/decimals.h"
 #include "platform/sql/expression/values.h"

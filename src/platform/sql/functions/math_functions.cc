@@ -1,7 +1,7 @@
 // Functions of numbers.
 #include <cmath>
 #include <numbers>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/expression/arithmetic.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/decimals.h"

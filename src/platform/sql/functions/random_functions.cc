@@ -1,7 +1,7 @@
 // RANDOM and UUID.
 #include <fmt/format.h>
-#include "base/endian.h"
-#include "base/hex.h"
+#include "base/binary/endian.h"
+#include "base/strings/hex.h"
 #include "io/posix_random.h"
 #include "platform/sql/functions/built_in.h"
 

@@ -1,5 +1,5 @@
 // Functions with regular expressions.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/functions/built_in.h"
 #include "platform/sql/functions/regex.h"
 

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <span>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/time/zone.h"
 #include "platform/sql/functions/time_pattern.h"
 

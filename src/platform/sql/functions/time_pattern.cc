@@ -7,7 +7,7 @@
 #include <span>
 
 #include "base/floor_division.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/time/date_elements.h"
 #include "platform/sql/expression/temporal.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/serde/time/zone.h"
 
 namespace millrace::sql {

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <charconv>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/http/message.h"
 #include "platform/sql/expression/unicode.h"
 #include "platform/sql/functions/built_in.h"

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "millrace/sql_function.h"
 #include "platform/service/libraries.h"
 #include "platform/sql/expression/cast.h"

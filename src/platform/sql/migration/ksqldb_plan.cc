@@ -6,7 +6,7 @@
 #include <set>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/query_plan.h"
 #include "platform/sql/syntax/parser.h"

@@ -1,7 +1,7 @@
 // Reads the plan in a command of ksqlDB (ksqlPlanV1). Any JSON is safe. Errors say what cannot be carried over.
 #pragma once
 
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 #include "platform/sql/migration/ksqldb_service.h"
 
 namespace millrace::sql {

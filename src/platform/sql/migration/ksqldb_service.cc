@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/migration/ksqldb_plan.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/printer.h"

@@ -4,8 +4,8 @@
 
 #include <queue>
 
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "client/partitioner.h"
 #include "platform/blocking/producer.h"
 #include "platform/sql/expression/cast.h"

@@ -1,6 +1,6 @@
 // EXPLAIN. The execution plan is a tree with the last step at the top, as in ksqlDB.
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/queries.h"
 #include "platform/sql/planner/query_plan.h"

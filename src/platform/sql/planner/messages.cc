@@ -1,7 +1,7 @@
 #include "platform/sql/planner/messages.h"
 
-#include "base/edit_distance.h"
-#include "base/text.h"
+#include "base/strings/edit_distance.h"
+#include "base/strings/text.h"
 #include "platform/sql/syntax/printer.h"
 
 namespace millrace::sql {

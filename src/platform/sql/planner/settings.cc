@@ -1,6 +1,6 @@
 #include "platform/sql/planner/settings.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/planner/dialect.h"
 #include "platform/sql/planner/messages.h"
 

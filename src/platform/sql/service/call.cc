@@ -1,7 +1,7 @@
 #include "platform/sql/service/call.h"
 
 #include <nlohmann/json.hpp>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/service/topics.h"
 
 namespace millrace::sql {

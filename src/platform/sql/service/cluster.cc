@@ -1,7 +1,7 @@
 #include "platform/sql/service/cluster.h"
 
 #include <nlohmann/json.hpp>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/service/signature.h"
 #include "platform/sql/service/handlers.h"
 

@@ -1,5 +1,5 @@
 #include <nlohmann/json.hpp>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/functions/regex.h"
 #include "platform/sql/service/handlers.h"
 #include "platform/sql/service/topics.h"

@@ -1,7 +1,7 @@
 // The statements about connectors are requests to the REST interface of Kafka Connect. No entity has a
 // connector's configuration, which usually contains a password.
 #include <nlohmann/json.hpp>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/service/handlers.h"
 
 namespace millrace::sql {

@@ -1,6 +1,6 @@
 // SHOW, DESCRIBE and EXPLAIN of what the catalog has.
 #include <nlohmann/json.hpp>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/group_description.h"
 #include "platform/serde/time/iso_time.h"
 #include "platform/sql/planner/queries.h"

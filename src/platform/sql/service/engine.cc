@@ -1,7 +1,7 @@
 #include "platform/sql/service/engine.h"
 
 #include <nlohmann/json.hpp>
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "io/posix_random.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/service/peers.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "platform/http/message.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::sql {
 

@@ -1,6 +1,6 @@
 // INSERT VALUES, and POST /inserts-stream: a line with the target, then a line for each row.
 #include <nlohmann/json.hpp>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/planner/inserts.h"
 #include "platform/sql/service/handlers.h"
 

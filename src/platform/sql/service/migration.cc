@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/text.h"
 #include "client/admin/group_changes.h"
 #include "io/posix_random.h"
 #include "platform/blocking/without_exceptions.h"

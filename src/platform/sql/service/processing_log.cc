@@ -1,7 +1,7 @@
 #include "platform/sql/service/processing_log.h"
 
 #include <nlohmann/json.hpp>
-#include "base/json_string.h"
+#include "base/strings/json_string.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/service/topics.h"
 #include "platform/sql/syntax/printer.h"

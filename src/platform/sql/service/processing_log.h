@@ -2,7 +2,7 @@
 #pragma once
 
 #include <mutex>
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "platform/blocking/producer.h"
 #include "platform/sql/service/service_config.h"
 #include "platform/streams/task.h"

@@ -1,8 +1,8 @@
 #include "platform/sql/service/routes.h"
 
 #include <nlohmann/json.hpp>
-#include "base/json_string.h"
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
+#include "base/strings/json_string.h"
 #include "millrace/version.h"
 #include "platform/service/health.h"
 #include "platform/sql/service/cluster.h"

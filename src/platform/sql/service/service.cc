@@ -1,6 +1,6 @@
 #include "platform/sql/service/service.h"
 
-#include "base/metrics.h"
+#include "base/monitoring/metrics.h"
 #include "platform/service/peers.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/functions/user_functions.h"

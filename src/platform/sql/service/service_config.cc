@@ -4,7 +4,7 @@
 #include <re2/re2.h>
 #include <unistd.h>
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/http/syntax.h"
 #include "platform/service/callers.h"

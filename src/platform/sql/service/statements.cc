@@ -1,6 +1,6 @@
 // POST /ksql, and the statements that need no catalog.
 #include <nlohmann/json.hpp>
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/group_description.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/service/dry_run.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/syntax/grammar.h"
 
 namespace millrace::sql {

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/syntax/lexer.h"
 #include "platform/sql/syntax/spellings.h"
 

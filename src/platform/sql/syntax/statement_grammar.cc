@@ -1,7 +1,7 @@
 // All statements; queries are in query_grammar.cc.
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/syntax/grammar.h"
 
 namespace millrace::sql::grammar {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/sql/catalog/definition.h"
 #include "platform/sql/execution/steps.h"
 #include "platform/sql/expression/values.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "platform/serde/json_codec.h"
+#include "platform/serde/json/codec.h"
 #include "platform/sql/planner/inserts.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/query_plan.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/settings.h"

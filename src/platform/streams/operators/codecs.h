@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "platform/streams/operators/operator.h"
 
 namespace millrace::streams {

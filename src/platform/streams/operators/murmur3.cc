@@ -1,6 +1,6 @@
 #include "platform/streams/operators/murmur3.h"
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::streams {
 

@@ -4,7 +4,7 @@
 //   old row | 0          new row | 1          varint size of new row | new row | old row | 2
 #include <algorithm>
 
-#include "base/varint.h"
+#include "base/binary/varint.h"
 #include "platform/streams/operators/stored_table.h"
 
 namespace millrace::streams {

@@ -3,7 +3,7 @@
 // waits, and starts again. All functions are thread-safe.
 #pragma once
 
-#include "base/trace.h"
+#include "base/monitoring/trace.h"
 #include "platform/streams/runtime/application_options.h"
 #include "platform/streams/runtime/task_id.h"
 #include "platform/streams/task.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/service/options.h"
 #include "platform/streams/runtime/options.h"
 #include "record/codec.h"

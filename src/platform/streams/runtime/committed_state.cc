@@ -4,7 +4,7 @@
 
 #include <charconv>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::streams {
 namespace {

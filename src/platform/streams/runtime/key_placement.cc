@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/partitioner.h"
 #include "platform/streams/graph.h"
 

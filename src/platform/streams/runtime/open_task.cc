@@ -2,8 +2,8 @@
 
 #include <charconv>
 
+#include "base/binary/crc32c.h"
 #include "base/contains.h"
-#include "base/crc32c.h"
 #include "platform/streams/state/state_directory.h"
 
 namespace millrace::streams {

@@ -1,6 +1,6 @@
 #include "platform/streams/runtime/topic_layout.h"
 
-#include "base/crc32c.h"
+#include "base/binary/crc32c.h"
 #include "client/admin/configs.h"
 #include "client/admin/group_changes.h"
 #include "client/admin/group_description.h"

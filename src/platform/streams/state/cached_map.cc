@@ -1,6 +1,6 @@
 #include "platform/streams/state/cached_map.h"
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::streams {
 namespace {

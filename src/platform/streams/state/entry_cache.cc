@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/short_bytes.h"
+#include "base/binary/short_bytes.h"
 
 namespace millrace::streams {
 namespace {

@@ -10,9 +10,9 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
+#include "base/binary/short_bytes.h"
 #include "base/saturating.h"
-#include "base/short_bytes.h"
 #include "platform/streams/state/logged_store.h"
 
 namespace millrace::streams {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 
 namespace millrace::streams {
 namespace {

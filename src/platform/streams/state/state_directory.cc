@@ -11,7 +11,7 @@
 #include <mutex>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "io/posix_error.h"
 #include "platform/streams/state/rocks_backend.h"

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "platform/streams/state/logged_store.h"
 
 namespace millrace::streams {

@@ -3,8 +3,8 @@
 #include <deque>
 #include <nlohmann/json.hpp>
 
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/lineage.h"
 #include "platform/connectors/cdc/mysql/prepared_transactions.h"
 #include "platform/connectors/cdc/mysql/snapshot_start.h"

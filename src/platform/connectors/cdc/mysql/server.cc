@@ -1,6 +1,6 @@
 #include "platform/connectors/cdc/mysql/server.h"
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/change_log.h"
 #include "platform/connectors/cdc/mysql/tables/definition.h"
 

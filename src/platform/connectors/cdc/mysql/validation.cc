@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/dump.h"
 
 namespace millrace::connectors::cdc::mysql {

@@ -3,8 +3,8 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::postgres {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::postgres {
 

@@ -1,8 +1,8 @@
 // The geometric types, and those of PostGIS and pgvector. Shapes become Well-Known Binary (OGC 06-103r4, section 8).
 #include <bit>
 
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/postgres/text_format.h"
 
 namespace millrace::connectors::cdc::postgres {

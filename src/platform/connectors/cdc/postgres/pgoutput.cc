@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "base/byte_reader.h"
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/byte_reader.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::postgres {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <fmt/ranges.h>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/postgres/row_decoder.h"
 
 namespace millrace::connectors::cdc::postgres {

@@ -1,7 +1,7 @@
 #include "platform/connectors/cdc/postgres/settings.h"
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/postgres/text_format.h"
 #include "platform/connectors/cdc/snapshot.h"
 #include "platform/connectors/cdc/verifier.h"

@@ -4,7 +4,7 @@
 
 #include <thread>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::postgres {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <cmath>
 
-#include "base/hex.h"
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/time/time.h"

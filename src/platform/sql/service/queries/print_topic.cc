@@ -1,7 +1,7 @@
 // PRINT shows the records of any topic, and guesses their formats.
 #include <nlohmann/json.hpp>
-#include "base/endian.h"
-#include "base/utf8.h"
+#include "base/binary/endian.h"
+#include "base/strings/utf8.h"
 #include "platform/blocking/consumer.h"
 #include "platform/registry/client/record_codec.h"
 #include "platform/sql/expression/values.h"

@@ -1,8 +1,8 @@
 // Pull queries on tables. Another server gets the statement and one partition, and answers with rows in the
 // internal format, each after its length (int32). The length -1 ends a complete answer.
 #include <nlohmann/json.hpp>
-#include "base/endian.h"
-#include "base/text.h"
+#include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "client/partitioner.h"
 #include "platform/http/syntax.h"
 #include "platform/sql/planner/dialect.h"

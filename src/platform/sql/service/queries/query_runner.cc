@@ -1,8 +1,8 @@
 #include "platform/sql/service/queries/query_runner.h"
 
+#include "base/binary/crc32c.h"
 #include "base/contains.h"
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "client/admin/topics.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/sql/planner/queries.h"

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
-#include "base/json_string.h"
-#include "platform/serde/json_codec.h"
+#include "base/strings/json_string.h"
+#include "platform/serde/json/codec.h"
 #include "platform/sql/expression/values.h"
 #include "security/crypto.h"
 

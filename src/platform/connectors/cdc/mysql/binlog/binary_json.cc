@@ -4,11 +4,11 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
-#include "base/json_string.h"
-#include "base/text.h"
+#include "base/strings/json_string.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/binlog/packed_decimal.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json_document.h"
+#include "platform/serde/json/document.h"
 #include "security/crypto.h"
 
 namespace millrace::connectors::cdc::mysql {

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "base/byte_reader.h"
+#include "base/binary/byte_reader.h"
 #include "base/result.h"
 
 namespace millrace::connectors::cdc::mysql {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <map>
 
-#include "base/hex.h"
+#include "base/strings/hex.h"
 #include "platform/connectors/cdc/mysql/binlog/cursor.h"
 
 namespace millrace::connectors::cdc::mysql {

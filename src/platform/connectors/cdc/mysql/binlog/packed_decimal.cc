@@ -1,6 +1,6 @@
 #include "platform/connectors/cdc/mysql/binlog/packed_decimal.h"
 
-#include "base/endian.h"
+#include "base/binary/endian.h"
 #include "platform/serde/decimal.h"
 
 namespace millrace::connectors::cdc::mysql {

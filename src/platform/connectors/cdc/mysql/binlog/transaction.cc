@@ -1,7 +1,7 @@
 #include "platform/connectors/cdc/mysql/binlog/transaction.h"
 
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "base/short_bytes.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/binary/short_bytes.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/cdc/mysql/tables/followed_tables.h"
 #include "platform/connectors/cdc/mysql/tables/key_scan.h"
 #include "platform/connectors/cdc/mysql/tables/schema_changes.h"

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/short_bytes.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/binary/short_bytes.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/cdc/mysql/tables/definition.h"
 
 namespace millrace::connectors::cdc::mysql {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/tokens.h"

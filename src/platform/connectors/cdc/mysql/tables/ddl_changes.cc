@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "base/binary/short_bytes.h"
 #include "base/contains.h"
-#include "base/short_bytes.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
 

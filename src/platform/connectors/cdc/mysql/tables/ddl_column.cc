@@ -1,5 +1,5 @@
 // The grammar of a column: its type, its attributes and its default.
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
 

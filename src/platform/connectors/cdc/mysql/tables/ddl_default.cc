@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/hex.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
 
 namespace millrace::connectors::cdc::mysql {

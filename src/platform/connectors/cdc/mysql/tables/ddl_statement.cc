@@ -2,7 +2,7 @@
 // a failure, because it may change columns.
 #include <algorithm>
 
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
 
 namespace millrace::connectors::cdc::mysql {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 
 namespace millrace::connectors::cdc::mysql {

@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
-#include "platform/serde/json_document.h"
+#include "base/strings/text.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::cdc::mysql {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/short_bytes.h"
+#include "base/binary/short_bytes.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {

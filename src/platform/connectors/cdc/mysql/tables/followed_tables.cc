@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {

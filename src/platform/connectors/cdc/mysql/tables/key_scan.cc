@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "base/crc32c.h"
-#include "base/hex.h"
-#include "base/text.h"
+#include "base/binary/crc32c.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::mysql {
 

@@ -1,6 +1,6 @@
 // Debezium's schema for each type of column.
 #include "base/contains.h"
-#include "base/text.h"
+#include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/connectors/cdc/mysql/tables/column_format.h"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/utf8.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {

@@ -1,0 +1,32 @@
+#include "platform/connectors/transport/http_target.h"
+
+namespace millrace::connectors {
+
+Result<security::TlsConfig> tls_of(const service::Options& options, std::string_view prefix,
+                                   connect::Context& context) {
+  Status allowed;
+  Result<security::TlsConfig> config = security::tls_config_of([&](std::string_view name) {
+    const std::string key = std::string(prefix).append(name);
+    std::optional<std::string> value = options.settings().find(key);
+    if (value && !value->empty() && name.ends_with(".location")) {
+      const Result<std::string> path = context.allowed_path(*value);
+      if (!path) allowed = connect::wrong_setting(key, path.error().message);
+      value = path ? *path : "";
+    }
+    return value;
+  });
+  TRY(allowed);
+  return config;
+}
+
+Error transport_error(const Error& error, std::string_view server) {
+  // libcurl's words for a handshake that breaks off, as when a proxy restarts. A refused certificate has others.
+  const bool is_cut_off = error.message == "SSL connect error";
+  const bool lasting = (error.code == ErrorCode::permission_denied && !is_cut_off) ||
+                       error.code == ErrorCode::invalid_argument || error.code == ErrorCode::invalid_config ||
+                       error.code == ErrorCode::not_found;
+  return {lasting ? error.code : ErrorCode::closed,
+          fmt::format("no answer from {}: {}", server, error.message)};
+}
+
+}  // namespace millrace::connectors
