@@ -21,6 +21,10 @@ cctz::civil_day day_in_week(cctz::civil_day in_first_week, int64_t week, int64_t
   return in_first_week + (week - 1) * 7 + (weekday - 1 - days_since_sunday(in_first_week));
 }
 
+int64_t weeks_in(int64_t year) {
+  return day_in_week(cctz::civil_day(year), 53, 7).year() == year ? 53 : 52;
+}
+
 bool in_field_range(TimeField field, int64_t value) {
   using enum TimeField;
   const auto between = [&](int64_t least, int64_t most) { return value >= least && value <= most; };
@@ -148,8 +152,11 @@ cctz::civil_day TimeFields::date() const {
   if (has(day_of_year)) return cctz::civil_day(first.year(), 1, get(day_of_year));
   if (!has(month) || !has(day_of_month)) {
     const int64_t weekday = get(day_of_week, 1);
-    if (has(week_of_year))
-      return day_in_week(cctz::civil_day(get(week_based_year, first.year())), get(week_of_year), weekday);
+    if (has(week_of_year)) {
+      const cctz::civil_day january(get(week_based_year, first.year()));
+      // As in Java's SMART resolver, week 53 of a year with 52 weeks is its last week.
+      return day_in_week(january, std::min(get(week_of_year), weeks_in(january.year())), weekday);
+    }
     if (has(week_of_month)) return day_in_week(first_day, get(week_of_month), weekday);
     if (has(weekday_in_month))
       return day_in_week(first_day, get(weekday_in_month) + (weekday <= days_since_sunday(first_day) ? 1 : 0),
@@ -180,6 +187,9 @@ bool TimeFields::agrees(TimeField field, const LocalTime& time) const {
     case day_of_week:
       // A weekday can contradict only a complete date.
       return !has_year || !has_day;
+    case week_of_year:
+      return get(week_of_year) == 53 && has(week_based_year) && difference == 1 &&
+             weeks_in(get(week_based_year)) == 52;
     case week_based_year:
       return !has_year && !has(week_of_year);  // "YYYY-MM-dd" means the calendar year
     case hour:
