@@ -1,6 +1,7 @@
 // What tests/differential/connect cannot show: the meant differences from Java, the registry's formats, bad input.
 #include <random>
 
+#include "platform/connect/api/change_event.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/serde/json/codec.h"
@@ -57,6 +58,28 @@ constexpr std::string_view kEveryType = R"({"type":"struct","name":"shop.Order",
 constexpr std::string_view kEveryValue =
     R"({"small":-128,"real":null,"price":"BNI=","day":-1,"time":1001,"at":-1,"raw":"AQ==","count":null,)"
     R"("by_id":[[1,"a"]],"by_name":{"b":2},"lines":[{"ok":true}]})";
+
+TEST_CASE_METHOD(ConverterRig, "a change event is recognized by its fields, whatever its schema is called") {
+  using enum ChangeEvent::Operation;
+  const auto operation = [](Datum value) {
+    const std::optional<ChangeEvent> event = ChangeEvent::of(value);
+    return event ? std::optional(event->operation) : std::nullopt;
+  };
+  const Datum renamed =
+      envelope(R"({"type":"struct","name":"KsqlDataSourceSchema","fields":[{"field":"op","type":"string"},
+      {"field":"source","type":"struct","fields":[]},
+      {"field":"before","type":"struct","optional":true,"fields":[{"field":"id","type":"int32"}]}]})",
+               R"({"op":"d","source":{},"before":{"id":1}})");
+  CHECK(operation(renamed) == remove);
+  CHECK(operation(object(written(*plain, renamed))) == remove);
+  CHECK(operation(object(R"({"op":"U","source":null,"after":{"id":1}})")) == write);
+  CHECK(operation(object(R"({"op":"t","source":{"connector":"mysql"}})")) == truncate);
+  CHECK(operation(object(R"({"op":"merge","source":{},"after":{}})")) == unknown);
+  for (const char* row :
+       {R"({"op":"d","source":"web","before":{"id":1}})", R"({"op":"d","source":null,"after":null})",
+        R"({"op":"d","source":{"ip":"::1"}})", R"({"op":1,"source":{},"after":{}})", "[]"})
+    CHECK(!operation(object(row)));
+}
 
 TEST_CASE_METHOD(ConverterRig, "Confluent's transforms drop parts and records, and choose the topic") {
   const Datum order = object(R"({"to":"north","in":{"a b":"south"},"no":null,"list":[]})");

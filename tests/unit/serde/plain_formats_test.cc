@@ -4,6 +4,7 @@
 #include "platform/serde/delimited.h"
 #include "platform/serde/json/document.h"
 #include "platform/serde/json/scalars.h"
+#include "platform/serde/json/tokens.h"
 #include "platform/serde/primitive.h"
 #include "unit/serde/results.h"
 
@@ -17,6 +18,29 @@ struct PlainRow {
                                            {"note", pool.optional(text)},
                                            {"price", pool.decimal(25, 2), Value::decimal(100, 2)}});
 };
+
+TEST_CASE("plain json: its text is cut into pieces without a parser") {
+  constexpr std::string_view kText = R"( {"a\\" : [1.50, "],\"" , {}], "b":"\u0041" ,"b": -1e3} )";
+  std::string compact;
+  append_compact_json(kText, compact);
+  CHECK(compact == R"({"a\\":[1.50,"],\"",{}],"b":"A","b":-1e3})");
+  CHECK(json_member_text(kText, "b") == "-1e3");
+  JsonChildren items(json_member_text(kText, R"(a\\)"));
+  std::string joined;
+  for (std::string_view name, text; items.next(name, text);) joined.append(text).append("|");
+  CHECK(joined == R"(1.50|"],\""|{}|)");
+  CHECK(items.complete());
+
+  for (size_t size = 0; size < kText.size(); ++size) {
+    const std::string cut(kText.substr(0, size));
+    std::string tokens;
+    for (std::string_view rest = cut; !rest.empty();) tokens += take_json_token(rest);
+    std::string expected = cut;
+    std::erase(expected, ' ');
+    CHECK(tokens == expected);
+    CHECK(json_member_text(cut, "c").empty());
+  }
+}
 
 TEST_CASE("plain json: without a schema all valid text is read, and nothing else") {
   const auto decoder = schemaless_json_decoder();

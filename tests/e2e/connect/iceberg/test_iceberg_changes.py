@@ -215,3 +215,23 @@ def test_a_postgresql_table_equals_its_iceberg_table_after_kills(folder, on_mini
         assert_becomes(table.rows, expected, "the tables are equal", 180)
         assert table.rows(("id", "<", 50)) == [row for row in expected if row["id"] < 50]
         assert table.columns().items() >= {"id": "int!", "seen": "timestamptz", "made": "timestamp", "due": "date"}.items()
+
+
+@pytest.mark.parametrize("converter", ["Json", "Avro", "Protobuf", "JsonSchema"])
+def test_both_sinks_apply_change_events_behind_each_converter(platform, table, folder, converter):
+    """A transform has renamed the schema of the events, as a SQL query would."""
+    formats = {f"{part}.converter": f"{converter}Converter" for part in ("key", "value")}
+    with LogicalPostgres(folder) as postgres:
+        postgres.run("CREATE TABLE items (id int PRIMARY KEY, n int); INSERT INTO items VALUES (1, 1), (2, 2)")
+        renamed = {"transforms": "name", "transforms.name.type": "SetSchemaMetadata$Value", "transforms.name.schema.name": "Row"}
+        platform.worker.create("shop", postgres.capture() | formats | renamed | {"topic.prefix": "shop"})
+        formats["topics"] = "shop.public.items"
+        platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
+        copy = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", **postgres.login(), "insert.mode": "upsert"}
+        copy |= {"primary.key.mode": "record_key", "schema.evolution": "basic", "delete.enabled": "true"}
+        platform.worker.create("copy", copy | formats)
+        for name in "lake", "copy":
+            platform.worker.wait(name, lambda name=name: platform.worker.offsets(name))
+        postgres.run("UPDATE items SET n = 5 WHERE id = 2; DELETE FROM items WHERE id = 1")
+        assert_becomes(table.rows, [{"id": 2, "n": 5}], "the changes in Iceberg", 60)
+        assert_becomes(lambda: postgres.rows("SELECT id, n FROM shop_public_items"), [("2", "5")], "the changes in JDBC", 60)
