@@ -121,11 +121,13 @@ def test_controller(cluster, size):
             )  # 36: it is there already
             created.append(time.monotonic() - at)
             assert made, f"controller: topics can be created again, round {i}"
-            # librdkafka's AdminClient keeps to the controller that it knew until its next look at the metadata, which it has
-            # no reason to take: seconds in which it asks nobody.
+            # After it has lost its only connection, librdkafka's AdminClient sometimes asks no broker for metadata, and keeps
+            # to the dead controller. So the application does that after a timeout (docs/operating/troubleshooting.md).
             error = "not tried"
             while error is not None and time.monotonic() < at + 20:
-                error = cluster.create(name + "-admin", 1, 20)
+                error = cluster.create(name + "-admin", 1, 5)
+                if error is not None:
+                    cluster.metadata()
                 if error is not None and error.args[0].code() == KafkaError.TOPIC_ALREADY_EXISTS:
                     error = None
             took = time.monotonic() - at

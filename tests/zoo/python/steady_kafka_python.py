@@ -8,7 +8,7 @@ from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, Topic
 
 from steady import PAUSE_SECONDS, Steady, clock, payload
 
-logging.getLogger("kafka").setLevel(logging.CRITICAL)
+logging.basicConfig(level=logging.ERROR, format="%(asctime)s %(threadName)s %(name)s %(message)s")
 steady = Steady("kafka-python", kafka.__version__)
 SERVERS = steady.bootstrap.split(",")
 

@@ -55,7 +55,7 @@ class Application:
         for line in self.lines:
             if line.startswith("{") and '"client"' in line:
                 report = json.loads(line)
-        why = report.get("errors") or self.errors.read_text(errors="replace")[-800:]
+        why = report.get("errors"), self.errors.read_text(errors="replace")[-2000:]
         assert report.get("error_count") == 0, (
             f"{self.name}: no error reaches the application: {(report.get('error_count'), why)}"
         )

@@ -463,7 +463,7 @@ class Cluster:
         new = NewTopic(name, partitions, replicas, config={"min.insync.replicas": "2", **(config or {})})
         future = self.admin.create_topics([new], operation_timeout=seconds, request_timeout=seconds)[name]
         try:
-            future.result(seconds)
+            future.result(seconds + 5)  # the client's own timeout comes first
         except KafkaException as e:
             return e
         return None
