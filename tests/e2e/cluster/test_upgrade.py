@@ -1,8 +1,8 @@
-"""A rolling upgrade under load, the way back, the upgrade again, and its finalization (docs/operating/upgrades.md).
+"""A rolling upgrade under load, the way back, and the upgrade again (docs/operating/upgrades.md).
 
 Three brokers and a node that is only a controller begin with the previous release. Idempotent producers, readers and a consumer
 group work all the time; `millrace verify history` judges what they saw. After each restart every broker is asked for a change.
-If both releases have the same format level, there is nothing to finalize, and the way back stays open.
+All supported releases have the same format level, so there is nothing to finalize, and the way back stays open.
 """
 
 import time
@@ -12,7 +12,7 @@ import pytest
 from lib.clients.recorded_clients import Scene
 from lib.clients.steady_clients import Applications
 from lib.clusters.cluster_under_test import Cluster, Loopback
-from lib.earlier_releases import LAST_OF_LEVEL_0, LAST_WITHOUT_CLOCK_CHECK, earlier_release
+from lib.earlier_releases import LAST_WITHOUT_CLOCK_CHECK, OLDEST_SUPPORTED, earlier_release
 from lib.harness import BINARY, poll_until
 from lib.protocol import users
 from lib.protocol.messages import found
@@ -50,10 +50,6 @@ class Upgrade:
             [users.set_quota(b.connect(30), {"user": "ann"}, 1000) for b in self.brokers if b.binary == BINARY], "ErrorCode"
         )
 
-    def cannot_finalize(self, what, words):
-        code, _, why = self.cluster.tool("cluster", "finalize")
-        assert code != 0 and words in why, f"no finalization with {what}: {why}"
-
     def leader_last(self):
         """The leader of the metadata log is restarted last, so that each release leads nodes of the other."""
         leader = self.brokers[0].quorum()[1]
@@ -73,10 +69,7 @@ class Upgrade:
         return next((f["level"] for f in self.cluster.asked("cluster", "features") if f["feature"] == FEATURE), 0)
 
     def run(self):
-        print(f"# the previous release has {FEATURE} {self.level()}, this one {LEVEL}", flush=True)
-        self.within_a_level() if self.level() == LEVEL else self.to_the_next_level()
-
-    def within_a_level(self):
+        assert self.level() == LEVEL
         for node in self.leader_last():
             self.restart(node, BINARY)
             assert [e for e in self.set_quotas() if e != 0] == [], "quotas are accepted"
@@ -85,42 +78,11 @@ class Upgrade:
         for node in self.leader_last():
             self.restart(node, BINARY)
 
-    def to_the_next_level(self):
-        cluster, controller = self.cluster, self.cluster.nodes[CONTROLLER_ONLY]
-        for node in self.leader_last():
-            self.cannot_finalize("an old node", "support")
-            self.restart(node, BINARY)
-            assert [e for e in self.set_quotas() if e != users.UNSUPPORTED_VERSION] == [], "quotas are refused"
-        self.go_back()
-        for node, older in zip(self.brokers, ("2,3", "3", None)):
-            self.restart(node, BINARY)
-            assert ([f["older_brokers"] for f in cluster.asked("cluster", "features") if f["feature"] == FEATURE]) == [older], (
-                "cluster features names the older brokers"
-            )
-        controller.terminate(40)
-        self.cannot_finalize("a controller that is down", f"Node {CONTROLLER_ONLY} does not answer")
-        self.restart(controller, self.previous)
-        self.cannot_finalize("an old controller", f"Node {CONTROLLER_ONLY} does not support")
-        self.restart(controller, BINARY)
-        assert cluster.tool("cluster", "finalize")[0::2] == (0, ""), "finalized"
-        late = self.brokers[0]
-        late.terminate(40)
-        late.binary = self.previous
-        code, said = late.run_to_end(30)
-        assert code not in (0, "still running") and FEATURE in said, f"the previous release is now refused: {(code, said)}"
-        self.restart(late, BINARY)
-        assert self.set_quotas() == [0] * 3, "quotas are accepted"
-
 
 @pytest.mark.upgrade
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize(
-    "revision",
-    [
-        pytest.param(LAST_OF_LEVEL_0, id="previous_level"),
-        pytest.param(LAST_WITHOUT_CLOCK_CHECK, id="last"),
-        pytest.param("63baa2c", id="same_level"),
-    ],
+    "revision", [pytest.param(LAST_WITHOUT_CLOCK_CHECK, id="last"), pytest.param(OLDEST_SUPPORTED, id="oldest")]
 )
 def test_rolling_upgrade(folder, monkeypatch, revision):
     previous = earlier_release(revision)

@@ -4,7 +4,7 @@ import subprocess
 
 from lib.harness import ROOT
 
-LAST_OF_LEVEL_0 = "fc52d450c982df44a0def182087dc04147e1c7c2"
+OLDEST_SUPPORTED = "63baa2cea128c6c215ea903da6398a03d959431c"
 LAST_WITHOUT_CLOCK_CHECK = "9754994d900daf8946aeb30da89bfea3712f5676"
 
 

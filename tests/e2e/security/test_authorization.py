@@ -9,9 +9,7 @@ import uuid
 
 import pytest
 
-from lib import harness
 from lib.clusters.nodes import Split
-from lib.earlier_releases import LAST_OF_LEVEL_0, earlier_release
 from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, i64, poll_until
 from lib.protocol.authorization_rows import (
     ALL,
@@ -457,44 +455,20 @@ def test_restart(s):
     ], "nor an existing token of another user"
 
 
-def check_mixed(folder, other_binary, checking):
-    """Only the node `checking` has an authorizer."""
+def test_a_controller_without_an_authorizer(folder):
     controller, broker, _ = two_nodes(folder)
     (port,) = free_ports(1)
-    if checking == "broker":
-        (folder / "users").touch(0o600)
-        (folder / "users").write_text(f"ann={PASSWORD}\n")
-        broker.settings[0] += f",SASL_PLAINTEXT://127.0.0.1:{port}"
-        broker.settings += [f"bootstrap.users.file={folder / 'users'}", f"sasl.enabled.mechanisms={MECHANISM}"]
-    own_binary = harness.BINARY
+    (folder / "users").touch(0o600)
+    (folder / "users").write_text(f"ann={PASSWORD}\n")
+    broker.settings[0] += f",SASL_PLAINTEXT://127.0.0.1:{port}"
+    broker.settings += [f"bootstrap.users.file={folder / 'users'}", f"sasl.enabled.mechanisms={MECHANISM}"]
     with controller, broker:
-        if checking == "controller":  # a cluster that the older version founds has a format that it can read
-            harness.BINARY = other_binary
-            controller.spawn()
-            broker.start().stop()
-            controller.stop()
-        for role, node in ("controller", controller), ("broker", broker):
-            harness.BINARY = own_binary if role == checking else other_binary
-            node.spawn(more=[AUTHORIZER, "super.users=User:ANONYMOUS"] if role == checking else [])
-        harness.BINARY = own_binary
+        controller.spawn()
+        broker.spawn(more=[AUTHORIZER, "super.users=User:ANONYMOUS"])
         assert poll_until(broker.answers, 30), broker.log()
-        c = broker.connect()
-        if checking == "broker":
-            assert c.create_topic("allowed") == 0, f"{folder.name}: a super user's request is forwarded"
-            c = Connection(port)
-            log_in(c, MECHANISM, "ann", PASSWORD)
+        assert broker.connect().create_topic("allowed") == 0, "a super user's request is forwarded"
+        c = Connection(port)
+        log_in(c, MECHANISM, "ann", PASSWORD)
         assert (closes(lambda: c.create_topic("unchecked")), broker.connect().list_offset("unchecked", -2)[0]) == (True, 3), (
-            f"{folder.name}: a request that nobody can authorize is not run"
+            "a request that nobody can authorize is not run"
         )
-
-
-def test_a_controller_without_an_authorizer(folder):
-    check_mixed(folder / "unconfigured-controller", harness.BINARY, "broker")
-
-
-@pytest.mark.upgrade
-@pytest.mark.timeout(7200)
-@pytest.mark.parametrize("checking", ["broker", "controller"])
-def test_a_node_from_before_the_authorizer(folder, monkeypatch, checking):
-    monkeypatch.setattr(harness, "BINARY", harness.BINARY)  # restores it after a failure, too
-    check_mixed(folder / f"checking-{checking}", earlier_release(LAST_OF_LEVEL_0), checking)
