@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds what the chosen tests need, and runs them with pytest. See tests/README.md.
 #
-# usage: scripts/test.sh [--all] [--no-build] [NAME...] [-- ARGUMENTS OF PYTEST]
+# usage: scripts/test.sh [--all | --long] [--no-build] [NAME...] [-- ARGUMENTS OF PYTEST]
 #   (nothing)    the lint, the unit tests, the simulations, and every service end to end
 #   NAME         a folder, a file, a test, a C++ test program or test case, or a slow group
-#   --all        with the slow groups: every test of the repository, or all that match NAME
+#   --all        with the slow groups, except the long ones
+#   --long       every test of the repository, or all that match NAME
 #   --no-build   use the programs in build/ as they are
 #   --groups     list the slow groups, and the last commit at which each has passed
 # JOBS=n: compilers that run at once, default: the number of cores. WORKERS=n: tests that run at once.
@@ -17,9 +18,9 @@ trap 'rm -f "$workers"' EXIT
 choice=() prepare=("--prepare=$workers")
 while [ $# -gt 0 ]; do
   case $1 in
-    --all | --groups) choice+=("$1") ;;
+    --all | --long | --groups) choice+=("$1") ;;
     --no-build) prepare+=("$1") ;;
-    -h | --help) sed -n '2,11s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --) shift; break ;;
     -*) echo "test.sh: unknown option $1; arguments of pytest follow --" >&2; exit 2 ;;
     *) choice+=("--only=$1") ;;

@@ -1,4 +1,4 @@
-"""Ten minutes of libFuzzer for each target of this folder."""
+"""Runs libFuzzer on each target of this folder."""
 
 import pytest
 
@@ -7,8 +7,10 @@ from lib.programs import ROOT, passes
 TARGETS = sorted(path.stem for path in (ROOT / "tests/fuzz").glob("fuzz_*.cc"))
 
 
-@pytest.mark.fuzz
+@pytest.mark.parametrize(
+    "seconds", [pytest.param(20, marks=pytest.mark.fuzz, id="short"), pytest.param(600, marks=pytest.mark.long_fuzz, id="long")]
+)
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("target", [pytest.param(name, marks=pytest.mark.builds(name, preset="fuzz")) for name in TARGETS])
-def test_target(target):
-    passes("tests/fuzz/run", 600, target)
+def test_target(target, seconds):
+    passes("tests/fuzz/run", seconds, target)

@@ -162,7 +162,10 @@ def check_written_for_kafka(work):
 @pytest.mark.alone
 @pytest.mark.timeout(7200)
 @pytest.mark.packages("run", "release", "containers")
-@pytest.mark.parametrize("build", [pytest.param(RELEASE, id="with_this_build"), pytest.param(None, id="compiled_in_the_image")])
+@pytest.mark.parametrize(
+    "build",
+    [pytest.param(RELEASE, id="with_this_build"), pytest.param(None, id="compiled_in_the_image", marks=pytest.mark.long_install)],
+)
 def test_the_image_and_the_compose_files(build):
     with unittest.mock.patch.dict(os.environ), workspace("podman", "buildah", "docker-compose") as work, own_cgroup():
         configure_engine(work)

@@ -41,7 +41,7 @@ def test_the_files_of_a_release(folder):
     ) == "doctor", "bash completes a command"
 
 
-@pytest.mark.install
+@pytest.mark.long_install
 @pytest.mark.timeout(7200)
 def test_a_second_compilation_gives_the_same_bytes(folder):
     passes("scripts/dev/release", "--build", RELEASE, "--out", folder, "--check")

@@ -13,6 +13,10 @@ def group_of(item):
     return next((name for name in reversed(GROUPS) if name in markers), "")
 
 
+def is_long(group):
+    return group in GROUPS and GROUPS[group].long
+
+
 def names_of(item):
     """Its folders, its file and its function, with and without `test_`; its parameter; and the names of its marker `called`."""
     path = pathlib.PurePath(item.nodeid.partition("::")[0])
@@ -45,13 +49,17 @@ def first_level(items):
     return [item for item in items if group_of(item) == level]
 
 
-def choose(items, names, everything):
+def choose(items, names, everything, long):
+    """`everything`: with the slow groups. `long`: with the long ones, too. A group that is named is always chosen."""
     chosen = {}
     for name in names or [None]:
         found = [item for item in items if name is None or matches(item, name)]
         if name and not found:
             raise pytest.UsageError(f"no folder, file, test or group is called {name!r}")
-        chosen |= dict.fromkeys(found if everything else first_level(found))
+        if not long:
+            short = [item for item in found if not is_long(group_of(item))]
+            found = short if everything and short else first_level(found)
+        chosen |= dict.fromkeys(found)
     return list(chosen)
 
 

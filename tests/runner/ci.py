@@ -1,6 +1,6 @@
 """What .ci/run does: scripts/test.sh, then slow groups within a budget. `.ci/run --plan` only prints the choice.
 
-The choice depends on the commit alone, so a repeated run makes the same. CI_BASE names the commit since which files count as
+The groups whose last pass is oldest go first. The choice depends on the commit alone, so a repeated run makes the same. CI_BASE names the commit since which files count as
 changed.
 """
 
@@ -14,6 +14,7 @@ import sys
 import threading
 import time
 
+from runner import passes
 from runner.groups import GROUPS, ROOT, commit_number, rotated
 
 BUDGET_MINUTES = 5
@@ -33,22 +34,29 @@ def changed_files():
     return git("diff", "--name-only", base, "HEAD") if base else []
 
 
-def in_turn(groups, changed, number):
-    """The groups that watch a changed file, then the others. Each commit begins both lists at another place."""
+def in_turn(groups, changed, number, last_passes):
+    """The groups that watch a changed file, then the others. In both lists the oldest pass comes first, and each commit begins
+    the groups of one day at another place."""
     touched = [group for group in groups if any(path.startswith(tuple(group.watches)) for path in changed)]
-    return rotated(touched, number) + rotated([group for group in groups if group not in touched], number)
+    order = []
+    for part in touched, [group for group in groups if group not in touched]:
+        days = {group.name: last_passes.get(group.name, {}).get("date", "") for group in part}
+        for day in sorted(set(days.values())):
+            order += rotated([group for group in part if days[group.name] == day], number)
+    return order
 
 
-def plan(groups, changed, number):
+def plan(groups, changed, number, last_passes):
     """(the groups to run, the minutes after which no test starts). The time may end within the last group."""
     groups = [group for group in groups if not group.not_in_ci for _ in range(group.turns)]
     number, kind = divmod(number, LONG_TURN_EVERY)
     if kind == 0:
         # Every other long turn ignores the changes, so that a group which nothing touches gets its turn, too.
         long = [group for group in groups if group.least_minutes > BUDGET_MINUTES]
-        return in_turn(long, changed if number % 2 else [], number // 2)[:1], LONG_TURN_MINUTES
+        return in_turn(long, changed if number % 2 else [], number // 2, last_passes)[:1], LONG_TURN_MINUTES
     chosen, left = [], BUDGET_MINUTES
-    for group in in_turn([group for group in groups if group.least_minutes <= left], changed if kind > 1 else [], number):
+    short = [group for group in groups if group.least_minutes <= left]
+    for group in in_turn(short, changed if kind > 1 else [], number, last_passes):
         if group.least_minutes <= left and group not in chosen:
             chosen.append(group)
             left -= group.minutes
@@ -92,7 +100,7 @@ def main():
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: sys.exit(1))  # run_tests() then kills the tests
     deadline = time.time() + 60 * LIMIT_MINUTES
-    groups, minutes = plan(GROUPS.values(), changed_files(), commit_number())
+    groups, minutes = plan(GROUPS.values(), changed_files(), commit_number(), passes.read())
     names = [group.name for group in groups]
     print(f"== the default level, then for {minutes} minutes: {', '.join(names)}", flush=True)
     if options.plan:

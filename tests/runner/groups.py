@@ -20,6 +20,7 @@ class Group:
     turns: int = 1
     watches: tuple[str, ...] = ()
     not_in_ci: str = ""
+    long: bool = False
 
 
 GROUPS = {name: Group(name, **fields) for name, fields in tomllib.loads((ROOT / "tests/groups.toml").read_text()).items()}

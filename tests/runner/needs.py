@@ -40,6 +40,8 @@ def prepare(items, build):
         for name in arguments_of("clients", items):
             pool.submit(zoo.install, name)
         for preset, targets in targets_of(items).items() if build else ():
+            if preset == "arm64":
+                call("scripts/dev/arm64_sysroot")
             if not (ROOT / "build" / preset / "build.ninja").exists():
                 call("cmake", "--preset", "ci" if preset == "release" and os.environ.get("CI") == "true" else preset)
             jobs = os.environ.get("JOBS") or str(len(os.sched_getaffinity(0)))

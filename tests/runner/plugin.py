@@ -21,7 +21,8 @@ OUT_OF_TIME = "left for another commit: the time is used up"
 def pytest_addoption(parser):
     add = parser.getgroup("millrace").addoption
     add("--only", action="append", default=[], metavar="NAME", help="a folder, file, test, C++ test or slow group")
-    add("--all", action="store_true", help="do not leave out the slow groups")
+    add("--all", action="store_true", help="with the slow groups, except the long ones")
+    add("--long", action="store_true", help="with all slow groups")
     add("--groups", action="store_true", help="list the slow groups")
     add("--prepare", metavar="FILE", help="run no test: install and build for them, and write the number of workers to FILE")
     add("--no-build", action="store_true", help="with --prepare: only install")
@@ -35,7 +36,8 @@ def pytest_cmdline_main(config):
     if config.option.groups:
         last = passes.read()
         for group in GROUPS.values():
-            print(f"{group.name:18}{group.minutes:4g} min  {passes.describe(last.get(group.name)):21} {group.about}")
+            level = "--long" if group.long else "--all"
+            print(f"{group.name:18}{level:7}{group.minutes:4g} min  {passes.describe(last.get(group.name)):21} {group.about}")
         return 0
     return None
 
@@ -68,7 +70,7 @@ def workers_for(items):
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
-    chosen = choice.choose(items, config.option.only, config.option.all)
+    chosen = choice.choose(items, config.option.only, config.option.all, config.option.long)
     for item in chosen:
         item.user_properties.append(("group", choice.group_of(item)))  # for the Recorder, which is in another process
     config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
@@ -138,7 +140,8 @@ class Recorder:
         has_ended = session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED)
         has_unnamed_failure = self.outcomes[None]["failed"] > 0  # of a worker that has crashed
         if self.commit and self.commit == passes.clean_commit() and self.is_complete and has_ended and not has_unnamed_failure:
-            whole = GROUPS if option.all and not option.only else GROUPS.keys() & option.only
+            # Without names, a group has run as a whole or not at all.
+            whole = GROUPS.keys() & option.only if option.only else GROUPS
             passes.record({group: self.outcomes[group] for group in whole}, self.commit)
 
 

@@ -1,6 +1,7 @@
 """The plan of CI, and the last line and the exit code of a run."""
 
 import collections
+import re
 import subprocess
 import sys
 
@@ -14,8 +15,9 @@ COMMITS = range(3000)
 pytestmark = pytest.mark.builds()
 
 
-def turns(changed):
-    return collections.Counter(group.name for number in COMMITS for group in ci.plan(GROUPS.values(), changed, number)[0])
+def turns(changed, last_passes=None):
+    plans = (ci.plan(GROUPS.values(), changed, number, last_passes or {})[0] for number in COMMITS)
+    return collections.Counter(group.name for groups in plans for group in groups)
 
 
 @pytest.mark.parametrize("changed", [[], ["src/platform/sql/x.cc"], ["src/broker/x.cc", "src/sim/x.cc"]])
@@ -25,6 +27,28 @@ def test_every_group_of_ci_gets_its_turn(changed):
 
 def test_a_change_brings_its_groups_forward():
     assert turns(["tests/differential/x"])["differential"] > len(COMMITS) / 2 > turns([])["differential"]
+
+
+def test_the_oldest_pass_goes_first():
+    last_passes = {name: {"date": "2027-01-02"} for name in GROUPS} | {"hdfs": {"date": "2027-01-01"}}
+    del last_passes["races"]
+    first = {ci.plan(GROUPS.values(), [], number, last_passes)[0][0].name for number in COMMITS}
+    assert first == {"hdfs", "races"}, "in the short turns and in the long ones"
+
+
+@pytest.mark.parametrize(
+    ("options", "groups"),
+    [
+        (["--only=tests/fuzz"], {"short"}),
+        (["--only=tests/fuzz", "--all"], {"short"}),
+        (["--only=tests/fuzz", "--long"], {"short", "long"}),
+        (["--only=long_fuzz", "--all"], {"long"}),
+    ],
+)
+def test_a_long_group_needs_its_name_or_its_option(options, groups):
+    command = [sys.executable, "-m", "pytest", "tests/fuzz", "--collect-only", "-q", *options]
+    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True).stdout
+    assert set(re.findall(r"-(short|long)\]", listed)) == groups
 
 
 def test_the_groups_watch_paths_that_exist():
