@@ -5,7 +5,7 @@
 
 namespace millrace::serde {
 
-/// Plain JSON (json_codec.h). Optional fields have a value, too, and times are `wall_ms`. Recursive and
+/// Plain JSON (json/codec.h). Optional fields have a value, too, and times are `wall_ms`. Recursive and
 /// very large schemas end in null and in empty collections.
 std::string example_json(const Schema& schema, int64_t wall_ms);
 

@@ -1,4 +1,4 @@
-// The decoder of json_codec.h, on simdjson's On Demand interface: members that are not asked for are skipped
+// The decoder of json/codec.h, on simdjson's On Demand interface: members that are not asked for are skipped
 // without being converted, and decimals are read from their text.
 
 #include <simdjson.h>

@@ -1,4 +1,4 @@
-// JSON documents for control messages and schemas. Records use json_codec.h, which is much faster.
+// JSON documents for control messages and schemas. Records use json/codec.h, which is much faster.
 // Include <nlohmann/json.hpp> to work with a Json; the accessors here never throw.
 #pragma once
 

@@ -1,4 +1,4 @@
-// JsonWriter: a Value as plain JSON (json_codec.h). Avro's JSON encoding overrides the two parts that differ.
+// JsonWriter: a Value as plain JSON (json/codec.h). Avro's JSON encoding overrides the two parts that differ.
 #pragma once
 
 #include <string>
