@@ -61,24 +61,30 @@ constexpr std::string_view kEveryValue =
 
 TEST_CASE_METHOD(ConverterRig, "a change event is recognized by its fields, whatever its schema is called") {
   using enum ChangeEvent::Operation;
-  const auto operation = [](Datum value) {
-    const std::optional<ChangeEvent> event = ChangeEvent::of(value);
+  using enum ChangeEvent::Among;
+  const auto operation = [](Datum value, ChangeEvent::Among among) {
+    const std::optional<ChangeEvent> event = ChangeEvent::of(value, among);
     return event ? std::optional(event->operation) : std::nullopt;
   };
   const Datum renamed =
       envelope(R"({"type":"struct","name":"KsqlDataSourceSchema","fields":[{"field":"op","type":"string"},
-      {"field":"source","type":"struct","fields":[]},
+      {"field":"source","type":"struct","fields":[{"field":"connector","type":"string"}]},
       {"field":"before","type":"struct","optional":true,"fields":[{"field":"id","type":"int32"}]}]})",
-               R"({"op":"d","source":{},"before":{"id":1}})");
-  CHECK(operation(renamed) == remove);
-  CHECK(operation(object(written(*plain, renamed))) == remove);
-  CHECK(operation(object(R"({"op":"U","source":null,"after":{"id":1}})")) == write);
-  CHECK(operation(object(R"({"op":"t","source":{"connector":"mysql"}})")) == truncate);
-  CHECK(operation(object(R"({"op":"merge","source":{},"after":{}})")) == unknown);
-  for (const char* row :
-       {R"({"op":"d","source":"web","before":{"id":1}})", R"({"op":"d","source":null,"after":null})",
-        R"({"op":"d","source":{"ip":"::1"}})", R"({"op":1,"source":{},"after":{}})", "[]"})
-    CHECK(!operation(object(row)));
+               R"({"op":"d","source":{"connector":"mysql"},"before":{"id":1}})");
+  for (const ChangeEvent::Among among : {any_rows, changes}) {
+    CHECK(operation(renamed, among) == remove);
+    CHECK(operation(object(written(*plain, renamed)), among) == remove);
+    CHECK(operation(object(R"({"op":"t","source":{"connector":"mysql"}})"), among) == truncate);
+    CHECK(operation(object(R"({"op":"merge","source":{"connector":"mysql"},"after":{}})"), among) == unknown);
+    for (const char* row : {R"({"op":"d","source":{"ip":"::1"}})", R"({"op":"d","before":{}})", "[]"})
+      CHECK(!operation(object(row), among));
+  }
+  // The row of a ledger must not empty its table. But a sink that was told to expect changes must not store an event.
+  for (const std::string source : {"null", R"("web")", R"({"app":"web"})"}) {
+    const Datum value = object(R"({"op":"T","before":{"sum":1},"after":{"sum":2},"source":)" + source + "}");
+    CHECK(!operation(value, any_rows));
+    CHECK(operation(value, changes) == truncate);
+  }
 }
 
 TEST_CASE_METHOD(ConverterRig, "Confluent's transforms drop parts and records, and choose the topic") {

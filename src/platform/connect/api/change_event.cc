@@ -5,25 +5,21 @@
 namespace millrace::connect {
 namespace {
 
-bool is_object_member(const std::optional<Datum>& member) {
-  return member && (member->value.kind() == serde::Kind::record || member->value.kind() == serde::Kind::map);
+std::string_view text_or_empty(const std::optional<Datum>& member) {
+  return member && member->value.kind() == serde::Kind::string ? member->value.as_string() : "";
 }
 
 }  // namespace
 
-std::optional<ChangeEvent> ChangeEvent::of(Datum value) {
+std::optional<ChangeEvent> ChangeEvent::of(Datum value, Among among) {
   const std::optional<Datum> op = member_of(value, "op");
-  if (!op || op->value.kind() != serde::Kind::string) return std::nullopt;
-  const std::optional<Datum> source = member_of(value, "source");
-  if (!source || !(source->value.is_null() || is_object_member(source))) return std::nullopt;
+  const std::optional<Datum> source = op ? member_of(value, "source") : std::nullopt;
+  if (!source) return std::nullopt;
   const std::optional<Datum> before = member_of(value, "before"), after = member_of(value, "after");
-  const bool has_row = is_object_member(before) || is_object_member(after);
-  // A truncation and a message have no row. But a flat row whose columns of these names are null is no event.
-  const bool has_event_source =
-      is_object_member(source) && (before || after || member_of(*source, "connector"));
-  if (!has_row && !has_event_source) return std::nullopt;
-  return ChangeEvent{operation_named(op->value.as_string()), before.value_or(Datum()),
-                     after.value_or(Datum()), *source};
+  const bool is_from_debezium = !text_or_empty(member_of(*source, "connector")).empty();
+  if (!is_from_debezium && (among == Among::any_rows || (!before && !after))) return std::nullopt;
+  return ChangeEvent{operation_named(text_or_empty(op)), before.value_or(Datum()), after.value_or(Datum()),
+                     *source};
 }
 
 ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {

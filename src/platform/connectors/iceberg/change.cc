@@ -19,7 +19,8 @@ Result<Change> change_of(const connect::Record& record, const Settings& settings
   Change change{.row = record.value, .key = record.key};
   if (record.value.value.is_null()) return change;
   using Operation = ChangeEvent::Operation;
-  const std::optional<ChangeEvent> event = settings.upserts ? ChangeEvent::of(record.value) : std::nullopt;
+  const std::optional<ChangeEvent> event =
+      settings.upserts ? ChangeEvent::of(record.value, ChangeEvent::Among::changes) : std::nullopt;
   Operation operation = Operation::write;
   if (event) {
     operation = event->operation;

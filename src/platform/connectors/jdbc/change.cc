@@ -76,7 +76,7 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   is_partial = false;
   Datum value = record.value, source;
   kind = value.value.is_null() ? Kind::remove : Kind::write;
-  if (const std::optional<connect::ChangeEvent> event = connect::ChangeEvent::of(value)) {
+  if (const auto event = connect::ChangeEvent::of(value, connect::ChangeEvent::Among::any_rows)) {
     TRY_ASSIGN(kind, kind_of(event->operation));
     source = event->source;
     value = event->after;
