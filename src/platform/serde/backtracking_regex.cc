@@ -13,13 +13,16 @@ namespace millrace::serde {
 namespace {
 
 constexpr size_t kRegexStepCost = 4;
-constexpr uint32_t kRegexHeapKibMax = 8 << 10;
+constexpr uint32_t kRegexHeapKibMax = 64 << 10;  // a repeated group needs about 400 bytes for each character
 constexpr size_t kRegexStepsPerClockCheck = 1024;
 constexpr std::chrono::seconds kRegexTimeMax{2};
 
 struct Pcre {
   io::SharedLibrary library{"libpcre2-8.so.0", "libpcre2-8-0"};
   MILLRACE_IMPORT(pcre2_, compile_8);
+  MILLRACE_IMPORT(pcre2_, compile_context_create_8);
+  MILLRACE_IMPORT(pcre2_, compile_context_free_8);
+  MILLRACE_IMPORT(pcre2_, set_compile_extra_options_8);
   MILLRACE_IMPORT(pcre2_, code_free_8);
   MILLRACE_IMPORT(pcre2_, get_error_message_8);
   MILLRACE_IMPORT(pcre2_, substring_number_from_name_8);
@@ -51,11 +54,17 @@ Result<BacktrackingRegex> BacktrackingRegex::compile(std::string_view pattern, D
   TRY(pcre().library.status());
   // AUTO_CALLOUT makes the matcher call on_step() before each item. \C could split a character.
   uint32_t options = PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT;
-  if (dialect == Dialect::ecma) options |= PCRE2_DOLLAR_ENDONLY | PCRE2_MATCH_UNSET_BACKREF;
+  pcre2_compile_context* context = pcre().compile_context_create_8(nullptr);
+  ASSERT(context != nullptr);
+  if (dialect == Dialect::ecma) {
+    options |= PCRE2_DOLLAR_ENDONLY | PCRE2_MATCH_UNSET_BACKREF;
+    pcre().set_compile_extra_options_8(context, PCRE2_EXTRA_ALLOW_SURROGATE_ESCAPES);
+  }
   int error = 0;
   size_t error_offset = 0;
   pcre2_code* code =
-      pcre().compile_8(as_bytes(pattern).data(), pattern.size(), options, &error, &error_offset, nullptr);
+      pcre().compile_8(as_bytes(pattern).data(), pattern.size(), options, &error, &error_offset, context);
+  pcre().compile_context_free_8(context);
   if (code == nullptr)
     return Error(ErrorCode::invalid_argument, "invalid regular expression: " + pcre_message(error));
   BacktrackingRegex regex;

@@ -180,18 +180,26 @@ TEST_CASE("JSON Schema: a value that cannot be decided is refused, also under no
 }
 
 TEST_CASE("JSON Schema: patterns that need backtracking") {
-  const std::array<std::string, 3> cases[] = {// a pattern, a match, and a text without one
-                                              {R"(^(?=.*\\d)(?=.*[A-Z]).{4,}$)", "ab1Ü C", "ab1c"},
-                                              {R"((?<!un)lock\\b)", "a lock.", "unlock locks"},
-                                              {R"((?<=^|ä)x+?y)", "äxxy", "axy"},
-                                              {R"(^(a|bc)-\\1$)", "bc-bc", "a-bc"},
-                                              {R"(^(?<q>[#+])\\w*\\k<q>$)", "+a+", "+a#"},
-                                              {R"(^(?!-)[\\w-.]+$)", "a-b.c", "a.b\\n"},
-                                              {R"(^(a)?b\\1(?=\\s))", "b\\u00a0", "ab "},
-                                              {"(?i)^(?!x)ab", "AB", "Xab"},
-                                              {"^(?>a+)b|^a++a", "aab", "aaa"},
-                                              {"^(?!x)(a?)*b{2,3}$", "aabb", "aabbbb"},
-                                              {"^a{1001,}$", std::string(1001, 'a'), std::string(1000, 'a')}};
+  const std::array<std::string, 3> cases[] = {
+      // a pattern, a match, and a text without one
+      {R"(^(?=.*\\d)(?=.*[A-Z]).{4,}$)", "ab1Ü C", "ab1c"},
+      {R"((?<!un)lock\\b)", "a lock.", "unlock locks"},
+      {R"((?<=^|ä)x+?y)", "äxxy", "axy"},
+      {R"(^(a|bc)-\\1$)", "bc-bc", "a-bc"},
+      {R"(^(?<q>[#+])\\w*\\k<q>$)", "+a+", "+a#"},
+      {R"(^(?!-)[\\w-.]+$)", "a-b.c", "a.b\\n"},
+      {R"(^(a)?b\\1(?=\\s))", "b\\u00a0", "ab "},
+      {"(?i)^(?!x)ab", "AB", "Xab"},
+      {R"(^(?!x)[^\\v]*$)", "a\\nb", "a\\u000b"},
+      {R"(^(?!x)[\\p{L}-_][.a.]\\Z)", "-.", "-.\\n"},
+      {R"(^(?!x)[^\\uD800-\\uDFFF]*$)", "ä", "x"},
+      {R"(^([a-z]|\\d){1,2048}$)", "a1", "a-"},
+      {"^[{,}ä]{2,100000}$", "ä,", "ä"},
+      {"^a{0,1001}$", std::string(1001, 'a'), std::string(1002, 'a')},
+      {"^((?!foo).)*$", std::string(100'000, 'a'), std::string(100'000, 'a') + "foo"},
+      {"^(?>a+)b|^a++a", "aab", "aaa"},
+      {"^(?!x)(a?)*b{2,3}$", "aabb", "aabbbb"},
+      {"^a{1001,}$", std::string(1001, 'a'), std::string(1000, 'a')}};
   for (const auto& [pattern, good, bad] : cases) {
     INFO(pattern);
     CHECK(validation_of("{'pattern':'" + pattern + "'}", "'" + good + "'") == "ok");

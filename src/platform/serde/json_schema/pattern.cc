@@ -14,6 +14,7 @@ constexpr int64_t kUnicodeClassBytes = 32 << 10;    // in RE2's parser, which ma
 constexpr int64_t kPcreBytesPerPattern = 64 << 10;  // its limit for a compiled pattern
 constexpr int64_t kPcreCostPerUnit = 2;             // in steps of RE2
 constexpr size_t kPcreStartCost = 50;
+constexpr size_t kRe2CountMax = 1000;
 constexpr std::string_view kEcmaSpaces = R"(\t-\r\pZ\x{feff})";
 
 // `rest` starts after the backslash and is not empty.
@@ -30,6 +31,11 @@ std::string translate_escape(std::string_view& rest, bool in_class) {
   if (letter == 'S' && !in_class) return fmt::format("[^{}]", kEcmaSpaces);
   if (letter == 'b' && in_class) return "\\x08";
   if (letter == 'p' && take_prefix(rest, "{Letter}")) return "\\pL";
+  if ((letter == 'p' || letter == 'P') && rest.starts_with('{') && rest.find('}') != rest.npos)
+    return fmt::format("\\{}{}}}", letter, take_until(rest, '}'));
+  // PCRE2 has other meanings for these two.
+  if (letter == 'v') return "\\x0b";
+  if (letter == 'Z' && !in_class) return "\\z";
   return {'\\', letter};
 }
 
@@ -40,7 +46,7 @@ std::string translate(std::string_view rest, bool keeps_names, int64_t& bytes_le
   while (!rest.empty()) {
     if (rest.size() > 1 && take_prefix(rest, "\\")) {
       if (rest[0] == 'p' || rest[0] == 'P') bytes_left -= kUnicodeClassBytes;
-      const bool is_set = rest.find_first_of("dDsSwW") == 0;
+      const bool is_set = rest.substr(0, 1).find_first_of("dDsSwWpP") == 0;
       result += translate_escape(rest, in_class);
       if (in_class && is_set && rest.starts_with('-')) result += '\\';  // [\w-.] has no range
     } else if (!in_class && take_prefix(rest, "[^]")) {
@@ -50,12 +56,35 @@ std::string translate(std::string_view rest, bool keeps_names, int64_t& bytes_le
       take_until(rest, '>');  // the name of the group
       result += '(';
     } else {
+      const bool opens_class = !in_class && rest[0] == '[';
       if (rest[0] == '[' || rest[0] == ']') in_class = rest[0] == '[';
       result += rest[0];
       rest.remove_prefix(1);
+      if (opens_class && rest.substr(0, 1).find_first_of(".:=") == 0)
+        result += '\\';  // [.a.] is not POSIX syntax
     }
   }
   return result;
+}
+
+/// Removes the upper bounds of counts that are too large for RE2, and returns the least of them; SIZE_MAX if it has none.
+size_t remove_large_bounds(std::string& pattern) {
+  size_t least = SIZE_MAX;
+  bool in_class = false;
+  for (size_t at = 0; at < pattern.size(); at += pattern[at] == '\\' ? 2U : 1U) {
+    if (pattern[at] == '[' || pattern[at] == ']') in_class = pattern[at] == '[';
+    if (in_class || pattern[at] != '{') continue;
+    std::string_view rest = std::string_view(pattern).substr(at + 1);
+    const size_t end = rest.find_first_not_of("0123456789,");
+    if (end == rest.npos || rest[end] != '}') continue;
+    rest = rest.substr(0, end);
+    const std::optional<size_t> lower = parse_integer<size_t>(take_until(rest, ','));
+    const std::optional<size_t> upper = parse_integer<size_t>(rest);
+    if (!lower || !upper || *upper <= kRe2CountMax || *upper < *lower) continue;
+    least = std::min(least, *upper);
+    pattern.erase(at + 1 + end - rest.size(), rest.size());
+  }
+  return least;
 }
 
 bool is_missing_feature(const RE2& failed) {
@@ -110,12 +139,24 @@ Result<Pattern> Pattern::compile(std::string_view text, int64_t& bytes_left) {
     auto regex = BacktrackingRegex::compile(translate(text, /*keeps_names=*/true, bytes_left),
                                             BacktrackingRegex::Dialect::ecma);
     if (regex.ok()) pattern.backtracking_ = std::move(*regex);
+    std::string unbounded(text);
+    pattern.least_large_bound_ = remove_large_bounds(unbounded);
+    if (unbounded == text) return pattern;
+    if (Result<Pattern> simpler = compile(unbounded, bytes_left); simpler.ok()) {
+      simpler->text_ = text;
+      pattern.without_large_bounds_ = std::make_shared<const Pattern>(std::move(*simpler));
+    }
     return pattern;
   }
   return too_large;
 }
 
 std::optional<bool> Pattern::is_found_in(std::string_view subject, int64_t& cost_left) const {
+  if (without_large_bounds_ != nullptr) {
+    const auto characters = std::ranges::count_if(subject, [](char c) { return (c & 0xc0) != 0x80; });
+    if (std::cmp_less_equal(characters, least_large_bound_))
+      return without_large_bounds_->is_found_in(subject, cost_left);
+  }
   if (backtracking_) return is_found_by_backtracking(*backtracking_, subject, cost_left);
   if (compiled_ == nullptr) return std::nullopt;
   cost_left -= (std::ssize(subject) + 1) * compiled_->ProgramSize();  // the worst case

@@ -32,6 +32,9 @@ class Pattern {
   std::string_view text_;
   std::shared_ptr<const re2::RE2> compiled_;
   std::optional<BacktrackingRegex> backtracking_;
+  // Both libraries limit counts such as {1,100000}. For a subject of up to so many characters, {1,} means the same.
+  std::shared_ptr<const Pattern> without_large_bounds_;
+  size_t least_large_bound_ = 0;
 };
 
 }  // namespace millrace::serde::json_schema
