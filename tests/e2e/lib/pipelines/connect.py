@@ -77,8 +77,8 @@ class Connect(Http):
         def fitting():
             return [t for t in self.tasks(name) if t["state"] == state and says in t.get("activity", "") + t.get("trace", "")]
 
-        poll_until(fitting, seconds)
-        assert (tasks := fitting()), self.tasks(name)
+        tasks = poll_until(fitting, seconds)
+        assert tasks, self.tasks(name)
         return tasks[0]
 
     def await_committed(self, name, count, seconds=60):
