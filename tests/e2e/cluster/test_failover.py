@@ -296,11 +296,8 @@ def test_replace(cluster):
         gone = next(n for n in before[0] if n != cluster.controller())
 
         def move(old, to):
-            placement = {
-                p: [to if n == old else n for n in r]
-                for p, r in {p: f.replicas for p, f in cluster.partitions(s.topic).items()}.items()
-                if old in r
-            }
+            now = eventually(lambda: cluster.partitions(s.topic), 30, 0.2)
+            placement = {p: [to if n == old else n for n in f.replicas] for p, f in now.items() if old in f.replicas}
             living = next(n for n in cluster.nodes.values() if n.runs and n.number not in (old, to))
             assert cluster.reassign(living, s.topic, placement) == 0, "replace: reassignment is taken"
             assert poll_until(

@@ -33,7 +33,7 @@ EXPECTED_ERRORS = "|".join(
         "CommitFailedException|UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION|REBALANCE_IN_PROGRESS",  # the group went on without it
         "without a valid current position",  # an internal error of Java's KIP-848 consumer, rare after leader changes
         "unable to dial",  # franz-go does not retry every refused connection
-        "unable to join group session: EOF",  # nor every JoinGroup whose coordinator was killed
+        "unable to join group session: (?:EOF|NOT_COORDINATOR)",  # nor every JoinGroup whose coordinator has gone
         "Static consumer fenced",  # after its own session timeout, librdkafka sends heartbeats without a member id
         "send_offsets_to_transaction hangs",  # see copier_confluent.py
     ]

@@ -101,7 +101,8 @@ def read_all(servers, group, topic=TOPIC, partitions=PARTITIONS):
 
 def judge(writers, found):
     for w in writers:
-        lost = moved = twice = disorder = 0
+        lost = twice = disorder = 0
+        moved = []
         for p, records in found.items():
             own = [(offset, number) for offset, label, number in records if label == w.label]
             numbers = [number for _, number in own]
@@ -112,8 +113,9 @@ def judge(writers, found):
                 if partition != p:
                     continue
                 lost += number not in where
-                moved += number in where and where[number] != offset
+                if where.get(number, offset) != offset:
+                    moved.append((p, number, offset, where[number]))
         assert lost == 0, f"{w.label}: acknowledged records lost"
-        assert moved == 0, f"{w.label}: acknowledged records at another offset"
+        assert moved == [], f"{w.label}: records at another offset (partition, number, acknowledged, read)"
         assert twice == 0, f"{w.label}: records twice"
         assert disorder == 0, f"{w.label}: places out of order or with a gap"
