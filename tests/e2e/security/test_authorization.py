@@ -456,6 +456,7 @@ def test_restart(s):
 
 
 def test_a_controller_without_an_authorizer(folder):
+    folder /= "nodes"
     controller, broker, _ = two_nodes(folder)
     (port,) = free_ports(1)
     (folder / "users").touch(0o600)
