@@ -1,7 +1,7 @@
 """What .ci/run does: scripts/test.sh, then slow groups within a budget. `.ci/run --plan` only prints the choice.
 
-The groups whose last pass is oldest go first. The choice depends on the commit alone, so a repeated run makes the same. CI_BASE names the commit since which files count as
-changed.
+The groups whose last pass is oldest go first. The choice depends on the commit alone, so a repeated run makes the same.
+CI_BASE names the commit since which files count as changed.
 """
 
 import argparse
