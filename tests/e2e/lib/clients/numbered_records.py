@@ -113,7 +113,8 @@ def judge(writers, found):
                 if partition != p:
                     continue
                 lost += number not in where
-                if where.get(number, offset) != offset:
+                # librdkafka has no offset for a batch that timed out, if the success of a later one proves that it was stored.
+                if offset is not None and where.get(number, offset) != offset:
                     moved.append((p, number, offset, where[number]))
         assert lost == 0, f"{w.label}: acknowledged records lost"
         assert moved == [], f"{w.label}: records at another offset (partition, number, acknowledged, read)"
