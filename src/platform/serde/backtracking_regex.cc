@@ -13,7 +13,9 @@ namespace millrace::serde {
 namespace {
 
 constexpr size_t kRegexStepCost = 4;
-constexpr uint32_t kRegexHeapKibMax = 64 << 10;  // a repeated group needs about 400 bytes for each character
+constexpr uint32_t kRegexHeapKibMax = 8 << 10;
+// Schemas often repeat a group over a whole text, which needs about 400 bytes for each character.
+constexpr uint32_t kEcmaRegexHeapKibMax = 64 << 10;
 constexpr size_t kRegexStepsPerClockCheck = 1024;
 constexpr std::chrono::seconds kRegexTimeMax{2};
 
@@ -69,6 +71,7 @@ Result<BacktrackingRegex> BacktrackingRegex::compile(std::string_view pattern, D
     return Error(ErrorCode::invalid_argument, "invalid regular expression: " + pcre_message(error));
   BacktrackingRegex regex;
   regex.code_.reset(code, pcre().code_free_8);
+  regex.heap_kib_max_ = dialect == Dialect::ecma ? kEcmaRegexHeapKibMax : kRegexHeapKibMax;
   return regex;
 }
 
@@ -108,7 +111,7 @@ RegexMatcher::RegexMatcher(BacktrackingRegex regex, Charge charge) : state_(std:
   state_->limits = pcre().match_context_create_8(nullptr);
   ASSERT(state_->match != nullptr && state_->limits != nullptr);
   pcre().set_callout_8(state_->limits, State::on_step, state_.get());
-  pcre().set_heap_limit_8(state_->limits, kRegexHeapKibMax);
+  pcre().set_heap_limit_8(state_->limits, regex.heap_kib_max_);
   state_->regex = std::move(regex);
   state_->charge = std::move(charge);
 }

@@ -27,6 +27,7 @@ class BacktrackingRegex {
  private:
   friend class RegexMatcher;
   std::shared_ptr<pcre2_real_code_8> code_;
+  uint32_t heap_kib_max_ = 0;
 };
 
 /// For one thread.
