@@ -126,7 +126,7 @@ def test_controller(cluster, size):
             error = "not tried"
             while error is not None and time.monotonic() < at + 20:
                 error = cluster.create(name + "-admin", 1, 5)
-                if error is not None:
+                if error is not None and error.args[0].code() == KafkaError._TIMED_OUT:
                     cluster.metadata()
                 if error is not None and error.args[0].code() == KafkaError.TOPIC_ALREADY_EXISTS:
                     error = None
