@@ -1,26 +1,17 @@
-"""The unit tests and the cluster simulation, cross-compiled for arm64 and run by qemu-user."""
+"""The program and the cluster simulation, cross-compiled for arm64 and run by qemu-user. test_unit.py has the unit tests."""
 
 import re
 
 import pytest
 
-from lib.programs import CORES, RELEASE, ROOT, passes
-
-BUILD = ROOT / "build/arm64"
-QEMU = ("qemu-aarch64", "-L", ROOT / "build/roots/arm64")
-PROGRAMS = [f"test_{path.name}" for path in sorted((ROOT / "tests/unit").iterdir()) if any(path.rglob("*.cc"))]
+from lib.programs import ARM64, CORES, QEMU, RELEASE, passes
 
 pytestmark = [pytest.mark.arm64, pytest.mark.packages("arm64"), pytest.mark.timeout(3000)]
 
 
-@pytest.mark.parametrize("program", [pytest.param(name, marks=pytest.mark.builds(name, preset="arm64")) for name in PROGRAMS])
-def test_on_arm64(program):
-    assert "All tests passed" in passes(*QEMU, BUILD / program, cwd=BUILD, idle=True)
-
-
 @pytest.mark.builds("millrace", preset="arm64")
 def test_the_program_starts_on_arm64():
-    assert passes(*QEMU, BUILD / "millrace", "--version").startswith("millrace")
+    assert passes(*QEMU, ARM64 / "millrace", "--version").startswith("millrace")
 
 
 @pytest.mark.builds("millrace-sim")
@@ -34,4 +25,4 @@ def test_a_seed_is_one_run_on_either_processor(seed):
 
     native = hashes(RELEASE / "millrace-sim")
     assert len(native) == 4
-    assert hashes(*QEMU, BUILD / "millrace-sim") == native
+    assert hashes(*QEMU, ARM64 / "millrace-sim") == native

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from lib.harness import ROOT
-from lib.programs import RELEASE, passes
+from lib.programs import ARM64, QEMU, RELEASE, passes
 
 FOLDERS = {f"test_{path.name}": path for path in sorted((ROOT / "tests/unit").iterdir()) if any(path.rglob("*.cc"))}
 FOLDERS["test_cluster"] = ROOT / "tests/embedding"
@@ -50,6 +50,14 @@ def test_program(program, pattern):
 @pytest.mark.parametrize("program", [pytest.param(name, marks=pytest.mark.builds(name, preset="asan")) for name in FOLDERS])
 def test_with_sanitizers(program):
     passes(ROOT / "build/asan" / program, cwd=ROOT / "build/asan")
+
+
+@pytest.mark.arm64
+@pytest.mark.packages("arm64")
+@pytest.mark.timeout(3000)
+@pytest.mark.parametrize("program", [pytest.param(name, marks=pytest.mark.builds(name, preset="arm64")) for name in FOLDERS])
+def test_on_arm64(program):
+    assert "All tests passed" in passes(*QEMU, ARM64 / program, cwd=ARM64, idle=True)
 
 
 @pytest.mark.long_unit

@@ -8,6 +8,8 @@ import pytest
 from lib.harness import ROOT
 
 RELEASE = ROOT / "build/release"
+ARM64 = ROOT / "build/arm64"
+QEMU = ("qemu-aarch64", "-L", ROOT / "build/roots/arm64")
 SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
 CORES = len(os.sched_getaffinity(0))
 LINES_SHOWN = 80
