@@ -9,6 +9,19 @@ std::string_view text_or_empty(const std::optional<Datum>& member) {
   return member && member->value.kind() == serde::Kind::string ? member->value.as_string() : "";
 }
 
+std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
+  if (!take_prefix(schema_name, "io.debezium.time.")) return std::nullopt;
+  int64_t per_second = 1000;
+  if (take_prefix(schema_name, "Micro")) {
+    per_second = 1'000'000;
+  } else if (take_prefix(schema_name, "Nano")) {
+    per_second = 1'000'000'000;
+  }
+  if (schema_name == "Time") return TimeType{TimeType::Kind::time_of_day, per_second};
+  if (schema_name == "Timestamp") return TimeType{TimeType::Kind::local_timestamp, per_second};
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<ChangeEvent> ChangeEvent::of(Datum value, Among among) {
@@ -40,17 +53,9 @@ ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
   }
 }
 
-std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
-  if (!take_prefix(schema_name, "io.debezium.time.")) return std::nullopt;
-  int64_t per_second = 1000;
-  if (take_prefix(schema_name, "Micro")) {
-    per_second = 1'000'000;
-  } else if (take_prefix(schema_name, "Nano")) {
-    per_second = 1'000'000'000;
-  }
-  if (schema_name == "Time") return TimeType{TimeType::Kind::time_of_day, per_second};
-  if (schema_name == "Timestamp") return TimeType{TimeType::Kind::local_timestamp, per_second};
-  return std::nullopt;
+std::optional<TimeType> field_time_type(const serde::Schema& schema) {
+  if (const std::optional<TimeType> time = time_type_of(&schema)) return time;
+  return debezium_time_type(schema.non_null().name);
 }
 
 }  // namespace millrace::connect

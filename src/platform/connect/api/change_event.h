@@ -28,8 +28,9 @@ struct ChangeEvent {
   Datum before, after, source;  ///< each can be null
 };
 
-/// For the schema names io.debezium.time.Time and Timestamp, and their Micro and Nano forms. None of them has a zone.
-std::optional<TimeType> debezium_time_type(std::string_view schema_name);
+/// The logical type of a field, or else the meaning of the schema names io.debezium.time.Time and Timestamp and of their
+/// Micro and Nano forms, none of which has a zone. Looks through an optional schema.
+std::optional<TimeType> field_time_type(const serde::Schema& schema);
 inline constexpr std::string_view kDebeziumDateName = "io.debezium.time.Date";
 inline constexpr std::string_view kDebeziumZonedTimestampName = "io.debezium.time.ZonedTimestamp";
 

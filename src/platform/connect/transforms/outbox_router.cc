@@ -203,13 +203,10 @@ class OutboxRouter final : public Transform {
   }
 
   Result<int64_t> millis_of(Datum time) const {
-    const std::string& name = required(*time.schema).name;
     if (time.value.kind() != Kind::integer || time.value.as_integer() < 0)
       return bad_record("the column {} of the outbox has no timestamp without a zone, and no milliseconds",
                         timestamp_);
-    if (const std::optional<TimeType> type = time_type_of(time.schema))
-      return type->to_ms(time.value.as_integer());
-    const std::optional<TimeType> type = debezium_time_type(name);
+    const std::optional<TimeType> type = field_time_type(*time.schema);
     return type ? type->to_ms(time.value.as_integer()) : time.value.as_integer();
   }
 

@@ -74,8 +74,7 @@ std::optional<int64_t> unit_ns_of(const serde::Schema* schema) {
   if (schema == nullptr) return std::nullopt;
   const serde::Schema& type = schema->non_null();
   if (type.name == connect::kDateName || type.name == connect::kDebeziumDateName) return kDayNanos;
-  std::optional<connect::TimeType> time = connect::time_type_of(&type);
-  if (!time) time = connect::debezium_time_type(type.name);
+  const std::optional<connect::TimeType> time = connect::field_time_type(type);
   if (!time) return std::nullopt;
   return serde::kSecondNanos / time->per_second;
 }

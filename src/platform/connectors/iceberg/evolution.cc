@@ -130,9 +130,7 @@ Meaning meaning_of(const serde::Schema* schema) {
   const serde::Schema& type = schema->non_null();
   if (type.logical == serde::Logical::date || type.name == connect::kDebeziumDateName) return {Type::date};
   if (type.name == connect::kDebeziumZonedTimestampName) return {Type::timestamptz};
-  std::optional<connect::TimeType> time = connect::time_type_of(&type);
-  if (!time) time = connect::debezium_time_type(type.name);
-  if (time) {
+  if (const std::optional<connect::TimeType> time = connect::field_time_type(type)) {
     using enum connect::TimeType::Kind;
     // Format 2 has no nanoseconds, so a new column for them is a long.
     if (time->per_second > 1'000'000) return {Type::int64, time->per_second};

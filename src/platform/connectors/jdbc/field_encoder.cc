@@ -74,9 +74,7 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
     column.type = plain_type(*type);
     column.precision = type->precision;
     column.scale = type->scale.value_or(0);
-    std::optional<connect::TimeType> time = connect::debezium_time_type(type->name);
-    if (!time) time = connect::time_type_of(type);
-    if (time) {
+    if (const std::optional<connect::TimeType> time = connect::field_time_type(*type)) {
       column.type = time->kind == connect::TimeType::Kind::time_of_day ? SqlType::time : SqlType::timestamp;
       result.per_second = time->per_second;
       result.is_local = time->kind == connect::TimeType::Kind::local_timestamp;

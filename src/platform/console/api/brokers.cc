@@ -56,7 +56,7 @@ Answer get_cluster(const Call& call) {
   }
   std::map<int32_t, wire::DescribeLogDirsRequest> requests;
   for (const auto& [id, broker] : state.brokers) {
-    if (broker.alive) requests[id] = {};
+    if (broker.alive) requests[id] = {};  // no topics, so the response lists only the directories
   }
   const auto disks = answers_of(session, std::move(requests));
   const ConnectTopics of_connect(call);

@@ -5,7 +5,6 @@
 #include "base/contains.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
-#include "platform/serde/json_schema/annotations.h"
 #include "platform/serde/json_schema/graph.h"
 #include "platform/serde/json_schema/model.h"
 
@@ -14,6 +13,45 @@ namespace {
 
 constexpr size_t kModelBytesMax = 64 << 20;
 constexpr size_t kConjunctsMax = 64;
+
+// How a JSON Schema names the types of the data model that JSON lacks.
+struct LogicalAnnotation {
+  Logical logical;
+  Type type;
+  std::string_view keyword;
+  std::string_view value;
+};
+
+// Connect's logical types are titles. The others have Avro's keyword.
+constexpr LogicalAnnotation kLogicalAnnotations[] = {
+    {Logical::decimal, Type::bytes, "title", "org.apache.kafka.connect.data.Decimal"},
+    {Logical::date, Type::int32, "title", "org.apache.kafka.connect.data.Date"},
+    {Logical::time_millis, Type::int32, "title", "org.apache.kafka.connect.data.Time"},
+    {Logical::timestamp_millis, Type::int64, "title", "org.apache.kafka.connect.data.Timestamp"},
+    {Logical::uuid, Type::string, "format", "uuid"},
+    {Logical::uuid, Type::fixed, "logicalType", "uuid"},
+    {Logical::time_micros, Type::int64, "logicalType", "time-micros"},
+    {Logical::timestamp_micros, Type::int64, "logicalType", "timestamp-micros"},
+    {Logical::timestamp_nanos, Type::int64, "logicalType", "timestamp-nanos"},
+    {Logical::local_timestamp_millis, Type::int64, "logicalType", "local-timestamp-millis"},
+    {Logical::local_timestamp_micros, Type::int64, "logicalType", "local-timestamp-micros"},
+    {Logical::local_timestamp_nanos, Type::int64, "logicalType", "local-timestamp-nanos"},
+    {Logical::duration, Type::fixed, "logicalType", "duration"},
+    {Logical::uint64, Type::int64, "logicalType", "uint64"},
+};
+
+// The keys in "connect.parameters"; their values are strings.
+constexpr char kScaleParameter[] = "scale";
+constexpr char kPrecisionParameter[] = "connect.decimal.precision";
+constexpr char kSizeParameter[] = "connect.fixed.size";
+
+// Whether a keyword is kept as a Property. The others describe the structure or have members in Schema.
+bool is_kept_as_property(std::string_view keyword) {
+  constexpr auto kInterpreted =
+      std::to_array<std::string_view>({"type", "enum", "required", "title", "description", "default", "id",
+                                       "logicalType", "connect.type", "connect.index"});
+  return !keyword.starts_with('$') && !has_subschemas(keyword) && !contains(kInterpreted, keyword);
+}
 
 // The subschemas that all apply to a value: a node and those that it includes by "$ref" and "allOf".
 struct Conjunction {
@@ -276,13 +314,6 @@ class ModelReader {
 };
 
 }  // namespace
-
-bool is_kept_as_property(std::string_view keyword) {
-  constexpr auto kInterpreted =
-      std::to_array<std::string_view>({"type", "enum", "required", "title", "description", "default", "id",
-                                       "logicalType", "connect.type", "connect.index"});
-  return !keyword.starts_with('$') && !has_subschemas(keyword) && !contains(kInterpreted, keyword);
-}
 
 Result<const Schema*> to_model(const Graph& graph, SchemaPool& pool) {
   return ModelReader(pool).run(graph.root);
