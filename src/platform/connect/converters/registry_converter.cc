@@ -312,6 +312,7 @@ Result<std::unique_ptr<Converter>> make_registry_converter(serde::Format format,
     style.connect_meta_data = options.flag("connect.meta.data");
     style.enhanced = options.flag("enhanced.avro.schema.support");
   } else if (format == serde::Format::protobuf) {
+    style.connect_meta_data = options.flag("connect.meta.data");
     style.enhanced = options.flag("enhanced.protobuf.schema.support");
     style.optional_for_nullables = options.flag("optional.for.nullables");
     style.wrapper_for_nullables = options.flag("wrapper.for.nullables");

@@ -29,6 +29,20 @@ void add_parameter(Schema& schema, std::string_view name, std::string value) {
   set_parameters(schema, parameters);
 }
 
+/// The text of the option in which a Protobuf field has its parameters; empty if there is none.
+std::string field_meta_of(const serde::Field* field) {
+  if (field == nullptr) return "";
+  return text_property(field->properties, "protobuf.option.(confluent.field_meta)").value_or("");
+}
+
+/// See kDebeziumPrefix. Empty if the field has no such name.
+std::string debezium_name_of(const serde::Field* field) {
+  const std::string meta = field_meta_of(field);
+  const size_t quote = meta.find(fmt::format("\"{}", kDebeziumPrefix));
+  if (quote == meta.npos || meta.find(R"("connect.name")") == meta.npos) return "";
+  return meta.substr(quote + 1, meta.find('"', quote + 1) - quote - 1);
+}
+
 class SchemaImport {
  public:
   SchemaImport(Format format, const SchemaStyle& style, Schemas& schemas)
@@ -42,6 +56,7 @@ class SchemaImport {
     Schema out{.type = Type::string, .name = std::string(kJsonTextName)};
     if (type.type != Type::any && !contains(open_, &type)) {
       out.name = name_of(type);
+      if (out.name.empty() && type.type <= Type::bytes) out.name = debezium_name_of(field);
       annotate(type, field, out);
       open_.push_back(&type);
       TRY(add_parts(type, field, out));
@@ -88,9 +103,8 @@ class SchemaImport {
                : type.type == Type::variant || type.type == Type::record   ? Type::record
                : out.name == kTimeName                                     ? Type::int32
                                                                            : type.type;
-    std::string hint = text_property(type.properties, "connect.type").value_or("");
-    if (field != nullptr)
-      hint += text_property(field->properties, "protobuf.option.(confluent.field_meta)").value_or("");
+    const std::string hint =
+        text_property(type.properties, "connect.type").value_or("") + field_meta_of(field);
     for (const Type narrow : {Type::int8, Type::int16}) {
       const std::string_view name = serde::type_name(narrow);
       if (out.type == Type::int32 && (hint == name || hint.find(json_quoted(name)) != hint.npos))
@@ -100,7 +114,8 @@ class SchemaImport {
     if (!out.doc) out.doc = type.doc;
     const bool is_logical = out.name.starts_with("org.apache.kafka.connect.data.");
     set_version(out, !version_of(type) && is_logical ? 1 : version_of(type));
-    if (format_ == Format::avro && !is_logical) set_annotation(out, type.logical);
+    if (!is_logical && (format_ == Format::avro || time_type_of(type.logical)))
+      set_annotation(out, type.logical);
     if (type.type == Type::fixed) {
       out.size = type.size;
       out.properties.push_back({std::string(kFixedNameProperty), json_quoted(type.name)});
