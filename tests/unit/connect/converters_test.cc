@@ -63,7 +63,7 @@ TEST_CASE_METHOD(ConverterRig, "a change event is recognized by its fields, what
   using enum ChangeEvent::Operation;
   using enum ChangeEvent::Among;
   const auto operation = [](Datum value, ChangeEvent::Among among) {
-    const std::optional<ChangeEvent> event = ChangeEvent::of(value, among);
+    const std::optional<ChangeEvent> event = value_of(ChangeEvent::of(value, among));
     return event ? std::optional(event->operation) : std::nullopt;
   };
   const Datum renamed =
@@ -76,15 +76,68 @@ TEST_CASE_METHOD(ConverterRig, "a change event is recognized by its fields, what
     CHECK(operation(object(written(*plain, renamed)), among) == remove);
     CHECK(operation(object(R"({"op":"t","source":{"connector":"mysql"}})"), among) == truncate);
     CHECK(operation(object(R"({"op":"merge","source":{"connector":"mysql"},"after":{}})"), among) == unknown);
-    for (const char* row : {R"({"op":"d","source":{"ip":"::1"}})", R"({"op":"d","before":{}})", "[]"})
+    for (const char* row : {R"({"op":"d","source":{"ip":"::1"}})", R"({"id":1,"op":"d","before":{}})", "[]",
+                            R"({"id":1,"op":"d","source":{"connector":"usb-c"}})"})
       CHECK(!operation(object(row), among));
   }
-  // The row of a ledger must not empty its table. But a sink that was told to expect changes must not store an event.
+  // The row of a ledger must not empty its table, and an event must not be stored as a row.
   for (const std::string source : {"null", R"("web")", R"({"app":"web"})"}) {
-    const Datum value = object(R"({"op":"T","before":{"sum":1},"after":{"sum":2},"source":)" + source + "}");
-    CHECK(!operation(value, any_rows));
-    CHECK(operation(value, changes) == truncate);
+    const std::string fields = R"("op":"T","before":{"sum":1},"after":{"sum":2},"source":)" + source;
+    const Datum bare = object("{" + fields + "}"), with_id = object(R"({"id":1,)" + fields + "}");
+    CHECK(ChangeEvent::of(bare, any_rows).code() == ErrorCode::invalid_record);
+    CHECK(operation(bare, changes) == truncate);
+    CHECK(!operation(with_id, any_rows));
+    CHECK(ChangeEvent::of(with_id, changes).code() == ErrorCode::invalid_record);
   }
+}
+
+TEST_CASE_METHOD(ConverterRig, "the unit of a time survives each format of the registry") {
+  const auto imported = [&](Format format, const std::string& text) {
+    const auto parsed = value_of(serde::parse_schema(format, text));
+    return value_of(import_schema(format, *value_of(parsed->model()), {}, context.schemas()));
+  };
+  const auto is_micros = [](const Schema* field, TimeType::Kind kind) {
+    const std::optional<TimeType> time = field_time_type(*field);
+    return time && time->kind == kind && time->per_second == 1'000'000;
+  };
+  const Datum row = envelope(R"({"type":"struct","name":"Row","fields":[
+      {"field":"at","type":"int64","optional":true,"name":"io.debezium.time.MicroTimestamp"},
+      {"field":"times","type":"array","items":{"type":"int64","name":"io.debezium.time.MicroTime"}}]})",
+                             R"({"at":1,"times":[]})");
+  const SchemaStyle style{.wrapper_for_nullables = GENERATE(false, true)};
+  for (const Format format : {Format::avro, Format::protobuf, Format::json_schema}) {
+    const std::string text = value_of(export_schema(format, *row.schema, style));
+    INFO(text);
+    const Schema* back = imported(format, text);
+    CHECK(is_micros(back->fields[0].schema, TimeType::Kind::local_timestamp));
+    CHECK(is_micros(required(*back->fields[1].schema).element, TimeType::Kind::time_of_day));
+  }
+  CHECK(value_of(export_schema(Format::protobuf, *row.schema, {.connect_meta_data = false}))
+            .find("field_meta") == std::string::npos);
+  CHECK(is_micros(imported(Format::json_schema, R"({"type":"integer","logicalType":"timestamp-micros"})"),
+                  TimeType::Kind::instant));
+  CHECK(is_micros(imported(Format::avro, R"({"type":"long","logicalType":"timestamp-micros",
+      "connect.name":"io.debezium.time.MicroTimestamp"})"),
+                  TimeType::Kind::local_timestamp));
+}
+
+TEST_CASE_METHOD(ConverterRig, "the outbox router does not take the days of a date for milliseconds") {
+  const auto routed = [&](std::string_view type) {
+    const std::string row =
+        fmt::format(R"("type":"struct","optional":true,"fields":[{{"field":"id","type":"string"}},
+        {{"field":"aggregatetype","type":"string"}}, {{"field":"aggregateid","type":"string"}},
+        {{"field":"payload","type":"string"}}, {{"field":"at",{}}}])",
+                    type);
+    const std::string schema = fmt::format(R"({{"type":"struct","name":"outbox.Envelope","fields":[
+        {{"field":"op","type":"string"}}, {{"field":"before",{0}}}, {{"field":"after",{0}}}]}})",
+                                           row);
+    const Datum event = envelope(
+        schema,
+        R"({"op":"c","after":{"id":"1","aggregatetype":"a","aggregateid":"1","payload":"p","at":18262}})");
+    return after("EventRouter", {{"table.field.event.timestamp", "at"}}, event);
+  };
+  CHECK(routed(R"("type":"int64","name":"io.debezium.time.Timestamp")") == R"("p")");
+  CHECK(routed(R"("type":"int32","name":"io.debezium.time.Date")").find("no timestamp") != std::string::npos);
 }
 
 TEST_CASE_METHOD(ConverterRig, "Confluent's transforms drop parts and records, and choose the topic") {

@@ -1,5 +1,6 @@
 #include "platform/connect/api/change_event.h"
 
+#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::connect {
@@ -7,6 +8,23 @@ namespace {
 
 std::string_view text_or_empty(const std::optional<Datum>& member) {
   return member && member->value.kind() == serde::Kind::string ? member->value.as_string() : "";
+}
+
+bool is_envelope_field(std::string_view name) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"before", "after", "source", "op", "ts_ms", "ts_us", "ts_ns", "transaction", "message"});
+  return contains(kNames, name);
+}
+
+/// `object` is a struct or a map.
+bool has_only_envelope_fields(Datum object) {
+  if (object.value.kind() == serde::Kind::record)
+    return std::ranges::all_of(object.schema->non_null().fields, is_envelope_field, &serde::Field::name);
+  const std::span<const serde::Value> items = object.value.items();
+  for (size_t i = 0; i < items.size(); i += 2) {
+    if (items[i].kind() != serde::Kind::string || !is_envelope_field(items[i].as_string())) return false;
+  }
+  return true;
 }
 
 std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
@@ -24,15 +42,28 @@ std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
 
 }  // namespace
 
-std::optional<ChangeEvent> ChangeEvent::of(Datum value, Among among) {
+Result<std::optional<ChangeEvent>> ChangeEvent::of(Datum value, Among among) {
+  const std::optional<ChangeEvent> row;
   const std::optional<Datum> op = member_of(value, "op");
-  const std::optional<Datum> source = op ? member_of(value, "source") : std::nullopt;
-  if (!source) return std::nullopt;
+  if (!op) return row;
+  const std::optional<Datum> source = member_of(value, "source");
   const std::optional<Datum> before = member_of(value, "before"), after = member_of(value, "after");
-  const bool is_from_debezium = !text_or_empty(member_of(*source, "connector")).empty();
-  if (!is_from_debezium && (among == Among::any_rows || (!before && !after))) return std::nullopt;
-  return ChangeEvent{operation_named(text_or_empty(op)), before.value_or(Datum()), after.value_or(Datum()),
-                     *source};
+  const std::optional<ChangeEvent> event =
+      ChangeEvent{operation_named(text_or_empty(op)), before.value_or(Datum()), after.value_or(Datum()),
+                  source.value_or(Datum())};
+  const bool is_from_debezium = !text_or_empty(member_of(event->source, "connector")).empty();
+  if (!before && !after) return is_from_debezium && has_only_envelope_fields(value) ? event : row;
+  if (is_from_debezium) return event;
+  if (has_only_envelope_fields(value)) {
+    if (among == Among::changes) return event;
+  } else if (among == Among::any_rows || !source) {
+    return row;
+  }
+  return Error(
+      ErrorCode::invalid_record,
+      "the record has the fields of a change event, but no source.connector. If it is an event, keep that "
+      "field and declare it in the schema; if it is a row, rename its field op with the transform "
+      "ReplaceField");
 }
 
 ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
@@ -53,9 +84,17 @@ ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
   }
 }
 
+Status check_members_have_types(Datum object) {
+  if (object.value.kind() != serde::Kind::map || object.schema == nullptr) return {};
+  const serde::Schema* member = object.schema->non_null().element;
+  if (member == nullptr || member->non_null().name != kJsonTextName) return {};
+  return Error(ErrorCode::invalid_record,
+               "the JSON Schema does not give the types of this object's members; declare its properties");
+}
+
 std::optional<TimeType> field_time_type(const serde::Schema& schema) {
-  if (const std::optional<TimeType> time = time_type_of(&schema)) return time;
-  return debezium_time_type(schema.non_null().name);
+  if (const std::optional<TimeType> time = debezium_time_type(schema.non_null().name)) return time;
+  return time_type_of(&schema);
 }
 
 }  // namespace millrace::connect

@@ -9,18 +9,17 @@ namespace millrace::connect {
 struct ChangeEvent {
   enum class Operation : uint8_t { write, remove, truncate, message, unknown };
 
-  /// What else a sink must expect in its topics.
+  /// What the settings of a sink say about its records.
   enum class Among : uint8_t {
-    /// Any rows, which may well have columns called op, source, before and after. So an event must have Debezium's
-    /// source.connector.
-    any_rows,
-    /// The settings say that the records are changes, so the names of the fields suffice.
-    changes,
+    any_rows,  ///< nothing; a row may well have columns called op, source, before and after
+    changes,   ///< that they are changes, either as events or as rows
   };
 
   /// Nothing for any other value. An event is recognized by its fields, because converters and queries drop or change
   /// the name of its schema. Debezium's transforms go by that name, and so do ours (transforms/change_event.h).
-  static std::optional<ChangeEvent> of(Datum value, Among among);
+  /// Without source.connector it depends on `among`, and on whether the value has fields that events do not have.
+  /// Error: invalid_record for a value that can be an event as well as a row.
+  static Result<std::optional<ChangeEvent>> of(Datum value, Among among);
   /// "c", "r", "u", "i", "d", "t" or "m", in any case.
   static Operation operation_named(std::string_view letter);
 
@@ -28,8 +27,17 @@ struct ChangeEvent {
   Datum before, after, source;  ///< each can be null
 };
 
-/// The logical type of a field, or else the meaning of the schema names io.debezium.time.Time and Timestamp and of their
-/// Micro and Nano forms, none of which has a zone. Looks through an optional schema.
+/// Error: invalid_record if the members of `object` are JSON text, which a sink would store with its quotes.
+Status check_members_have_types(Datum object);
+
+/// For an integer without a time type that a change event has for a time or timestamp column.
+inline constexpr char kUnknownTimeUnit[] =
+    "the change event does not say whether this number is milliseconds or microseconds; use a converter that "
+    "keeps "
+    "schemas, or set time.precision.mode=isostring on the source connector";
+
+/// The meaning of the schema names io.debezium.time.Time and Timestamp and of their Micro and Nano forms, none of which
+/// has a zone, or else the logical type. Looks through an optional schema.
 std::optional<TimeType> field_time_type(const serde::Schema& schema);
 inline constexpr std::string_view kDebeziumDateName = "io.debezium.time.Date";
 inline constexpr std::string_view kDebeziumZonedTimestampName = "io.debezium.time.ZonedTimestamp";

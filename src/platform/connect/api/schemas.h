@@ -26,6 +26,8 @@ inline constexpr std::string_view kDecimalName = "org.apache.kafka.connect.data.
 inline constexpr std::string_view kDateName = "org.apache.kafka.connect.data.Date";
 inline constexpr std::string_view kTimeName = "org.apache.kafka.connect.data.Time";
 inline constexpr std::string_view kTimestampName = "org.apache.kafka.connect.data.Timestamp";
+/// A string with the JSON text of a value that has no type in Connect, such as a part of a JSON Schema that allows anything.
+inline constexpr std::string_view kJsonTextName = "millrace.connect.Json";
 
 using Parameters = std::vector<std::pair<std::string, std::string>>;
 

@@ -13,7 +13,6 @@
 
 namespace millrace::connect::converters {
 
-inline constexpr std::string_view kJsonTextName = "millrace.connect.Json";
 // The names of the structs that stand for unions, as Confluent's converters have them.
 inline constexpr std::string_view kAvroUnionName = "io.confluent.connect.avro.Union";
 inline constexpr std::string_view kJsonUnionName = "io.confluent.connect.json.OneOf";

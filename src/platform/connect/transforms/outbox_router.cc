@@ -203,7 +203,7 @@ class OutboxRouter final : public Transform {
   }
 
   Result<int64_t> millis_of(Datum time) const {
-    if (time.value.kind() != Kind::integer || time.value.as_integer() < 0)
+    if (time.value.is_null() || required(*time.schema).type != Type::int64 || time.value.as_integer() < 0)
       return bad_record("the column {} of the outbox has no timestamp without a zone, and no milliseconds",
                         timestamp_);
     const std::optional<TimeType> type = field_time_type(*time.schema);

@@ -19,16 +19,23 @@ Result<Change> change_of(const connect::Record& record, const Settings& settings
   Change change{.row = record.value, .key = record.key};
   if (record.value.value.is_null()) return change;
   using Operation = ChangeEvent::Operation;
-  const std::optional<ChangeEvent> event =
-      settings.upserts ? ChangeEvent::of(record.value, ChangeEvent::Among::changes) : std::nullopt;
+  std::optional<ChangeEvent> event;
+  if (settings.upserts) {
+    TRY_ASSIGN(event, ChangeEvent::of(record.value, ChangeEvent::Among::changes));
+  }
   Operation operation = Operation::write;
   if (event) {
     operation = event->operation;
     change.row = event->after;
     change.before = event->before;
+    change.is_event = true;
+    TRY(connect::check_members_have_types(change.before));
+    // A route would not match the name of a table in quotes.
+    if (settings.route_field.starts_with("source.")) TRY(connect::check_members_have_types(event->source));
   } else if (!settings.operation_field.empty()) {
     operation = ChangeEvent::operation_named(text_at(record.value, settings.operation_field));
   }
+  TRY(connect::check_members_have_types(change.row));
   if (operation == Operation::remove)
     return Change{.before = event ? event->before : record.value, .key = record.key};
   if (operation == Operation::truncate)

@@ -7,6 +7,7 @@
 
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
@@ -59,7 +60,8 @@ Conversion::Conversion(const Field& target, const serde::Schema* source, const C
     : target_(&target),
       source_(source != nullptr ? &source->non_null() : nullptr),
       meaning_(meaning_of(source)),
-      ignore_case_(rules.ignore_case) {
+      ignore_case_(rules.ignore_case),
+      numbers_are_ms_(rules.numbers_are_ms) {
   const Type type = target.type;
   if (type == Type::boolean) unchanged_ = Kind::boolean;
   if (type == Type::int32 || type == Type::int64 ||
@@ -109,6 +111,9 @@ Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) cons
       may_be_rounded(value.as_real()))
     return Error(ErrorCode::invalid_record,
                  "without a schema this number is not exact beyond 15 digits; send it as a string");
+  if (!numbers_are_ms_ && kind == Kind::integer && !meaning_.type && type >= Type::time &&
+      type <= Type::timestamptz)
+    return Error(ErrorCode::invalid_record, connect::kUnknownTimeUnit);
   if (meaning_.has_own_scale) value = variable_decimal_of(value);
   if (!value.is_null())
     value = type >= Type::date && type <= Type::timestamptz ? time_of(value) : scalar_of(value, arena);
@@ -199,6 +204,7 @@ Value Conversion::time_of(Value value) const {
   if (value.kind() == Kind::integer) {
     const int64_t number = value.as_integer();
     if (!meaning_.type && (number > kPlausibleMsMax || number < -kPlausibleMsMax)) return {};
+    if (meaning_.type && meaning_.is_span != (type == Type::time)) return {};
     if (meaning_.per_second > kSecondMicros) {
       if (number % 1000 != 0) return {};
       micros = number / 1000;

@@ -31,6 +31,7 @@ class Conversion {
   const serde::Schema* source_;  // not optional
   Meaning meaning_;
   bool ignore_case_;
+  bool numbers_are_ms_;
   serde::Kind unchanged_ = serde::Kind::variant;  // the kind of values that stay as they are
   serde::Value default_{};
   size_t position_ = SIZE_MAX;  // in the source's struct

@@ -133,10 +133,11 @@ Meaning meaning_of(const serde::Schema* schema) {
   if (const std::optional<connect::TimeType> time = connect::field_time_type(type)) {
     using enum connect::TimeType::Kind;
     // Format 2 has no nanoseconds, so a new column for them is a long.
-    if (time->per_second > 1'000'000) return {Type::int64, time->per_second};
-    if (time->kind == time_of_day) return {Type::time, time->per_second};
+    if (time->per_second > 1'000'000) return {Type::int64, time->per_second, time->kind == time_of_day};
+    if (time->kind == time_of_day) return {Type::time, time->per_second, true};
     return {time->kind == instant ? Type::timestamptz : Type::timestamp, time->per_second};
   }
+  if (type.name == "io.debezium.time.MicroDuration") return {Type::int64, 1'000'000, true};
   if (type.name == "io.debezium.data.VariableScaleDecimal")
     return {.type = Type::string, .has_own_scale = true};
   return {};

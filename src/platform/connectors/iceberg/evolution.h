@@ -10,6 +10,7 @@ namespace millrace::connectors::iceberg {
 struct Meaning {
   std::optional<Type> type{};
   int64_t per_second = 1000;   ///< of a number for a time or a timestamp
+  bool is_span = false;        ///< such a number is a time of day or a duration, and does not count from 1970
   bool has_own_scale = false;  ///< a struct of `scale` and `value`
 };
 Meaning meaning_of(const serde::Schema* schema);
@@ -18,6 +19,8 @@ struct ColumnRules {
   bool ignore_case = false;
   bool force_optional = false;
   bool null_is_default = false;
+  bool numbers_are_ms =
+      true;  ///< in a time or timestamp column, if the field has no time type; else they are errors
 };
 
 /// Changes `row`, which has no columns for a new table, as far as Iceberg allows, so that `datum` fits: adds fields

@@ -109,13 +109,16 @@ Status RowShaper::follow_table(const Change& change) {
   return {};
 }
 
-Status RowShaper::fill(Shape& shape, Datum datum) {
+Status RowShaper::fill(Shape& shape, const Change& change) {
   arena_.reset();
-  source_ = &shape.sources[datum.schema];
-  if (!source_->conversion)
-    source_->conversion.emplace(shape.row, datum.schema, settings_.rules, source_->unknown);
+  source_ = &shape.sources[{change.row.schema, change.is_event}];
+  if (!source_->conversion) {
+    ColumnRules rules = settings_.rules;
+    rules.numbers_are_ms = !change.is_event;
+    source_->conversion.emplace(shape.row, change.row.schema, rules, source_->unknown);
+  }
   unknown_ = source_->unknown;
-  Value row = datum.value;
+  Value row = change.row.value;
   TRY(source_->conversion->apply(row, arena_, unknown_));
   TRY(shape.layout.split(row, arena_, shaped_.cells));
   shaped_.row = row;
@@ -129,7 +132,7 @@ Status RowShaper::fill(Shape& shape, Datum datum) {
 
 Result<const ShapedRow*> RowShaper::shape_row(const Change& change) {
   if (!shape_) TRY(create(change));
-  if (!fill(*shape_, change.row) || !unknown_.empty() || !source_->is_compared) TRY(adapt(change));
+  if (!fill(*shape_, change) || !unknown_.empty() || !source_->is_compared) TRY(adapt(change));
   return &shaped_;
 }
 
@@ -143,7 +146,7 @@ Status RowShaper::adapt(const Change& change) {
     TRY(table_.refresh());
     TRY(follow_table(change));
   }
-  const Status filled = fill(*shape_, change.row);
+  const Status filled = fill(*shape_, change);
   for (const std::string_view name : unknown_) {
     if (!is_news(name)) continue;
     left_out_.emplace(name);
@@ -167,7 +170,7 @@ Status RowShaper::try_schema(const Field& row, const PartitionSpec& spec, const 
   TRY_ASSIGN(const std::shared_ptr<Shape> trial, make_shape(row, spec, change));
   std::set<std::string> paths;
   TRY(check_paths(row, "", paths));
-  return fill(*trial, change.row);
+  return fill(*trial, change);
 }
 
 Status RowShaper::create(const Change& change) {

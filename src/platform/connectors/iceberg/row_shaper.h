@@ -24,7 +24,8 @@ struct Shape {
   serde::SchemaPool pool{};
   parquet::Layout layout{};
   std::vector<size_t> id_positions{};
-  std::unordered_map<const serde::Schema*, Source> sources{};  ///< bounded by Schemas::full()
+  /// By the schema of a row, and by whether it came in a change event. Bounded by Schemas::full().
+  std::map<std::pair<const serde::Schema*, bool>, Source> sources{};
 };
 
 /// Valid until the shaper's next call, and while the record is.
@@ -54,7 +55,7 @@ class RowShaper {
  private:
   Result<std::shared_ptr<Shape>> make_shape(Field row, PartitionSpec spec, const Change& change) const;
   Result<std::vector<size_t>> id_positions(const Field& row, const Change& change) const;
-  Status fill(Shape& shape, connect::Datum datum);
+  Status fill(Shape& shape, const Change& change);
   /// Whether the table may get this schema, and the change then fits.
   Status try_schema(const Field& row, const PartitionSpec& spec, const Change& change);
   Status create(const Change& change);

@@ -76,7 +76,9 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   is_partial = false;
   Datum value = record.value, source;
   kind = value.value.is_null() ? Kind::remove : Kind::write;
-  if (const auto event = connect::ChangeEvent::of(value, connect::ChangeEvent::Among::any_rows)) {
+  TRY_ASSIGN(const auto event, connect::ChangeEvent::of(value, connect::ChangeEvent::Among::any_rows));
+  is_event = event.has_value();
+  if (event) {
     TRY_ASSIGN(kind, kind_of(event->operation));
     source = event->source;
     value = event->after;
@@ -88,6 +90,7 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
     kind = Kind::none;
   if (kind == Kind::none) return {};
 
+  TRY(connect::check_members_have_types(value));
   is_table_guessed = false;
   if (topic_.empty() || topic_ != record.topic) TRY(find_table(record, source, settings));
   if (kind == Kind::none) return {};
@@ -133,6 +136,7 @@ Status Change::name_table(std::string_view topic, const Datum* source, const Sin
     } else if (take_prefix(format, "${source.")) {
       topic_.clear();
       const std::string_view name = take_until(format, '}');
+      if (source != nullptr) TRY(connect::check_members_have_types(*source));
       // Debezium's topics are named PREFIX.SCHEMA.TABLE.
       std::string_view part = name == "table" ? topic : topic.substr(0, topic.rfind('.'));
       part = source != nullptr ? Members(*source).text(name) : part.substr(part.rfind('.') + 1);
@@ -163,6 +167,7 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
     if (fields.size() < names.size()) return bad_record("a header of the primary key is missing");
   } else if (settings.key_mode != KeyMode::none) {
     const bool is_in_key = settings.key_mode == KeyMode::record_key;
+    if (is_in_key) TRY(connect::check_members_have_types(record.key));
     const Members members(is_in_key ? record.key : value);
     if (members.is_valid()) {
       for (size_t i = 0; names.empty() && i < members.size(); ++i) fields.push_back(members[i]);

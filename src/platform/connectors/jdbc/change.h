@@ -24,6 +24,7 @@ struct Change {
   size_t key_count = 0;
   /// A field is left out, because PostgreSQL's log does not repeat a large value that has not changed.
   bool is_partial = false;
+  bool is_event = false;          ///< the record is a change event of Debezium
   bool is_table_guessed = false;  ///< from the name of a tombstone's topic
 
  private:

@@ -98,6 +98,14 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
   return result;
 }
 
+bool FieldType::guesses_unit(serde::Value value, const database::Column& target) const {
+  if (!is_temporal(target.type) || target.type == SqlType::date || is_temporal(column.type)) return false;
+  if (value.kind() != serde::Kind::array) return value.kind() == serde::Kind::integer;
+  return target.is_array && std::ranges::any_of(value.items(), [](serde::Value item) {
+           return item.kind() == serde::Kind::integer;
+         });
+}
+
 Result<Parameter> FieldEncoder::encode(connect::Datum datum, const FieldType& type,
                                        const database::Column& column, serde::Arena& arena) {
   if (datum.value.is_null()) return Parameter();

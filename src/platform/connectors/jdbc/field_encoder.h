@@ -15,6 +15,9 @@ struct FieldType {
   int64_t per_second = 1000;  ///< the unit of an integer that is a time
   bool is_local = false;      ///< such an integer is no instant, but the reading of a clock
   bool is_bits = false;       ///< bytes are a little-endian number
+
+  /// Whether the encoder would take `value` for milliseconds only because of the type of `target`.
+  bool guesses_unit(serde::Value value, const database::Column& target) const;
 };
 
 /// For one thread.

@@ -1,6 +1,7 @@
 // The task of the JDBC sink. put() returns when its records are committed.
 #include <filesystem>
 
+#include "platform/connect/api/change_event.h"
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/jdbc/options.h"
 #include "platform/connectors/jdbc/row_batch.h"
@@ -87,8 +88,12 @@ class JdbcSinkTask final : public connect::SinkTask {
         static_cast<void*>(arena_.allocate(count * sizeof(database::Parameter)).data()));
     for (size_t i = 0; i < count; ++i) {
       const database::Column& column = layout_->columns[i];
+      const FieldType& type = layout_->fields[i].type;
+      if (change_.is_event && type.guesses_unit(change_.fields[i].datum.value, column))
+        return Error(ErrorCode::invalid_record,
+                     fmt::format("column {}: {}", column.name, connect::kUnknownTimeUnit));
       const Result<database::Parameter> value =
-          encoder_.encode(change_.fields[i].datum, layout_->fields[i].type, column, arena_);
+          encoder_.encode(change_.fields[i].datum, type, column, arena_);
       if (!value.ok())
         return Error(ErrorCode::invalid_record,
                      fmt::format("column {}: {}", column.name, value.error().message));

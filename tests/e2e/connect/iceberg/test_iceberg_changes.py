@@ -6,11 +6,12 @@ import random
 import threading
 import time
 
+import confluent_kafka
 import pytest
 
 from lib.harness import Broker, assert_becomes
 from lib.pipelines.connect import Worker
-from lib.pipelines.sinks import Sink
+from lib.pipelines.sinks import Sink, enveloped, field, struct
 from lib.targets.databases import LogicalPostgres
 from lib.targets.iceberg import INTERVAL, UPSERTS, Table, created_with
 
@@ -217,21 +218,75 @@ def test_a_postgresql_table_equals_its_iceberg_table_after_kills(folder, on_mini
         assert table.columns().items() >= {"id": "int!", "seen": "timestamptz", "made": "timestamp", "due": "date"}.items()
 
 
+# In microseconds, these times are also plausible as milliseconds.
+ITEMS = "(id int PRIMARY KEY, n int, seen timestamp DEFAULT '1970-01-02', clock time DEFAULT '00:01')"
+
+
+def copy_into(postgres):
+    settings = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", **postgres.login(), "insert.mode": "upsert"}
+    return settings | {"primary.key.mode": "record_key", "schema.evolution": "basic", "delete.enabled": "true"}
+
+
 @pytest.mark.parametrize("converter", ["Json", "Avro", "Protobuf", "JsonSchema"])
 def test_both_sinks_apply_change_events_behind_each_converter(platform, table, folder, converter):
     """A transform has renamed the schema of the events, as a SQL query would."""
     formats = {f"{part}.converter": f"{converter}Converter" for part in ("key", "value")}
     with LogicalPostgres(folder) as postgres:
-        postgres.run("CREATE TABLE items (id int PRIMARY KEY, n int); INSERT INTO items VALUES (1, 1), (2, 2)")
+        postgres.run(f"CREATE TABLE items {ITEMS}; INSERT INTO items VALUES (1, 1), (2, 2)")
         renamed = {"transforms": "name", "transforms.name.type": "SetSchemaMetadata$Value", "transforms.name.schema.name": "Row"}
         platform.worker.create("shop", postgres.capture() | formats | renamed | {"topic.prefix": "shop"})
         formats["topics"] = "shop.public.items"
         platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
-        copy = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", **postgres.login(), "insert.mode": "upsert"}
-        copy |= {"primary.key.mode": "record_key", "schema.evolution": "basic", "delete.enabled": "true"}
-        platform.worker.create("copy", copy | formats)
+        platform.worker.create("copy", copy_into(postgres) | formats)
         for name in "lake", "copy":
             platform.worker.wait(name, lambda name=name: platform.worker.offsets(name))
         postgres.run("UPDATE items SET n = 5 WHERE id = 2; DELETE FROM items WHERE id = 1")
-        assert_becomes(table.rows, [{"id": 2, "n": 5}], "the changes in Iceberg", 60)
-        assert_becomes(lambda: postgres.rows("SELECT id, n FROM shop_public_items"), [("2", "5")], "the changes in JDBC", 60)
+        in_lake = [{"id": 2, "n": 5, "seen": 86_400_000_000, "clock": 60_000_000}]
+        assert_becomes(table.rows, in_lake, "the changes in Iceberg", 60)
+        assert table.columns().items() >= {"seen": "timestamp", "clock": "time"}.items()
+        in_copy = [("2", "5", "1970-01-02 00:00:00", "00:01:00")]
+        assert_becomes(lambda: postgres.rows("SELECT id, n, seen, clock FROM shop_public_items"), in_copy, "the copy", 60)
+
+
+def event_schema(row):
+    source = {"type": "object", "properties": {"connector": {"type": "string"}}}
+    return {"type": "object", "properties": {"op": {"type": "string"}, "source": source, "after": row}}
+
+
+TYPED_ROW = {"type": "object", "properties": {"id": {"type": "integer"}, "seen": {"type": "integer"}}}
+
+
+@pytest.mark.parametrize(
+    ("row", "reason"),
+    [
+        pytest.param(TYPED_ROW, "milliseconds or microseconds", id="a_time_without_its_unit"),
+        pytest.param({"type": "object"}, "declare its properties", id="a_row_without_types"),
+    ],
+)
+def test_both_sinks_stop_at_an_event_that_they_would_have_to_guess(platform, table, folder, row, reason):
+    schema = {"schemaType": "JSON", "schema": json.dumps(event_schema(row))}
+    registered = platform.registry.post("/subjects/events-value/versions", schema)[1]
+    event = {"op": "c", "source": {"connector": "postgresql"}, "after": {"id": 1, "seen": 86_400_000_000}}
+    producer = confluent_kafka.Producer({"bootstrap.servers": platform.bootstrap})
+    producer.produce("events", b"\0" + registered["id"].to_bytes(4) + json.dumps(event).encode(), '{"id":1}')
+    assert producer.flush(30) == 0
+    formats = {"topics": "events", "key.converter": "JsonConverter", "key.converter.schemas.enable": "false"}
+    formats["value.converter"] = "JsonSchemaConverter"
+    with LogicalPostgres(folder) as postgres:
+        postgres.run(f"CREATE TABLE events {ITEMS}")
+        table.create({"id": "int", "seen": "timestamp"})
+        platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name} | UPSERTS)
+        platform.worker.create("copy", copy_into(postgres) | formats)
+        for name in "lake", "copy":
+            assert reason in platform.worker.await_task(name, "FAILED", seconds=30)["trace"]
+
+
+def test_a_time_of_day_or_a_duration_is_no_timestamp(sink, table):
+    def row(name):
+        schema = struct(field("id", "int32"), field("at", {"type": "int64", "name": f"io.debezium.time.{name}"}))
+        return enveloped(schema, {"id": 1, "at": 3_600_000_000})
+
+    table.create({"id": "int", "at": "timestamp"})
+    sink.create(table.settings, sink.DEAD_LETTERS, {"value.converter.schemas.enable": "true"})
+    apply(sink, [row(name) for name in ("MicroTime", "NanoTime", "MicroDuration", "MicroTimestamp")])
+    assert table.rows() == [{"id": 1, "at": 3_600_000_000}] and sink.dead_offsets() == [0, 1, 2]
