@@ -81,7 +81,7 @@ class Member(threading.Thread):
                 "group.id": group.name,
                 "enable.auto.commit": False,
                 "reconnect.backoff.max.ms": 200,
-                "log_level": 0,
+                "log_level": 5,  # a failure then shows which request timed out, and on which broker
                 **settings,
             }
         )
