@@ -76,9 +76,10 @@ TEST_CASE_METHOD(ConverterRig, "a change event is recognized by its fields, what
     CHECK(operation(object(written(*plain, renamed)), among) == remove);
     CHECK(operation(object(R"({"op":"t","source":{"connector":"mysql"}})"), among) == truncate);
     CHECK(operation(object(R"({"op":"merge","source":{"connector":"mysql"},"after":{}})"), among) == unknown);
-    for (const char* row : {R"({"op":"d","source":{"ip":"::1"}})", R"({"id":1,"op":"d","before":{}})", "[]",
-                            R"({"id":1,"op":"d","source":{"connector":"usb-c"}})"})
+    for (const char* row : {R"({"op":"d","source":{"ip":"::1"}})", R"({"id":1,"op":"d","before":{}})", "[]"})
       CHECK(!operation(object(row), among));
+    const Datum without_images = object(R"({"id":1,"op":"d","source":{"connector":"usb-c"}})");
+    CHECK(ChangeEvent::of(without_images, among).code() == ErrorCode::invalid_record);
   }
   // The row of a ledger must not empty its table, and an event must not be stored as a row.
   for (const std::string source : {"null", R"("web")", R"({"app":"web"})"}) {

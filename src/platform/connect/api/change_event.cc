@@ -52,18 +52,18 @@ Result<std::optional<ChangeEvent>> ChangeEvent::of(Datum value, Among among) {
       ChangeEvent{operation_named(text_or_empty(op)), before.value_or(Datum()), after.value_or(Datum()),
                   source.value_or(Datum())};
   const bool is_from_debezium = !text_or_empty(member_of(event->source, "connector")).empty();
-  if (!before && !after) return is_from_debezium && has_only_envelope_fields(value) ? event : row;
-  if (is_from_debezium) return event;
+  const bool has_image = before || after;
+  if (is_from_debezium && has_image) return event;
+  if (!is_from_debezium && !has_image) return row;
   if (has_only_envelope_fields(value)) {
-    if (among == Among::changes) return event;
-  } else if (among == Among::any_rows || !source) {
+    if (is_from_debezium || among == Among::changes) return event;
+  } else if (!is_from_debezium && (among == Among::any_rows || !source)) {
     return row;
   }
-  return Error(
-      ErrorCode::invalid_record,
-      "the record has the fields of a change event, but no source.connector. If it is an event, keep that "
-      "field and declare it in the schema; if it is a row, rename its field op with the transform "
-      "ReplaceField");
+  return Error(ErrorCode::invalid_record,
+               "the record can be a change event or a row. An event needs source.connector, and before or "
+               "after, also in "
+               "its schema. If it is a row, rename its field op with the transform ReplaceField");
 }
 
 ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {

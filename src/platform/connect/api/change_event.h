@@ -17,7 +17,7 @@ struct ChangeEvent {
 
   /// Nothing for any other value. An event is recognized by its fields, because converters and queries drop or change
   /// the name of its schema. Debezium's transforms go by that name, and so do ours (transforms/change_event.h).
-  /// Without source.connector it depends on `among`, and on whether the value has fields that events do not have.
+  /// If source.connector or both row images are missing, it matters whether it has fields that events do not have.
   /// Error: invalid_record for a value that can be an event as well as a row.
   static Result<std::optional<ChangeEvent>> of(Datum value, Among among);
   /// "c", "r", "u", "i", "d", "t" or "m", in any case.
@@ -30,16 +30,18 @@ struct ChangeEvent {
 /// Error: invalid_record if the members of `object` are JSON text, which a sink would store with its quotes.
 Status check_members_have_types(Datum object);
 
-/// For an integer without a time type that a change event has for a time or timestamp column.
+/// For an integer that a change event without a schema has for a time, timestamp or interval column.
 inline constexpr char kUnknownTimeUnit[] =
-    "the change event does not say whether this number is milliseconds or microseconds; use a converter that "
-    "keeps "
-    "schemas, or set time.precision.mode=isostring on the source connector";
+    "the change event has no schema, so this number can be milliseconds or microseconds; write the topic "
+    "with a "
+    "converter that keeps schemas";
 
 /// The meaning of the schema names io.debezium.time.Time and Timestamp and of their Micro and Nano forms, none of which
 /// has a zone, or else the logical type. Looks through an optional schema.
 std::optional<TimeType> field_time_type(const serde::Schema& schema);
 inline constexpr std::string_view kDebeziumDateName = "io.debezium.time.Date";
+/// Its text ends with Z, although it has no zone.
+inline constexpr std::string_view kDebeziumIsoTimestampName = "io.debezium.time.IsoTimestamp";
 inline constexpr std::string_view kDebeziumZonedTimestampName = "io.debezium.time.ZonedTimestamp";
 
 }  // namespace millrace::connect

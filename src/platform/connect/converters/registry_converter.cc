@@ -202,10 +202,10 @@ class RegistryConverter final : public Converter {
     return reader;
   }
 
-  Result<serde::ParsedSchemaPtr> own_schema(const Schema* schema) const {
+  Result<serde::ParsedSchemaPtr> own_schema(const Schema* schema, const SchemaStyle& style) const {
     if (schema == nullptr)
       return bad_record("the record has no schema; use JsonConverter with schemas.enable=false");
-    TRY_ASSIGN(const std::string text, export_schema(settings_.format, *schema, settings_.schema));
+    TRY_ASSIGN(const std::string text, export_schema(settings_.format, *schema, style));
     Result<serde::ParsedSchemaPtr> parsed = serde::parse_schema(settings_.format, text);
     if (parsed) return parsed;
     const bool about_name = parsed.error().message.find("the name") != std::string::npos;
@@ -213,18 +213,38 @@ class RegistryConverter final : public Converter {
                       parsed.error().message, about_name ? "; set scrub.invalid.names=true" : "");
   }
 
+  /// A subject can have the same Protobuf schema without the names of Debezium's types, from Confluent's converter. Keys
+  /// must keep that one, because its id is among the bytes that choose their partition.
+  Status keep_schema_without_names(const std::string& subject, const Schema* schema, Writer& writer) {
+    if (settings_.format != serde::Format::protobuf) return {};
+    if (settings_.part == serde::RecordPart::value && settings_.auto_register) return {};
+    SchemaStyle style = settings_.schema;
+    style.connect_meta_data = false;
+    TRY_ASSIGN(const serde::ParsedSchemaPtr plain, own_schema(schema, style));
+    const registry::SchemaContent content{.format = settings_.format, .text = plain->canonical_text()};
+    if (content.text == writer.parsed->canonical_text()) return {};
+    const auto found = client_.look_up(subject, content, settings_.normalize);
+    if (found) {
+      writer.parsed = plain;
+    } else if (found.code() != ErrorCode::not_found) {
+      return from_registry(found.error(), "subject " + subject, false);
+    }
+    return {};
+  }
+
   Result<Writer> make_writer(std::string_view topic, const Schema* schema) {
     const bool chosen = !settings_.auto_register && (settings_.schema_id >= 0 || settings_.use_latest);
     const bool is_json = settings_.format == serde::Format::json_schema;
     Writer writer;
     if (!chosen || (schema == nullptr && !is_json)) {
-      TRY_ASSIGN(writer.parsed, own_schema(schema));
+      TRY_ASSIGN(writer.parsed, own_schema(schema, settings_.schema));
     }
     std::string name = schema != nullptr ? required(*schema).name : "";
     if (writer.parsed && !writer.parsed->name().empty()) name = writer.parsed->name();
     if (name.empty() && settings_.strategy != serde::SubjectStrategy::topic_name)
       return bad_record("the subject name strategy needs a schema that has a name");
     const std::string subject = serde::subject_name(settings_.strategy, topic, settings_.part, name);
+    if (!chosen) TRY(keep_schema_without_names(subject, schema, writer));
     const registry::SchemaContent content{.format = settings_.format,
                                           .text = chosen ? "" : writer.parsed->canonical_text()};
     const auto found = settings_.auto_register
@@ -312,7 +332,6 @@ Result<std::unique_ptr<Converter>> make_registry_converter(serde::Format format,
     style.connect_meta_data = options.flag("connect.meta.data");
     style.enhanced = options.flag("enhanced.avro.schema.support");
   } else if (format == serde::Format::protobuf) {
-    style.connect_meta_data = options.flag("connect.meta.data");
     style.enhanced = options.flag("enhanced.protobuf.schema.support");
     style.optional_for_nullables = options.flag("optional.for.nullables");
     style.wrapper_for_nullables = options.flag("wrapper.for.nullables");

@@ -87,10 +87,7 @@ inline constexpr auto kAvroOptions = with_registry_options(
      kScrubNames});
 
 inline constexpr auto kProtobufOptions = with_registry_options(
-    {flag_option("connect.meta.data", "true",
-                 "Whether a field keeps the name of Debezium's type for a number or bytes, which gives the "
-                 "unit of a time."),
-     flag_option("enhanced.protobuf.schema.support", "false",
+    {flag_option("enhanced.protobuf.schema.support", "false",
                  "Whether the name of a struct includes the package."),
      flag_option(
          "optional.for.nullables", "false",

@@ -25,9 +25,9 @@ struct SchemaStyle {
 inline constexpr std::string_view kAvroDefaultName = "io.confluent.connect.avro.ConnectDefault";
 /// The property with the name of a fixed type. Schema::name cannot keep it, because a decimal has Connect's name there.
 inline constexpr std::string_view kFixedNameProperty = "connect.fixed.name";
-/// A number or bytes with such a name cannot be understood without it, so a Protobuf field has it as a parameter.
-/// Confluent's converter drops it.
-inline constexpr std::string_view kDebeziumPrefix = "io.debezium.";
+/// The names of Debezium's types start so. A value cannot be understood without its name, so a Protobuf field has that
+/// as a parameter if `connect_meta_data` is set. Confluent's converter drops it.
+inline constexpr std::string_view kDebeziumTypePrefixes[] = {"io.debezium.time.", "io.debezium.data."};
 // Parameters. An enum has one with its name, and one for each symbol after a further dot.
 inline constexpr std::string_view kAvroEnumParameter = "io.confluent.connect.avro.Enum";
 inline constexpr std::string_view kJsonEnumParameter = "io.confluent.connect.json.Enum";

@@ -389,9 +389,11 @@ class ProtobufExport {
     };
     if (item.type == Type::int8 || item.type == Type::int16)
       add_param("connect.type", serde::type_name(item.type));
-    if (style_.connect_meta_data && item.type <= Type::bytes && item.type != Type::string &&
-        item.name.starts_with(kDebeziumPrefix))
-      add_param("connect.name", item.name);
+    for (const std::string_view prefix : kDebeziumTypePrefixes) {
+      if (style_.connect_meta_data && item.name.starts_with(prefix) &&
+          scrubbed_full_name(item.name) == item.name)
+        add_param("connect.name", item.name);
+    }
     if (item.precision > 0) add_param("precision", item.precision);
     if (item.scale) add_param("scale", *item.scale);
     if (params != "[") {

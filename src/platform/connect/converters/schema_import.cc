@@ -35,12 +35,15 @@ std::string field_meta_of(const serde::Field* field) {
   return text_property(field->properties, "protobuf.option.(confluent.field_meta)").value_or("");
 }
 
-/// See kDebeziumPrefix. Empty if the field has no such name.
-std::string debezium_name_of(const serde::Field* field) {
+/// See kDebeziumTypePrefixes.
+std::optional<std::string> debezium_name_of(const serde::Field* field) {
   const std::string meta = field_meta_of(field);
-  const size_t quote = meta.find(fmt::format("\"{}", kDebeziumPrefix));
-  if (quote == meta.npos || meta.find(R"("connect.name")") == meta.npos) return "";
-  return meta.substr(quote + 1, meta.find('"', quote + 1) - quote - 1);
+  if (meta.find(R"("connect.name")") == meta.npos) return std::nullopt;
+  for (const std::string_view prefix : kDebeziumTypePrefixes) {
+    if (const size_t begin = meta.find(prefix); begin != meta.npos)
+      return meta.substr(begin, meta.find('"', begin) - begin);
+  }
+  return std::nullopt;
 }
 
 class SchemaImport {
@@ -56,7 +59,8 @@ class SchemaImport {
     Schema out{.type = Type::string, .name = std::string(kJsonTextName)};
     if (type.type != Type::any && !contains(open_, &type)) {
       out.name = name_of(type);
-      if (out.name.empty() && type.type <= Type::bytes) out.name = debezium_name_of(field);
+      if (type.element == nullptr && type.logical == Logical::none)
+        out.name = debezium_name_of(field).value_or(out.name);
       annotate(type, field, out);
       open_.push_back(&type);
       TRY(add_parts(type, field, out));

@@ -218,7 +218,9 @@ Value Conversion::time_of(Value value) const {
     if (value.kind() != Kind::string) return {};
     std::optional<serde::Time> time;
     if (type == Type::time) {
-      time = serde::parse_time_of_day(value.as_string());
+      std::string_view text = value.as_string();
+      if (text.ends_with('Z')) text.remove_suffix(1);  // as in Debezium's IsoTime and ZonedTime
+      time = serde::parse_time_of_day(text);
     } else if (const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(value.as_string())) {
       time = parsed->time;
     }

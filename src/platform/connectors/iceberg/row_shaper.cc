@@ -114,7 +114,7 @@ Status RowShaper::fill(Shape& shape, const Change& change) {
   source_ = &shape.sources[{change.row.schema, change.is_event}];
   if (!source_->conversion) {
     ColumnRules rules = settings_.rules;
-    rules.numbers_are_ms = !change.is_event;
+    rules.numbers_are_ms = !change.is_event || change.row.schema != nullptr;
     source_->conversion.emplace(shape.row, change.row.schema, rules, source_->unknown);
   }
   unknown_ = source_->unknown;

@@ -99,7 +99,8 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
 }
 
 bool FieldType::guesses_unit(serde::Value value, const database::Column& target) const {
-  if (!is_temporal(target.type) || target.type == SqlType::date || is_temporal(column.type)) return false;
+  if (column.type != SqlType::other || target.type < SqlType::time || target.type > SqlType::interval)
+    return false;
   if (value.kind() != serde::Kind::array) return value.kind() == serde::Kind::integer;
   return target.is_array && std::ranges::any_of(value.items(), [](serde::Value item) {
            return item.kind() == serde::Kind::integer;
@@ -229,8 +230,13 @@ Result<Parameter> FieldEncoder::string(connect::Datum datum, const database::Col
       append_instant(parsed->time, column);
   } else if (column.type == SqlType::timestamp) {
     // PostgreSQL would ignore the offset, and MySQL would refuse it.
-    if (const auto parsed = serde::parse_timestamp(text); parsed && parsed->is_utc)
+    const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(text);
+    if (parsed && datum.schema != nullptr &&
+        datum.schema->non_null().name == connect::kDebeziumIsoTimestampName) {
+      serde::append_timestamp(parsed->time, "", text_);
+    } else if (parsed && parsed->is_utc) {
       append_instant(parsed->time, column);
+    }
   } else if (column.type == SqlType::binary && datum.schema == nullptr) {
     const std::optional<Bytes> decoded = security::from_base64(text);
     if (!decoded)

@@ -16,7 +16,7 @@ struct FieldType {
   bool is_local = false;      ///< such an integer is no instant, but the reading of a clock
   bool is_bits = false;       ///< bytes are a little-endian number
 
-  /// Whether the encoder would take `value` for milliseconds only because of the type of `target`.
+  /// Whether `value` has no schema, and only the type of `target` says that it is a number of time units.
   bool guesses_unit(serde::Value value, const database::Column& target) const;
 };
 

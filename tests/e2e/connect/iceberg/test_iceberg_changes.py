@@ -10,7 +10,7 @@ import confluent_kafka
 import pytest
 
 from lib.harness import Broker, assert_becomes
-from lib.pipelines.connect import Worker
+from lib.pipelines.connect import Worker, consume
 from lib.pipelines.sinks import Sink, enveloped, field, struct
 from lib.targets.databases import LogicalPostgres
 from lib.targets.iceberg import INTERVAL, UPSERTS, Table, created_with
@@ -248,30 +248,33 @@ def test_both_sinks_apply_change_events_behind_each_converter(platform, table, f
         assert_becomes(lambda: postgres.rows("SELECT id, n, seen, clock FROM shop_public_items"), in_copy, "the copy", 60)
 
 
-def event_schema(row):
-    source = {"type": "object", "properties": {"connector": {"type": "string"}}}
-    return {"type": "object", "properties": {"op": {"type": "string"}, "source": source, "after": row}}
-
-
-TYPED_ROW = {"type": "object", "properties": {"id": {"type": "integer"}, "seen": {"type": "integer"}}}
+def produce_event(platform, row, schema=None):
+    """One event in the topic `events`, with a JSON Schema or without any. Returns the settings of a sink for it."""
+    settings = {"topics": "events", "key.converter": "JsonConverter", "key.converter.schemas.enable": "false"}
+    value = json.dumps({"op": "c", "source": {"connector": "postgresql"}, "after": row}).encode()
+    if schema:
+        source = {"type": "object", "properties": {"connector": {"type": "string"}}}
+        text = json.dumps({"type": "object", "properties": {"op": {"type": "string"}, "source": source, "after": schema}})
+        registered = platform.registry.post("/subjects/events-value/versions", {"schemaType": "JSON", "schema": text})[1]
+        value = b"\0" + registered["id"].to_bytes(4) + value
+        settings["value.converter"] = "JsonSchemaConverter"
+    else:
+        settings |= {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
+    producer = confluent_kafka.Producer({"bootstrap.servers": platform.bootstrap})
+    producer.produce("events", value, '{"id":1}')
+    assert producer.flush(30) == 0
+    return settings
 
 
 @pytest.mark.parametrize(
-    ("row", "reason"),
+    ("schema", "reason"),
     [
-        pytest.param(TYPED_ROW, "milliseconds or microseconds", id="a_time_without_its_unit"),
+        pytest.param(None, "milliseconds or microseconds", id="a_time_without_its_unit"),
         pytest.param({"type": "object"}, "declare its properties", id="a_row_without_types"),
     ],
 )
-def test_both_sinks_stop_at_an_event_that_they_would_have_to_guess(platform, table, folder, row, reason):
-    schema = {"schemaType": "JSON", "schema": json.dumps(event_schema(row))}
-    registered = platform.registry.post("/subjects/events-value/versions", schema)[1]
-    event = {"op": "c", "source": {"connector": "postgresql"}, "after": {"id": 1, "seen": 86_400_000_000}}
-    producer = confluent_kafka.Producer({"bootstrap.servers": platform.bootstrap})
-    producer.produce("events", b"\0" + registered["id"].to_bytes(4) + json.dumps(event).encode(), '{"id":1}')
-    assert producer.flush(30) == 0
-    formats = {"topics": "events", "key.converter": "JsonConverter", "key.converter.schemas.enable": "false"}
-    formats["value.converter"] = "JsonSchemaConverter"
+def test_both_sinks_stop_at_an_event_that_they_would_have_to_guess(platform, table, folder, schema, reason):
+    formats = produce_event(platform, {"id": 1, "seen": 86_400_000_000}, schema)
     with LogicalPostgres(folder) as postgres:
         postgres.run(f"CREATE TABLE events {ITEMS}")
         table.create({"id": "int", "seen": "timestamp"})
@@ -279,6 +282,40 @@ def test_both_sinks_stop_at_an_event_that_they_would_have_to_guess(platform, tab
         platform.worker.create("copy", copy_into(postgres) | formats)
         for name in "lake", "copy":
             assert reason in platform.worker.await_task(name, "FAILED", seconds=30)["trace"]
+
+
+def test_both_sinks_read_iso_strings_and_plain_milliseconds(platform, table, folder):
+    types = {"id": {"type": "integer"}, "made": {"type": "integer"}}
+    types["seen"] = {"type": "string", "title": "io.debezium.time.IsoTimestamp"}
+    types["clock"] = {"type": "string"}
+    row = {"id": 1, "made": 1000, "seen": "1970-01-02T00:00:00Z", "clock": "00:01:00Z"}
+    formats = produce_event(platform, row, {"type": "object", "properties": types})
+    with LogicalPostgres(folder) as postgres:
+        postgres.run("CREATE TABLE events (id int PRIMARY KEY, made timestamp, seen timestamp, clock time)")
+        table.create({"id": "int", "made": "timestamp", "seen": "timestamp", "clock": "time"})
+        platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
+        platform.worker.create("copy", copy_into(postgres) | formats | {"use.time.zone": "Asia/Tokyo"})
+        in_lake = [{"id": 1, "made": 1_000_000, "seen": 86_400_000_000, "clock": 60_000_000}]
+        assert_becomes(table.rows, in_lake, "the row in Iceberg", 60)
+        in_copy = [("1", "1970-01-01 09:00:01", "1970-01-02 00:00:00", "00:01:00")]
+        assert_becomes(lambda: postgres.rows("SELECT * FROM events"), in_copy, "only the instant is in Tokyo's time", 60)
+
+
+def test_protobuf_keys_keep_a_schema_that_lacks_the_names_of_debezium(platform, folder):
+    """As after a move from Confluent's converter. With another schema id, a key would go to another partition."""
+    text = 'syntax = "proto3"; package shop.public.old; message Key { int32 day = 1; }'
+    status, answer = platform.registry.post("/subjects/shop.public.old-key/versions", {"schemaType": "PROTOBUF", "schema": text})
+    assert status == 200, answer
+    with LogicalPostgres(folder) as postgres:
+        for name in "old", "new":
+            postgres.run(f"""CREATE TABLE "{name}" (day date PRIMARY KEY); INSERT INTO "{name}" VALUES ('2026-01-01')""")
+        formats = {f"{part}.converter": "ProtobufConverter" for part in ("key", "value")}
+        platform.worker.create("shop", postgres.capture() | formats | {"topic.prefix": "shop"})
+        for name, has_name in ("old", False), ("new", True):
+            records = platform.worker.wait("shop", lambda name=name: consume(platform.bootstrap, f"shop.public.{name}"))
+            schema = platform.registry.get(f"/schemas/ids/{int.from_bytes(records[0].key()[1:5])}")[1]["schema"]
+            assert ("io.debezium.time.Date" in schema) == has_name, schema
+    assert platform.registry.get("/subjects/shop.public.old-key/versions")[1] == [1]
 
 
 def test_a_time_of_day_or_a_duration_is_no_timestamp(sink, table):
