@@ -20,9 +20,12 @@ const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 const write = line => fs.writeSync(history, JSON.stringify(line) + '\n');
 const complain = (where, error) => errors.push(`${where}: ${error?.name}: ${error?.message}`);
 
-// One record a request: of a request for several partitions kafkajs forgets those whose new leader has already answered for its
-// own, when a leader moves, and says that all was well.
-async function produceTo(producer, partition) {
+// kafkajs reports success for records that it has not sent in two cases, so each partition has a producer of its own. When a
+// leader moves, it forgets the partitions of a send whose new leader has already responded. And concurrent sends can make it
+// confuse two brokers (findings/kafkajs-send-resolves-unsent.sh).
+async function produceTo(partition) {
+  const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 });
+  await producer.connect();
   for (let value = partition + 1; sending; value += partitions) {
     const from = clock();
     const sent = offset => write({
@@ -44,14 +47,10 @@ async function produceTo(producer, partition) {
     }
     await sleep(PAUSE_MS);
   }
-}
-
-async function produce() {
-  const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 });
-  await producer.connect();
-  await Promise.all([...Array(partitions).keys()].map(p => produceTo(producer, p)));
   await producer.disconnect();
 }
+
+const produce = () => Promise.all([...Array(partitions).keys()].map(produceTo));
 
 async function member(number) {
   const consumer = kafka.consumer({ groupId: `${topic}-group` });
