@@ -35,6 +35,7 @@ EXPECTED_ERRORS = "|".join(
         "unable to dial",  # franz-go does not retry every refused connection
         "unable to join group session: (?:EOF|NOT_COORDINATOR)",  # nor every JoinGroup whose coordinator has gone
         "Static consumer fenced",  # after its own session timeout, librdkafka sends heartbeats without a member id
+        "Failed to fetch committed offsets.*Not coordinator",  # librdkafka gives up after two retries of OffsetFetch
         "send_offsets_to_transaction hangs",  # see copier_confluent.py
     ]
 )
