@@ -394,6 +394,8 @@ def test_an_emptied_table_a_dropped_one_and_a_new_column_are_noticed(platform, d
         db.run(f"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1)")
     capture(platform, db, routed(r"p\.public\.(.*)", "to-$1") | {"snapshot.new.tables": "off"})
     assert_equal(platform, "in", 3)
+    # The worker records the topics of a connector shortly after their first records.
+    platform.worker.wait("in", lambda: "to-dropped" in platform.worker.get("/connectors/in/topics")[1]["in"]["topics"])
     db.run("TRUNCATE emptied; DROP TABLE dropped; ALTER TABLE kept ADD c int NOT NULL DEFAULT 7, ADD empty int")
     report = verify(platform, "in")
     assert report["differences"] == {('{"id":1}', "extra"), ('{"id":1}', "different", "c")}, report
