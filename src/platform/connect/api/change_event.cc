@@ -62,8 +62,8 @@ Result<std::optional<ChangeEvent>> ChangeEvent::of(Datum value, Among among) {
   }
   return Error(ErrorCode::invalid_record,
                "the record can be a change event or a row. An event needs source.connector, and before or "
-               "after, also in "
-               "its schema. If it is a row, rename its field op with the transform ReplaceField");
+               "after, also in its schema. If it is a row, rename its field op with the transform "
+               "ReplaceField");
 }
 
 ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
