@@ -151,7 +151,10 @@ def test_the_copy_equals_the_original(cluster, folder, seed, mysql, exactly_once
                 kills[type(victim).__name__] += 1
             time.sleep(random.choice([0, 0, 1, 5]))
             for victim in victims:
-                victim.start()
+                if victim in cluster.nodes.values():
+                    victim.start(seconds=90)  # in the long form it has to scan about a gigabyte of logs
+                else:
+                    victim.start()
 
         assert eventually(lambda: "after" in offset("pg") or "after" in offset("my"), 120, 0.01), "a snapshot is under way"
         kill(*workers, random.choice(servers))

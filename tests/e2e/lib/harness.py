@@ -143,9 +143,9 @@ class Broker:
         atexit.register(self.process.kill)
         return self
 
-    def start(self, **how):
+    def start(self, seconds=15, **how):
         self.spawn(**how)
-        if not poll_until(lambda: self.process.poll() is not None or self.answers(), 15, 0.01):
+        if not poll_until(lambda: self.process.poll() is not None or self.answers(), seconds, 0.01):
             raise RuntimeError(f"the broker does not answer:\n{self.log()[-2000:]}")
         if self.process.poll() is not None:
             raise RuntimeError(f"the broker ended with exit code {self.process.returncode}:\n{self.log()[-2000:]}")
