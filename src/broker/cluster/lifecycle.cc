@@ -43,6 +43,12 @@ void Lifecycle::adopt(BrokerEpoch epoch) {
   state_ = State::serving;
 }
 
+void Lifecycle::begin_heartbeats() {
+  if (!std::exchange(adopted_, false)) return;
+  links_.on_heard(clock_.now().mono_ms);
+  if (state_ == State::serving) step();
+}
+
 void Lifecycle::on_controller_changed(bool known, bool here) {
   controller_known_ = known;
   // Every later controller measures how long this broker is silent, also one in this process.

@@ -54,8 +54,11 @@ class Lifecycle {
   void begin();
   /// Starts in the serving state, with an existing registration that is already unfenced. Used for the
   /// cluster's first broker if its node is the only member of the metadata quorum. No heartbeats are needed
-  /// until that node loses the leadership of the metadata log.
+  /// until that node loses the leadership of the metadata log, or begin_heartbeats() is called.
   void adopt(BrokerEpoch epoch);
+  /// Call it when a second broker has registered. The controller learns of damaged replicas and failed directories only
+  /// from heartbeats, and can now do something about them.
+  void begin_heartbeats();
   /// Call it when the controller changes, because requests to the old one may never be answered. `known`:
   /// there is a controller now. `here`: the controller is in this process.
   void on_controller_changed(bool known, bool here = false);

@@ -19,6 +19,12 @@ constexpr int64_t kLeaveTimeoutMs = 10'000;
 constexpr int64_t kLeaseStepMs = 250;
 constexpr size_t kDamagedPerBeat = 1'000;
 
+bool has_other_broker(const meta::Image& image, BrokerId self) {
+  bool found = false;
+  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef&) { found = found || id != self; });
+  return found;
+}
+
 // While a data directory is missing, a replica whose files are not found stays offline, because they may be
 // in that directory. The controller does not expect this of a replica that it has recorded in another
 // directory, and would elect it. So such replicas are reported, if another replica can lead instead.
@@ -92,11 +98,8 @@ void BrokerRegistration::on_leader(BrokerId leader) {
 
 // If so, the registration takes no leadership from this broker, as no other broker has a copy of anything.
 bool BrokerRegistration::is_whole_cluster() const {
-  if (identity_.founding().voters.size() != 1 || !ledger_.leading()) return false;
-  bool others = false;
-  ledger_.controller()->image().brokers().for_each(
-      [&](BrokerId id, const meta::BrokerRef&) { others = others || id != config_.node_id; });
-  return !others;
+  return identity_.founding().voters.size() == 1 && ledger_.leading() &&
+         !has_other_broker(ledger_.controller()->image(), config_.node_id);
 }
 
 bool BrokerRegistration::is_registered(const meta::Image& image) const {
@@ -254,6 +257,8 @@ void BrokerRegistration::on_heard(int64_t asked_mono_ms) {
 void BrokerRegistration::watch_lease() {
   if (stopping_) return;
   env_.control_loop->call_after(kLeaseStepMs, [this] { watch_lease(); });
+  if (lifecycle_->adopted() && has_other_broker(views_.image(), config_.node_id))
+    lifecycle_->begin_heartbeats();
   if (lifecycle_->adopted()) report_logs_without_session();
   const Now now = env_.clock->now();
   const bool over = lease_->session_over(now.mono_ms);

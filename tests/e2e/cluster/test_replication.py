@@ -8,18 +8,21 @@
 - with two of three brokers gone acks=all is refused or waits, it is never acknowledged.
 """
 
+import contextlib
 import time
 
 import pytest
 from confluent_kafka import Producer
 
 from lib.clients.numbered_records import PARTITIONS, QUICK, TOPIC, Writer, judge, read_all
-from lib.harness import eventually, poll_until
+from lib.clusters.nodes import Grown
+from lib.harness import eventually, free_ports, poll_until
 
 EVERY_SECONDS = 5  # from kill to kill
 
 # A quick scrub: damage is found within a second or two.
-pytestmark = pytest.mark.settings("log.scrub.bytes.per.second=52428800", "log.scrub.interval.ms=1000")
+QUICK_SCRUB = ["log.scrub.bytes.per.second=52428800", "log.scrub.interval.ms=1000"]
+pytestmark = pytest.mark.settings(*QUICK_SCRUB)
 
 
 def damaged_replica(cluster):
@@ -68,6 +71,28 @@ def flip(node, topic):
 
 def said(node, since):
     return node.log_path.read_bytes()[since:].decode(errors="replace")
+
+
+@pytest.mark.parametrize("damaged", [1, 2], ids=["on_the_founder", "on_the_other_node"])
+def test_damage_is_repaired_in_a_cluster_that_has_grown_from_one_node(folder, damaged):
+    """The founder has not been restarted since it was alone, when it needed no heartbeats."""
+    ports = free_ports(2)
+    nodes = {1: Grown(folder, 1, ports[0]), 2: Grown(folder, 2, ports[1], ports[0])}
+    with contextlib.ExitStack() as stack:
+        for node in nodes.values():
+            node.settings += QUICK_SCRUB
+            stack.callback(node.kill)
+            node.start()
+        with nodes[1].connect() as c:
+            c.create_topic("t", 1, 2, {"segment.bytes": str(1 << 20)})
+        producer = Producer({"bootstrap.servers": f"127.0.0.1:{ports[0]}", "acks": "all", "batch.size": 20_000, **QUICK})
+        for _ in range(500):
+            producer.produce("t", b"x" * 5_000)
+        assert producer.flush(30) == 0
+        node = nodes[damaged]
+        assert eventually(lambda: len(list((node.directory / "t-0").glob("*.log"))) > 1), "a segment is closed"
+        since = flip(node, "t")
+        assert poll_until(lambda: "copied anew" in said(node, since), 30, 0.2), said(node, since)[-2000:]
 
 
 def test_damaged_while_serving(cluster):
