@@ -151,8 +151,8 @@ def test_the_copy_equals_the_original(cluster, folder, seed, mysql, exactly_once
                 kills[type(victim).__name__] += 1
             time.sleep(random.choice([0, 0, 1, 5]))
             for victim in victims:
-                if victim in cluster.nodes.values():
-                    victim.start(seconds=90)  # in the long form it has to scan about a gigabyte of logs
+                if seconds >= 600 and victim in cluster.nodes.values():
+                    victim.start(seconds=90)  # it has to scan about a gigabyte of logs
                 else:
                     victim.start()
 

@@ -35,7 +35,8 @@ EXPECTED_ERRORS = "|".join(
         "unable to dial",  # franz-go does not retry every refused connection
         "unable to join group session: (?:EOF|NOT_COORDINATOR)",  # nor every JoinGroup whose coordinator has gone
         "Static consumer fenced",  # after its own session timeout, librdkafka sends heartbeats without a member id
-        "Failed to fetch committed offsets.*Not coordinator",  # librdkafka gives up after two retries of OffsetFetch
+        # librdkafka stops retrying an OffsetFetch before it has found the new coordinator
+        r'Failed to fetch committed offsets for 0 partition\(s\) in group "[\w-]+": Broker: Not coordinator',
         "send_offsets_to_transaction hangs",  # see copier_confluent.py
     ]
 )
