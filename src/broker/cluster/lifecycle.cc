@@ -43,16 +43,22 @@ void Lifecycle::adopt(BrokerEpoch epoch) {
   state_ = State::serving;
 }
 
-void Lifecycle::begin_heartbeats() {
-  if (!std::exchange(adopted_, false)) return;
+// The broker's lease had no end so far; its first session counts from now.
+void Lifecycle::end_adoption() {
+  adopted_ = false;
   links_.on_heard(clock_.now().mono_ms);
+}
+
+void Lifecycle::begin_heartbeats() {
+  ASSERT(adopted_);
+  end_adoption();
   if (state_ == State::serving) step();
 }
 
 void Lifecycle::on_controller_changed(bool known, bool here) {
   controller_known_ = known;
   // Every later controller measures how long this broker is silent, also one in this process.
-  if (!here && std::exchange(adopted_, false)) links_.on_heard(clock_.now().mono_ms);
+  if (adopted_ && !here) end_adoption();
   if (state_ == State::idle || state_ == State::left) return;
   ++attempt_;
   asking_ = false;

@@ -56,8 +56,8 @@ class Lifecycle {
   /// cluster's first broker if its node is the only member of the metadata quorum. No heartbeats are needed
   /// until that node loses the leadership of the metadata log, or begin_heartbeats() is called.
   void adopt(BrokerEpoch epoch);
-  /// Call it when a second broker has registered. The controller learns of damaged replicas and failed directories only
-  /// from heartbeats, and can now do something about them.
+  /// Call it while adopted(), when a second broker has registered. The controller learns of damaged replicas
+  /// and failed directories only from heartbeats, and can now do something about them.
   void begin_heartbeats();
   /// Call it when the controller changes, because requests to the old one may never be answered. `known`:
   /// there is a controller now. `here`: the controller is in this process.
@@ -76,6 +76,7 @@ class Lifecycle {
  private:
   enum class State { idle, catching_up, registering, registered, serving, leaving, left };
 
+  void end_adoption();
   void step();
   void again_in(int64_t ms);
   void catch_up();

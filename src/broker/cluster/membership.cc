@@ -223,7 +223,7 @@ void BrokerRegistration::report_logs_without_session() {
   control::BrokerHeartbeat heartbeat{config_.node_id, broker_epoch_, ledger_.published()};
   heartbeat.logs = next_log_reports();
   if (heartbeat.logs->empty()) return;
-  heartbeat.damaged = damaged_replicas();
+  heartbeat.damaged = damaged_replicas();  // the controller takes every replica that is not listed as healthy
   controller_.heartbeat(std::move(heartbeat), [](const Result<control::BrokerHeartbeatReply>&) {});
 }
 
