@@ -2,13 +2,10 @@
 
 #include "base/contains.h"
 #include "base/strings/text.h"
+#include "platform/connect/api/members.h"
 
 namespace millrace::connect {
 namespace {
-
-std::string_view text_or_empty(const std::optional<Datum>& member) {
-  return member && member->value.kind() == serde::Kind::string ? member->value.as_string() : "";
-}
 
 bool is_envelope_field(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
@@ -16,15 +13,12 @@ bool is_envelope_field(std::string_view name) {
   return contains(kNames, name);
 }
 
-/// `object` is a struct or a map.
 bool has_only_envelope_fields(Datum object) {
-  if (object.value.kind() == serde::Kind::record)
-    return std::ranges::all_of(object.schema->non_null().fields, is_envelope_field, &serde::Field::name);
-  const std::span<const serde::Value> items = object.value.items();
-  for (size_t i = 0; i < items.size(); i += 2) {
-    if (items[i].kind() != serde::Kind::string || !is_envelope_field(items[i].as_string())) return false;
+  const Members members(object);
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (!is_envelope_field(members[i].name)) return false;
   }
-  return true;
+  return members.is_object();
 }
 
 std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
@@ -44,14 +38,13 @@ std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
 
 Result<std::optional<ChangeEvent>> ChangeEvent::of(Datum value, Among among) {
   const std::optional<ChangeEvent> row;
-  const std::optional<Datum> op = member_of(value, "op");
-  if (!op) return row;
+  if (!member_of(value, "op")) return row;
   const std::optional<Datum> source = member_of(value, "source");
   const std::optional<Datum> before = member_of(value, "before"), after = member_of(value, "after");
   const std::optional<ChangeEvent> event =
-      ChangeEvent{operation_named(text_or_empty(op)), before.value_or(Datum()), after.value_or(Datum()),
-                  source.value_or(Datum())};
-  const bool is_from_debezium = !text_or_empty(member_of(event->source, "connector")).empty();
+      ChangeEvent{operation_named(text_member_of(value, "op")), before.value_or(Datum()),
+                  after.value_or(Datum()), source.value_or(Datum())};
+  const bool is_from_debezium = !text_member_of(event->source, "connector").empty();
   const bool has_image = before || after;
   if (is_from_debezium && has_image) return event;
   if (!is_from_debezium && !has_image) return row;

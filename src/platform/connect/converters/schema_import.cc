@@ -29,21 +29,33 @@ void add_parameter(Schema& schema, std::string_view name, std::string value) {
   set_parameters(schema, parameters);
 }
 
-/// The text of the option in which a Protobuf field has its parameters; empty if there is none.
-std::string field_meta_of(const serde::Field* field) {
-  if (field == nullptr) return "";
-  return text_property(field->properties, "protobuf.option.(confluent.field_meta)").value_or("");
+/// A parameter in the option (confluent.field_meta) of a Protobuf field.
+std::optional<std::string> protobuf_parameter(const serde::Field* field, std::string_view key) {
+  if (field == nullptr) return std::nullopt;
+  return text_property(field->properties, fmt::format("protobuf.parameter.{}", key));
 }
 
 /// See kDebeziumTypePrefixes.
 std::optional<std::string> debezium_name_of(const serde::Field* field) {
-  const std::string meta = field_meta_of(field);
-  if (meta.find(R"("connect.name")") == meta.npos) return std::nullopt;
+  std::optional<std::string> name = protobuf_parameter(field, "connect.name");
   for (const std::string_view prefix : kDebeziumTypePrefixes) {
-    if (const size_t begin = meta.find(prefix); begin != meta.npos)
-      return meta.substr(begin, meta.find('"', begin) - begin);
+    if (name && name->starts_with(prefix)) return name;
   }
   return std::nullopt;
+}
+
+/// Connect's type for `type`, whose name there is `name`. `field` has that type, or its items have.
+Type connect_type_of(const Schema& type, const serde::Field* field, std::string_view name) {
+  if (type.type == Type::fixed) return Type::bytes;
+  if (type.type == Type::enumeration || type.type == Type::null) return Type::string;
+  if (type.type == Type::variant || type.type == Type::record) return Type::record;
+  if (type.type != Type::int32 && name != kTimeName) return type.type;
+  std::optional<std::string> hint = text_property(type.properties, "connect.type");
+  if (!hint) hint = protobuf_parameter(field, "connect.type");
+  for (const Type narrow : {Type::int8, Type::int16}) {
+    if (hint == serde::type_name(narrow)) return narrow;
+  }
+  return Type::int32;
 }
 
 class SchemaImport {
@@ -102,18 +114,7 @@ class SchemaImport {
 
   /// The type, the documentation, the version and the parameters.
   void annotate(const Schema& type, const serde::Field* field, Schema& out) const {
-    out.type = type.type == Type::fixed                                    ? Type::bytes
-               : type.type == Type::enumeration || type.type == Type::null ? Type::string
-               : type.type == Type::variant || type.type == Type::record   ? Type::record
-               : out.name == kTimeName                                     ? Type::int32
-                                                                           : type.type;
-    const std::string hint =
-        text_property(type.properties, "connect.type").value_or("") + field_meta_of(field);
-    for (const Type narrow : {Type::int8, Type::int16}) {
-      const std::string_view name = serde::type_name(narrow);
-      if (out.type == Type::int32 && (hint == name || hint.find(json_quoted(name)) != hint.npos))
-        out.type = narrow;
-    }
+    out.type = connect_type_of(type, field, out.name);
     out.doc = text_property(type.properties, "connect.doc");
     if (!out.doc) out.doc = type.doc;
     const bool is_logical = out.name.starts_with("org.apache.kafka.connect.data.");

@@ -19,8 +19,8 @@ struct ColumnRules {
   bool ignore_case = false;
   bool force_optional = false;
   bool null_is_default = false;
-  bool numbers_are_ms =
-      true;  ///< in a time or timestamp column, if the field has no time type; else they are errors
+  /// For a time or timestamp column whose field has no time type. If it is false, such numbers are errors.
+  bool numbers_are_ms = true;
 };
 
 /// Changes `row`, which has no columns for a new table, as far as Iceberg allows, so that `datum` fits: adds fields

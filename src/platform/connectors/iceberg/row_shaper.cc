@@ -1,6 +1,7 @@
 #include "platform/connectors/iceberg/row_shaper.h"
 
 #include "base/strings/text.h"
+#include "platform/connect/api/members.h"
 #include "platform/serde/codec.h"
 
 namespace millrace::connectors::iceberg {
@@ -16,13 +17,9 @@ constexpr int kEvolutionAttemptsMax = 5;
 constexpr size_t kSchemasBytesMax = 24 << 20;
 
 std::vector<std::string> member_names(Datum object) {
+  const connect::Members members(object);
   std::vector<std::string> names;
-  if (object.value.kind() == Kind::record) {
-    for (const serde::Field& field : object.schema->non_null().fields) names.push_back(field.name);
-  }
-  for (size_t i = 0; object.value.kind() == Kind::map && i < object.value.items().size(); i += 2) {
-    if (object.value[i].kind() == Kind::string) names.emplace_back(object.value[i].as_string());
-  }
+  for (size_t i = 0; i < members.size(); ++i) names.emplace_back(members[i].name);
   return names;
 }
 
@@ -111,10 +108,11 @@ Status RowShaper::follow_table(const Change& change) {
 
 Status RowShaper::fill(Shape& shape, const Change& change) {
   arena_.reset();
-  source_ = &shape.sources[{change.row.schema, change.is_event}];
+  const bool is_schemaless_event = change.is_event && change.row.schema == nullptr;
+  source_ = is_schemaless_event ? &shape.schemaless_events : &shape.sources[change.row.schema];
   if (!source_->conversion) {
     ColumnRules rules = settings_.rules;
-    rules.numbers_are_ms = !change.is_event || change.row.schema != nullptr;
+    rules.numbers_are_ms = !is_schemaless_event;
     source_->conversion.emplace(shape.row, change.row.schema, rules, source_->unknown);
   }
   unknown_ = source_->unknown;

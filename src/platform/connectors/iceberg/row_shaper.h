@@ -4,6 +4,8 @@
 // Errors: invalid_record for the record; those of Table.
 #pragma once
 
+#include <unordered_map>
+
 #include "platform/connectors/iceberg/change.h"
 #include "platform/connectors/iceberg/conversion.h"
 #include "platform/connectors/iceberg/row_finder.h"
@@ -24,8 +26,10 @@ struct Shape {
   serde::SchemaPool pool{};
   parquet::Layout layout{};
   std::vector<size_t> id_positions{};
-  /// By the schema of a row, and by whether it came in a change event. Bounded by Schemas::full().
-  std::map<std::pair<const serde::Schema*, bool>, Source> sources{};
+  /// By the schema of a row, which is null if it has none. Bounded by Schemas::full().
+  std::unordered_map<const serde::Schema*, Source> sources{};
+  /// They differ from other rows without a schema in ColumnRules::numbers_are_ms.
+  Source schemaless_events{};
 };
 
 /// Valid until the shaper's next call, and while the record is.

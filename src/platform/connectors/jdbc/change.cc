@@ -9,49 +9,12 @@ namespace millrace::connectors::jdbc {
 namespace {
 
 using connect::Datum;
+using connect::Member;
+using connect::Members;
 
 Error bad_record(std::string message) {
   return Error(ErrorCode::invalid_record, std::move(message));
 }
-
-/// The fields of a struct, or the entries of a map whose keys are strings.
-class Members {
- public:
-  explicit Members(Datum datum) : schema_(datum.schema == nullptr ? nullptr : &datum.schema->non_null()) {
-    is_map_ = datum.value.kind() == serde::Kind::map;
-    is_valid_ = is_map_ || (datum.value.kind() == serde::Kind::record && schema_ != nullptr);
-    if (is_valid_) items_ = datum.value.items();
-    for (size_t i = 0; is_map_ && i < items_.size(); i += 2)
-      is_valid_ = is_valid_ && items_[i].kind() == serde::Kind::string;
-    if (!is_valid_) items_ = {};
-  }
-
-  bool is_valid() const { return is_valid_; }
-  size_t size() const { return is_map_ ? items_.size() / 2 : items_.size(); }
-  NamedValue operator[](size_t i) const {
-    if (is_map_)
-      return {items_[2 * i].as_string(),
-              {schema_ == nullptr ? nullptr : schema_->element, items_[2 * i + 1]}};
-    return {schema_->fields[i].name, {schema_->fields[i].schema, items_[i]}};
-  }
-  std::optional<Datum> find(std::string_view name) const {
-    for (size_t i = 0; i < size(); ++i) {
-      if ((*this)[i].name == name) return (*this)[i].datum;
-    }
-    return std::nullopt;
-  }
-  /// Empty unless the member is a string.
-  std::string_view text(std::string_view name) const {
-    const serde::Value value = find(name).value_or(Datum()).value;
-    return value.kind() == serde::Kind::string ? value.as_string() : "";
-  }
-
- private:
-  const serde::Schema* schema_;
-  std::span<const serde::Value> items_;
-  bool is_map_ = false;
-  bool is_valid_ = false;
-};
 
 Result<Change::Kind> kind_of(connect::ChangeEvent::Operation operation) {
   using enum connect::ChangeEvent::Operation;
@@ -139,7 +102,7 @@ Status Change::name_table(std::string_view topic, const Datum* source, const Sin
       if (source != nullptr) TRY(connect::check_members_have_types(*source));
       // Debezium's topics are named PREFIX.SCHEMA.TABLE.
       std::string_view part = name == "table" ? topic : topic.substr(0, topic.rfind('.'));
-      part = source != nullptr ? Members(*source).text(name) : part.substr(part.rfind('.') + 1);
+      part = source != nullptr ? connect::text_member_of(*source, name) : part.substr(part.rfind('.') + 1);
       is_table_guessed = source == nullptr;
       if (part.empty())
         return bad_record(fmt::format("the name of the table needs source.{} of a change event", name));
@@ -168,10 +131,12 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
   } else if (settings.key_mode != KeyMode::none) {
     const bool is_in_key = settings.key_mode == KeyMode::record_key;
     if (is_in_key) TRY(connect::check_members_have_types(record.key));
-    const Members members(is_in_key ? record.key : value);
-    if (members.is_valid()) {
+    const Datum object = is_in_key ? record.key : value;
+    const Members members(object);
+    if (members.is_object()) {
       for (size_t i = 0; names.empty() && i < members.size(); ++i) fields.push_back(members[i]);
-      for (const std::string& name : names) fields.push_back({name, members.find(name).value_or(Datum())});
+      for (const std::string& name : names)
+        fields.push_back({name, connect::member_of(object, name).value_or(Datum())});
     } else if (is_in_key && !record.key.value.is_null()) {
       if (names.size() != 1)
         return bad_record("the key is no struct, so the settings must name exactly one column for it");
@@ -181,7 +146,7 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
   key_count = fields.size();
   if (key_count == 0 && settings.key_mode != KeyMode::none)
     return bad_record("the record has no fields for the primary key");
-  for (const NamedValue& field : fields) {
+  for (const Member& field : fields) {
     if (field.datum.value.is_null())
       return bad_record(
           fmt::format("the field {} of the primary key is missing or null", bounded_text(field.name)));
@@ -191,13 +156,13 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
 
 Status Change::add_values(std::string_view topic, Datum value, const SinkSettings& settings) {
   const Members members(value);
-  if (!members.is_valid())
+  if (!members.is_object())
     return bad_record(
         "the value is neither a struct nor a JSON object: check value.converter, or wrap it with HoistField");
   for (size_t i = 0; i < members.size(); ++i) {
-    NamedValue field = members[i];
+    Member field = members[i];
     if (std::ranges::any_of(std::span(fields).first(key_count),
-                            [&](const NamedValue& key) { return key.name == field.name; }) ||
+                            [&](const Member& key) { return key.name == field.name; }) ||
         (!settings.included_fields.empty() && !is_listed(settings.included_fields, topic, field.name)) ||
         is_listed(settings.excluded_fields, topic, field.name))
       continue;

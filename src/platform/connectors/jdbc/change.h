@@ -3,14 +3,10 @@
 
 #include <set>
 
+#include "platform/connect/api/members.h"
 #include "platform/connectors/jdbc/sink_settings.h"
 
 namespace millrace::connectors::jdbc {
-
-struct NamedValue {
-  std::string_view name;
-  connect::Datum datum;
-};
 
 struct Change {
   enum class Kind : uint8_t { write, remove, truncate, none };
@@ -19,8 +15,8 @@ struct Change {
   Status read(const connect::Record& record, const SinkSettings& settings);
 
   Kind kind = Kind::none;
-  std::string table;               ///< with dots between its parts
-  std::vector<NamedValue> fields;  ///< the key first; no field of it is null
+  std::string table;                    ///< with dots between its parts
+  std::vector<connect::Member> fields;  ///< the key first; no field of it is null
   size_t key_count = 0;
   /// A field is left out, because PostgreSQL's log does not repeat a large value that has not changed.
   bool is_partial = false;

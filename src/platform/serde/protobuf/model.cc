@@ -101,10 +101,13 @@ const Schema* Model::declare(const pb::Descriptor& type) {
 }
 
 Field Model::field_of(const pb::FieldDescriptor& field) {
+  const ConfluentMeta meta(field.options());
   Field out{.name = std::string(declared_name(field)),
             .number = field.number(),
-            .doc = ConfluentMeta(field.options()).doc,
+            .doc = meta.doc,
             .properties = option_properties(file_, field.options())};
+  for (const auto& [key, value] : meta.params)
+    out.properties.push_back(text_property("protobuf.parameter." + key, value));
   if (field.is_map()) {
     const Schema* key = item_of(*field.message_type()->map_key());
     out.schema = pool_.map(key, item_of(*field.message_type()->map_value()));

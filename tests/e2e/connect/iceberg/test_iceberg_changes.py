@@ -6,11 +6,10 @@ import random
 import threading
 import time
 
-import confluent_kafka
 import pytest
 
 from lib.harness import Broker, assert_becomes
-from lib.pipelines.connect import Worker, consume
+from lib.pipelines.connect import Worker, consume, produce
 from lib.pipelines.sinks import Sink, enveloped, field, struct
 from lib.targets.databases import LogicalPostgres
 from lib.targets.iceberg import INTERVAL, UPSERTS, Table, created_with
@@ -260,9 +259,7 @@ def produce_event(platform, row, schema=None):
         settings["value.converter"] = "JsonSchemaConverter"
     else:
         settings |= {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
-    producer = confluent_kafka.Producer({"bootstrap.servers": platform.bootstrap})
-    producer.produce("events", value, '{"id":1}')
-    assert producer.flush(30) == 0
+    produce(platform.bootstrap, "events", [{"value": value, "key": '{"id":1}'}])
     return settings
 
 
