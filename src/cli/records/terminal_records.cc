@@ -41,12 +41,12 @@ void escape_for_terminal(std::optional<Bytes>& data) {
 }  // namespace
 
 Result<RecordPreparer> make_terminal_preparer(bool decode, const CommandContext& context) {
-  CommandContext impatient = context;
-  impatient.connection.timeout_ms = std::min(context.connection.timeout_ms, kGuessTimeoutMs);
+  CommandContext short_timeout = context;
+  short_timeout.connection.timeout_ms = std::min(context.connection.timeout_ms, kGuessTimeoutMs);
   std::vector<std::pair<serde::RecordPart, RecordDecoder>> decoders;
   if (decode) {
-    TRY_ASSIGN(RecordDecoder of_keys, make_record_decoder({.key = "registry"}, impatient));
-    TRY_ASSIGN(RecordDecoder of_values, make_record_decoder({.value = "registry"}, impatient));
+    TRY_ASSIGN(RecordDecoder of_keys, make_record_decoder({.key = "registry"}, short_timeout));
+    TRY_ASSIGN(RecordDecoder of_values, make_record_decoder({.value = "registry"}, short_timeout));
     decoders = {{serde::RecordPart::key, of_keys}, {serde::RecordPart::value, of_values}};
   }
   std::set<std::pair<std::string, serde::RecordPart>> failed;

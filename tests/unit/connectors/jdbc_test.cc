@@ -121,7 +121,7 @@ TEST_CASE("a fault of the setup with the state of a bad row rejects no row") {
   const auto error = [](const char* scheme, const char* state, int32_t number) {
     return database::error_of_state(database::Dialect::of_scheme(scheme)->state_of(state, number), "");
   };
-  CHECK(connect::may_pass(error("snowflake", "22000", 90073)));                 // the warehouse's quota
+  CHECK(connect::is_transient(error("snowflake", "22000", 90073)));             // the warehouse's quota
   CHECK(error("snowflake", "22000", 90106).code == ErrorCode::invalid_config);  // no current schema
   CHECK(error("snowflake", "22018", 100038).code == ErrorCode::invalid_record);
   CHECK(error("sqlserver", "23000", 544).code == ErrorCode::invalid_config);

@@ -22,7 +22,7 @@ inline Error unavailable(std::string message) {
   return Error(ErrorCode::closed, std::move(message));
 }
 /// True for unavailable(), for a timeout, and for the retriable errors of brokers. Any other error fails the task.
-inline bool may_pass(const Error& error) {
+inline bool is_transient(const Error& error) {
   return error.code == ErrorCode::closed || error.code == ErrorCode::timed_out || is_retriable(error.code);
 }
 

@@ -1,4 +1,4 @@
-// The members of a struct or of a JSON object, for code that treats both alike.
+// The parts of a struct, a map or an array, for code that treats them alike, with or without a schema.
 #pragma once
 
 #include "platform/connect/api/record.h"
@@ -40,6 +40,14 @@ class Members {
   bool is_object_ = false;
   std::span<const serde::Value> items_;
 };
+
+/// The schema of Value::items()[index] in a record, an array or a map, whose keys and values alternate. `schema` is
+/// that of the whole value and is not optional. The result is null if `schema` is null.
+inline const serde::Schema* item_schema(const serde::Schema* schema, serde::Kind kind, size_t index) {
+  if (schema == nullptr) return nullptr;
+  if (kind == serde::Kind::record) return schema->fields[index].schema;
+  return kind == serde::Kind::map && index % 2 == 0 ? schema->key : schema->element;
+}
 
 /// Empty unless `object` has that member and it is a string.
 inline std::string_view text_member_of(Datum object, std::string_view name) {

@@ -1,5 +1,7 @@
 #include "platform/connect/api/names.h"
 
+#include <bit>
+
 #include <fmt/format.h>
 
 namespace millrace::connect {
@@ -15,11 +17,7 @@ bool is_alphanumeric(char c) {
 /// Removes one character from `text`, and returns it in UTF-16, because Debezium replaces each of these units.
 std::u16string take_character(std::string_view& text) {
   const auto first = static_cast<uint8_t>(text[0]);
-  const size_t size = std::min<size_t>(first < 0xC0   ? 1
-                                       : first < 0xE0 ? 2
-                                       : first < 0xF0 ? 3
-                                                      : 4,
-                                       text.size());
+  const size_t size = std::min(static_cast<size_t>(std::clamp(std::countl_one(first), 1, 4)), text.size());
   uint32_t point = size == 1 ? first : first & (0x7FU >> size);
   for (const char c : text.substr(1, size - 1)) point = point << 6 | (static_cast<uint8_t>(c) & 63U);
   text.remove_prefix(size);

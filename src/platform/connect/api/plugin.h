@@ -77,7 +77,7 @@ struct ConnectorPlugin {
   Make<SinkTask, SinkContext> make_sink{};
   /// Optional: what the table cannot check. It must not connect. Runs before each of the other functions.
   std::function<Status(const service::Options&, Context&)> check{};
-  /// Optional: connects, within some seconds, and changes nothing. An error that may_pass() is reported by
+  /// Optional: connects, within some seconds, and changes nothing. A transient error (is_transient()) is reported by
   /// validation but does not keep a connector from being created.
   std::function<Status(const service::Options&, Context&)> test_connection{};
   /// Optional: a limit below tasks.max. Every worker must get the same result.

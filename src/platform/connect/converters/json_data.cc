@@ -174,7 +174,8 @@ class JsonValueWriter {
       if (i > 0) out_ += ',';
       if (!object) out_ += entries ? "{\"key\":" : "[";
       TRY(write(key, items[i], depth));
-      object ? out_ += ':' : out_ += entries ? ",\"value\":" : ",";
+      if (object) out_ += ':';
+      if (!object) out_ += entries ? ",\"value\":" : ",";
       TRY(write(schema != nullptr ? schema->element : nullptr, items[i + 1], depth));
       if (!object) out_ += entries ? '}' : ']';
     }

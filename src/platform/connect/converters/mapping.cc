@@ -299,7 +299,8 @@ Result<Value> Mapping::convert_fields(Value record, Arena& arena) const {
   const std::span<Value> out = arena.values(children_.size());
   for (size_t i = 0; i < out.size(); ++i) {
     const Mapping& child = children_[i];
-    Value given = child.index_ == kWhole ? record : child.index_ == kAbsent ? Value() : record[child.index_];
+    Value given;
+    if (child.index_ != kAbsent) given = child.index_ == kWhole ? record : record[child.index_];
     if (child.member_ != kAbsent && !given.is_null()) given = given[child.member_];
     const Result<Value> converted = child.apply(given, arena);
     if (!converted) return serde::in_field(to_->fields[i].name, converted.error());

@@ -172,7 +172,7 @@ class RegistryConverter final : public Converter {
     const auto found = client_.look_up(subject, *registered.content);
     if (!found) {
       const Error error = from_registry(found.error(), "subject " + subject, true);
-      return may_pass(error) ? Result<const Schema*>(error) : schema;
+      return is_transient(error) ? Result<const Schema*>(error) : schema;
     }
     if (found->version <= 0) return schema;
     Schema versioned = required(*schema);
@@ -232,6 +232,13 @@ class RegistryConverter final : public Converter {
     return {};
   }
 
+  auto find_or_register(const std::string& subject, const registry::SchemaContent& content) {
+    if (settings_.auto_register) return client_.register_schema(subject, content, settings_.normalize);
+    if (settings_.schema_id >= 0) return client_.by_id(settings_.schema_id, subject);
+    if (settings_.use_latest) return client_.by_version(subject);
+    return client_.look_up(subject, content, settings_.normalize);
+  }
+
   Result<Writer> make_writer(std::string_view topic, const Schema* schema) {
     const bool chosen = !settings_.auto_register && (settings_.schema_id >= 0 || settings_.use_latest);
     const bool is_json = settings_.format == serde::Format::json_schema;
@@ -247,11 +254,7 @@ class RegistryConverter final : public Converter {
     if (!chosen) TRY(keep_schema_without_names(subject, schema, writer));
     const registry::SchemaContent content{.format = settings_.format,
                                           .text = chosen ? "" : writer.parsed->canonical_text()};
-    const auto found = settings_.auto_register
-                           ? client_.register_schema(subject, content, settings_.normalize)
-                       : settings_.schema_id >= 0 ? client_.by_id(settings_.schema_id, subject)
-                       : settings_.use_latest     ? client_.by_version(subject)
-                                                  : client_.look_up(subject, content, settings_.normalize);
+    const auto found = find_or_register(subject, content);
     if (!found) return from_registry(found.error(), "subject " + subject, false);
     writer.parsed = found->parsed;
     TRY_ASSIGN(writer.model, model_of(*writer.parsed, {}));

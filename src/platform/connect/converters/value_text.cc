@@ -1,19 +1,16 @@
 #include "platform/connect/converters/value_text.h"
 
+#include <bit>
+
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
+#include "platform/connect/api/members.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
 
 namespace millrace::connect::converters {
 namespace {
-
-const Schema* item_schema(const Schema* schema, Kind kind, size_t index) {
-  if (schema == nullptr) return nullptr;
-  if (kind == Kind::record) return schema->fields[index].schema;
-  return kind == Kind::map && index % 2 == 0 ? schema->key : schema->element;
-}
 
 bool has_items(Value value) {
   return value.kind() == Kind::array || value.kind() == Kind::map || value.kind() == Kind::record;
@@ -78,10 +75,10 @@ void ValueText::append_header(const Schema* schema, Value value, std::string& ou
   const Kind kind = value.kind();
   if (const auto ms = unix_ms_of(schema, value)) {
     const Logical logical = schema->logical;
-    (logical == Logical::date          ? date_
-     : logical == Logical::time_millis ? time_
-                                       : timestamp_)
-        .append(*ms, cctz::utc_time_zone(), out);
+    const DatePattern* pattern = &timestamp_;
+    if (logical == Logical::date) pattern = &date_;
+    if (logical == Logical::time_millis) pattern = &time_;
+    pattern->append(*ms, cctz::utc_time_zone(), out);
   } else if (nested && kind == Kind::string) {
     append_quoted(value.as_string(), out);
   } else if (nested && kind == Kind::bytes) {
@@ -146,9 +143,12 @@ std::string_view repaired_utf8(ByteView bytes, Arena& arena) {
   std::string out;
   for (size_t size = 0; !bytes.empty(); bytes = bytes.subspan(size)) {
     const uint8_t first = bytes[0];
-    const size_t wanted = first < 0xc2 || first > 0xf4 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    const bool is_lead = first >= 0xc2 && first <= 0xf4;
+    const size_t wanted = is_lead ? static_cast<size_t>(std::countl_one(first)) : 1;
     // The second byte excludes overlong forms and what lies beyond U+10FFFF.
-    int low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
+    int low = 0x80;
+    if (first == 0xe0) low = 0xa0;
+    if (first == 0xf0) low = 0x90;
     int high = first == 0xf4 ? 0x8f : 0xbf;
     for (size = 1; size < std::min(wanted, bytes.size()) && bytes[size] >= low && bytes[size] <= high;
          ++size) {

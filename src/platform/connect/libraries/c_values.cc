@@ -2,6 +2,7 @@
 
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
+#include "platform/connect/api/members.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/serde/decimal.h"
 
@@ -33,11 +34,7 @@ millrace_connect_value c_value_of(const serde::Schema* optional, serde::Value va
       items[2 * i] = c_text(MILLRACE_CONNECT_STRING, schema->fields[i].name);
       items[2 * i + 1] = c_value_of(schema->fields[i].schema, value[i], arena);
     } else {
-      const bool is_key = value.kind() == Kind::map && i % 2 == 0;
-      items[i] = c_value_of(schema == nullptr ? nullptr
-                            : is_key          ? schema->key
-                                              : schema->element,
-                            value[i], arena);
+      items[i] = c_value_of(item_schema(schema, value.kind(), i), value[i], arena);
     }
   }
   return {value.kind() == Kind::array ? uint32_t{MILLRACE_CONNECT_ARRAY} : uint32_t{MILLRACE_CONNECT_MAP},
@@ -102,9 +99,7 @@ class CValueReader {
       return fields(*schema, given, depth);
     const std::span<serde::Value> items = arena_.values(given.size);
     for (size_t i = 0; i < given.size; ++i) {
-      const serde::Schema* part = schema == nullptr      ? nullptr
-                                  : is_map && i % 2 == 0 ? schema->key
-                                                         : schema->element;
+      const serde::Schema* part = item_schema(schema, is_map ? Kind::map : Kind::array, i);
       TRY_ASSIGN(items[i], read(part, given.as.items[i], depth));
     }
     return is_map ? serde::Value::map(items) : serde::Value::array(items);

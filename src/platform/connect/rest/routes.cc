@@ -104,7 +104,7 @@ int http_status_of(const Error& error) {
   if (error.code == ErrorCode::permission_denied) return 403;
   if (error.code == ErrorCode::not_found) return 404;
   if (error.code == ErrorCode::already_exists) return 409;
-  return may_pass(error) || error.code == ErrorCode::cancelled ? 503 : 500;
+  return is_transient(error) || error.code == ErrorCode::cancelled ? 503 : 500;
 }
 
 }  // namespace

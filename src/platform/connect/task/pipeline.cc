@@ -171,7 +171,7 @@ Status try_plugins(const WorkerParts& worker, ConnectorConfig& config, bool conn
   Status tried = plugin.check ? plugin.check(config.connector.options(), context) : Status();
   if (tried.ok() && connect && plugin.test_connection && config.problems.empty()) {
     tried = plugin.test_connection(config.connector.options(), context);
-    if (!tried.ok() && may_pass(tried.error()))
+    if (!tried.ok() && is_transient(tried.error()))
       return unavailable(config.secrets.remove_from(tried.error().message));
   }
   if (!tried.ok()) config.add_problem("", tried.error());

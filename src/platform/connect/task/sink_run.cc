@@ -391,7 +391,7 @@ class SinkRun final : public Run {
     if (from.empty() || (may_be_member && commit_as_member(same).ok())) return;
     // The brokers may still be unreachable, and nothing else repairs the target.
     for (Status requested; !(requested = checkpoints_.request_redelivery(from)).ok();) {
-      if (context_.stopping() || !may_pass(requested.error())) {
+      if (context_.stopping() || !is_transient(requested.error())) {
         context_.trace().error("a replaced task may have written old records over new ones: {}",
                                requested.error().message);
         return;

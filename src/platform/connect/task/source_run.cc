@@ -153,7 +153,7 @@ class SourceRun final : public Run {
     TRY(store_failure_);
     if (Status written = write_records(); !written.ok()) {
       // The batch is read again at each attempt, so its first records would be written as often.
-      if (may_pass(written.error())) writer_.discard_unsent();
+      if (is_transient(written.error())) writer_.discard_unsent();
       return written;
     }
     TaskSignals& signals = context_.signals();
@@ -205,10 +205,12 @@ class SourceRun final : public Run {
     for (Record& record : batch_.records) {
       client::RecordView view{};
       const Result<bool> kept = pipeline_.write(record, batch_.arena, view);
-      const Status added = !kept.ok() ? kept.error() : *kept ? writer_.add(view) : Status();
+      if (kept.ok() && !*kept) continue;  // a transform has dropped it
+      const Status added = kept.ok() ? writer_.add(view) : kept.error();
       if (added.ok()) {
-        written += *kept ? 1U : 0U;
-        if (*kept && view.topic != used_topic) context_.signals().use_topic(used_topic = view.topic);
+        ++written;
+        if (view.topic != used_topic) context_.signals().use_topic(view.topic);
+        used_topic = view.topic;
         continue;
       }
       const auto index = static_cast<size_t>(&record - batch_.records.data());

@@ -75,7 +75,7 @@ Status TaskThread::work() {
   while (!signals_.stopping()) {
     const Status ran = blocking::without_exceptions([&] { return run_once(config, session); });
     if (ran.ok() || signals_.stopping()) continue;
-    if (!may_pass(ran.error())) {
+    if (!is_transient(ran.error())) {
       const std::string reason = reason_of(config, ran.error());
       worker_.trace.error("task {}-{} has failed: {}", config.name, task_, reason);
       return Error(ran.code(), reason);
@@ -111,7 +111,7 @@ Status TaskThread::run_once(const ConnectorConfig& config, blocking::Session& se
       }
       continue;
     }
-    if (!may_pass(stepped.error()) || !run->can_continue()) break;
+    if (!is_transient(stepped.error()) || !run->can_continue()) break;
     wait_after(config, stepped.error());
     tried_ms = context.mono_ms();
     records = signals_.records;

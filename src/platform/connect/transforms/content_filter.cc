@@ -73,9 +73,8 @@ struct Condition {
     const std::partial_ordering order =
         kind == Kind::string ? value.as_string() <=> std::string_view(text) : number_of(datum) <=> number;
     if (operation == "!=") return order != 0;
-    return order == 0            ? operation.ends_with('=')
-           : operation[0] == '<' ? order < 0
-                                 : operation[0] == '>' && order > 0;
+    if (order == 0) return operation.ends_with('=');
+    return (operation[0] == '<' && order < 0) || (operation[0] == '>' && order > 0);
   }
 
   /// By way of the text, so that the float32 0.1 equals the constant 0.1.

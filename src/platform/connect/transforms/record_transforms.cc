@@ -169,9 +169,8 @@ class ChangeTopicCase final : public Transform {
       const std::string_view word = rest.substr(0, end);
       rest.remove_prefix(word.size());
       const bool has_capital = to_ == "UPPER_CAMEL" || (to_ == "LOWER_CAMEL" && !is_first);
-      const size_t capitals = std::min<size_t>(word.size(), to_ == "UPPER_UNDERSCORE" ? SIZE_MAX
-                                                            : has_capital             ? 1
-                                                                                      : 0);
+      size_t capitals = has_capital && !word.empty() ? 1 : 0;
+      if (to_ == "UPPER_UNDERSCORE") capitals = word.size();
       if (!is_first) topic += new_joint;
       topic += upper_case(word.substr(0, capitals)) + lower_case(word.substr(capitals));
     }

@@ -32,7 +32,7 @@ Error refusal_of(const http::Response& response) {
   const std::string message =
       fmt::format("HTTP {} {}: {}", response.status, reason,
                   serde::string_member(*error, "message").value_or("").substr(0, kMessageBytesMax));
-  return reason_may_pass(reason) ? connect::unavailable(message) : status_error(response.status, message);
+  return is_transient_reason(reason) ? connect::unavailable(message) : status_error(response.status, message);
 }
 
 }  // namespace
@@ -48,7 +48,7 @@ Result<HttpCaller::Config> project_config(const service::Options& options, conne
   config.delay_of = [](const http::Response& response) -> std::string {
     if (response.status == 200) return {};
     const Error error = refusal_of(response);
-    return connect::may_pass(error) ? error.message : "";
+    return connect::is_transient(error) ? error.message : "";
   };
   if (options.text("keySource") == "NONE") return config;
   Result<OAuthGrant> grant = service_account(options, context);
@@ -57,7 +57,7 @@ Result<HttpCaller::Config> project_config(const service::Options& options, conne
   return config;
 }
 
-bool reason_may_pass(std::string_view reason) {
+bool is_transient_reason(std::string_view reason) {
   constexpr std::string_view kReasons[] = {"backendError",  "internalError",    "rateLimitExceeded",
                                            "quotaExceeded", "tableUnavailable", "timeout",
                                            "stopped"};

@@ -10,7 +10,7 @@ namespace millrace::connectors::bigquery {
 Result<HttpCaller::Config> project_config(const service::Options& options, connect::Context& context);
 
 /// Whether this `reason` of an error, of a request or of a row, passes with time.
-bool reason_may_pass(std::string_view reason);
+bool is_transient_reason(std::string_view reason);
 
 /// The body of a success. Otherwise unavailable() or another error of status_error(); `subject` begins its message.
 Result<serde::Json> answer_of(const http::Response& response, std::string_view subject);

@@ -75,7 +75,7 @@ class Sink final : public BatchSink {
       Item row = std::exchange(sent[index], {});
       if (row.record == nullptr) continue;  // it was named before
       const Error why = error_of(row, errors->front());
-      if (connect::may_pass(why)) {
+      if (connect::is_transient(why)) {
         delay = why.message;
         rows.push_back(std::move(row));
       } else {
@@ -97,7 +97,7 @@ class Sink final : public BatchSink {
                            (tables_.relaxes() && text.starts_with("missing required field")));
     std::string message =
         fmt::format("{}: {} {}: {}", row.target, reason, member("location"), member("message"));
-    if (is_stale || reason_may_pass(reason)) return connect::unavailable(std::move(message));
+    if (is_stale || is_transient_reason(reason)) return connect::unavailable(std::move(message));
     return {reason == "invalid" ? ErrorCode::invalid_record : ErrorCode::invalid_request, std::move(message)};
   }
 
@@ -122,7 +122,7 @@ Status check(const service::Options& options, connect::Context& context) {
 
 Status test_connection(const service::Options& options, connect::Context& context) {
   TRY_ASSIGN(HttpCaller::Config config, project_config(options, context));
-  config.make_impatient();
+  config.use_short_timeout();
   HttpCaller project(std::move(config), context);
   TRY_ASSIGN(const http::Response response,
              project.send({.url = http::percent_encode(options.text("defaultDataset"))}));

@@ -35,7 +35,7 @@ Result<std::unique_ptr<Connection>> Connection::open(const Settings& settings,
     std::unique_ptr<Connection> connection(new Connection(node, Deadline(context, settings.timeout_ms)));
     const Status started = connection->start(settings);
     if (started.ok()) return connection;
-    if (failure.ok() || connect::may_pass(started.error())) failure = started;
+    if (failure.ok() || connect::is_transient(started.error())) failure = started;
   }
   return failure.error();
 }

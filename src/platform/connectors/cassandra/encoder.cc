@@ -8,6 +8,7 @@
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/api/change_event.h"
+#include "platform/connect/api/members.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
@@ -45,8 +46,7 @@ std::vector<Datum> items_of(Datum whole) {
       const serde::Field& field = schema->fields[items.size() / 2];
       items.insert(items.end(), {{nullptr, Value::string(field.name)}, {field.schema, value}});
     } else {
-      const bool is_key = whole.value.kind() == Kind::map && items.size() % 2 == 0;
-      items.push_back({schema == nullptr ? nullptr : is_key ? schema->key : schema->element, value});
+      items.push_back({connect::item_schema(schema, whole.value.kind(), items.size()), value});
     }
   }
   return items;

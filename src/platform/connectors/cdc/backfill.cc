@@ -337,7 +337,8 @@ Status Backfill::step() {
 }
 
 Status Backfill::unless_filter_is_wrong(Status read) {
-  if (read.ok() || connect::may_pass(read.error()) || queue_.empty() || is_whole(queue_.front())) return read;
+  if (read.ok() || connect::is_transient(read.error()) || queue_.empty() || is_whole(queue_.front()))
+    return read;
   context_.trace().warn("gives up the snapshot of {} that a signal has asked for: {}",
                         queue_.front().name.text(), read.error().message);
   queue_.pop_front();

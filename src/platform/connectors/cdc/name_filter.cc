@@ -16,7 +16,8 @@ Result<NamePatterns> NamePatterns::parse(std::string_view key, std::string_view 
     } else if (c == ',' && depth <= 0) {
       items.emplace_back();
     } else {
-      depth += c == '(' || c == '[' || c == '{' ? 1 : c == ')' || c == ']' || c == '}' ? -1 : 0;
+      if (c == '(' || c == '[' || c == '{') ++depth;
+      if (c == ')' || c == ']' || c == '}') --depth;
       items.back() += c;
     }
   }

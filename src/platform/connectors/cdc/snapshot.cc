@@ -226,7 +226,7 @@ Status Snapshot::give_way() {
   for (size_t i = 0; i < std::min(tables_.size(), kProbesMax); ++i) {
     const TableName& table = tables_[probed_++ % tables_.size()].read.name;
     const Status read = probe_->execute(fmt::format("SELECT 1 FROM {} LIMIT 0", probe_->quoted(table)));
-    if (!read.ok() && connect::may_pass(read.error()))
+    if (!read.ok() && connect::is_transient(read.error()))
       return connect::unavailable(
           fmt::format("the snapshot gives way to DDL on {}: {}", table.text(), read.error().message));
   }

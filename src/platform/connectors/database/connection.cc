@@ -23,7 +23,7 @@ Opened Connection::open(const Address& address, const connect::Context& context)
   for (const Host& host : address.hosts) {
     Opened opened =
         (address.product == Product::postgresql ? open_postgres : open_mysql)(address, host, context);
-    if (opened.ok() || !connect::may_pass(opened.error())) return opened;
+    if (opened.ok() || !connect::is_transient(opened.error())) return opened;
     failures += fmt::format("{}{}:{}: {}", failures.empty() ? "" : "; ", host.name, host.port,
                             opened.error().message);
   }

@@ -226,11 +226,11 @@ class Mysql final : public Connection {
                                      : fmt::format("INSERT INTO {} ({}) VALUES ", quoted(write.table),
                                                    joined(write.columns, "{0}"));
     std::vector<std::string> before_value;
-    for (const Column& column : write.columns)
-      before_value.push_back((before_value.empty() ? "("
-                              : removes            ? " AND "
-                                                   : ",") +
-                             (removes ? quoted(column.name) + " = " : ""));
+    const std::string separator = removes ? " AND " : ",";
+    for (const Column& column : write.columns) {
+      before_value.push_back(before_value.empty() ? "(" : separator);
+      if (removes) before_value.back() += quoted(column.name) + " = ";
+    }
     std::string tail;
     if (write.operation == Operation::upsert) {
       tail = " ON DUPLICATE KEY UPDATE " +
@@ -382,7 +382,7 @@ class Mysql final : public Connection {
                             "trx_rows_modified FROM information_schema.innodb_trx",
                             mark),
                 4);
-      TRY(rows.ok() || !connect::may_pass(rows.error()) ? rollback() : Status());
+      TRY(rows.ok() || !connect::is_transient(rows.error()) ? rollback() : Status());
       if (rows.code() == ErrorCode::permission_denied)
         return Error(ErrorCode::permission_denied, "the database user lacks the privilege PROCESS");
       TRY(rows);

@@ -207,7 +207,7 @@ class Odbc final : public Connection {
     if (dialect_ != nullptr) return clock_with_offset();
     for (const char* from : {"", " FROM DUAL", " FROM SYSIBM.SYSDUMMY1"}) {
       const Result<Rows> rows = query(fmt::format("SELECT CURRENT_TIMESTAMP{}", from), 1);
-      if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
+      if (!rows.ok() && connect::is_transient(rows.error())) return rows.error();
       if (const auto now = rows.ok() && !rows->empty() ? serde::parse_timestamp((*rows)[0][0]) : std::nullopt)
         return DatabaseClock{now->time.count(1000).value_or(0), 0};
     }

@@ -299,7 +299,7 @@ class Postgres final : public ReplicationSession {
     const std::string name = postgres_literal(quoted(table));
     const auto value_of = [this](const std::string& sql) -> Result<std::string> {
       const Result<Rows> rows = query(sql, 1);
-      if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
+      if (!rows.ok() && connect::is_transient(rows.error())) return rows.error();
       return rows.ok() && !rows->empty() ? rows->front()[0] : "";  // a right or a function may be missing
     };
     TableHistory history;
@@ -373,7 +373,7 @@ class Postgres final : public ReplicationSession {
     TRY(execute(sql + "1"));
     // Ends a statement whose task is gone. Old servers and some systems do not have it.
     const Status set = execute("SET client_connection_check_interval = 5000");
-    return !set.ok() && connect::may_pass(set.error()) ? set : Status();
+    return !set.ok() && connect::is_transient(set.error()) ? set : Status();
   }
 
   Error login_error() const {
@@ -424,7 +424,7 @@ class Postgres final : public ReplicationSession {
     if (status == PGRES_COPY_BOTH) return {};
     if (status != PGRES_FATAL_ERROR) return Error(ErrorCode::invalid_config, "the statement is no query");
     Error error = result_error();
-    if (!connect::may_pass(error)) TRY(finish_statement());
+    if (!connect::is_transient(error)) TRY(finish_statement());
     return error;
   }
 

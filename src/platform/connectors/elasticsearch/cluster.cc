@@ -34,8 +34,8 @@ Refusal Refusal::of(const http::Response& response) {
   return body ? of(response.status, *body) : Refusal{response.status};
 }
 
-bool Refusal::may_pass() const {
-  return status_may_pass(status) || type == "cluster_block_exception" || type == "index_closed_exception";
+bool Refusal::is_transient() const {
+  return is_transient_status(status) || type == "cluster_block_exception" || type == "index_closed_exception";
 }
 
 bool Refusal::blames_record() const {
@@ -50,20 +50,20 @@ bool Refusal::blames_record() const {
 
 Error Refusal::to_error(std::string_view subject) const {
   std::string message = fmt::format("{}: HTTP {} {}: {}", subject, status, type, reason);
-  if (may_pass()) return connect::unavailable(std::move(message));
+  if (is_transient()) return connect::unavailable(std::move(message));
   return status_error(status, std::move(message));
 }
 
 Result<std::unique_ptr<Cluster>> Cluster::of(const service::Options& options, connect::Context& context,
-                                             bool patient) {
+                                             bool is_connection_test) {
   HttpCaller::Config config{.client = {.connect_timeout_ms = options.number("connection.timeout.ms"),
                                        .timeout_ms = options.number("read.timeout.ms")},
                             .retries = options.number("max.retries"),
                             .backoff_ms = options.number("retry.backoff.ms")};
   config.delay_of = [](const http::Response& response) {
-    return status_may_pass(response.status) ? Refusal::of(response).to_error("the request").message : "";
+    return is_transient_status(response.status) ? Refusal::of(response).to_error("the request").message : "";
   };
-  if (!patient) config.make_impatient();
+  if (is_connection_test) config.use_short_timeout();
   TRY_ASSIGN(config.client.tls, tls_of(options, "elastic.https.", context));
   TRY_ASSIGN(config.client.proxy,
              connect::proxy_of(options, {"proxy.host", "proxy.port", "proxy.username", "proxy.password"}));
@@ -96,7 +96,7 @@ Result<http::Response> Cluster::send(std::string_view method, std::string_view p
     request.headers.emplace_back("content-encoding", "gzip");
   }
   TRY_ASSIGN(http::Response response, caller_.send(std::move(request)));
-  if (status_may_pass(response.status)) return Refusal::of(response).to_error("the request");
+  if (is_transient_status(response.status)) return Refusal::of(response).to_error("the request");
   return response;
 }
 

@@ -17,7 +17,7 @@ struct Refusal {
   static Refusal of(const http::Response& response);
 
   /// The server is overloaded, or the index is closed or blocked.
-  bool may_pass() const;
+  bool is_transient() const;
   /// Whether the content of a record is the cause. False if in doubt: such a record may be skipped, and a wrong alias
   /// or pipeline must not make the sink skip all of them.
   bool blames_record() const;
@@ -27,10 +27,10 @@ struct Refusal {
 
 class Cluster {
  public:
-  /// Does not connect. Error: wrong_setting(). A `patient` cluster repeats requests as the settings say; another one
-  /// tries each address once, for some seconds.
+  /// Does not connect. Error: wrong_setting(). Requests are repeated as the settings say, but a connection test tries
+  /// each address once, for some seconds.
   static Result<std::unique_ptr<Cluster>> of(const service::Options& options, connect::Context& context,
-                                             bool patient = true);
+                                             bool is_connection_test = false);
 
   /// Errors: unavailable() after the last attempt, and those of TLS. Every status that will not pass is a success.
   Result<http::Response> send(std::string_view method, std::string_view path, std::string body = {});

@@ -188,15 +188,17 @@ struct DocumentWriter {
     const Logical logical = connect::logical_of(schema);
     const std::optional<connect::TimeType> time = connect::time_type_of(logical);
     const int64_t unix_ms = time ? time->to_ms(number) : number * 86'400'000;
-    const int digits_below_ms = !time || time->per_second == 1000 ? 0 : time->per_second == 1'000'000 ? 3 : 6;
+    int digits_below_ms = 0;
+    if (time && time->per_second > 1000) digits_below_ms = time->per_second == 1'000'000 ? 3 : 6;
     switch (form) {
       case TimeForms::Form::text:
-        // A time of day is one on 1970-01-01, because the servers have no type for it.
-        digits_below_ms == 0
-            ? append_time(unix_ms, out)
-            : append_json_string(
-                  iso_text(logical == Logical::time_micros ? Logical::timestamp_micros : logical, number),
-                  out);
+        if (digits_below_ms == 0) {
+          append_time(unix_ms, out);
+        } else {
+          // A time of day is one on 1970-01-01, because the servers have no type for it.
+          const Logical written = logical == Logical::time_micros ? Logical::timestamp_micros : logical;
+          append_json_string(iso_text(written, number), out);
+        }
         break;
       case TimeForms::Form::unchanged:
         out += std::to_string(number);

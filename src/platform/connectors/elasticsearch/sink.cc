@@ -266,7 +266,7 @@ class Sink final : public connect::SinkTask {
       const serde::Json& item = (*items)[i].empty() ? (*items)[i] : (*items)[i].front();
       const Refusal outcome = Refusal::of(serde::integer_member(item, "status").value_or(0), item);
       // Two tasks can update one document at the same time.
-      if (outcome.may_pass() || (outcome.status == 409 && rules_.upsert)) {
+      if (outcome.is_transient() || (outcome.status == 409 && rules_.upsert)) {
         why = connect::unavailable(outcome.to_error(action.document).message);
         if (!rules_.server_ids) delayed.insert(action.document);
         again.push_back(std::move(action));
@@ -379,7 +379,7 @@ Status check(const service::Options& options, connect::Context& context) {
 }
 
 Status test_connection(const service::Options& options, connect::Context& context) {
-  TRY_ASSIGN(const auto cluster, Cluster::of(options, context, false));
+  TRY_ASSIGN(const auto cluster, Cluster::of(options, context, true));
   TRY_ASSIGN(const http::Response response, cluster->send("GET", "/"));
   if (response.status == 401)
     return connect::wrong_setting("connection.username", "the server has refused the login");

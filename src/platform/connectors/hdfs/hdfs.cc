@@ -56,7 +56,7 @@ constexpr service::Option kOwnOptions[] = {
 constexpr auto kOptions = joined_options(kOwnOptions, s3::kObjectOptions);
 
 constexpr int64_t kRequestTimeoutMs = 300'000;
-constexpr int64_t kImpatientTimeoutMs = 5'000;
+constexpr int64_t kShortTimeoutMs = 5'000;
 
 /// Java's exceptions that a repetition would meet again. Nearly all others have the status 403, too: safe mode, a standby, no
 /// data node, a full quota.
@@ -84,7 +84,7 @@ Status status_of(const http::Response& response) {
   std::string message = fmt::format("HTTP {} {}: {:.400}", response.status, bounded_text(name),
                                     text.substr(0, text.find('\n')));
   const bool lasts =
-      name.empty() ? !status_may_pass(response.status) : contains(split_list(kLastingExceptions), name);
+      name.empty() ? !is_transient_status(response.status) : contains(split_list(kLastingExceptions), name);
   return lasts ? Error(ErrorCode::invalid_request, std::move(message))
                : connect::unavailable(std::move(message));
 }
@@ -131,12 +131,13 @@ class WebHdfs final : public s3::Store {
         root_(trim(options.text("topics.dir"))),
         context_(context),
         client_({.tls = tls, .timeout_ms = kRequestTimeoutMs}),
-        impatient_client_({.tls = tls, .timeout_ms = kImpatientTimeoutMs}) {}
+        short_timeout_client_({.tls = tls, .timeout_ms = kShortTimeoutMs}) {}
 
   /// Checks the right to write to the first folder on the way to the root that exists.
   Status probe() override {
     for (std::string folder = root_;; folder = folder_of(folder.substr(0, folder.size() - 1))) {
-      const Result<http::Response> answer = ask(impatient_client_, "GET", folder, "CHECKACCESS&fsaction=-wx");
+      const Result<http::Response> answer =
+          ask(short_timeout_client_, "GET", folder, "CHECKACCESS&fsaction=-wx");
       if (answer) return {};
       const std::string& message = answer.error().message;
       if (message.starts_with("HTTP 403 AccessControl")) return connect::wrong_setting("hdfs.user", message);
@@ -198,7 +199,7 @@ class WebHdfs final : public s3::Store {
 
   void abort(const s3::Upload& upload) override {
     if (upload.bytes > 0 && aborts_work_)
-      aborts_work_ = ask(impatient_client_, "DELETE", upload.id, "DELETE").ok();
+      aborts_work_ = ask(short_timeout_client_, "DELETE", upload.id, "DELETE").ok();
   }
 
  private:
@@ -226,7 +227,7 @@ class WebHdfs final : public s3::Store {
   const std::string root_;
   connect::Context& context_;
   const http::Client client_;
-  const http::Client impatient_client_;
+  const http::Client short_timeout_client_;
   bool aborts_work_ = true;
 };
 

@@ -42,15 +42,13 @@ Result<Json> answer_of(const http::Response& response, std::string_view path) {
   const int status = response.status;
   if (status / 100 == 2 && json) return json;
   const Json* details = json ? serde::find_member(*json, "error") : nullptr;
-  // A successful answer can hold credentials.
-  const std::string why = status / 100 == 2 ? "the answer is no JSON or too large"
-                          : details != nullptr
-                              ? serde::string_member(*details, "message").value_or(response.body)
-                              : response.body;
-  const ErrorCode code = status == 404                              ? ErrorCode::not_found
-                         : status == 409                            ? ErrorCode::already_exists
-                         : status_may_pass(status) || status == 419 ? ErrorCode::closed
-                                                                    : ErrorCode::invalid_request;
+  std::string why = response.body;
+  if (details != nullptr) why = serde::string_member(*details, "message").value_or(response.body);
+  if (status / 100 == 2) why = "the answer is no JSON or too large";  // it can hold credentials
+  const ErrorCode code = status == 404                                  ? ErrorCode::not_found
+                         : status == 409                                ? ErrorCode::already_exists
+                         : is_transient_status(status) || status == 419 ? ErrorCode::closed
+                                                                        : ErrorCode::invalid_request;
   return Error(code, fmt::format("the catalog answers HTTP {} for {}: {}", status, path, bounded_text(why)));
 }
 

@@ -188,7 +188,7 @@ Status commit(Table& table, const Round& round, RowFinder* finder) {
     if (overtaken || outcome.code() == ErrorCode::already_exists)
       outcome = connect::unavailable(
           fmt::format("other writers keep changing {}: {}", table.name(), outcome.error().message));
-    if (!connect::may_pass(outcome.error()) || attempt == kCommitAttemptsMax ||
+    if (!connect::is_transient(outcome.error()) || attempt == kCommitAttemptsMax ||
         (!overtaken && ++failures == kCommitFailuresMax))
       return outcome;
   }

@@ -8,6 +8,7 @@
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
+#include "platform/connect/api/members.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
@@ -73,13 +74,9 @@ Conversion::Conversion(const Field& target, const serde::Schema* source, const C
   if (source_ != nullptr && rules.null_is_default) default_ = source_->default_value.value_or(Value());
 
   for (const Field& child : target.children) {
-    const bool is_key = type == Type::map && children_.empty();
+    const Kind kind = type == Type::map ? Kind::map : Kind::array;
     by_name_[child.name] = children_.size();
-    children_.emplace_back(child,
-                           source_ == nullptr ? nullptr
-                           : is_key           ? source_->key
-                                              : source_->element,
-                           rules, unknown);
+    children_.emplace_back(child, connect::item_schema(source_, kind, children_.size()), rules, unknown);
   }
   for (size_t i = 0; type == Type::structure && source_ != nullptr && i < source_->fields.size(); ++i) {
     const serde::Field& field = source_->fields[i];
@@ -144,9 +141,9 @@ Status Conversion::place_members(Value map, std::span<Value> fields, Names& unkn
       return Error(ErrorCode::invalid_record, "a map needs strings as keys to become a struct");
     const std::string_view name = items[i].as_string();
     const auto found = by_name_.find(name);
-    const std::optional<size_t> index = found != by_name_.end() ? found->second
-                                        : ignore_case_          ? target_->find(name, true)
-                                                                : std::nullopt;
+    std::optional<size_t> index;
+    if (found != by_name_.end()) index = found->second;
+    if (!index && ignore_case_) index = target_->find(name, true);
     if (index) {
       if (ignore_case_ && !fields[*index].is_null() && fields[*index] != items[i + 1])
         return Error(ErrorCode::invalid_record,

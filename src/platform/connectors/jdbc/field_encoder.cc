@@ -193,7 +193,9 @@ Result<Parameter> FieldEncoder::integer(int64_t number, const FieldType& type,
     text_.append(digits.data(), digits.size());
     if (column.type != SqlType::interval || given != SqlType::interval)
       return Parameter{Parameter::Kind::number};
-    text_ = number == INT64_MAX ? "infinity" : number == INT64_MIN ? "-infinity" : text_ + " microseconds";
+    text_ += " microseconds";
+    if (number == INT64_MAX) text_ = "infinity";
+    if (number == INT64_MIN) text_ = "-infinity";
     return Parameter{Parameter::Kind::text};
   }
   const serde::Time time = serde::Time::of(number, type.per_second);

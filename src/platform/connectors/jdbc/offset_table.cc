@@ -60,7 +60,7 @@ Status OffsetTable::prepare() {
   Status created;
   if (found.empty()) {
     created = connection_.execute(sql);
-    if (!created.ok() && connect::may_pass(created.error())) return created;
+    if (!created.ok() && connect::is_transient(created.error())) return created;
     TRY_ASSIGN(found, connection_.describe(name_));  // another task may have been faster
   }
   for (const database::Column& column : wanted) {

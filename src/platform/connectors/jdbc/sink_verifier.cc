@@ -127,17 +127,18 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   void add(const ComparedTable& table, const database::Column& column, bool is_key, database::Cell value,
            bool is_too_precise = false) {
     if (!is_key && !is_comparable(column)) return;
-    std::string text = !value           ? ""
-                       : is_too_precise ? std::string(*value)
-                                        : comparable_text(*value, column, rounds_times_);
+    std::string text;
+    if (value) text = is_too_precise ? std::string(*value) : comparable_text(*value, column, rounds_times_);
     if (!is_key) return row_.add(column.name, value ? database::Cell(text) : std::nullopt);
     if (contains(table.constraints.caseless_columns, column.name)) text = lower_case(text);
     if (contains(table.constraints.padded_columns, column.name)) text.erase(text.find_last_not_of(' ') + 1);
     row_.key.append(row_.key.empty() ? "" : ", ").append(column.name) += '=';
     if (column.type == database::SqlType::binary) {
       row_.key += fmt::format("0x{:02x}", fmt::join(as_bytes(text), ""));
+    } else if (!value) {
+      row_.key += "NULL";
     } else {
-      row_.key += value && column.type == database::SqlType::text ? json_quoted(text) : value ? text : "NULL";
+      row_.key += column.type == database::SqlType::text ? json_quoted(text) : text;
     }
   }
 

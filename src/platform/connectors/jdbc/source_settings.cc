@@ -31,10 +31,12 @@ Result<Pattern> read_like_pattern(const service::Options& options, std::string_v
   if (like.empty()) return Pattern();
   std::string expression;
   for (size_t i = 0; i < like.size(); ++i) {
-    const bool is_escape = like[i] == '\\' && i + 1 < like.size();
-    expression += like[i] == '%'   ? ".*"
-                  : like[i] == '_' ? "."
-                                   : RE2::QuoteMeta(like.substr(is_escape ? ++i : i, 1));
+    if (like[i] == '%' || like[i] == '_') {
+      expression += like[i] == '%' ? ".*" : ".";
+    } else {
+      if (like[i] == '\\' && i + 1 < like.size()) ++i;
+      expression += RE2::QuoteMeta(like.substr(i, 1));
+    }
   }
   return compile(key, expression);
 }

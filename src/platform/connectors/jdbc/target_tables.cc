@@ -141,7 +141,7 @@ Status TargetTables::read_constraints(const Layout& layout, Table& table) {
       table.constraints_read_ms && std::abs(wall_ms_ - *table.constraints_read_ms) < kConstraintsAgeMaxMs;
   if (is_recent && table.key == names) return {};
   Result<database::TableConstraints> found = connection_.constraints(layout.table, key);
-  if (!found.ok() && connect::may_pass(found.error())) return found.error();
+  if (!found.ok() && connect::is_transient(found.error())) return found.error();
   // Other servers speak these protocols, too, and have other catalogs.
   if (!found.ok() && !table.constraints_read_ms)
     trace_.warn("the rows of {} are written one by one, because its constraints cannot be read: {}",
@@ -205,7 +205,7 @@ Status TargetTables::extend(const Layout& layout, Table& table) {
   }
   const Status changed = connection_.execute(sql);
   if (changed.ok()) trace_.info("{}", sql);
-  if (!changed.ok() && connect::may_pass(changed.error())) return changed;
+  if (!changed.ok() && connect::is_transient(changed.error())) return changed;
   TRY(describe(layout.table, table));
   if (find_column(table.columns, missing->type.column.name) != nullptr) return {};  // perhaps by another task
   return Error(

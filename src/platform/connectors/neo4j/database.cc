@@ -80,7 +80,7 @@ Result<HttpCaller::Config> database_config(const service::Options& options, conn
                             .backoff_ms = 100};
   config.delay_of = [](const http::Response& response) {
     const Status outcome = outcome_of(response);
-    return !outcome && connect::may_pass(outcome.error()) ? outcome.error().message : "";
+    return !outcome && connect::is_transient(outcome.error()) ? outcome.error().message : "";
   };
   for (const std::string& uri : options.list("neo4j.uri")) {
     TRY_ASSIGN(const std::string address, http_address(uri, options.flag("neo4j.security.encrypted")));

@@ -129,7 +129,7 @@ Status check(const service::Options& options, connect::Context& context) {
 Status test_connection(const service::Options& options, connect::Context& context) {
   TRY_ASSIGN(HttpCaller::Config config, database_config(options, context));
   TRY_ASSIGN(const Templates templates, templates_of(options));
-  config.make_impatient();
+  config.use_short_timeout();
   config.client.timeout_ms = 10'000;  // a server that has just started plans slowly
   HttpCaller database(std::move(config), context);
   return explain(database, templates);

@@ -14,7 +14,7 @@ namespace {
 using connect::wrong_setting;
 
 constexpr int64_t kRequestTimeoutMs = 300'000;
-constexpr int64_t kImpatientTimeoutMs = 3'000;
+constexpr int64_t kShortTimeoutMs = 3'000;
 
 /// In base64. Empty if OpenSSL has MD5 disabled.
 std::string md5_of(ByteView bytes) {
@@ -35,8 +35,8 @@ Status status_of(const http::Response& response, std::string_view method, std::s
       region && response.status != 403)
     message += fmt::format(" (the bucket's s3.region is {})", bounded_text(*region));
   // NoSuchUpload may answer the repetition of a completion that has succeeded. The next task writes the object again.
-  if (failed_late || status_may_pass(response.status) || response.status == 409 || code == "NoSuchUpload" ||
-      code == "RequestTimeout" || code == "BadDigest")
+  if (failed_late || is_transient_status(response.status) || response.status == 409 ||
+      code == "NoSuchUpload" || code == "RequestTimeout" || code == "BadDigest")
     return connect::unavailable(std::move(message));
   if (code == "NoSuchBucket") return wrong_setting(name_key, message);
   if (code == "NoSuchKey") return Error(ErrorCode::not_found, std::move(message));
@@ -172,8 +172,8 @@ Bucket::Bucket(BucketConfig config, connect::Context& context)
       context_(context),
       credentials_(config_.credentials, context),
       client_(config_.http),
-      impatient_client_(
-          {.tls = config_.http.tls, .timeout_ms = kImpatientTimeoutMs, .proxy = config_.http.proxy}) {
+      short_timeout_client_(
+          {.tls = config_.http.tls, .timeout_ms = kShortTimeoutMs, .proxy = config_.http.proxy}) {
   if (config_.grant) tokens_.emplace(*config_.grant, context);
 }
 
@@ -220,7 +220,7 @@ Result<http::Response> Bucket::send(std::string_view method, std::string_view ob
     Error error = status.error();
     error.message +=
         fmt::format(" ({} {}{}/{})", method, config_.endpoint.host, config_.endpoint.path, object);
-    if (!connect::may_pass(error) || attempt >= config_.retries || context_.stopping()) return error;
+    if (!connect::is_transient(error) || attempt >= config_.retries || context_.stopping()) return error;
     context_.wait_to_retry("waiting for the store: " + error.message,
                            backoff_ms(config_.backoff_ms, attempt));
   }
@@ -229,7 +229,7 @@ Result<http::Response> Bucket::send(std::string_view method, std::string_view ob
 Status Bucket::probe() {
   http::ClientRequest request;
   TRY_ASSIGN(const http::Response response,
-             send_as_user(impatient_client_, request, "", {{"list-type", "2"}, {"max-keys", "1"}}));
+             send_as_user(short_timeout_client_, request, "", {{"list-type", "2"}, {"max-keys", "1"}}));
   const Status status = status_of(response, request.method, config_.name_key);
   // A user who may only write cannot list.
   return status.code() == ErrorCode::permission_denied ? Status() : status;
@@ -297,7 +297,7 @@ Status Bucket::remove(const std::string& object) {
 void Bucket::abort(const Upload& upload) {
   if (upload.id.empty() || !aborts_work_) return;
   http::ClientRequest request{.method = "DELETE"};
-  aborts_work_ = send_as_user(impatient_client_, request, upload.object, {{"uploadId", upload.id}}).ok();
+  aborts_work_ = send_as_user(short_timeout_client_, request, upload.object, {{"uploadId", upload.id}}).ok();
 }
 
 void Bucket::abort_others(const std::string& object) {

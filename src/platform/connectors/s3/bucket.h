@@ -71,7 +71,7 @@ class Bucket final : public Store {
   Credentials credentials_;
   std::optional<OAuthTokens> tokens_;
   http::Client client_;
-  http::Client impatient_client_;
+  http::Client short_timeout_client_;
   bool aborts_work_ = true;
 };
 

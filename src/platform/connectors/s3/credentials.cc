@@ -180,9 +180,9 @@ class KeySearch {
     Result<http::Response> response = local_client_.send({.url = url, .headers = headers});
     if (!response) return transport_error(response.error(), server);
     if (response->status == 200) return std::move(response->body);
-    return Error(status_may_pass(response->status) ? ErrorCode::closed
-                 : response->status == 404         ? ErrorCode::not_found
-                                                   : ErrorCode::invalid_config,
+    return Error(is_transient_status(response->status) ? ErrorCode::closed
+                 : response->status == 404             ? ErrorCode::not_found
+                                                       : ErrorCode::invalid_config,
                  fmt::format("{} answers HTTP {}", server, response->status));
   }
 
@@ -237,9 +237,9 @@ class KeySearch {
     if (response->status == 200) return key_in_answer("STS", "SessionToken", member);
     const std::string code = member("Code");
     // The owner of an expired token's file replaces it.
-    const bool passes = status_may_pass(response->status) || code == "Throttling" ||
-                        code == "IDPCommunicationError" || code.starts_with("ExpiredToken");
-    return Error(passes ? ErrorCode::closed : ErrorCode::invalid_config,
+    const bool is_transient = is_transient_status(response->status) || code == "Throttling" ||
+                              code == "IDPCommunicationError" || code.starts_with("ExpiredToken");
+    return Error(is_transient ? ErrorCode::closed : ErrorCode::invalid_config,
                  fmt::format("the role {} cannot be assumed: HTTP {} {}: {:.400}", role.arn, response->status,
                              bounded_text(code), member("Message")));
   }

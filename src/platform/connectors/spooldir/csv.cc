@@ -48,7 +48,8 @@ Result<size_t> split_row(std::string_view text, bool at_end, const CsvStyle& sty
   if (at == 0) cells.clear();
   const std::string_view end = text.substr(at, 2);
   if (end == "\r" && !at_end) return size_t{0};
-  return at + (end == "\r\n" ? 2 : end.empty() ? 0 : 1);
+  if (end.empty()) return at;
+  return at + (end == "\r\n" ? 2 : 1);
 }
 
 }  // namespace millrace::connectors::spooldir

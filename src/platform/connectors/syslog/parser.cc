@@ -50,9 +50,11 @@ class Parser {
     set(field::raw_message, text);
     out_[field::timestamp] = out_[field::received_date] = Value::integer(now_ms_);
     const bool has_priority = take_priority(text);
-    set(field::type, has_priority && take_rfc5424(text) ? "RFC5424"
-                     : take_rfc3164(text)               ? "RFC3164"
-                                                        : "UNKNOWN");
+    if (has_priority && take_rfc5424(text)) {
+      set(field::type, "RFC5424");
+    } else {
+      set(field::type, take_rfc3164(text) ? "RFC3164" : "UNKNOWN");
+    }
     if (!text.empty()) set(field::message, text);
     if (text.starts_with("CEF:")) read_cef(text);
     return out_;
@@ -205,8 +207,10 @@ class Parser {
     for (size_t i = 0; i < text.size(); ++i) {
       const bool escapes =
           text[i] == '\\' && i + 1 < text.size() && special.find(text[i + 1]) != special.npos;
-      const char c = text[escapes ? ++i : i];
-      plain += escapes && c == 'n' ? '\n' : escapes && c == 'r' ? '\r' : c;
+      if (escapes) ++i;
+      plain += text[i];
+      if (escapes && text[i] == 'n') plain.back() = '\n';
+      if (escapes && text[i] == 'r') plain.back() = '\r';
     }
     return arena_.string(plain);
   }

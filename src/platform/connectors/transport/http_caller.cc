@@ -49,12 +49,12 @@ std::string status_text(const http::Response& response) {
 }
 
 Error status_error(int64_t status, std::string message) {
-  if (status_may_pass(status)) return connect::unavailable(std::move(message));
+  if (is_transient_status(status)) return connect::unavailable(std::move(message));
   return {status == 401 || status == 403 ? ErrorCode::permission_denied : ErrorCode::invalid_request,
           std::move(message)};
 }
 
-void HttpCaller::Config::make_impatient() {
+void HttpCaller::Config::use_short_timeout() {
   client.timeout_ms = 3000;
   retries = backoff_ms = 0;
 }
@@ -72,21 +72,20 @@ Result<http::Response> HttpCaller::send(http::ClientRequest request) {
   for (int64_t attempt = 0;; ++attempt, ++server_) {
     if (!config_.servers.empty()) request.url = config_.servers[server_ % config_.servers.size()] + given_url;
     const Result<std::string> login = log_in();
-    Result<http::Response> response = !login    ? login.error()
-                                      : tokens_ ? tokens_->send(client_, request)
-                                                : client_.send(request);
+    const auto send = [&] { return tokens_ ? tokens_->send(client_, request) : client_.send(request); };
+    Result<http::Response> response = login ? send() : login.error();
     if (response.code() == ErrorCode::limit_exceeded) return response;
     if (!response) {
       Error error = login ? transport_error(response.error(), origin_of(request.url)) : login.error();
-      if (!connect::may_pass(error)) return error;
+      if (!connect::is_transient(error)) return error;
       TRY(wait_to_repeat(attempt, std::move(error)));
       continue;
     }
     if (response->status / 100 != 2)
       hide_logins(config_, tokens_ ? tokens_->granted(config_.grant->token_member) : "", response->body);
-    const std::string delay = config_.delay_of                    ? config_.delay_of(*response)
-                              : status_may_pass(response->status) ? status_text(*response)
-                                                                  : "";
+    const std::string delay = config_.delay_of                        ? config_.delay_of(*response)
+                              : is_transient_status(response->status) ? status_text(*response)
+                                                                      : "";
     if (delay.empty()) return response;
     const int64_t seconds =
         parse_integer(http::find_field(response->headers, "retry-after").value_or(""), 0).value_or(0);

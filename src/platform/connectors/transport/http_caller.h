@@ -25,11 +25,11 @@ class HttpCaller {
     int64_t retries = 0;  ///< each server is tried once in any case
     int64_t backoff_ms = 0;
     bool backoff_grows = true;
-    /// Why the request should be sent again after this response; empty if it should not. Default: status_may_pass().
+    /// Why the request should be sent again after this response; empty if it should not. Default: is_transient_status().
     std::function<std::string(const http::Response&)> delay_of{};
 
     /// For the test of a connection: one attempt of some seconds.
-    void make_impatient();
+    void use_short_timeout();
   };
 
   /// Does not connect.

@@ -13,7 +13,7 @@ Result<security::TlsConfig> tls_of(const service::Options& options, std::string_
 Error transport_error(const Error& error, std::string_view server = "the server");
 
 /// Whether the same request may succeed later.
-inline bool status_may_pass(int64_t status) {
+inline bool is_transient_status(int64_t status) {
   return status == 408 || status == 429 || (status >= 500 && status != 501);
 }
 

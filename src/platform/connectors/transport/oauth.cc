@@ -45,9 +45,10 @@ Error refused_grant(int status, const serde::Json& answer) {
   // These can come with the status 400. The last two are Salesforce's.
   constexpr std::string_view kPassing[] = {"server_error", "temporarily_unavailable", "rate_limit_exceeded",
                                            "unknown_error"};
-  const bool passes = status_may_pass(status) ||
-                      std::ranges::count(kPassing, serde::string_member(answer, "error").value_or("")) > 0;
-  return passes ? connect::unavailable(message) : Error(ErrorCode::permission_denied, message);
+  const bool is_transient =
+      is_transient_status(status) ||
+      std::ranges::count(kPassing, serde::string_member(answer, "error").value_or("")) > 0;
+  return is_transient ? connect::unavailable(message) : Error(ErrorCode::permission_denied, message);
 }
 
 }  // namespace

@@ -74,7 +74,7 @@ connect::ConnectorPlugin polling_source(connect::PluginInfo info, std::string_vi
   };
   plugin.test_connection = [=](const service::Options& options, connect::Context& context) -> Status {
     TRY_ASSIGN(Polling polling, polling_of(options, context));
-    polling.call.make_impatient();
+    polling.call.use_short_timeout();
     HttpCaller caller(polling.call, context);
     connect::SourceBatch unused;
     TRY(polling.feeds[0].second->read(caller, unused));

@@ -192,7 +192,7 @@ Status check_sink(const service::Options& options, connect::Context& context) {
 /// Some webhooks act on any method, so the URL itself is not called. Any status shows that the server can be reached.
 Status test_sink(const service::Options& options, connect::Context& context) {
   TRY_ASSIGN(SinkSettings settings, SinkSettings::of(options, context));
-  settings.call.make_impatient();
+  settings.call.use_short_timeout();
   TRY(HttpCaller(settings.call, context).send({.method = "OPTIONS", .url = origin_of(settings.url)}));
   return {};
 }

@@ -72,7 +72,8 @@ Status RecordSearch::find_ranges(const client::TopicInfo& topic) {
   TRY_ASSIGN(const auto only, call_.query_number("partition", std::ssize(topic.partitions) - 1));
   TRY_ASSIGN(const auto offset, call_.query_number("offset", INT64_MAX - 1));
   TRY_ASSIGN(const auto time_ms, call_.query_number("time", INT64_MAX - 1));
-  const int64_t inclusive = scan.order == Scan::Order::newest_first ? 1 : 0;
+  const bool newest_first = scan.order == Scan::Order::newest_first;
+  const int64_t inclusive = newest_first ? 1 : 0;
   const auto ask = [&](int64_t timestamp, bool committed) {
     return offsets_of(call_.session(), {&topic}, timestamp, committed)[topic.name];
   };
@@ -92,8 +93,13 @@ Status RecordSearch::find_ranges(const client::TopicInfo& topic) {
     if (scan.order == Scan::Order::as_they_arrive) {
       range.begin = range.end;
     } else if (offset || time_ms) {
-      (inclusive == 1 ? range.end : range.begin) =
-          std::clamp(offset ? *offset + inclusive : at_time[i], range.begin, range.end);
+      const int64_t wanted = offset ? *offset + inclusive : at_time[i];
+      const int64_t start = std::clamp(wanted, range.begin, range.end);
+      if (newest_first) {
+        range.end = start;
+      } else {
+        range.begin = start;
+      }
     }
     if (range.begin < range.end || scan.order == Scan::Order::as_they_arrive) scan.ranges[partition] = range;
   }

@@ -165,16 +165,22 @@ std::string exported_line(RecordText& text, const std::string& topic, const Foun
 /// RFC 4180. A spreadsheet would run a cell that begins like a formula, so that gets an apostrophe.
 std::string csv_cell(const PartText& part) {
   if (part.kind == PartText::Kind::null) return "";
-  const std::string text = part.kind == PartText::Kind::hidden ? "***"
-                           : search::is_readable(part.text)
-                               ? std::string(part.text)
-                               : "base64:" + security::to_base64(as_bytes(part.text));
+  std::string text(part.kind == PartText::Kind::hidden ? "***" : part.text);
+  if (!search::is_readable(text)) text = "base64:" + security::to_base64(as_bytes(text));
   const std::string_view visible = trim(text);
   const bool formula = !text.empty() && (visible.empty() || visible.data() != text.data() ||
                                          std::string_view("=+-@").find(visible[0]) != text.npos);
   std::string out = formula ? "\"'" : "\"";
   for (const char c : text) out.append(c == '"' ? 2 : 1, c);
   return out + '"';
+}
+
+std::string csv_line(RecordText& text, const FoundRecord& found) {
+  const client::FetchedRecord& record = found.record;
+  const std::string time = record.timestamp_ms < 0 ? "" : serde::iso_time(record.timestamp_ms);
+  return fmt::format("{},{},{},{},{}\r\n", found.partition, record.offset, time,
+                     csv_cell(text.of(record, RecordPart::key)),
+                     csv_cell(text.of(record, RecordPart::value)));
 }
 
 /// All matches, as an attachment. A file that is not complete says so in its last line.
@@ -196,11 +202,7 @@ Status export_records(const Call& call, Stream& stream) {
     const client::FetchedRecord& record = found.record;
     if (!csv && record.headers.size() > kHeadersMax) written = too_many_headers(found);
     if (!written.ok()) return;
-    pending += !csv ? exported_line(chosen.text, scan.topic, found)
-                    : fmt::format("{},{},{},{},{}\r\n", found.partition, record.offset,
-                                  record.timestamp_ms < 0 ? "" : serde::iso_time(record.timestamp_ms),
-                                  csv_cell(chosen.text.of(record, RecordPart::key)),
-                                  csv_cell(chosen.text.of(record, RecordPart::value)));
+    pending += csv ? csv_line(chosen.text, found) : exported_line(chosen.text, scan.topic, found);
     if (pending.size() > 64 << 10) stream.write(std::exchange(pending, {}));
   };
   scan.progress = [&](const ScanProgress&) {

@@ -38,7 +38,7 @@ std::string posted_body(const SchemaContent* posted) {
   return posted != nullptr ? fmt::format("{{{}}}", content_members(*posted)) : "";
 }
 
-http::ClientConfig impatient(http::ClientConfig config) {
+http::ClientConfig with_short_timeout(http::ClientConfig config) {
   constexpr int64_t kRefreshMs = 2'000;
   config.timeout_ms = kRefreshMs;
   return config;
@@ -102,7 +102,7 @@ class Client::Cache {
 Client::Client(ClientConfig config)
     : config_(std::move(config)),
       http_(config_.http),
-      refresher_(impatient(config_.http)),
+      refresher_(with_short_timeout(config_.http)),
       cache_(std::make_unique<Cache>(config_.cache_bytes_max)) {}
 
 Client::~Client() = default;

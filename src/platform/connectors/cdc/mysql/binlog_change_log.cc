@@ -149,7 +149,8 @@ class BinlogChangeLog final : public ChangeLog {
     serde::Json offset = {
         {"ts_sec", unix_micros_ / 1'000'000}, {"file", position.file}, {"pos", position.offset}};
     if (gtids_ && !gtids_->empty()) offset["gtids"] = gtids_->text();
-    const Progress done = interrupted_ ? interrupted_->done : is_emitting_ ? emitter_.progress() : Progress();
+    Progress done = is_emitting_ ? emitter_.progress() : Progress();
+    if (interrupted_) done = interrupted_->done;
     if (done.rows > 0) offset["row"] = done.rows;
     if (!in_snapshot && origin_id_ != 0) offset["server_id"] = origin_id_;
     if (done.events > 0) offset["event"] = done.events;
@@ -310,7 +311,7 @@ class BinlogChangeLog final : public ChangeLog {
   }
 
   Error explained(const Error& error) const {
-    if (connect::may_pass(error)) return error;
+    if (connect::is_transient(error)) return error;
     if (error.code != ErrorCode::offset_out_of_range)
       return Error(error.code, fmt::format("in the transaction at {}: {}", position_.text(), error.message));
     return Error(

@@ -93,7 +93,7 @@ Result<bool> FollowedTables::may_have_been_unlogged(Oid leaf) {
 
 Result<bool> FollowedTables::finds_row(const std::string& query) {
   const Result<database::Rows> rows = catalog_.session().query(query + " LIMIT 1", 1);
-  if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
+  if (!rows.ok() && connect::is_transient(rows.error())) return rows.error();
   return !rows.ok() || !rows->empty();
 }
 

@@ -138,7 +138,8 @@ class WriteAheadLog final : public ChangeLog {
     if (!stream_->has_reached(environment_.followed.settled())) return false;
     TRY(reader.execute(kBeginReading));
     TRY_ASSIGN(const Visibility visibility, Visibility::of(reader));
-    if (stream_->is_visible_in(visibility)) return true;
+    stream_->forget_visible_transactions(visibility);
+    if (!stream_->has_invisible_transactions()) return true;
     TRY(reader.rollback());
     return false;
   }
@@ -163,7 +164,7 @@ class WriteAheadLog final : public ChangeLog {
     TRY_ASSIGN(const std::optional<CatalogSlot> slot, catalog_.slot(settings_.slot));
     TRY_ASSIGN(const Lsn end, catalog_.end_of_log());
     TRY_ASSIGN(const Visibility visibility, Visibility::of(catalog_.session()));
-    stream_->is_visible_in(visibility);  // so that no id stays until it wraps around
+    stream_->forget_visible_transactions(visibility);  // or their ids would wrap around
     const Position& position = stream_->position();
     const auto bytes_after = [&](Lsn lsn) { return static_cast<int64_t>(end - std::min(lsn, end)); };
     if (position.complete >= end && !position.partial) stream_->forget_dropped_tables();

@@ -227,13 +227,13 @@ std::string Publication::obstacle(Oid leaf, bool is_created) const {
   }
   if (!table.is_logged || !settings_.adds_tables) return "";
   if (!has_usable_identity(leaf)) {
+    std::string_view identity = "FULL";
+    if (table.has_virtual_column) identity = "DEFAULT, ADD PRIMARY KEY (...)";
+    if (table.has_primary_key) identity = "DEFAULT";
     const std::string mend =
         table.identity == 'f' && !table.has_virtual_column
             ? fmt::format("ALTER PUBLICATION {} SET (publish_generated_columns = stored);", quoted_name())
-        : table.has_primary_key ? fmt::format("ALTER TABLE {} REPLICA IDENTITY DEFAULT;", quoted(leaf))
-        : table.has_virtual_column
-            ? fmt::format("ALTER TABLE {} REPLICA IDENTITY DEFAULT, ADD PRIMARY KEY (...);", quoted(leaf))
-            : fmt::format("ALTER TABLE {} REPLICA IDENTITY FULL;", quoted(leaf));
+            : fmt::format("ALTER TABLE {} REPLICA IDENTITY {};", quoted(leaf), identity);
     return fmt::format(
         "table {} has no usable replica identity, so its UPDATEs and DELETEs would fail once it is "
         "published. Exclude it, or run: {}",

@@ -158,7 +158,7 @@ Status Relation::read_again(const Message& message, uint32_t xid, std::span<Valu
   Status read = session.start(fmt::format("SELECT {} FROM {}{} WHERE {} LIMIT 1", fmt::join(selected, ", "),
                                           table->is_partitioned ? "" : "ONLY ", session.quoted(table->name),
                                           fmt::join(conditions, " AND ")));
-  if (!read.ok() && connect::may_pass(read.error())) return read;
+  if (!read.ok() && connect::is_transient(read.error())) return read;
   std::vector<std::optional<std::string>> cells;
   while (read.ok()) {
     TRY_ASSIGN(const bool has_row, session.next());

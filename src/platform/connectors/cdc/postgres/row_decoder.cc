@@ -13,6 +13,10 @@ void prefer_identity_index(std::vector<CatalogColumn>& columns) {
   for (CatalogColumn& column : columns) column.primary_rank = column.identity_rank;
 }
 
+auto key_size(const std::vector<CatalogColumn>& columns) {
+  return std::ranges::count_if(columns, [](const CatalogColumn& column) { return column.primary_rank != 0; });
+}
+
 }  // namespace
 
 Status RowDecoder::prepare_stream(const RelationMessage& relation, const TableName& name, Oid table) {
@@ -45,8 +49,8 @@ Status RowDecoder::prepare_stream(const RelationMessage& relation, const TableNa
     column.is_required |= is_flagged && logged.is_identity;
     is_todays_key &= !is_flagged || logged.is_identity == (column.primary_rank != 0);
   }
-  is_todays_key &= std::ranges::count(described, 0, &CatalogColumn::primary_rank) - std::ssize(described) ==
-                   std::ranges::count(today, 0, &CatalogColumn::primary_rank) - std::ssize(today);
+  // A key column that was added since is not in the log's relation.
+  if (key_size(described) != key_size(today)) is_todays_key = false;
   for (size_t i = 0; !is_todays_key && i < cells.size(); ++i)
     described[i].primary_rank = is_flagged && relation.columns[cells[i]].is_identity ? 1 : 0;
   return prepare(std::move(described), cells);

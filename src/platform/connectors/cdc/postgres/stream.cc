@@ -332,9 +332,8 @@ Source Stream::snapshot_source(const TableName& table, bool is_incremental) {
   return source;
 }
 
-bool Stream::is_visible_in(const Visibility& visibility) {
+void Stream::forget_visible_transactions(const Visibility& visibility) {
   std::erase_if(recent_xids_, [&](uint32_t xid) { return visibility.sees(xid); });
-  return recent_xids_.empty();
 }
 
 void Stream::forget_dropped_tables() {

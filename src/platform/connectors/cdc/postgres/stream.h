@@ -29,8 +29,9 @@ class Stream {
   const Position& position() const { return position_; }
   /// Whether all before `lsn` has been emitted. False until the server has shown that it has the position's history.
   bool has_reached(Lsn lsn) const { return history_.has_passed() && position_.complete >= lsn; }
-  /// Whether `visibility` has all transactions that have been emitted.
-  bool is_visible_in(const Visibility& visibility);
+  /// The stream remembers each transaction that it has emitted until a snapshot, such as `visibility`, sees it.
+  void forget_visible_transactions(const Visibility& visibility);
+  bool has_invisible_transactions() const { return !recent_xids_.empty(); }
   /// Forgets tables that the publication's list no longer has. The stream must be later than that list.
   void forget_dropped_tables();
 

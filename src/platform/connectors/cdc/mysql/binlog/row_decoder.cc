@@ -226,8 +226,8 @@ Result<RowDecoder::Image> RowDecoder::decode_image(const RowsEvent& event, const
     if (format.is_referenced && first == nullptr) column.referenced.reset();
     if (!has_bit(present, i)) continue;
     const bool is_null = has_bit(nulls, null_index++);
-    const ByteView data =
-        is_null ? ByteView() : rows.bytes(column.has_length ? rows.little_endian(column.size) : column.size);
+    ByteView data;
+    if (!is_null) data = rows.bytes(column.has_length ? rows.little_endian(column.size) : column.size);
     if (!rows.ok()) return malformed("a row of " + table_->name.text());
     if (table_->row_end == i) image.is_history = !is_open_row_end(data);
     if (format.is_referenced && first == nullptr && !is_null) column.referenced = data;

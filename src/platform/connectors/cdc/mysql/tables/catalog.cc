@@ -72,11 +72,7 @@ class FollowingCatalog final : public Catalog {
       return StatementEffect{StatementEffect::Kind::truncate, statement.names[0].text()};
     }
     history_.advance();
-    TRY(statement.kind == Kind::create_table    ? create_table(running)
-        : statement.kind == Kind::alter_table   ? alter_table(running)
-        : statement.kind == Kind::rename_tables ? rename_tables(running)
-        : statement.kind == Kind::drop_tables   ? drop_tables(running)
-                                                : change_database(running));
+    TRY(change_definitions(running));
     TRY(tables_.fetch_parents(logged.end));
     return StatementEffect{StatementEffect::Kind::ddl};
   }
@@ -129,7 +125,7 @@ class FollowingCatalog final : public Catalog {
     const QualifiedName name{table.catalog, table.name};
     // The lock that this takes keeps the definition as it is until the transaction ends.
     const Status locked = reader.execute(fmt::format("SELECT 1 FROM {} LIMIT 0", name.quoted()));
-    if (!locked.ok() && connect::may_pass(locked.error())) return locked.error();
+    if (!locked.ok() && connect::is_transient(locked.error())) return locked.error();
     if (!locked.ok()) {
       // The code of a missing database is also that of a syntax error.
       TRY_ASSIGN(const ServerDefinitions::Shown database, server_->show({name.database}));
@@ -266,7 +262,7 @@ class FollowingCatalog final : public Catalog {
                                          ? apply_changes(table, running.statement.changes, environment)
                                          : running.statement.understood.error();
     if (result.ok()) return std::optional(std::move(*result));
-    if (connect::may_pass(result.error())) return result.error();
+    if (connect::is_transient(result.error())) return result.error();
     if (tables_.captures(name))
       context_.trace().warn("cannot follow DDL for {} that ends at {}:{}, and asks the server: {}",
                             name.text(), running.logged.end.file, running.logged.end.position,
@@ -308,6 +304,15 @@ class FollowingCatalog final : public Catalog {
     vacate(from);
     tables_.set(to, std::move(definition));
     return note_arrival(to);
+  }
+
+  Status change_definitions(const Running& running) {
+    const DdlStatement::Kind kind = running.statement.kind;
+    if (kind == DdlStatement::Kind::create_table) return create_table(running);
+    if (kind == DdlStatement::Kind::alter_table) return alter_table(running);
+    if (kind == DdlStatement::Kind::rename_tables) return rename_tables(running);
+    if (kind == DdlStatement::Kind::drop_tables) return drop_tables(running);
+    return change_database(running);
   }
 
   Status create_table(const Running& running) {

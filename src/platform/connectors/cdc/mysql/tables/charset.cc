@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 #include "base/binary/short_bytes.h"
@@ -52,7 +53,7 @@ const CharsetFacts* facts_of_charset(std::string_view name) {
 /// Of the character at the start of a text that is not empty.
 size_t utf8_size(std::string_view text) {
   const auto lead = static_cast<uint8_t>(text[0]);
-  return std::min<size_t>(text.size(), lead < 0xc0 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4);
+  return std::min(text.size(), static_cast<size_t>(std::clamp(std::countl_one(lead), 1, 4)));
 }
 
 char* text_space(size_t size, serde::Arena& arena) {

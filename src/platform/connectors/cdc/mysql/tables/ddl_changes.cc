@@ -30,7 +30,7 @@ void settle_string(ColumnDefinition& column, bool is_mariadb) {
   const bool is_text = column.type->kind == ColumnKind::text;
   if (!is_text) column.charset.clear();
   const int64_t bytes = int64_t{column.length.value_or(0)} * character_bytes_max(column.charset);
-  if (column.length && (column.type->binlog_type == 252 || bytes > varchar_bytes_max)) {
+  if (column.length && (column.type->is_blob() || bytes > varchar_bytes_max)) {
     column.type = large_type(is_text, bytes);
     column.length.reset();
   }
@@ -133,7 +133,7 @@ class Alteration {
   /// CONVERT TO keeps the number of characters that fit.
   Status convert(ColumnDefinition& column) {
     if (converted_to_.empty() || column.charset.empty() || column.charset == "binary") return {};
-    if (column.type->binlog_type == 252) {
+    if (column.type->is_blob()) {
       const int64_t characters = column.bytes_max() / character_bytes_max(column.charset);
       column.type = large_type(true, characters * character_bytes_max(converted_to_));
     }
@@ -319,7 +319,8 @@ class Alteration {
       }
       if (index.name == "PRIMARY") return 0;
       if (!index.is_unique) return 6;
-      return is_mariadb() && index.is_hash ? 5 : 1 + (has_null ? 2 : 0) + (has_prefix ? 1 : 0);
+      if (is_mariadb() && index.is_hash) return 5;
+      return 1 + (has_null ? 2 : 0) + (has_prefix ? 1 : 0);
     });
   }
 

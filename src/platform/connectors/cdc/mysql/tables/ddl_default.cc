@@ -187,9 +187,9 @@ Result<ColumnDefault> stored_default(const ColumnDefinition& column, ColumnDefau
       const std::optional<int64_t> year = parse_integer(rounded_numeral(value, 0).value_or(""), 0, 2155);
       if (!year) break;
       const bool is_zero = *year == 0 && (literal.kind == Kind::number || value.size() == 4);
-      return made(Kind::number, std::to_string(*year + (is_zero || *year > 99 ? 0
-                                                        : *year < 70          ? 2000
-                                                                              : 1900)));
+      if (is_zero || *year > 99) return made(Kind::number, std::to_string(*year));
+      const int64_t century = *year < 70 ? 2000 : 1900;
+      return made(Kind::number, std::to_string(century + *year));
     }
     case ColumnKind::date:
     case ColumnKind::time:

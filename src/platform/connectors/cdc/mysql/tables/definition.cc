@@ -89,7 +89,8 @@ uint32_t take_folded(std::string_view& text) {
   const bool is_pair = (c & 0xe0) == 0xc0 && text.size() > 1;
   if (is_pair) c = (c & 0x1f) << 6 | (static_cast<uint8_t>(text[1]) & 0x3fu);
   text.remove_prefix(is_pair ? 2 : 1);
-  if (!is_pair) return c >= 'A' && c <= 'Z' ? c + 32 : c < 0x80 ? c : c << 16;
+  if (c >= 'A' && c <= 'Z' && !is_pair) return c + 32;
+  if (!is_pair) return c < 0x80 ? c : c << 16;
   // Latin Extended-A has pairs of a capital and a small letter, except for the Turkish I.
   if (((c >= 0x100 && c <= 0x137) || (c >= 0x14a && c <= 0x177)) && c != 0x130) return c | 1;
   if ((c >= 0x139 && c <= 0x148) || (c >= 0x179 && c <= 0x17e)) return c + c % 2;
@@ -119,7 +120,7 @@ const ColumnType* ColumnType::find(std::string_view name) {
 }
 
 int64_t ColumnDefinition::bytes_max() const {
-  if (type->binlog_type == 252) return (int64_t{1} << (8 * type->bytes)) - 1;
+  if (type->is_blob()) return (int64_t{1} << (8 * type->bytes)) - 1;
   return int64_t{length.value_or(0)} * character_bytes_max(charset);
 }
 
@@ -158,10 +159,13 @@ bool TableDefinition::may_be_hashed(const IndexDefinition& index) const {
     const std::optional<size_t> at = find(part.column);
     if (!at) continue;
     const ColumnDefinition& column = columns[*at];
-    bytes += part.prefix > 0 ? int64_t{part.prefix} * character_bytes_max(column.charset)
-             : column.type->binlog_type >= 252 && column.type->binlog_type != 254 ? INT32_MAX
-             : column.is_string()                                                 ? column.bytes_max()
-                                                                                  : 8;
+    if (part.prefix > 0) {
+      bytes += int64_t{part.prefix} * character_bytes_max(column.charset);
+    } else if (column.type->is_blob() || column.type->kind == ColumnKind::geometry) {
+      bytes += INT32_MAX;
+    } else {
+      bytes += column.is_string() ? column.bytes_max() : 8;
+    }
   }
   return index.is_unique && index.name != "PRIMARY" && (index.is_hash || bytes > kShortestKeyLimit);
 }

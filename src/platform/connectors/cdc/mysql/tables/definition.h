@@ -57,6 +57,8 @@ enum class ColumnKind : uint8_t {
 struct ColumnType {
   /// `name` is in lower case. Null if there is no such type.
   static const ColumnType* find(std::string_view name);
+  /// A BLOB or TEXT of any size.
+  bool is_blob() const { return binlog_type == 252; }
 
   std::string_view name;
   ColumnKind kind;

@@ -75,7 +75,9 @@ void FollowedTables::set(const QualifiedName& name, std::optional<TableDefinitio
     for (ForeignKey& key : definition->foreign_keys) key.parent = server_.parent_of(key, name);
   }
   if (is_followed && is_utf8(as_bytes(name.text()))) {
-    history_.set(name, !definition ? "" : name.table.empty() ? definition->charset : definition->text());
+    std::string text;
+    if (definition) text = name.table.empty() ? definition->charset : definition->text();
+    history_.set(name, std::move(text));
     // A table whose definition is unknown probably still has its foreign keys.
     if (definition || !is_in_doubt)
       cascades_.set(name, definition ? definition->foreign_keys : std::vector<ForeignKey>(),

@@ -16,8 +16,9 @@ KeyScan::KeyScan(std::shared_ptr<const PreparedTable> prepared, const TableDefin
     if (!format.index) continue;
     // The server prints six digits of a FLOAT and the declared ones of a DOUBLE(7,3), but all of a product.
     const bool is_real = format.kind == ColumnKind::float32 || format.kind == ColumnKind::float64;
-    const std::string name = quoted_name(format.name);
-    columns.push_back(is_real ? name + " * 1e0" : format.kind == ColumnKind::bit ? name + " + 0" : name);
+    std::string& expression = columns.emplace_back(quoted_name(format.name));
+    if (is_real) expression += " * 1e0";
+    if (format.kind == ColumnKind::bit) expression += " + 0";
     formats_.push_back(&format);
   }
   if (columns.empty()) columns.emplace_back("1");
@@ -68,7 +69,8 @@ std::string KeyScan::compared(const ColumnDefinition& column, std::string_view c
     const size_t number = parse_integer<size_t>(cell).value_or(0);
     std::string numbers;
     for (size_t i = 0; i <= column.labels.size(); ++i) {
-      if (comparison.find(i < number ? '<' : i > number ? '>' : '=') != std::string_view::npos)
+      const char relation = i < number ? '<' : '>';
+      if (comparison.find(i == number ? '=' : relation) != std::string_view::npos)
         numbers += fmt::format("{}{}", numbers.empty() ? "" : ",", i);
     }
     return numbers.empty() ? "FALSE" : fmt::format("{} IN ({})", name, numbers);
@@ -93,9 +95,12 @@ std::string KeyScan::beyond(std::span<const std::string> key, bool at_most) cons
   for (size_t i = std::min(key.size(), key_.size()); i-- > 0;) {
     const auto& [column, is_descending] = key_[i];
     const std::string direction = at_most != is_descending ? "<" : ">";
-    condition = condition.empty() ? compared(column, at_most ? direction + "=" : direction, key[i])
-                                  : fmt::format("({} OR ({} AND {}))", compared(column, direction, key[i]),
-                                                compared(column, "=", key[i]), condition);
+    if (condition.empty()) {
+      condition = compared(column, at_most ? direction + "=" : direction, key[i]);
+    } else {
+      condition = fmt::format("({} OR ({} AND {}))", compared(column, direction, key[i]),
+                              compared(column, "=", key[i]), condition);
+    }
   }
   return condition;
 }

@@ -31,15 +31,15 @@ bool is_system_database(std::string_view name) {
 Status Catalog::prepare_reader(database::Connection& reader) {
   TRY_ASSIGN(const database::Rows rows, reader.query("SELECT VERSION()", 1));
   const ServerVersion server = ServerVersion::parse(rows.empty() ? "" : rows[0][0]);
+  std::string of_product = server.is_mariadb ? "max_statement_time = 0" : "max_execution_time = 0";
+  if (!server.is_mariadb && server.number >= 80030)
+    of_product += ", show_gipk_in_create_table_and_information_schema = 1";
   // Texts come in the character set of their column, as they do in the binlog.
   return reader.execute(fmt::format(
       "SET SESSION sql_mode = 'ALLOW_INVALID_DATES', time_zone = '+00:00', character_set_results = binary, "
       "sql_quote_show_create = 1, sql_select_limit = 18446744073709551615, sql_big_selects = 1, wait_timeout "
       "= 86400, {}",
-      server.is_mariadb ? "max_statement_time = 0"
-      : server.number >= 80030
-          ? "max_execution_time = 0, show_gipk_in_create_table_and_information_schema = 1"
-          : "max_execution_time = 0"));
+      of_product));
 }
 
 ServerDefinitions::ServerDefinitions(Catalog::Connect connect, connect::Context& context)
@@ -75,7 +75,7 @@ QualifiedName ServerDefinitions::parent_of(const ForeignKey& key, const Qualifie
 Result<database::Rows> ServerDefinitions::query(const std::string& sql, size_t width) {
   if (connection_) {
     Result<database::Rows> rows = connection_->query(sql, width);
-    if (rows.ok() || !connect::may_pass(rows.error())) return rows;
+    if (rows.ok() || !connect::is_transient(rows.error())) return rows;
   }
   TRY_ASSIGN(connection_, connect_());
   TRY(Catalog::prepare_reader(*connection_));
@@ -136,7 +136,7 @@ Result<ServerDefinitions::Shown> ServerDefinitions::show_printed(const Qualified
                  "schema_name = _utf8mb4 " +
                      hex_literal(name.database);
   const Result<database::Rows> rows = reader != nullptr ? reader->query(sql, 2) : query(sql, 2);
-  if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
+  if (!rows.ok() && connect::is_transient(rows.error())) return rows.error();
   if (rows.code() == ErrorCode::not_found || (rows.ok() && rows->empty())) return Shown();
   if (!rows.ok()) return Shown{.doubt = rows.error().message};
   Shown shown{.statement = rows->front()[1]};
@@ -146,7 +146,7 @@ Result<ServerDefinitions::Shown> ServerDefinitions::show_printed(const Qualified
 
   Result<TableDefinition> definition = parse_definition(shown.statement, environment());
   if (!definition.ok()) {
-    if (connect::may_pass(definition.error())) return definition.error();
+    if (connect::is_transient(definition.error())) return definition.error();
     shown.doubt = "SHOW CREATE TABLE is not understood: " + definition.error().message;
     return shown;
   }
@@ -184,7 +184,7 @@ Status ServerDefinitions::recover_labels(const QualifiedName& name, ColumnDefini
                       is_set ? label : "c", quoted, name.quoted(), kLabelRowsMax, is_set ? "&" : "=", number),
           1);
     }
-    if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
+    if (!rows.ok() && connect::is_transient(rows.error())) return rows.error();
     if (rows.ok() && !rows->empty()) {
       if (column.default_value.value == column.labels[i]) column.default_value.value = rows->front()[0];
       column.labels[i] = rows->front()[0];
@@ -213,7 +213,7 @@ Result<std::vector<ServerDefinitions::Shown>> ServerDefinitions::show_at(std::sp
       all[i].statement = {};
     }
     if (const Status read = read_ahead(from); !read.ok()) {
-      if (connect::may_pass(read.error())) return read.error();
+      if (connect::is_transient(read.error())) return read.error();
       return std::vector<Shown>(names.size(),
                                 {.doubt = "the later binlog cannot be read: " + read.error().message});
     }
@@ -257,7 +257,8 @@ Status ServerDefinitions::read_ahead(Place from) {
       const Result<bool> has_event = connection_->next();
       // After a crash, a file of MariaDB can end inside an event.
       const bool may_be_cut = version_.is_mariadb && !is_first && &file != &files.back();
-      if (!has_event.ok() && (!may_be_cut || connect::may_pass(has_event.error()))) return has_event.error();
+      if (!has_event.ok() && (!may_be_cut || connect::is_transient(has_event.error())))
+        return has_event.error();
       if (!has_event.ok() || !*has_event) break;
       const std::span<const database::Cell> event =
           connection_->row();  // file, position, type, server, end, text

@@ -20,7 +20,8 @@ ColumnDefinition column_of_map(const MappedColumn& mapped) {
         .type = ColumnType::find(type), .length = length, .scale = scale, .is_nullable = mapped.is_nullable};
   };
   const auto temporal = [&](std::string_view type) {
-    return first > 6 ? of("") : first > 0 ? of(type, first) : of(type);
+    if (first > 6) return of("");
+    return first > 0 ? of(type, first) : of(type);
   };
   constexpr std::string_view kTexts[] = {"", "tinytext", "text", "mediumtext", "longtext"};
   // clang-format off
@@ -43,7 +44,9 @@ ColumnDefinition column_of_map(const MappedColumn& mapped) {
     case kMappedCompressedVarchar: return of("varchar", mapped.metadata - 1);
     case kMappedCompressedBlob: case 252: return of(first <= 4 ? kTexts[first] : "");
     case 254:  // the real type; two of its bits are the inverted high bits of the length
-      return first == 247 ? of("enum") : first == 248 ? of("set") : of("char", second | (~first & 0x30) << 4);
+      if (first == 247) return of("enum");
+      if (first == 248) return of("set");
+      return of("char", second | (~first & 0x30) << 4);
     case 245: return of("json");
     case 242: return of("vector");
     case 255: return of("geometry");
@@ -85,7 +88,9 @@ class MappedTable::Metadata {
   }
   uint64_t number() {
     const uint64_t first = fixed(1);
-    return first < 252 ? first : fixed(first == 252 ? 2 : first == 253 ? 3 : 8);
+    if (first < 252) return first;
+    if (first == 252) return fixed(2);
+    return fixed(first == 253 ? 3 : 8);
   }
   std::string_view counted() { return take(number()); }
 
