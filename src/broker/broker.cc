@@ -281,7 +281,8 @@ void Broker::recover(std::function<void()> then) {
       },
       [this, written, then = std::move(then)] {
         if (!written->ok()) return started(*written);
-        housekeeping_->watch_disks();
+        housekeeping_->watch_disks(
+            [this](const std::string& path, const Error& error) { on_storage_failure(path, error); });
         then();
       });
 }

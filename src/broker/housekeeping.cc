@@ -200,10 +200,11 @@ void Housekeeping::on_applied(const std::vector<Uuid>& topics) {
   write_refusals_.look(views_.newest(), topics);
 }
 
-void Housekeeping::watch_disks() {
+void Housekeeping::watch_disks(std::function<void(const std::string&, const Error&)> on_missing) {
   DiskWatch::Handlers handlers;
   handlers.floor_setting = [this] { return config_.setting_int(views_.image(), "log.dirs.free.bytes.min"); };
   handlers.on_low = [this](const std::string& directory) { make_room(directory); };
+  handlers.on_missing = std::move(on_missing);
   disk_watch_.start(host_.data_directories().states(), std::move(handlers));
 }
 

@@ -28,8 +28,8 @@ class Housekeeping {
                PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves,
                std::shared_ptr<const partition::Lease> lease);
 
-  /// Begins to watch the free space. Call it when the data directories are open.
-  void watch_disks();
+  /// Begins to watch the data directories and their free space. Call it when they are open.
+  void watch_disks(std::function<void(const std::string& directory, const Error&)> on_missing);
   /// Starts all other work. Call it once, when the broker has registered.
   void start();
   /// Asks for the checkpoints to be written soon. From any loop.

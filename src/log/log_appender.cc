@@ -184,6 +184,14 @@ Status LogAppender::roll(Now now) {
 }
 
 Status LogAppender::roll_at(Offset base_offset, Now now) {
+  // Appends to an open file do not notice that somebody has deleted the directory. As damage, the loss lets another
+  // replica lead, and this one is rebuilt.
+  if (!files_.disk().exists(files_.path())) {
+    files_.set_failed();
+    files_.trace().error("{} was deleted or moved while it was in use; the replica is offline",
+                         files_.path());
+    return Error(ErrorCode::corrupt, files_.path() + " is gone");
+  }
   Segment& old = segments_.active();
   if (old.empty()) {
     // The active segment is empty. It is replaced, unless it already has the wanted base offset.

@@ -6,7 +6,6 @@ namespace millrace::broker {
 namespace {
 
 constexpr size_t kMetaPropertiesMax = 64 * 1024;
-constexpr std::string_view kMetaPropertiesName = "meta.properties";
 
 // Measures the fdatasync of a directory: at most this many rounds in this time, only one if the disk is slow.
 constexpr std::string_view kProbeName = "fsync-probe.tmp";

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/storage/data_directories.h"
+
 namespace millrace::broker {
 namespace {
 
@@ -38,6 +40,7 @@ void DiskWatch::begin_round() {
           const Result<uint64_t> free = disk->free_bytes(states[i]->path());
           const Result<uint64_t> total = disk->total_bytes(states[i]->path());
           if (free.ok() && total.ok()) (*rooms)[i] = {true, *free, *total};
+          (*rooms)[i].is_missing = !disk->exists(io::join_path(states[i]->path(), kMetaPropertiesName));
         }
       },
       [this, rooms, running = running_] {
@@ -51,8 +54,14 @@ void DiskWatch::end_round(const std::vector<Room>& rooms) {
   bool plenty = true;
   for (size_t i = 0; i < watched_.size(); ++i) {
     Watched& w = watched_[i];
-    if (!rooms[i].known) continue;
     partition::DirectoryState& state = *w.state;
+    if (rooms[i].is_missing) {
+      handlers_.on_missing(state.path(), Error(ErrorCode::not_found,
+                                               "its meta.properties is gone; the directory was deleted, "
+                                               "moved or unmounted while it was in use"));
+      continue;
+    }
+    if (!rooms[i].known) continue;
     const bool was_full = state.full();
     const bool changed =
         state.note_room(rooms[i].free, rooms[i].total, free_bytes_floor(setting, rooms[i].total));

@@ -5,6 +5,9 @@
 // (log.dirs.free.bytes.min). While a directory is below the floor, on_low is called every few seconds, so
 // that retention frees space at once. A line is logged when a directory falls below the floor and when it
 // recovers.
+//
+// Each round also checks that the directory is still there. Writes to the open files of a directory that was
+// deleted, or unmounted lazily, succeed, but the next start would not find them.
 #pragma once
 
 #include <functional>
@@ -38,6 +41,8 @@ class DiskWatch {
     std::function<int64_t()> floor_setting;
     /// A directory is below its floor: space should be freed. Called every kMakeRoomMs while that lasts.
     std::function<void(const std::string& directory)> on_low;
+    /// A directory has disappeared. The handler must mark it as failed, or it is reported again.
+    std::function<void(const std::string& directory, const Error&)> on_missing;
   };
   static constexpr int64_t kRoundMs = 200;
   static constexpr int64_t kMakeRoomMs = 2'000;
@@ -59,6 +64,7 @@ class DiskWatch {
     bool known = false;
     uint64_t free = 0;
     uint64_t total = 0;
+    bool is_missing = false;
   };
   void begin_round();
   void end_round(const std::vector<Room>& rooms);

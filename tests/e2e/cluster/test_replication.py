@@ -9,6 +9,7 @@
 """
 
 import contextlib
+import shutil
 import time
 
 import pytest
@@ -93,6 +94,37 @@ def test_damage_is_repaired_in_a_cluster_that_has_grown_from_one_node(folder, da
         assert eventually(lambda: len(list((node.directory / "t-0").glob("*.log"))) > 1), "a segment is closed"
         since = flip(node, "t")
         assert poll_until(lambda: "copied anew" in said(node, since), 30, 0.2), said(node, since)[-2000:]
+
+
+@pytest.mark.faults
+@pytest.mark.parametrize("deleted", ["partition_on_the_leader", "partition_on_a_follower", "data_directory"])
+def test_files_deleted_under_a_running_broker_do_not_stop_the_partition(cluster, deleted):
+    topic = cluster.next_topic("deleted")
+    assert cluster.create(topic, 1, config={"segment.bytes": str(1 << 20)}) is None
+    producer = Producer({"bootstrap.servers": cluster.servers, "enable.idempotence": True, "batch.size": 20_000, **QUICK})
+    failures = []
+
+    def write(numbers):
+        for number in numbers:
+            producer.produce(topic, f"w:{number}:{'x' * 5_000}", on_delivery=lambda error, _: error and failures.append(error))
+        assert producer.flush(60) == 0 and not failures, failures
+
+    write(range(100))
+    leader = cluster.partitions(topic)[0].leader
+    node = cluster.nodes[leader % 3 + 1 if deleted == "partition_on_a_follower" else leader]
+    since = node.log_path.stat().st_size
+    gone = node.directory if deleted == "data_directory" else node.directory / f"{topic}-0"
+    gone.rename(node.log_path.with_name(deleted))  # in one step, because the broker keeps writing
+    shutil.rmtree(node.log_path.with_name(deleted))
+    if deleted == "data_directory":
+        assert node.process.wait(30) == 5, "the broker stops, although no write has failed"
+        assert "is offline" in said(node, since)
+    write(range(100, 600))
+    if deleted != "data_directory":
+        assert poll_until(lambda: "copied anew" in said(node, since), 30, 0.2), said(node, since)[-2000:]
+        assert cluster.wait_full(topic, 40)
+    found, _, _ = read_all(cluster.servers, topic, topic, 1)
+    assert [number for _, _, number in found[0]] == list(range(600))
 
 
 def test_damaged_while_serving(cluster):

@@ -19,8 +19,10 @@ struct WatchRig {
   DiskWatch watch{{&loop, &disk, &clock, Trace()}};
 
   void start() {
+    files.put("/data/meta.properties", Bytes());
     loop.in_tick([&] {
-      watch.start({state}, {[this] { return setting; }, [this](const std::string& d) { low.push_back(d); }});
+      watch.start({state}, {[this] { return setting; }, [this](const std::string& d) { low.push_back(d); },
+                            [this](const std::string&, const Error& why) { state->fail(why); }});
     });
   }
   void round() {
@@ -35,6 +37,17 @@ TEST_CASE("the floor: a number, 5 % of a small disk, 1 GiB of a large one", "[br
   CHECK(free_bytes_floor(123, 1 << 20) == 123);
   CHECK(free_bytes_floor(-1, 2000) == 100);
   CHECK(free_bytes_floor(-1, uint64_t{1} << 40) == uint64_t{1} << 30);
+}
+
+TEST_CASE("a data directory that disappears has failed", "[broker]") {
+  WatchRig r;
+  r.files.capacity = 10'000;
+  r.start();
+  r.round();
+  CHECK(r.state->serving());
+  REQUIRE(r.files.remove("/data/meta.properties").ok());
+  r.round();
+  CHECK(r.state->failed());
 }
 
 TEST_CASE("a disk that fills up is noticed, room is asked for again and again, and it comes back",
