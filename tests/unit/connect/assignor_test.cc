@@ -11,7 +11,7 @@ TEST_CASE("workers that come and go never share a task, and end up with equal lo
   for (unsigned seed = 0; seed < 200; ++seed) {
     CAPTURE(seed);
     std::mt19937 random(seed);
-    std::vector<Member> members{{"first"}};
+    std::vector<GroupMember> members{{"first"}};
     TaskSet wanted;
     Placement placement;
     const auto rebalance = [&] {
@@ -43,9 +43,9 @@ TEST_CASE("workers that come and go never share a task, and end up with equal lo
       if (choice == 3 && !wanted.empty()) wanted.erase(wanted.begin());
       rebalance();
     }
-    for (Member& member : members) member.stopping.clear();
+    for (GroupMember& member : members) member.stopping.clear();
     rebalance();
-    const std::vector<Member> settled = members;
+    const std::vector<GroupMember> settled = members;
     rebalance();
     size_t total = 0;
     for (size_t i = 0; i < members.size(); ++i) {
@@ -59,7 +59,7 @@ TEST_CASE("workers that come and go never share a task, and end up with equal lo
 
 TEST_CASE("the tasks of a worker that has left wait until the first deadline") {
   const TaskSet wanted{{"a", 0}, {"a", 1}};
-  const Member stays[] = {{"stays", {{"a", 0}}}};
+  const GroupMember stays[] = {{"stays", {{"a", 0}}}};
   Assignment next = assign_tasks(stays, wanted, {{{{"a", 0}, "stays"}, {{"a", 1}, "gone"}}}, 1000, 500);
   CHECK(next.tasks[0].size() == 1);
   next = assign_tasks(stays, wanted, next.placement, 1499, 500);

@@ -2,7 +2,6 @@
 
 #include "base/contains.h"
 #include "base/strings/text.h"
-#include "platform/connect/api/members.h"
 
 namespace millrace::connect {
 namespace {
@@ -32,6 +31,12 @@ std::optional<TimeType> debezium_time_type(std::string_view schema_name) {
   if (schema_name == "Time") return TimeType{TimeType::Kind::time_of_day, per_second};
   if (schema_name == "Timestamp") return TimeType{TimeType::Kind::local_timestamp, per_second};
   return std::nullopt;
+}
+
+bool has_logical_type(const serde::Schema* schema) {
+  if (schema == nullptr) return false;
+  const serde::Schema& type = schema->non_null();
+  return type.logical != serde::Logical::none || type.name.starts_with("io.debezium.");
 }
 
 }  // namespace
@@ -75,6 +80,28 @@ ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
     default:
       return Operation::unknown;
   }
+}
+
+Datum KeyTypes::restore(std::string_view topic, const Member& field, Datum row) {
+  constexpr size_t kKnownMax = 10'000;
+  // The items of another struct could have another order than those in the row.
+  if (field.datum.value.kind() >= serde::Kind::array || has_logical_type(field.datum.schema))
+    return field.datum;
+  const std::optional<Datum> in_row = member_of(row, field.name);
+  // If the values differ, a transform has changed one of them.
+  const bool is_typed_in_row =
+      in_row && has_logical_type(in_row->schema) && in_row->value == field.datum.value;
+  if (!is_typed_in_row && known_.empty()) return field.datum;
+  const std::string name = fmt::format("{} {}", topic, field.name);
+  if (is_typed_in_row) {
+    const serde::Schema* type = &in_row->schema->non_null();
+    if (known_.size() < kKnownMax || known_.contains(name)) known_[name] = {type, in_row->value.kind()};
+    return {type, field.datum.value};
+  }
+  if (in_row) known_.erase(name);
+  const auto known = known_.find(name);
+  if (known == known_.end() || known->second.kind != field.datum.value.kind()) return field.datum;
+  return {known->second.type, field.datum.value};
 }
 
 Status check_members_have_types(Datum object) {

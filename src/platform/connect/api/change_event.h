@@ -1,6 +1,9 @@
 // The change events of Debezium, as sinks see them.
 #pragma once
 
+#include <map>
+
+#include "platform/connect/api/members.h"
 #include "platform/connect/api/record.h"
 #include "platform/connect/api/schemas.h"
 
@@ -27,14 +30,30 @@ struct ChangeEvent {
   Datum before, after, source;  ///< each can be null
 };
 
+/// Gives the fields of keys the types that they have in the rows. A key lacks them, and so the unit of a time, if its
+/// converter writes no schemas, or if it keeps an old Protobuf schema (decision 152). It lives no longer than the task's
+/// Schemas.
+class KeyTypes {
+ public:
+  /// `field` of a key in `topic`, with the type of the equal field in `row`. If `row` lacks the field, as that of a
+  /// tombstone does, it gets the type that the topic's latest row had.
+  Datum restore(std::string_view topic, const Member& field, Datum row);
+
+ private:
+  struct Known {
+    const serde::Schema* type;
+    serde::Kind kind;  // of its values
+  };
+  std::map<std::string, Known> known_;  // by topic and field
+};
+
 /// Error: invalid_record if the members of `object` are JSON text, which a sink would store with its quotes.
 Status check_members_have_types(Datum object);
 
 /// For an integer that a change event without a schema has for a time, timestamp or interval column.
 inline constexpr char kUnknownTimeUnit[] =
     "the change event has no schema, so this number can be milliseconds or microseconds; write the topic "
-    "with a "
-    "converter that keeps schemas";
+    "with a converter that keeps schemas";
 
 /// The meaning of the schema names io.debezium.time.Time and Timestamp and of their Micro and Nano forms, none of which
 /// has a zone, or else the logical type. Looks through an optional schema.

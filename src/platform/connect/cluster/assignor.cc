@@ -31,8 +31,8 @@ void balance_loads(std::vector<TaskSet>& loads) {
 
 }  // namespace
 
-Assignment assign_tasks(std::span<const Member> members, const TaskSet& wanted, const Placement& previous,
-                        int64_t now_ms, int64_t delay_ms) {
+Assignment assign_tasks(std::span<const GroupMember> members, const TaskSet& wanted,
+                        const Placement& previous, int64_t now_ms, int64_t delay_ms) {
   ASSERT(!members.empty());
   Assignment out{std::vector<TaskSet>(members.size())};
   TaskSet free = wanted;
@@ -41,7 +41,7 @@ Assignment assign_tasks(std::span<const Member> members, const TaskSet& wanted, 
   }
   for (const auto& [id, worker] : previous.workers) {
     if (!free.contains(id)) continue;
-    const auto member = std::ranges::find(members, worker, &Member::worker);
+    const auto member = std::ranges::find(members, worker, &GroupMember::worker);
     const int64_t until_ms =
         previous.awaited.contains(worker) ? previous.awaited.at(worker) : now_ms + delay_ms;
     if (member != members.end()) {

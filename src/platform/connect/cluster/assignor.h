@@ -9,7 +9,7 @@ namespace millrace::connect {
 using TaskSet = std::set<TaskId>;
 
 /// What a worker reports when it joins.
-struct Member {
+struct GroupMember {
   std::string worker;  ///< host:port; the same after a restart
   TaskSet assigned{};
   TaskSet stopping{};  ///< no longer assigned, and not ended yet
@@ -28,7 +28,7 @@ struct Assignment {
 };
 
 /// `members` is not empty (asserted). A member that loses a task must join again when it has ended.
-Assignment assign_tasks(std::span<const Member> members, const TaskSet& wanted, const Placement& previous,
-                        int64_t now_ms, int64_t delay_ms);
+Assignment assign_tasks(std::span<const GroupMember> members, const TaskSet& wanted,
+                        const Placement& previous, int64_t now_ms, int64_t delay_ms);
 
 }  // namespace millrace::connect

@@ -135,7 +135,7 @@ Bytes WorkerGroup::offer() {
 
 client::GroupProtocol::Assignments WorkerGroup::lead(const std::vector<client::JoinedMember>& joined) {
   const std::lock_guard lock(mutex_);
-  std::vector<Member> members;
+  std::vector<GroupMember> members;
   joined_workers_.clear();
   for (const client::JoinedMember& member : joined) {
     const serde::Json offer = group_message(member.metadata);

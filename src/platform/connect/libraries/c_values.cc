@@ -99,7 +99,7 @@ class CValueReader {
       return fields(*schema, given, depth);
     const std::span<serde::Value> items = arena_.values(given.size);
     for (size_t i = 0; i < given.size; ++i) {
-      const serde::Schema* part = item_schema(schema, is_map ? Kind::map : Kind::array, i);
+      const serde::Schema* part = item_schema(schema, is_map ? serde::Kind::map : serde::Kind::array, i);
       TRY_ASSIGN(items[i], read(part, given.as.items[i], depth));
     }
     return is_map ? serde::Value::map(items) : serde::Value::array(items);

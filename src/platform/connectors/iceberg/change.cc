@@ -16,7 +16,7 @@ using serde::Kind;
 }  // namespace
 
 Result<Change> change_of(const connect::Record& record, const Settings& settings) {
-  Change change{.row = record.value, .key = record.key};
+  Change change{.row = record.value, .key = record.key, .topic = record.topic};
   if (record.value.value.is_null()) return change;
   using Operation = ChangeEvent::Operation;
   std::optional<ChangeEvent> event;
@@ -37,7 +37,7 @@ Result<Change> change_of(const connect::Record& record, const Settings& settings
   }
   TRY(connect::check_members_have_types(change.row));
   if (operation == Operation::remove)
-    return Change{.before = event ? event->before : record.value, .key = record.key};
+    return Change{.before = event ? event->before : record.value, .key = record.key, .topic = record.topic};
   if (operation == Operation::truncate)
     return Error(
         ErrorCode::invalid_record,

@@ -9,6 +9,7 @@ struct Change {
   connect::Datum row{};     ///< null for a deletion
   connect::Datum before{};  ///< the row that is deleted or replaced, if the record has it
   connect::Datum key{};
+  std::string_view topic{};
   bool is_event = false;  ///< the record is a change event of Debezium
 };
 

@@ -1,7 +1,6 @@
 #include "platform/connectors/iceberg/row_shaper.h"
 
 #include "base/strings/text.h"
-#include "platform/connect/api/members.h"
 #include "platform/serde/codec.h"
 
 namespace millrace::connectors::iceberg {
@@ -131,6 +130,7 @@ Status RowShaper::fill(Shape& shape, const Change& change) {
 Result<const ShapedRow*> RowShaper::shape_row(const Change& change) {
   if (!shape_) TRY(create(change));
   if (!fill(*shape_, change) || !unknown_.empty() || !source_->is_compared) TRY(adapt(change));
+  learn_key_types(change, change.row);
   return &shaped_;
 }
 
@@ -214,20 +214,41 @@ Status RowShaper::evolve(const Change& change) {
   return connect::unavailable("other writers keep changing the schema of " + table_.name());
 }
 
-Result<std::string> RowShaper::key_of(Datum datum) {
+std::optional<Datum> RowShaper::id_part(Datum datum, const Field& column) const {
+  if (id_columns_.size() == 1 && datum.value.kind() < Kind::array) return datum;
+  std::optional<Datum> part = connect::member_of(datum, column.name);
+  if (part || !settings_.rules.ignore_case) return part;
+  for (const std::string& name : member_names(datum)) {
+    if (lower_case(name) == lower_case(column.name)) part = connect::member_of(datum, name);
+  }
+  return part;
+}
+
+// A later tombstone has only its key.
+void RowShaper::learn_key_types(const Change& change, Datum row) {
+  for (const Field& column : id_columns_) {
+    if (const std::optional<Datum> part = id_part(change.key, column))
+      key_types_.restore(change.topic, {column.name, *part}, row);
+  }
+}
+
+Result<std::string> RowShaper::deleted_key(const Change& change) {
+  learn_key_types(change, change.before);
+  if (!change.before.value.is_null()) {
+    if (Result<std::string> key = key_of(change.before)) return key;
+  }
+  return key_of(change.key, &change);
+}
+
+Result<std::string> RowShaper::key_of(Datum datum, const Change* keyed) {
   serde::Arena arena;
   Conversion::Names unused;
   std::string key;
   for (const size_t position : shape_->id_positions) {
     const Field& column = shape_->row.children[position];
-    std::optional<Datum> part = connect::member_of(datum, column.name);
-    if (!part && settings_.rules.ignore_case) {
-      for (const std::string& name : member_names(datum)) {
-        if (lower_case(name) == lower_case(column.name)) part = connect::member_of(datum, name);
-      }
-    }
-    if (id_columns_.size() == 1 && datum.value.kind() < Kind::array) part = datum;
+    std::optional<Datum> part = id_part(datum, column);
     if (!part || part->value.is_null()) return no_id(column);
+    if (keyed != nullptr) part = key_types_.restore(keyed->topic, {column.name, *part}, {});
     // Bytes would become base64, and so match no row.
     if (column.type == Type::string && datum.value.kind() == Kind::bytes)
       part->value = Value::string(datum.value.as_string());

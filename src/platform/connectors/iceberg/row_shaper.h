@@ -6,6 +6,7 @@
 
 #include <unordered_map>
 
+#include "platform/connect/api/change_event.h"
 #include "platform/connectors/iceberg/change.h"
 #include "platform/connectors/iceberg/conversion.h"
 #include "platform/connectors/iceberg/row_finder.h"
@@ -53,10 +54,16 @@ class RowShaper {
 
   /// For a change with a row. It belongs to shape(), which may be a new one.
   Result<const ShapedRow*> shape_row(const Change& change);
-  /// From a row, from the struct of a record's key, or from the value of the only id column.
-  Result<std::string> key_of(connect::Datum datum);
+  /// For a change without a row: from the deleted row if it has the id columns, and else from the record's key.
+  Result<std::string> deleted_key(const Change& change);
+  Result<std::string> key_of(connect::Datum row) { return key_of(row, nullptr); }
 
  private:
+  /// From a row, from the struct of a record's key, or from the value of the only id column. `keyed` is null, or the
+  /// change whose key `datum` is.
+  Result<std::string> key_of(connect::Datum datum, const Change* keyed);
+  std::optional<connect::Datum> id_part(connect::Datum datum, const Field& column) const;
+  void learn_key_types(const Change& change, connect::Datum row);
   Result<std::shared_ptr<Shape>> make_shape(Field row, PartitionSpec spec, const Change& change) const;
   Result<std::vector<size_t>> id_positions(const Field& row, const Change& change) const;
   Status fill(Shape& shape, const Change& change);
@@ -70,6 +77,7 @@ class RowShaper {
   const Settings& settings_;
   std::shared_ptr<Shape> shape_;
   std::vector<Field> id_columns_;
+  connect::KeyTypes key_types_;
   std::set<std::string, std::less<>> left_out_;  // fields for which there was a warning
   // Of the latest fill().
   Shape::Source* source_ = nullptr;

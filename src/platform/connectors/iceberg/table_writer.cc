@@ -72,8 +72,7 @@ Status TableWriter::write(const connect::Origin& origin, const Change& change, i
 
 Status TableWriter::apply(const Change& change) {
   if (change.row.value.is_null()) {
-    Result<std::string> key = shaper_.key_of(change.before.value.is_null() ? change.key : change.before);
-    if (!key) key = shaper_.key_of(change.key);
+    const Result<std::string> key = shaper_.deleted_key(change);
     if (key) replace(*key, std::nullopt);
     return key ? Status() : key.error();
   }

@@ -97,11 +97,11 @@ class TableVerifier final : public connect::SinkVerifier {
       row_.key = key_text(shaper.id_columns(), key);
       return visit(row_);
     };
-    Result<std::string> old = shaper.key_of(change.before);
     if (change.row.value.is_null()) {
-      if (!old) old = shaper.key_of(change.key);
-      return old ? remove(*old) : old.error();
+      TRY_ASSIGN(const std::string key, shaper.deleted_key(change));
+      return remove(key);
     }
+    const Result<std::string> old = shaper.key_of(change.before);
     TRY_ASSIGN(const ShapedRow* const shaped, shaper.shape_row(change));
     if (old && *old != shaped->key) TRY(remove(*old));
     row_.start(connect::ComparableRow::Kind::row, compared.table.name());

@@ -2,7 +2,6 @@
 
 #include "base/contains.h"
 #include "base/strings/text.h"
-#include "platform/connect/api/change_event.h"
 #include "platform/connectors/placeholder.h"
 
 namespace millrace::connectors::jdbc {
@@ -59,6 +58,10 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   if (kind == Kind::none) return {};
   if (kind == Kind::truncate) return {};
   TRY(add_key(record, value, settings));
+  if (settings.key_mode == KeyMode::record_key) {
+    const Datum row = event && kind == Kind::remove ? event->before : value;
+    for (Member& field : fields) field.datum = key_types_.restore(record.topic, field, row);
+  }
   return kind == Kind::write ? add_values(record.topic, value, settings) : Status();
 }
 

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "platform/connect/api/members.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connectors/jdbc/sink_settings.h"
 
 namespace millrace::connectors::jdbc {
@@ -29,6 +29,7 @@ struct Change {
   Status add_key(const connect::Record& record, connect::Datum value, const SinkSettings& settings);
   Status add_values(std::string_view topic, connect::Datum value, const SinkSettings& settings);
 
+  connect::KeyTypes key_types_;
   std::set<std::string> origin_topics_;  // for keys of KeyMode::kafka, which outlive the next read()
   std::map<std::string, std::string, std::less<>> tables_of_events_;  // by topic; empty if it has several
   std::string topic_;  // if not empty, `table` is the table of all its records

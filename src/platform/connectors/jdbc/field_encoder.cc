@@ -41,7 +41,8 @@ constexpr int kArrayDepthMax = 6;  // PostgreSQL's
 SqlType plain_type(const serde::Schema& schema) {
   using serde::Logical;
   using serde::Type;
-  if (schema.logical == Logical::decimal) return SqlType::decimal;
+  if (schema.logical == Logical::decimal || schema.name == "io.debezium.data.VariableScaleDecimal")
+    return SqlType::decimal;
   if (schema.logical == Logical::date) return SqlType::date;
   if (const std::optional<connect::TimeType> time = connect::time_type_of(&schema))
     return time->kind == connect::TimeType::Kind::time_of_day ? SqlType::time : SqlType::timestamp;
@@ -53,6 +54,12 @@ SqlType plain_type(const serde::Schema& schema) {
     if (schema.type == type) return sql_type;
   }
   return SqlType::json;
+}
+
+/// Whether `predicate` holds for `value`, or for one of its items if it is an array for the column `target`.
+bool any_scalar(serde::Value value, const database::Column& target, const auto& predicate) {
+  if (value.kind() != serde::Kind::array) return predicate(value);
+  return target.is_array && std::ranges::any_of(value.items(), predicate);
 }
 
 bool is_temporal(SqlType type) {
@@ -101,10 +108,16 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
 bool FieldType::guesses_unit(serde::Value value, const database::Column& target) const {
   if (column.type != SqlType::other || target.type < SqlType::time || target.type > SqlType::interval)
     return false;
-  if (value.kind() != serde::Kind::array) return value.kind() == serde::Kind::integer;
-  return target.is_array && std::ranges::any_of(value.items(), [](serde::Value item) {
-           return item.kind() == serde::Kind::integer;
-         });
+  return any_scalar(value, target, [](serde::Value item) { return item.kind() == serde::Kind::integer; });
+}
+
+bool FieldEncoder::guesses_zone(connect::Datum datum, const database::Column& target) const {
+  if (datum.schema != nullptr || target.type != SqlType::timestamp) return false;
+  return any_scalar(datum.value, target, [this](serde::Value item) {
+    if (item.kind() != serde::Kind::string || !item.as_string().ends_with('Z')) return false;
+    const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(item.as_string());
+    return parsed && zone_.to_local(parsed->time).seconds != parsed->time.seconds;
+  });
 }
 
 Result<Parameter> FieldEncoder::encode(connect::Datum datum, const FieldType& type,
@@ -156,6 +169,10 @@ Result<Parameter> FieldEncoder::scalar(connect::Datum datum, const FieldType& ty
         text_.append(bits.rbegin(), bits.rend());  // MySQL's BIT is big-endian
         return Parameter{Parameter::Kind::binary, ""};
       }
+      // PostgreSQL refuses other bytes itself. The source writes no bytes for any number of zeros.
+      if (type.is_bits && column.native_type == "bit varying")
+        return Error(ErrorCode::invalid_record,
+                     "bit strings cannot be written; list the column in field.exclude.list");
       return Parameter{Parameter::Kind::binary, value.as_string()};
     case serde::Kind::boolean:
       if (column.type <= SqlType::decimal)

@@ -29,6 +29,9 @@ class FieldEncoder {
   /// invalid_record.
   Result<database::Parameter> encode(connect::Datum datum, const FieldType& type,
                                      const database::Column& column, serde::Arena& arena);
+  /// Whether encode() would convert a text without a schema to the zone of `target`. In a change event such a text can
+  /// also be the reading of a clock, because Debezium ends both with Z.
+  bool guesses_zone(connect::Datum datum, const database::Column& target) const;
 
  private:
   /// Appends to `text_`, or returns a view of the datum.

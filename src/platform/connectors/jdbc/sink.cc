@@ -92,6 +92,12 @@ class JdbcSinkTask final : public connect::SinkTask {
       if (change_.is_event && type.guesses_unit(change_.fields[i].datum.value, column))
         return Error(ErrorCode::invalid_record,
                      fmt::format("column {}: {}", column.name, connect::kUnknownTimeUnit));
+      if (change_.is_event && encoder_.guesses_zone(change_.fields[i].datum, column))
+        return Error(
+            ErrorCode::invalid_record,
+            fmt::format("column {}: the change event has no schema, so this timestamp can be UTC or local "
+                        "time; use a converter that keeps schemas, or set the sink's time zone to UTC",
+                        column.name));
       const Result<database::Parameter> value =
           encoder_.encode(change_.fields[i].datum, type, column, arena_);
       if (!value.ok())

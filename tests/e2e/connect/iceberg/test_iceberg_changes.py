@@ -315,6 +315,49 @@ def test_protobuf_keys_keep_a_schema_that_lacks_the_names_of_debezium(platform, 
     assert platform.registry.get("/subjects/shop.public.old-key/versions")[1] == [1]
 
 
+@pytest.mark.parametrize("converter", ["Protobuf", "Json"])
+def test_both_sinks_take_the_unit_of_a_key_from_the_row(platform, table, folder, converter):
+    """The key has an old Protobuf schema, or none. Microseconds this small would pass for milliseconds."""
+    formats = {"key.converter": f"{converter}Converter", "value.converter": "AvroConverter"}
+    if converter == "Json":
+        formats["key.converter.schemas.enable"] = "false"
+    else:
+        old = {"schemaType": "PROTOBUF", "schema": 'syntax = "proto3"; package shop.public.shifts; message Key { int64 id = 1; }'}
+        assert platform.registry.post("/subjects/shop.public.shifts-key/versions", old)[0] == 200
+    with LogicalPostgres(folder) as postgres:
+        postgres.run("CREATE TABLE shifts (id time PRIMARY KEY, rates numeric[])")
+        postgres.run("INSERT INTO shifts VALUES ('00:00:01', '{}'), ('00:16:40', '{1.5,20.25}')")
+        platform.worker.create("shop", postgres.capture() | formats | {"topic.prefix": "shop"})
+        formats["topics"] = "shop.public.shifts"
+        platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
+        platform.worker.create("copy", copy_into(postgres) | formats)
+        for name in "lake", "copy":
+            platform.worker.wait(name, lambda name=name: platform.worker.offsets(name))
+        postgres.run("DELETE FROM shifts WHERE id = '00:00:01'; INSERT INTO shifts VALUES ('00:00:02', '{}')")
+        assert_becomes(lambda: sorted(row["id"] for row in table.rows()), [2_000_000, 1_000_000_000], "the keys in Iceberg", 60)
+        in_copy = [("00:00:02", "{}"), ("00:16:40", "{1.5,20.25}")]
+        assert_becomes(lambda: postgres.rows("SELECT id, rates FROM shop_public_shifts ORDER BY id"), in_copy, "the copy", 60)
+
+
+def test_the_jdbc_sink_does_not_guess_whether_a_timestamp_is_local(platform, folder):
+    formats = produce_event(platform, {"id": 1, "seen": "1970-01-02T00:00:00Z"})
+    with LogicalPostgres(folder) as postgres:
+        postgres.run(f"CREATE TABLE events {ITEMS}")
+        platform.worker.create("tokyo", copy_into(postgres) | formats | {"use.time.zone": "Asia/Tokyo"})
+        assert "UTC or local time" in platform.worker.await_task("tokyo", "FAILED", seconds=30)["trace"]
+        platform.worker.create("utc", copy_into(postgres) | formats)
+        assert_becomes(lambda: postgres.rows("SELECT seen FROM events"), [("1970-01-02 00:00:00",)], "the row", 60)
+
+
+def test_the_jdbc_sink_does_not_shorten_a_bit_string_of_zeros(platform, folder):
+    with LogicalPostgres(folder) as postgres:
+        postgres.run("CREATE TABLE flags (id int PRIMARY KEY, bits varbit); INSERT INTO flags VALUES (1, B'0000')")
+        postgres.run("CREATE TABLE shop_public_flags (LIKE flags INCLUDING ALL)")
+        platform.worker.create("shop", postgres.capture() | {"topic.prefix": "shop", "table.include.list": "public.flags"})
+        platform.worker.create("copy", copy_into(postgres) | {"topics": "shop.public.flags"})
+        assert "field.exclude.list" in platform.worker.await_task("copy", "FAILED", seconds=30)["trace"]
+
+
 def test_a_time_of_day_or_a_duration_is_no_timestamp(sink, table):
     def row(name):
         schema = struct(field("id", "int32"), field("at", {"type": "int64", "name": f"io.debezium.time.{name}"}))
