@@ -8,6 +8,7 @@
 #include "log/log_epochs.h"
 #include "log/log_sync.h"
 #include "log/producers/producer_history.h"
+#include "log/segment/file_names.h"
 #include "log/segment/segment_list.h"
 
 namespace millrace::log {
@@ -184,15 +185,14 @@ Status LogAppender::roll(Now now) {
 }
 
 Status LogAppender::roll_at(Offset base_offset, Now now) {
-  // Appends to an open file do not notice that somebody has deleted the directory. As damage, the loss lets another
-  // replica lead, and this one is rebuilt.
-  if (!files_.disk().exists(files_.path())) {
-    files_.set_failed();
-    files_.trace().error("{} was deleted or moved while it was in use; the replica is offline",
-                         files_.path());
-    return Error(ErrorCode::corrupt, files_.path() + " is gone");
-  }
   Segment& old = segments_.active();
+  // Appends to an open file do not notice that somebody has deleted it. As in Kafka, the data directory then fails; the
+  // next start finds out what is missing and reports it to the controller.
+  if (const std::string path = old.path_of(FileKind::log); !files_.disk().exists(path)) {
+    files_.set_failed();
+    return Error(ErrorCode::kafka_storage_error,
+                 path + " was deleted or moved while it was in use; restart the broker");
+  }
   if (old.empty()) {
     // The active segment is empty. It is replaced, unless it already has the wanted base offset.
     if (old.base_offset() == base_offset) return {};

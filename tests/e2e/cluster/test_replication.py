@@ -97,8 +97,8 @@ def test_damage_is_repaired_in_a_cluster_that_has_grown_from_one_node(folder, da
 
 
 @pytest.mark.faults
-@pytest.mark.parametrize("deleted", ["partition_on_the_leader", "partition_on_a_follower", "data_directory"])
-def test_files_deleted_under_a_running_broker_do_not_stop_the_partition(cluster, deleted):
+@pytest.mark.parametrize("deleted", ["partition_on_the_leader", "segments_on_a_follower", "data_directory"])
+def test_a_broker_stops_when_its_files_are_deleted_and_the_others_take_over(cluster, deleted):
     topic = cluster.next_topic("deleted")
     assert cluster.create(topic, 1, config={"segment.bytes": str(1 << 20)}) is None
     producer = Producer({"bootstrap.servers": cluster.servers, "enable.idempotence": True, "batch.size": 20_000, **QUICK})
@@ -111,18 +111,22 @@ def test_files_deleted_under_a_running_broker_do_not_stop_the_partition(cluster,
 
     write(range(100))
     leader = cluster.partitions(topic)[0].leader
-    node = cluster.nodes[leader % 3 + 1 if deleted == "partition_on_a_follower" else leader]
+    node = cluster.nodes[leader % 3 + 1 if deleted == "segments_on_a_follower" else leader]
     since = node.log_path.stat().st_size
-    gone = node.directory if deleted == "data_directory" else node.directory / f"{topic}-0"
-    gone.rename(node.log_path.with_name(deleted))  # in one step, because the broker keeps writing
-    shutil.rmtree(node.log_path.with_name(deleted))
+    if deleted == "segments_on_a_follower":
+        for segment in (node.directory / f"{topic}-0").glob("*.log"):
+            segment.unlink()
+    else:
+        gone = node.directory if deleted == "data_directory" else node.directory / f"{topic}-0"
+        shutil.rmtree(gone.rename(node.log_path.with_name(deleted)))  # renamed first, because the broker keeps writing
     if deleted == "data_directory":
         assert node.process.wait(30) == 5, "the broker stops, although no write has failed"
-        assert "is offline" in said(node, since)
     write(range(100, 600))
+    assert node.process.wait(30) == 5
+    assert "is offline" in said(node, since)
     if deleted != "data_directory":
-        assert poll_until(lambda: "copied anew" in said(node, since), 30, 0.2), said(node, since)[-2000:]
-        assert cluster.wait_full(topic, 40)
+        node.spawn()
+        assert cluster.wait_full(topic, 40), said(node, since)[-2000:]
     found, _, _ = read_all(cluster.servers, topic, topic, 1)
     assert [number for _, _, number in found[0]] == list(range(600))
 
