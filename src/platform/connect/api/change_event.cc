@@ -82,26 +82,30 @@ ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
   }
 }
 
-Datum KeyTypes::restore(std::string_view topic, const Member& field, Datum row) {
-  constexpr size_t kKnownMax = 10'000;
+KeyTypes::Field KeyTypes::restore(std::string_view topic, int32_t partition, const Member& field, Datum row) {
+  constexpr size_t kKnownMax = 100'000;
+  const serde::Value value = field.datum.value;
   // The items of another struct could have another order than those in the row.
-  if (field.datum.value.kind() >= serde::Kind::array || has_logical_type(field.datum.schema))
-    return field.datum;
+  if (value.kind() >= serde::Kind::array || has_logical_type(field.datum.schema)) return {field.datum};
   const std::optional<Datum> in_row = member_of(row, field.name);
   // If the values differ, a transform has changed one of them.
-  const bool is_typed_in_row =
-      in_row && has_logical_type(in_row->schema) && in_row->value == field.datum.value;
-  if (!is_typed_in_row && known_.empty()) return field.datum;
-  const std::string name = fmt::format("{} {}", topic, field.name);
+  const bool is_typed_in_row = in_row && has_logical_type(in_row->schema) && in_row->value == value;
+  if (!is_typed_in_row && known_.empty()) return {field.datum};
+  const std::string name = fmt::format("{} {} {}", topic, partition, field.name);
+  const int64_t number = value.kind() == serde::Kind::integer ? value.as_integer() : 0;
   if (is_typed_in_row) {
     const serde::Schema* type = &in_row->schema->non_null();
-    if (known_.size() < kKnownMax || known_.contains(name)) known_[name] = {type, in_row->value.kind()};
-    return {type, field.datum.value};
+    if (known_.size() < kKnownMax || known_.contains(name)) known_[name] = {type, value.kind(), number};
+    return {.datum = {type, value}, .is_restored = true};
   }
   if (in_row) known_.erase(name);
-  const auto known = known_.find(name);
-  if (known == known_.end() || known->second.kind != field.datum.value.kind()) return field.datum;
-  return {known->second.type, field.datum.value};
+  const auto found = known_.find(name);
+  if (found == known_.end() || found->second.kind != value.kind()) return {field.datum};
+  const Known& known = found->second;
+  // Milliseconds are what every number without a unit is taken for.
+  const std::optional<TimeType> time = field_time_type(*known.type);
+  const bool is_doubtful = number != known.number && time && time->per_second != 1000;
+  return {.datum = {known.type, value}, .is_restored = true, .is_doubtful = is_doubtful};
 }
 
 Status check_members_have_types(Datum object) {

@@ -35,17 +35,30 @@ struct ChangeEvent {
 /// Schemas.
 class KeyTypes {
  public:
-  /// `field` of a key in `topic`, with the type of the equal field in `row`. If `row` lacks the field, as that of a
-  /// tombstone does, it gets the type that the topic's latest row had.
-  Datum restore(std::string_view topic, const Member& field, Datum row);
+  struct Field {
+    Datum datum;
+    bool is_restored = false;
+    /// The unit is that of a row with another key, and the column may have been altered since. See kUnknownKeyUnit.
+    bool is_doubtful = false;
+  };
+
+  /// `field` of a key, with the type of the equal field in `row`. If `row` lacks the field, as that of a tombstone
+  /// does, it gets the type that it had in the partition's latest row.
+  Field restore(std::string_view topic, int32_t partition, const Member& field, Datum row);
 
  private:
   struct Known {
     const serde::Schema* type;
-    serde::Kind kind;  // of its values
+    serde::Kind kind;
+    int64_t number;  // the latest value, if it is an integer
   };
-  std::map<std::string, Known> known_;  // by topic and field
+  std::map<std::string, Known> known_;  // by topic, partition and field
 };
+
+inline constexpr char kUnknownKeyUnit[] =
+    "the key of this tombstone has a time without a unit, and no delete event precedes it; use a key "
+    "converter "
+    "that keeps schemas, or let the sink read the delete events";
 
 /// Error: invalid_record if the members of `object` are JSON text, which a sink would store with its quotes.
 Status check_members_have_types(Datum object);

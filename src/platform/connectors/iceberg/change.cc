@@ -16,7 +16,10 @@ using serde::Kind;
 }  // namespace
 
 Result<Change> change_of(const connect::Record& record, const Settings& settings) {
-  Change change{.row = record.value, .key = record.key, .topic = record.topic};
+  Change change{.row = record.value,
+                .key = record.key,
+                .topic = record.topic,
+                .partition = record.partition.value_or(0)};
   if (record.value.value.is_null()) return change;
   using Operation = ChangeEvent::Operation;
   std::optional<ChangeEvent> event;
@@ -36,8 +39,11 @@ Result<Change> change_of(const connect::Record& record, const Settings& settings
     operation = ChangeEvent::operation_named(text_at(record.value, settings.operation_field));
   }
   TRY(connect::check_members_have_types(change.row));
-  if (operation == Operation::remove)
-    return Change{.before = event ? event->before : record.value, .key = record.key, .topic = record.topic};
+  if (operation == Operation::remove) {
+    if (!event) change.before = record.value;
+    change.row = {};
+    return change;
+  }
   if (operation == Operation::truncate)
     return Error(
         ErrorCode::invalid_record,

@@ -10,6 +10,7 @@ struct Change {
   connect::Datum before{};  ///< the row that is deleted or replaced, if the record has it
   connect::Datum key{};
   std::string_view topic{};
+  int32_t partition = 0;
   bool is_event = false;  ///< the record is a change event of Debezium
 };
 

@@ -228,7 +228,7 @@ std::optional<Datum> RowShaper::id_part(Datum datum, const Field& column) const 
 void RowShaper::learn_key_types(const Change& change, Datum row) {
   for (const Field& column : id_columns_) {
     if (const std::optional<Datum> part = id_part(change.key, column))
-      key_types_.restore(change.topic, {column.name, *part}, row);
+      key_types_.restore(change.topic, change.partition, {column.name, *part}, row);
   }
 }
 
@@ -248,7 +248,11 @@ Result<std::string> RowShaper::key_of(Datum datum, const Change* keyed) {
     const Field& column = shape_->row.children[position];
     std::optional<Datum> part = id_part(datum, column);
     if (!part || part->value.is_null()) return no_id(column);
-    if (keyed != nullptr) part = key_types_.restore(keyed->topic, {column.name, *part}, {});
+    if (keyed != nullptr && column.type >= Type::date && column.type <= Type::timestamptz) {
+      const auto typed = key_types_.restore(keyed->topic, keyed->partition, {column.name, *part}, {});
+      if (typed.is_doubtful) return Error(ErrorCode::invalid_record, connect::kUnknownKeyUnit);
+      part = typed.datum;
+    }
     // Bytes would become base64, and so match no row.
     if (column.type == Type::string && datum.value.kind() == Kind::bytes)
       part->value = Value::string(datum.value.as_string());

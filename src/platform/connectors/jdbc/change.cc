@@ -34,6 +34,7 @@ bool is_listed(std::span<const std::string> list, std::string_view topic, std::s
 
 Status Change::read(const connect::Record& record, const SinkSettings& settings) {
   fields.clear();
+  key_fields.clear();
   key_count = 0;
   is_partial = false;
   Datum value = record.value, source;
@@ -58,10 +59,8 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   if (kind == Kind::none) return {};
   if (kind == Kind::truncate) return {};
   TRY(add_key(record, value, settings));
-  if (settings.key_mode == KeyMode::record_key) {
-    const Datum row = event && kind == Kind::remove ? event->before : value;
-    for (Member& field : fields) field.datum = key_types_.restore(record.topic, field, row);
-  }
+  if (settings.key_mode == KeyMode::record_key)
+    restore_key_types(record, event && kind == Kind::remove ? event->before : value, settings);
   return kind == Kind::write ? add_values(record.topic, value, settings) : Status();
 }
 
@@ -155,6 +154,16 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
           fmt::format("the field {} of the primary key is missing or null", bounded_text(field.name)));
   }
   return {};
+}
+
+void Change::restore_key_types(const connect::Record& record, Datum row, const SinkSettings& settings) {
+  for (Member& field : fields) {
+    connect::KeyTypes::Field typed{field.datum};
+    if (!contains(settings.timestamp_fields, field.name))  // or else the user has given the unit
+      typed = key_types_.restore(record.topic, record.partition.value_or(0), field, row);
+    field.datum = typed.datum;
+    key_fields.push_back(typed);
+  }
 }
 
 Status Change::add_values(std::string_view topic, Datum value, const SinkSettings& settings) {

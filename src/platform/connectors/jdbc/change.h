@@ -18,6 +18,8 @@ struct Change {
   std::string table;                    ///< with dots between its parts
   std::vector<connect::Member> fields;  ///< the key first; no field of it is null
   size_t key_count = 0;
+  std::vector<connect::KeyTypes::Field>
+      key_fields;  ///< how the key got its types; empty unless it is the record's key
   /// A field is left out, because PostgreSQL's log does not repeat a large value that has not changed.
   bool is_partial = false;
   bool is_event = false;          ///< the record is a change event of Debezium
@@ -27,6 +29,7 @@ struct Change {
   Status find_table(const connect::Record& record, connect::Datum source, const SinkSettings& settings);
   Status name_table(std::string_view topic, const connect::Datum* source, const SinkSettings& settings);
   Status add_key(const connect::Record& record, connect::Datum value, const SinkSettings& settings);
+  void restore_key_types(const connect::Record& record, connect::Datum row, const SinkSettings& settings);
   Status add_values(std::string_view topic, connect::Datum value, const SinkSettings& settings);
 
   connect::KeyTypes key_types_;

@@ -6,6 +6,10 @@
 
 namespace millrace::connectors::jdbc {
 
+inline bool holds_times(const database::Column& column) {
+  return column.type >= database::SqlType::date && column.type <= database::SqlType::interval;
+}
+
 /// What a field holds, by Connect's and Debezium's logical types.
 struct FieldType {
   /// `schema` can be null.

@@ -67,6 +67,19 @@ class JdbcSinkTask final : public connect::SinkTask {
     return {};
   }
 
+  /// What the sink would have to guess to write field `i` of the change; empty if nothing.
+  std::string_view doubt_about(size_t i) const {
+    const database::Column& column = layout_->columns[i];
+    if (!holds_times(column)) return "";
+    if (i < change_.key_fields.size() && change_.key_fields[i].is_doubtful) return connect::kUnknownKeyUnit;
+    if (!change_.is_event) return "";
+    const connect::Datum datum = change_.fields[i].datum;
+    if (layout_->fields[i].type.guesses_unit(datum.value, column)) return connect::kUnknownTimeUnit;
+    if (!encoder_.guesses_zone(datum, column)) return "";
+    return "the change event has no schema, so this timestamp can be UTC or local time; use a converter that "
+           "keeps schemas, or set the sink's time zone to UTC";
+  }
+
   Status add(const connect::Record& record) {
     TRY(change_.read(record, settings_));
     const bool is_tombstone = record.value.value.is_null();
@@ -89,15 +102,8 @@ class JdbcSinkTask final : public connect::SinkTask {
     for (size_t i = 0; i < count; ++i) {
       const database::Column& column = layout_->columns[i];
       const FieldType& type = layout_->fields[i].type;
-      if (change_.is_event && type.guesses_unit(change_.fields[i].datum.value, column))
-        return Error(ErrorCode::invalid_record,
-                     fmt::format("column {}: {}", column.name, connect::kUnknownTimeUnit));
-      if (change_.is_event && encoder_.guesses_zone(change_.fields[i].datum, column))
-        return Error(
-            ErrorCode::invalid_record,
-            fmt::format("column {}: the change event has no schema, so this timestamp can be UTC or local "
-                        "time; use a converter that keeps schemas, or set the sink's time zone to UTC",
-                        column.name));
+      if (const std::string_view doubt = doubt_about(i); !doubt.empty())
+        return Error(ErrorCode::invalid_record, fmt::format("column {}: {}", column.name, doubt));
       const Result<database::Parameter> value =
           encoder_.encode(change_.fields[i].datum, type, column, arena_);
       if (!value.ok())

@@ -108,7 +108,12 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
     const database::Column& column = *find_column(table.columns, field.type.column.name);
     if (std::ranges::count(layout->columns, column.name, &database::Column::name) > 0)
       return Error(ErrorCode::invalid_record, fmt::format("two fields belong to the column {}", column.name));
-    const bool is_key = layout->columns.size() < layout->key_count;
+    const size_t position = layout->columns.size();
+    const bool is_key = position < layout->key_count;
+    // A column that is not for times may already have such keys, as the numbers that they are in the records.
+    if (position < change.key_fields.size() && change.key_fields[position].is_restored &&
+        !holds_times(column))
+      field.type = FieldType::of(field.type.column.name, nullptr, settings_);
     const bool may_round =
         contains(settings_.rounded_columns, "*") || contains(settings_.rounded_columns, column.name);
     field.checks_digits = (is_key || !may_round) && can_lose_digits(field.type.column.type, column);

@@ -339,6 +339,27 @@ def test_both_sinks_take_the_unit_of_a_key_from_the_row(platform, table, folder,
         assert_becomes(lambda: postgres.rows("SELECT id, rates FROM shop_public_shifts ORDER BY id"), in_copy, "the copy", 60)
 
 
+def test_a_tombstone_without_a_unit_stops_both_sinks_unless_the_key_is_stored_as_a_number(platform, table, folder):
+    """The transform drops the delete event, and the column's precision could have changed since the last row."""
+    formats = {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false", "value.converter": "AvroConverter"}
+    with LogicalPostgres(folder) as postgres:
+        postgres.run("CREATE TABLE shifts (id time PRIMARY KEY); INSERT INTO shifts VALUES ('00:00:01'), ('00:00:02')")
+        postgres.run("CREATE TABLE as_text (id text PRIMARY KEY)")
+        platform.worker.create(
+            "shop", postgres.capture() | formats | {"topic.prefix": "shop", "table.include.list": "public.shifts"}
+        )
+        formats |= {"topics": "shop.public.shifts", "transforms": "row", "transforms.row.type": "ExtractNewRecordState"}
+        formats["transforms.row.delete.tombstone.handling.mode"] = "tombstone"
+        platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
+        platform.worker.create("copy", copy_into(postgres) | formats)
+        platform.worker.create("text", copy_into(postgres) | formats | {"table.name.format": "as_text"})
+        assert_becomes(lambda: postgres.rows("SELECT id FROM as_text ORDER BY id"), [("1000000",), ("2000000",)], "the rows", 60)
+        postgres.run("DELETE FROM shifts WHERE id = '00:00:01'")
+        for name in "lake", "copy":
+            assert "a time without a unit" in platform.worker.await_task(name, "FAILED", seconds=30)["trace"]
+        assert_becomes(lambda: postgres.rows("SELECT id FROM as_text"), [("2000000",)], "the delete", 60)
+
+
 def test_the_jdbc_sink_does_not_guess_whether_a_timestamp_is_local(platform, folder):
     formats = produce_event(platform, {"id": 1, "seen": "1970-01-02T00:00:00Z"})
     with LogicalPostgres(folder) as postgres:
