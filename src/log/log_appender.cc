@@ -186,12 +186,14 @@ Status LogAppender::roll(Now now) {
 
 Status LogAppender::roll_at(Offset base_offset, Now now) {
   Segment& old = segments_.active();
-  // Appends to an open file do not notice that somebody has deleted it. As in Kafka, the data directory then fails; the
-  // next start finds out what is missing and reports it to the controller.
-  if (const std::string path = old.path_of(FileKind::log); !files_.disk().exists(path)) {
+  // Appends to an open file do not notice that somebody has deleted or emptied the directory. As in Kafka, the data
+  // directory then fails; the next start reports to the controller what is missing. One lost file costs only its replica.
+  io::Disk& disk = files_.disk();
+  if (!disk.exists(old.path_of(FileKind::log)) &&
+      !disk.exists(io::join_path(files_.path(), kPartitionMetadataName))) {
     files_.set_failed();
     return Error(ErrorCode::kafka_storage_error,
-                 path + " was deleted or moved while it was in use; restart the broker");
+                 files_.path() + " was deleted or moved while it was in use; restart the broker");
   }
   if (old.empty()) {
     // The active segment is empty. It is replaced, unless it already has the wanted base offset.

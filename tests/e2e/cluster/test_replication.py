@@ -97,7 +97,7 @@ def test_damage_is_repaired_in_a_cluster_that_has_grown_from_one_node(folder, da
 
 
 @pytest.mark.faults
-@pytest.mark.parametrize("deleted", ["partition_on_the_leader", "segments_on_a_follower", "data_directory"])
+@pytest.mark.parametrize("deleted", ["partition_on_the_leader", "files_on_a_follower", "data_directory"])
 def test_a_broker_stops_when_its_files_are_deleted_and_the_others_take_over(cluster, deleted):
     topic = cluster.next_topic("deleted")
     assert cluster.create(topic, 1, config={"segment.bytes": str(1 << 20)}) is None
@@ -111,11 +111,11 @@ def test_a_broker_stops_when_its_files_are_deleted_and_the_others_take_over(clus
 
     write(range(100))
     leader = cluster.partitions(topic)[0].leader
-    node = cluster.nodes[leader % 3 + 1 if deleted == "segments_on_a_follower" else leader]
+    node = cluster.nodes[leader % 3 + 1 if deleted == "files_on_a_follower" else leader]
     since = node.log_path.stat().st_size
-    if deleted == "segments_on_a_follower":
-        for segment in (node.directory / f"{topic}-0").glob("*.log"):
-            segment.unlink()
+    if deleted == "files_on_a_follower":
+        for file in (node.directory / f"{topic}-0").iterdir():
+            file.unlink()
     else:
         gone = node.directory if deleted == "data_directory" else node.directory / f"{topic}-0"
         shutil.rmtree(gone.rename(node.log_path.with_name(deleted)))  # renamed first, because the broker keeps writing
