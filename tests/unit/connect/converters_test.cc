@@ -92,6 +92,21 @@ TEST_CASE_METHOD(ConverterRig, "a change event is recognized by its fields, what
   }
 }
 
+TEST_CASE_METHOD(ConverterRig, "a key gets its unit from its row, and from another row only with a doubt") {
+  const Datum row = envelope(R"({"type":"struct","fields":[
+      {"field":"at","type":"int64","name":"io.debezium.time.MicroTime"}]})",
+                             R"({"at":7})");
+  const auto key = [](int64_t number) { return Member{"at", {nullptr, Value::integer(number)}}; };
+  KeyTypes types;
+  CHECK_FALSE(types.restore("t", 0, key(8), row).is_restored);  // a transform has changed the key
+  CHECK(types.restore("t", 0, key(7), row).datum.schema == row.schema->fields[0].schema);
+  const KeyTypes::Field tombstone = types.restore("t", 0, key(7), {});
+  CHECK((tombstone.is_restored && !tombstone.is_doubtful));
+  CHECK(types.restore("t", 0, key(8), {}).is_doubtful);
+  CHECK(types.restore("t", 1, key(7), {}).is_doubtful);
+  CHECK_FALSE(types.restore("s", 0, key(7), {}).is_restored);
+}
+
 TEST_CASE_METHOD(ConverterRig, "the unit of a time survives each format of the registry") {
   const auto imported = [&](Format format, const std::string& text) {
     const auto parsed = value_of(serde::parse_schema(format, text));

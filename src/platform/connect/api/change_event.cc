@@ -91,7 +91,8 @@ KeyTypes::Field KeyTypes::restore(std::string_view topic, int32_t partition, con
   // If the values differ, a transform has changed one of them.
   const bool is_typed_in_row = in_row && has_logical_type(in_row->schema) && in_row->value == value;
   if (!is_typed_in_row && known_.empty()) return {field.datum};
-  const std::string name = fmt::format("{} {} {}", topic, partition, field.name);
+  const std::string in_topic = fmt::format("{}\n{}\n", topic, field.name);
+  const std::string name = in_topic + std::to_string(partition);
   const int64_t number = value.kind() == serde::Kind::integer ? value.as_integer() : 0;
   if (is_typed_in_row) {
     const serde::Schema* type = &in_row->schema->non_null();
@@ -99,12 +100,15 @@ KeyTypes::Field KeyTypes::restore(std::string_view topic, int32_t partition, con
     return {.datum = {type, value}, .is_restored = true};
   }
   if (in_row) known_.erase(name);
-  const auto found = known_.find(name);
-  if (found == known_.end() || found->second.kind != value.kind()) return {field.datum};
+  const bool is_known_here = known_.contains(name);
+  const auto found = known_.lower_bound(is_known_here ? name : in_topic);  // or else from another partition
+  if (found == known_.end() || !found->first.starts_with(in_topic) || found->second.kind != value.kind())
+    return {field.datum};
   const Known& known = found->second;
   // Milliseconds are what every number without a unit is taken for.
   const std::optional<TimeType> time = field_time_type(*known.type);
-  const bool is_doubtful = number != known.number && time && time->per_second != 1000;
+  const bool follows_its_row = is_known_here && number == known.number;
+  const bool is_doubtful = !follows_its_row && time && time->per_second != 1000;
   return {.datum = {known.type, value}, .is_restored = true, .is_doubtful = is_doubtful};
 }
 

@@ -43,7 +43,7 @@ class KeyTypes {
   };
 
   /// `field` of a key, with the type of the equal field in `row`. If `row` lacks the field, as that of a tombstone
-  /// does, it gets the type that it had in the partition's latest row.
+  /// does, it gets the type that it had in the latest row of the partition, or else of another one.
   Field restore(std::string_view topic, int32_t partition, const Member& field, Datum row);
 
  private:
@@ -52,7 +52,7 @@ class KeyTypes {
     serde::Kind kind;
     int64_t number;  // the latest value, if it is an integer
   };
-  std::map<std::string, Known> known_;  // by topic, partition and field
+  std::map<std::string, Known> known_;  // by topic, field and partition
 };
 
 inline constexpr char kUnknownKeyUnit[] =
