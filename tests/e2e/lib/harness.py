@@ -88,6 +88,12 @@ def own_ports():
 PORTS_TO_TRY = itertools.cycle(own_ports())
 
 
+def pause(process):
+    """Sends SIGSTOP to a child, and returns when all its threads have stopped. On a busy machine some run on for a while."""
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def free_ports(count):
     """Ports below the ephemeral range: no outgoing connection takes one while its node is down."""
     sockets = []

@@ -18,7 +18,7 @@ import pytest
 from confluent_kafka import Producer
 
 from lib import zoo
-from lib.harness import eventually
+from lib.harness import eventually, pause
 
 PARTITIONS, TRANSACTION_RECORDS = 6, 750
 SESSION_SECONDS = 6  # the copiers use the same with the classic protocol
@@ -128,7 +128,7 @@ class Faults:
     def pause_past_session(self, copier):
         """The other copier takes the partitions over. The paused one tries to commit when the fault ends."""
         self.paused = copier.process
-        self.paused.send_signal(signal.SIGSTOP)
+        pause(self.paused)  # offsets that it still sent would block the other copier until the transaction times out
         copier.commit()
         time.sleep(SESSION_SECONDS + 1)
 

@@ -2,7 +2,6 @@
 which Millrace differs on purpose (docs/guides/transactions.md), and the loss of a coordinator among three brokers.
 """
 
-import os
 import select
 import shutil
 import struct
@@ -410,7 +409,6 @@ def test_cut_off_reads(cluster):
     connections = [node.connect(30) for _ in reads]
     for other in 2, 3:
         cluster.nodes[other].pause()
-        os.waitid(os.P_PID, cluster.nodes[other].process.pid, os.WSTOPPED)
     for c, (api, version, fields) in zip(connections, reads):
         send(c, api, version, **fields)
     time.sleep(0.3)

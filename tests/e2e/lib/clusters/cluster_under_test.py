@@ -299,9 +299,7 @@ class Node(Questions, Broker):
         return self.stop(seconds)
 
     def pause(self):
-        """Returns when all threads have stopped. On a busy machine some of them run on for a while after the signal."""
-        self.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        harness.pause(self.process)
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)
