@@ -213,11 +213,11 @@ def create_counters(capture, count):
 
 
 @contextlib.contextmanager
-def no_quiet_moment(capture, consequence):
+def no_quiet_moment(capture, consequence, commit_us=50_000):
     """MySQL is always inside a commit, which has the `consequence` in the worker's log. MariaDB rarely needs a lock."""
     is_mysql = capture.server.product == "mysql"
     delay = "SET GLOBAL sync_binlog = {}, GLOBAL binlog_group_commit_sync_delay = {}" if is_mysql else "DO {}, {}"
-    capture.run(delay.format(1, 50_000))
+    capture.run(delay.format(1, commit_us))
     with Writers(capture.server, 2):
         assert eventually(lambda: capture.run("SELECT MIN(n) > 0 FROM t") == [("1",)])
         yield
@@ -241,7 +241,8 @@ def test_a_long_query_stalls_neither_the_snapshot_nor_the_application(capture):
         ((number,),) = reader.run("SELECT CONNECTION_ID()")
         reader.send("SELECT SLEEP(200) FROM t")
         assert eventually(lambda: capture.run("SHOW OPEN TABLES WHERE In_use > 0"))
-        with no_quiet_moment(capture, "a table is in use all the time"):
+        # On a busy machine, the connector can find a gap between short commits, and then needs no lock.
+        with no_quiet_moment(capture, "a table is in use all the time", commit_us=1_000_000):
             capture.start({"snapshot.max.threads": "3", "snapshot.lock.timeout.ms": "300"})
         capture.run("SET lock_wait_timeout = 1; UPDATE t SET n = -1")
         capture.run(f"KILL {number}")
