@@ -160,6 +160,8 @@ Status PartitionHost::complete(OpenPlan& plan) {
     TRY(recorded_.check_never_written(spec));
     if (!plan.anew) TRY(moved_.check_none_pending(commit_key));
     TRY_ASSIGN(plan.directory, placement_.place(key));
+    // An earlier attempt to replace a damaged log may have failed, as on a full disk. The new log is not damaged.
+    damaged_.erase(commit_key);
     plan.path = directories_.files(plan.directory)->partition_path(spec.name.topic, spec.name.partition);
     plan.create = true;
     plan.clean = true;
