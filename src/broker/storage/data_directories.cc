@@ -90,7 +90,7 @@ Status DataDirectories::agree_on_cluster(const Params& params) {
     return Error(ErrorCode::invalid_config, "cluster.id " + cluster_id_ + " is not a 22-character uuid");
   }
   for (const std::string& path : params.log_dirs) {
-    const std::string file = io::join_path(path, kMetaPropertiesName);
+    const std::string file = io::join_path(path, log::kMetaPropertiesName);
     if (!disk_.exists(file)) continue;
     const Result<Bytes> text = disk_.read_file(file, kMetaPropertiesMax);
     if (!text.ok() && text.code() == ErrorCode::io_error) continue;  // open() reports it

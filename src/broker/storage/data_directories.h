@@ -22,8 +22,6 @@
 
 namespace millrace::broker {
 
-inline constexpr std::string_view kMetaPropertiesName = "meta.properties";
-
 /// Ends the reason why a data directory is offline if it had no space for its recovery.
 inline constexpr std::string_view kTooFullToRecover =
     " for the recovery (make space, then restart the broker)";

@@ -40,7 +40,7 @@ void DiskWatch::begin_round() {
           const Result<uint64_t> free = disk->free_bytes(states[i]->path());
           const Result<uint64_t> total = disk->total_bytes(states[i]->path());
           if (free.ok() && total.ok()) (*rooms)[i] = {true, *free, *total};
-          (*rooms)[i].is_missing = !disk->exists(io::join_path(states[i]->path(), kMetaPropertiesName));
+          (*rooms)[i].is_missing = !disk->exists(io::join_path(states[i]->path(), log::kMetaPropertiesName));
         }
       },
       [this, rooms, running = running_] {

@@ -16,7 +16,6 @@ namespace millrace::log {
 
 namespace {
 
-constexpr std::string_view kMetaPropertiesName = "meta.properties";
 constexpr std::string_view kMetadataTopicName = "__cluster_metadata";
 constexpr size_t kSmallFileBytesMax = 64 * 1024;
 

@@ -30,6 +30,7 @@ struct MetaProperties {
   Uuid directory_id;
 };
 
+inline constexpr std::string_view kMetaPropertiesName = "meta.properties";
 /// Exists from a clean stop to the next start.
 inline constexpr std::string_view kCleanMarkerName = ".kafka_cleanshutdown";
 /// The number after "brokerEpoch" in the marker (ours or Kafka's); nullopt if there is none.
