@@ -129,7 +129,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
   if (ambiguous.code() == ErrorCode::unknown_topic_id) unsynced_.insert(commit_key);
   TRY(ambiguous);
   if (*ambiguous) damaged_.insert(commit_key);
-  if (spec.expendable && damaged_.erase(commit_key) > 0) {
+  if (spec.expendable && damaged_.contains(commit_key)) {
     plan.anew = true;
     found_.give_up(key, spec.topic_id, plan);
     recorded_.forget_checkpoints(key);
@@ -160,7 +160,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
     TRY(recorded_.check_never_written(spec));
     if (!plan.anew) TRY(moved_.check_none_pending(commit_key));
     TRY_ASSIGN(plan.directory, placement_.place(key));
-    // An earlier attempt to replace a damaged log may have failed, as on a full disk. The new log is not damaged.
+    // The new log is not damaged. If it cannot be opened, keep_for_later() restores the mark.
     damaged_.erase(commit_key);
     plan.path = directories_.files(plan.directory)->partition_path(spec.name.topic, spec.name.partition);
     plan.create = true;
