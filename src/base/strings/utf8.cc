@@ -6,7 +6,7 @@ namespace millrace {
 
 namespace {
 
-/// The length of the character that starts with `lead` (not ASCII); 0 if no character starts with it.
+/// The length of the character that starts with `lead`; 0 if it is ASCII, or if no character starts with it.
 size_t character_size(uint8_t lead) {
   if (lead < 0xc2) return 0;  // a continuation, or an overlong form of ASCII
   if (lead < 0xe0) return 2;
@@ -40,6 +40,25 @@ bool is_utf8(ByteView bytes) {
     i += size;
   }
   return true;
+}
+
+char32_t take_code_point(std::string_view& text) {
+  const auto lead = static_cast<uint8_t>(text[0]);
+  const size_t size = character_size(lead);
+  if (size == 0 || !is_utf8(as_bytes(text.substr(0, size)))) {
+    text.remove_prefix(1);
+    return lead < 0x80 ? lead : U'\ufffd';
+  }
+  char32_t code = lead & (0x7fu >> size);
+  for (const uint8_t byte : as_bytes(text.substr(1, size - 1))) code = code << 6 | (byte & 0x3fu);
+  text.remove_prefix(size);
+  return code;
+}
+
+std::u16string take_utf16(std::string_view& text) {
+  const char32_t code = take_code_point(text);
+  if (code < 0x10000) return {static_cast<char16_t>(code)};
+  return {static_cast<char16_t>(0xd7c0 + (code >> 10)), static_cast<char16_t>(0xdc00 + (code & 0x3ff))};
 }
 
 }  // namespace millrace

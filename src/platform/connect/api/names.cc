@@ -1,8 +1,8 @@
 #include "platform/connect/api/names.h"
 
-#include <bit>
-
 #include <fmt/format.h>
+
+#include "base/strings/utf8.h"
 
 namespace millrace::connect {
 namespace {
@@ -14,24 +14,14 @@ bool is_alphanumeric(char c) {
   return is_ascii_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
-/// Removes one character from `text`, and returns it in UTF-16, because Debezium replaces each of these units.
-std::u16string take_character(std::string_view& text) {
-  const auto first = static_cast<uint8_t>(text[0]);
-  const size_t size = std::min(static_cast<size_t>(std::clamp(std::countl_one(first), 1, 4)), text.size());
-  uint32_t point = size == 1 ? first : first & (0x7FU >> size);
-  for (const char c : text.substr(1, size - 1)) point = point << 6 | (static_cast<uint8_t>(c) & 63U);
-  text.remove_prefix(size);
-  if (point < 0x10000) return {static_cast<char16_t>(point)};
-  return {static_cast<char16_t>(0xD7C0 + (point >> 10)), static_cast<char16_t>(0xDC00 + (point & 1023))};
-}
-
 }  // namespace
 
+// Debezium replaces UTF-16 units, so one character can become two underscores.
 std::string topic_name_of(std::string_view name) {
   std::string out;
   while (!name.empty()) {
     const char c = name[0];
-    out.append(take_character(name).size(), is_alphanumeric(c) || c == '.' || c == '-' ? c : '_');
+    out.append(take_utf16(name).size(), is_alphanumeric(c) || c == '.' || c == '-' ? c : '_');
   }
   return out;
 }
@@ -43,7 +33,7 @@ std::string adjusted_name(std::string_view name, std::string_view mode, bool has
   while (!name.empty()) {
     const char c = name[0];
     const bool leads_with_digit = is_ascii_digit(c) && (out.empty() || out.back() == '.');
-    const std::u16string units = take_character(name);
+    const std::u16string units = take_utf16(name);
     if (leads_with_digit && !escapes) {
       out += {'_', c};
     } else if ((is_alphanumeric(c) && !leads_with_digit) || (c == '.' && has_parts)) {

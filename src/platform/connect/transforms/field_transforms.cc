@@ -1,9 +1,8 @@
 // The transforms that add, remove, hide or copy fields: InsertField, ReplaceField, MaskField, HeaderFrom, ValueToKey.
 
-#include <bit>
-
 #include "base/contains.h"
 #include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/hash_map_order.h"
@@ -377,13 +376,8 @@ class HeaderFrom final : public PartTransform {
 /// String.hashCode(), which is over UTF-16 units.
 uint32_t java_hash(std::string_view utf8) {
   uint32_t hash = 0;
-  for (size_t i = 0; i < utf8.size();) {
-    const auto first = static_cast<uint8_t>(utf8[i++]);
-    uint32_t point = first & (0x7fu >> std::countl_one(first));
-    for (; i < utf8.size() && (utf8[i] & 0xc0) == 0x80; ++i)
-      point = point << 6 | (static_cast<uint8_t>(utf8[i]) & 0x3fu);
-    if (point > 0xffff) hash = 31 * hash + 0xd7c0 + (point >> 10);
-    hash = 31 * hash + (point > 0xffff ? 0xdc00 + (point & 0x3ff) : point);
+  while (!utf8.empty()) {
+    for (const char16_t unit : take_utf16(utf8)) hash = 31 * hash + unit;
   }
   return hash;
 }

@@ -1,11 +1,8 @@
 #include "platform/sql/expression/unicode.h"
 
 #include <algorithm>
-#include <bit>
 #include <clocale>
 #include <cwctype>
-
-#include "base/strings/utf8.h"
 
 namespace millrace::sql {
 namespace {
@@ -40,19 +37,6 @@ bool has_case(char32_t code) {
 }
 
 }  // namespace
-
-char32_t take_code_point(std::string_view& text) {
-  const auto lead = static_cast<uint8_t>(text[0]);
-  const auto size = static_cast<size_t>(std::countl_one(lead));
-  if (size == 0 || !is_utf8(as_bytes(text.substr(0, size)))) {
-    text.remove_prefix(1);
-    return size == 0 ? lead : U'\ufffd';
-  }
-  char32_t code = lead & (0x7fu >> size);
-  for (const uint8_t byte : as_bytes(text.substr(1, size - 1))) code = code << 6 | (byte & 0x3fu);
-  text.remove_prefix(size);
-  return code;
-}
 
 std::string_view take_character(std::string_view& text) {
   const char* start = text.data();

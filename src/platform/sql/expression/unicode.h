@@ -4,13 +4,12 @@
 
 #include <string>
 
+#include "base/strings/utf8.h"
 #include "platform/serde/arena.h"
 
 namespace millrace::sql {
 
-/// Removes the first code point from `text`, which is not empty.
-char32_t take_code_point(std::string_view& text);
-/// Likewise, but returns its bytes.
+/// Like take_code_point(), but returns the bytes.
 std::string_view take_character(std::string_view& text);
 void append_code_point(char32_t code, std::string& out);
 /// `text` if it is valid UTF-8, otherwise a repaired copy.

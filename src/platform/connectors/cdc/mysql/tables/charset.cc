@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
 
 #include "base/binary/short_bytes.h"
@@ -50,12 +49,6 @@ const CharsetFacts* facts_of_charset(std::string_view name) {
   return found == std::end(kCharsetFacts) ? nullptr : found;
 }
 
-/// Of the character at the start of a text that is not empty.
-size_t utf8_size(std::string_view text) {
-  const auto lead = static_cast<uint8_t>(text[0]);
-  return std::min(text.size(), static_cast<size_t>(std::clamp(std::countl_one(lead), 1, 4)));
-}
-
 char* text_space(size_t size, serde::Arena& arena) {
   return reinterpret_cast<char*>(arena.allocate(size).data());
 }
@@ -76,15 +69,6 @@ std::vector<uint32_t> sequences_of(std::string_view form) {
     }
   }
   return all;
-}
-
-char32_t take_utf8(std::string_view& text) {
-  if (text.empty()) return '?';
-  const size_t size = utf8_size(text);
-  char32_t c = static_cast<uint8_t>(text[0]) & (size == 1 ? 0x7fu : 0x7fu >> size);
-  for (size_t i = 1; i < size; ++i) c = c << 6 | (static_cast<uint8_t>(text[i]) & 0x3fu);
-  text.remove_prefix(size);
-  return c;
 }
 
 char* put_utf8(char32_t c, char* out) {
@@ -124,12 +108,7 @@ std::string_view valid_utf8(std::string_view bytes, serde::Arena& arena) {
   if (is_utf8(as_bytes(bytes))) return bytes;
   char* const start = text_space(3 * bytes.size(), arena);
   char* out = start;
-  while (!bytes.empty()) {
-    const std::string_view character = bytes.substr(0, utf8_size(bytes));
-    const bool is_valid = is_utf8(as_bytes(character));
-    out = std::ranges::copy(is_valid ? character : "\xef\xbf\xbd", out).out;
-    bytes.remove_prefix(is_valid ? character.size() : 1);
-  }
+  while (!bytes.empty()) out = put_utf8(take_code_point(bytes), out);
   return {start, out};
 }
 
@@ -193,8 +172,9 @@ Result<std::shared_ptr<const Charset>> Charsets::find(std::string_view name) {
                evaluate_(fmt::format("CONVERT(_{} x'{:02x}' USING utf8mb4)", name, fmt::join(codes, ""))));
     std::string_view characters = converted;
     for (const uint32_t code : codes) {
-      if (code < 256) charset->single_[code] = take_utf8(characters);
-      if (code >= 256) charset->multiple_.emplace_back(code, take_utf8(characters));
+      const char32_t character = characters.empty() ? U'?' : take_code_point(characters);
+      if (code < 256) charset->single_[code] = character;
+      if (code >= 256) charset->multiple_.emplace_back(code, character);
     }
   }
   return known_[std::string(name)] = charset;
