@@ -97,14 +97,14 @@ TEST_CASE_METHOD(ConverterRig, "a key gets its unit from its row, and from anoth
       {"field":"at","type":"int64","name":"io.debezium.time.MicroTime"}]})",
                              R"({"at":7})");
   const auto key = [](int64_t number) { return Member{"at", {nullptr, Value::integer(number)}}; };
+  using Origin = KeyTypes::Origin;
   KeyTypes types;
-  CHECK_FALSE(types.restore("t", 0, key(8), row).is_restored);  // a transform has changed the key
+  CHECK(types.restore("t", 0, key(8), row).origin == Origin::key);  // a transform has changed the key
   CHECK(types.restore("t", 0, key(7), row).datum.schema == row.schema->fields[0].schema);
-  const KeyTypes::Field tombstone = types.restore("t", 0, key(7), {});
-  CHECK((tombstone.is_restored && !tombstone.is_doubtful));
-  CHECK(types.restore("t", 0, key(8), {}).is_doubtful);
-  CHECK(types.restore("t", 1, key(7), {}).is_doubtful);
-  CHECK_FALSE(types.restore("s", 0, key(7), {}).is_restored);
+  CHECK(types.restore("t", 0, key(7), {}).origin == Origin::row);
+  CHECK(types.restore("t", 0, key(8), {}).origin == Origin::other_row);
+  CHECK(types.restore("t", 1, key(7), {}).origin == Origin::other_row);
+  CHECK(types.restore("s", 0, key(7), {}).origin == Origin::key);
 }
 
 TEST_CASE_METHOD(ConverterRig, "the unit of a time survives each format of the registry") {

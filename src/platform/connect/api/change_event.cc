@@ -43,12 +43,13 @@ bool has_logical_type(const serde::Schema* schema) {
 
 Result<std::optional<ChangeEvent>> ChangeEvent::of(Datum value, Among among) {
   const std::optional<ChangeEvent> row;
-  if (!member_of(value, "op")) return row;
+  const std::optional<Datum> op = member_of(value, "op");
+  if (!op) return row;
+  const std::string_view letter = op->value.kind() == serde::Kind::string ? op->value.as_string() : "";
   const std::optional<Datum> source = member_of(value, "source");
   const std::optional<Datum> before = member_of(value, "before"), after = member_of(value, "after");
-  const std::optional<ChangeEvent> event =
-      ChangeEvent{operation_named(text_member_of(value, "op")), before.value_or(Datum()),
-                  after.value_or(Datum()), source.value_or(Datum())};
+  const std::optional<ChangeEvent> event = ChangeEvent{operation_named(letter), before.value_or(Datum()),
+                                                       after.value_or(Datum()), source.value_or(Datum())};
   const bool is_from_debezium = !text_member_of(event->source, "connector").empty();
   const bool has_image = before || after;
   if (is_from_debezium && has_image) return event;
@@ -90,26 +91,34 @@ KeyTypes::Field KeyTypes::restore(std::string_view topic, int32_t partition, con
   const std::optional<Datum> in_row = member_of(row, field.name);
   // If the values differ, a transform has changed one of them.
   const bool is_typed_in_row = in_row && has_logical_type(in_row->schema) && in_row->value == value;
-  if (!is_typed_in_row && known_.empty()) return {field.datum};
-  const std::string in_topic = fmt::format("{}\n{}\n", topic, field.name);
-  const std::string name = in_topic + std::to_string(partition);
   const int64_t number = value.kind() == serde::Kind::integer ? value.as_integer() : 0;
+  ByPartition* partitions = find(topic, field.name);
   if (is_typed_in_row) {
-    const serde::Schema* type = &in_row->schema->non_null();
-    if (known_.size() < kKnownMax || known_.contains(name)) known_[name] = {type, value.kind(), number};
-    return {.datum = {type, value}, .is_restored = true};
+    const Known known{&in_row->schema->non_null(), value.kind(), number};
+    if (known_count_ < kKnownMax && partitions == nullptr)
+      partitions = &known_[std::string(topic)][std::string(field.name)];
+    if (partitions != nullptr && (known_count_ < kKnownMax || partitions->contains(partition)))
+      known_count_ += partitions->insert_or_assign(partition, known).second;
+    return {{known.type, value}, Origin::row};
   }
-  if (in_row) known_.erase(name);
-  const bool is_known_here = known_.contains(name);
-  const auto found = known_.lower_bound(is_known_here ? name : in_topic);  // or else from another partition
-  if (found == known_.end() || !found->first.starts_with(in_topic) || found->second.kind != value.kind())
-    return {field.datum};
-  const Known& known = found->second;
+  if (partitions == nullptr) return {field.datum};
+  if (in_row) known_count_ -= partitions->erase(partition);
+  if (partitions->empty()) return {field.datum};
+  const auto here = partitions->find(partition);
+  const Known& known = (here != partitions->end() ? here : partitions->begin())->second;
+  if (known.kind != value.kind()) return {field.datum};
   // Milliseconds are what every number without a unit is taken for.
   const std::optional<TimeType> time = field_time_type(*known.type);
-  const bool follows_its_row = is_known_here && number == known.number;
+  const bool follows_its_row = here != partitions->end() && number == known.number;
   const bool is_doubtful = !follows_its_row && time && time->per_second != 1000;
-  return {.datum = {known.type, value}, .is_restored = true, .is_doubtful = is_doubtful};
+  return {{known.type, value}, is_doubtful ? Origin::other_row : Origin::row};
+}
+
+KeyTypes::ByPartition* KeyTypes::find(std::string_view topic, std::string_view field) {
+  const auto fields = known_.find(topic);
+  if (fields == known_.end()) return nullptr;
+  const auto found = fields->second.find(field);
+  return found == fields->second.end() ? nullptr : &found->second;
 }
 
 Status check_members_have_types(Datum object) {

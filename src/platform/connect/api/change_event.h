@@ -35,11 +35,14 @@ struct ChangeEvent {
 /// Schemas.
 class KeyTypes {
  public:
+  enum class Origin : uint8_t {
+    key,        ///< the field is unchanged
+    row,        ///< the row with this key, or any row if the unit cannot be mistaken
+    other_row,  ///< the column may have got another unit since that row; see kUnknownKeyUnit
+  };
   struct Field {
     Datum datum;
-    bool is_restored = false;
-    /// The unit is that of a row with another key, and the column may have been altered since. See kUnknownKeyUnit.
-    bool is_doubtful = false;
+    Origin origin = Origin::key;  ///< of its type
   };
 
   /// `field` of a key, with the type of the equal field in `row`. If `row` lacks the field, as that of a tombstone
@@ -52,13 +55,19 @@ class KeyTypes {
     serde::Kind kind;
     int64_t number;  // the latest value, if it is an integer
   };
-  std::map<std::string, Known> known_;  // by topic, field and partition
+  template <class T>
+  using ByName = std::map<std::string, T, std::less<>>;
+  using ByPartition = std::map<int32_t, Known>;
+
+  ByPartition* find(std::string_view topic, std::string_view field);
+
+  ByName<ByName<ByPartition>> known_;  // by topic and field
+  size_t known_count_ = 0;
 };
 
 inline constexpr char kUnknownKeyUnit[] =
     "the key of this tombstone has a time without a unit, and no delete event precedes it; use a key "
-    "converter "
-    "that keeps schemas, or let the sink read the delete events";
+    "converter that keeps schemas, or let the sink read the delete events";
 
 /// Error: invalid_record if the members of `object` are JSON text, which a sink would store with its quotes.
 Status check_members_have_types(Datum object);

@@ -42,6 +42,10 @@ Error no_id(const Field& column) {
   return {ErrorCode::invalid_record, "the record has no value for the id column " + column.name};
 }
 
+bool holds_times(const Field& column) {
+  return column.type >= Type::date && column.type <= Type::timestamptz;
+}
+
 }  // namespace
 
 Result<std::vector<size_t>> RowShaper::id_positions(const Field& row, const Change& change) const {
@@ -227,14 +231,15 @@ std::optional<Datum> RowShaper::id_part(Datum datum, const Field& column) const 
 // A later tombstone has only its key.
 void RowShaper::learn_key_types(const Change& change, Datum row) {
   for (const Field& column : id_columns_) {
+    if (!holds_times(column)) continue;
     if (const std::optional<Datum> part = id_part(change.key, column))
       key_types_.restore(change.topic, change.partition, {column.name, *part}, row);
   }
 }
 
 Result<std::string> RowShaper::deleted_key(const Change& change) {
-  learn_key_types(change, change.before);
   if (!change.before.value.is_null()) {
+    learn_key_types(change, change.before);
     if (Result<std::string> key = key_of(change.before)) return key;
   }
   return key_of(change.key, &change);
@@ -248,9 +253,10 @@ Result<std::string> RowShaper::key_of(Datum datum, const Change* keyed) {
     const Field& column = shape_->row.children[position];
     std::optional<Datum> part = id_part(datum, column);
     if (!part || part->value.is_null()) return no_id(column);
-    if (keyed != nullptr && column.type >= Type::date && column.type <= Type::timestamptz) {
+    if (keyed != nullptr && holds_times(column)) {
       const auto typed = key_types_.restore(keyed->topic, keyed->partition, {column.name, *part}, {});
-      if (typed.is_doubtful) return Error(ErrorCode::invalid_record, connect::kUnknownKeyUnit);
+      if (typed.origin == connect::KeyTypes::Origin::other_row)
+        return Error(ErrorCode::invalid_record, connect::kUnknownKeyUnit);
       part = typed.datum;
     }
     // Bytes would become base64, and so match no row.

@@ -34,7 +34,6 @@ bool is_listed(std::span<const std::string> list, std::string_view topic, std::s
 
 Status Change::read(const connect::Record& record, const SinkSettings& settings) {
   fields.clear();
-  key_fields.clear();
   key_count = 0;
   is_partial = false;
   Datum value = record.value, source;
@@ -59,6 +58,7 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   if (kind == Kind::none) return {};
   if (kind == Kind::truncate) return {};
   TRY(add_key(record, value, settings));
+  type_origins.assign(key_count, connect::KeyTypes::Origin::key);
   if (settings.key_mode == KeyMode::record_key)
     restore_key_types(record, event && kind == Kind::remove ? event->before : value, settings);
   return kind == Kind::write ? add_values(record.topic, value, settings) : Status();
@@ -157,12 +157,11 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
 }
 
 void Change::restore_key_types(const connect::Record& record, Datum row, const SinkSettings& settings) {
-  for (Member& field : fields) {
-    connect::KeyTypes::Field typed{field.datum};
-    if (!contains(settings.timestamp_fields, field.name))  // or else the user has given the unit
-      typed = key_types_.restore(record.topic, record.partition.value_or(0), field, row);
-    field.datum = typed.datum;
-    key_fields.push_back(typed);
+  for (size_t i = 0; i < key_count; ++i) {
+    if (contains(settings.timestamp_fields, fields[i].name)) continue;  // the user has given the unit
+    const auto typed = key_types_.restore(record.topic, record.partition.value_or(0), fields[i], row);
+    fields[i].datum = typed.datum;
+    type_origins[i] = typed.origin;
   }
 }
 

@@ -106,8 +106,7 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
 }
 
 bool FieldType::guesses_unit(serde::Value value, const database::Column& target) const {
-  if (column.type != SqlType::other || target.type < SqlType::time || target.type > SqlType::interval)
-    return false;
+  if (column.type != SqlType::other || !holds_times(target) || target.type == SqlType::date) return false;
   return any_scalar(value, target, [](serde::Value item) { return item.kind() == serde::Kind::integer; });
 }
 

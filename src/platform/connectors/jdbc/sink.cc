@@ -71,7 +71,8 @@ class JdbcSinkTask final : public connect::SinkTask {
   std::string_view doubt_about(size_t i) const {
     const database::Column& column = layout_->columns[i];
     if (!holds_times(column)) return "";
-    if (i < change_.key_fields.size() && change_.key_fields[i].is_doubtful) return connect::kUnknownKeyUnit;
+    if (i < change_.key_count && change_.type_origins[i] == connect::KeyTypes::Origin::other_row)
+      return connect::kUnknownKeyUnit;
     if (!change_.is_event) return "";
     const connect::Datum datum = change_.fields[i].datum;
     if (layout_->fields[i].type.guesses_unit(datum.value, column)) return connect::kUnknownTimeUnit;
