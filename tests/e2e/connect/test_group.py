@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from lib.harness import assert_becomes, eventually, poll_until
+from lib.harness import assert_becomes, eventually, pause, poll_until
 from lib.pipelines.connect import STRINGS, Worker, consume
 
 pytestmark = pytest.mark.settings(
@@ -112,7 +112,7 @@ def test_a_paused_worker_writes_nothing_twice(start_worker, broker, folder):
     write_and_await(workers[0])
     assert eventually(lambda: placement(workers[0]), 60)
     owner, other = sorted(workers, key=lambda w: w.port != placement(workers[0])["a"])
-    owner.process.send_signal(signal.SIGSTOP)
+    pause(owner.process)
     write_and_await(other)
     owner.process.send_signal(signal.SIGCONT)
     await_loads(owner, {other: 1})

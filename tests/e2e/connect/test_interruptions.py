@@ -7,7 +7,7 @@ import confluent_kafka
 import confluent_kafka.admin
 import pytest
 
-from lib.harness import eventually
+from lib.harness import eventually, pause
 from lib.pipelines.connect import STRINGS, Worker, consume, produce
 
 pytestmark = pytest.mark.settings(
@@ -42,7 +42,7 @@ def test_a_sink_notices_a_new_topic_of_the_same_name(bootstrap, admin, folder):
     with Worker(folder, bootstrap, QUICK).start() as worker:
         worker.http.create("out", SINK)
         worker.http.await_committed("out", 2)
-        worker.process.send_signal(signal.SIGSTOP)
+        pause(worker.process)
         admin.delete_topics(["t"])["t"].result(30)
         create_topic(admin)
         produce(bootstrap, "t", [b"new0", b"new1", b"new2"])

@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, eventually, pause
 from lib.pipelines.connect import produce
 from lib.pipelines.sinks import lines_of
 
@@ -34,7 +34,7 @@ def freeze_within_a_round(sink, bucket):
     sink.produce(values(0, 2 * FOLDERS))
     sink.create(bucket.settings, BY_FIELD)
     assert eventually(bucket.names, 30, 0.001)
-    sink.worker.process.send_signal(signal.SIGSTOP)
+    pause(sink.worker.process)
     seen = bucket.objects()
     assert len(seen) < FOLDERS - 1, "the round is not complete"
     return seen
@@ -83,7 +83,7 @@ def test_a_task_that_has_lost_its_partition_begins_no_round(sink, bucket):
     sink.produce(values(0, 5))
     sink.create(bucket.settings, BY_CLOCK, {"rotate.schedule.interval.ms": -1, "rotate.interval.ms": 2000})
     sink.await_activity("5 records wait")
-    sink.worker.process.send_signal(signal.SIGSTOP)
+    pause(sink.worker.process)
     with sink.second_worker() as successor:
         successor.create(bucket.settings, BY_CLOCK, {"flush.size": 2})
         sink.await_committed(5)

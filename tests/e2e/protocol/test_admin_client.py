@@ -12,7 +12,7 @@ import pytest
 
 from lib import zoo
 from lib.clusters.nodes import Node, Split
-from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, poll_until
+from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, pause, poll_until
 
 JARS = zoo.BUILD / "java/clients-4"
 SOURCE = pathlib.Path(__file__).resolve().parent / "AdminCalls.java"
@@ -89,7 +89,7 @@ def operate(admin, nodes):
         f"done: {described()}"
     )
     # Only an observer of the metadata log: it is no controller, which everything here goes to.
-    nodes[4].process.send_signal(signal.SIGSTOP)
+    pause(nodes[4].process)
     os.waitid(os.P_PID, nodes[4].process.pid, os.WSTOPPED)  # else it may still catch up
     assert admin("reassign t 0 2,3,4") == "done", "begun"
     assert_becomes(lambda: admin("reassigning"), "t-0 adding [4] removing [1]", "under way")

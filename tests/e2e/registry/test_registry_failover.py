@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib.clusters.nodes import Node
-from lib.harness import assert_becomes, eventually, free_ports, poll_until
+from lib.harness import assert_becomes, eventually, free_ports, pause, poll_until
 from lib.services import Service, await_services, with_services
 
 CLIENTS = 20
@@ -105,7 +105,7 @@ def pause_writers(instances, registries, pauses):
         load.advance(2 * CLIENTS)
         for _ in range(pauses):
             victim = instances[load.writer()]
-            victim.process.send_signal(signal.SIGSTOP)
+            pause(victim.process)
             try:
                 load.advance(2 * CLIENTS)
             finally:

@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from lib.clusters.nodes import Node
-from lib.harness import assert_becomes, eventually, free_ports
+from lib.harness import assert_becomes, eventually, free_ports, pause
 from lib.peers.apache_kafka import Kafka
 from lib.platform.rest_client import Rest, Stream, chunk, code, line, pick, succeeded
 from lib.protocol.logins import Issuer, log_in
@@ -95,7 +95,7 @@ def test_limits(folder, node, rest):
         assert code(rest.produce("flood", [{"value": 1}], "avro", value_schema='"int"')) == 40801, "no registry"
 
         flood(Stream(rest, "flood"), b'{"%s":1}' % (b"x" * 250))(400)  # nobody reads the results
-        node.process.send_signal(signal.SIGSTOP)
+        pause(node.process)
         try:
             finish = flood(Stream(rest, "flood"), line("x" * 10_000))
             assert_becomes(lambda: code(rest.fill("flood", [])), 429, "other producers are refused meanwhile")

@@ -16,7 +16,7 @@ import threading
 
 import pytest
 
-from lib.harness import assert_becomes, eventually, poll_until
+from lib.harness import assert_becomes, eventually, pause, poll_until
 from lib.pipelines.connect import produce
 from lib.platform.sql_client import DELIMITED, SqlError, SqlServer, websocket
 from lib.services import await_services, millrace
@@ -391,7 +391,7 @@ def test_two_servers(node, sums):
         for one in (a, b):
             assert_becomes(lambda: one.sql.table("SELECT * FROM shared;"), SUMS, "a scan is forwarded")
             assert [one.sql.rows(f"SELECT * FROM shared WHERE k = '{k}';")[0] for k, _ in SUMS] == SUMS, "lookups are forwarded"
-        b.process.send_signal(signal.SIGSTOP)
+        pause(b.process)
         os.waitpid(b.process.pid, os.WUNTRACED)
         assert a.sql.table("SELECT * FROM shared;") is None, "a scan does not wait for a server that hangs"
         b.process.send_signal(signal.SIGCONT)

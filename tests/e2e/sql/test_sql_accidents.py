@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, eventually, pause
 from lib.platform.sql_client import SqlError
 from lib.platform.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
 from lib.protocol.messages import ask
@@ -269,7 +269,7 @@ def test_woken_server(sql, broker):
     eventually(lambda: sql.explain(other, "n")["counters"]["rebalances"], PATIENCE)
     if sql.tasks(other, "n"):
         owner, other = other, owner
-    owner.process.send_signal(signal.SIGSTOP)
+    pause(owner.process)
     eventually(lambda: sql.tasks(other, "n"), PATIENCE)  # the owner's last fetch has ended by then
     sql.write("e", ["a:1"] * 10)
     committed(sql, {"a": 20})
@@ -280,7 +280,7 @@ def test_woken_server(sql, broker):
     for asker in askers:
         asker.start()
     time.sleep(0.3)  # the requests wait in the socket
-    broker.process.send_signal(signal.SIGSTOP)  # so that nobody tells the server that it was replaced
+    pause(broker.process)  # so that nobody tells the server that it was replaced
     owner.process.send_signal(signal.SIGCONT)
     time.sleep(0.3)
     broker.process.send_signal(signal.SIGCONT)

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, eventually, pause
 from lib.peers.apache_kafka import Kafka
 from lib.platform.sql_client import SqlServer
 from lib.platform.sql_deployment import BROKER, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, millrace_brokers
@@ -113,7 +113,7 @@ def test_scaling(folder, brokers):
         shop.verify("three servers", c)
         verify_at_least_once()
 
-        b.process.send_signal(signal.SIGSTOP)  # its waiting fetch still gets the next records
+        pause(b.process)  # its waiting fetch still gets the next records
         shop.feed()
         a.kill()
         for _ in range(6):
@@ -256,7 +256,7 @@ def test_broken_topics(folder, brokers):
         sql.derive("STREAM", "copy", "SELECT * FROM votes", {"auto.offset.reset": "latest"})
         lines = [f"c:{n}" for n in range(8)]
         eventually(lambda: sql.explain(server, "copy")["counters"]["commits"], PATIENCE)
-        server.process.send_signal(signal.SIGSTOP)
+        pause(server.process)
         replace_input(lines[:4])
         server.process.send_signal(signal.SIGCONT)
         assert_becomes(
@@ -372,7 +372,7 @@ def test_stuck_sink(folder, brokers):
             "while its sink takes no records, a pull query fails and does not hang",
             seconds=PATIENCE,
         )
-        brokers[0].process.send_signal(signal.SIGSTOP)
+        pause(brokers[0].process)
         assert server.stop(15) == 0, "many threads stop as fast as one"
 
 
@@ -413,7 +413,7 @@ def test_awaited_table(folder, brokers):
 def test_health(folder, brokers):
     server = SqlServer(folder, f"127.0.0.1:{brokers[0].port}", ["ksql.max.push.queries=1", "ksql.max.concurrent.requests=4"])
     with server.start(), concurrent.futures.ThreadPoolExecutor(20) as pool:
-        brokers[0].process.send_signal(signal.SIGSTOP)
+        pause(brokers[0].process)
         os.waitpid(brokers[0].process.pid, os.WUNTRACED)
         began = time.monotonic()
         assert list(pool.map(lambda _: server.sql.get("/healthcheck")[0], range(20))) == [503] * 20, (
@@ -525,7 +525,7 @@ def test_limits(folder, brokers):
         time.sleep(15)
         brokers[0].start()
         await_count("they continue after an outage that is longer than their sessions", 2)
-        brokers[0].process.send_signal(signal.SIGSTOP)
+        pause(brokers[0].process)
         assert server.stop(20) == 0, "the server stops although the broker hangs"
 
 

@@ -9,7 +9,7 @@ import threading
 
 import pytest
 
-from lib.harness import Broker, eventually, free_ports
+from lib.harness import Broker, eventually, free_ports, pause
 from lib.pipelines.connect import Worker
 from lib.pipelines.postgres_capture import clear
 from lib.targets.databases import USER, BinlogMariadb, LogicalPostgres, Mysql8
@@ -98,7 +98,7 @@ class Takeover:
     def replace_first(self, relay):
         """Freezes the first worker once `relay` holds some of its bytes, and starts the second."""
         assert eventually(lambda: relay.held, 30)
-        self.first.process.send_signal(signal.SIGSTOP)
+        pause(self.first.process)
         self.second.start()
 
     def wake_first(self):

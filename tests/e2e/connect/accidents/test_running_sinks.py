@@ -13,7 +13,7 @@ import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib.harness import Broker, eventually
+from lib.harness import Broker, eventually, pause
 from lib.pipelines.connect import PLAIN_JSON, Worker, produce
 from lib.targets.databases import Sqlite
 
@@ -48,7 +48,7 @@ def committed(site):
 
 @contextlib.contextmanager
 def frozen(site):
-    site.worker.process.send_signal(signal.SIGSTOP)
+    pause(site.worker.process)
     yield
     site.worker.process.send_signal(signal.SIGCONT)
 

@@ -12,7 +12,7 @@ import fastavro
 import pytest
 
 from lib.clients.disk_client import delete_topic
-from lib.harness import assert_becomes
+from lib.harness import assert_becomes, pause
 from lib.pipelines.connect import produce, produce_in_transactions
 from lib.pipelines.sinks import Sink
 from lib.targets.iceberg import INTERVAL, UPSERTS, created_with
@@ -95,7 +95,7 @@ def test_a_task_that_has_lost_its_partition_cannot_commit(sink, table, gateway, 
     frozen, thawed = threading.Event(), threading.Event()
 
     def freeze(forward):
-        sink.worker.process.send_signal(signal.SIGSTOP)
+        pause(sink.worker.process)
         frozen.set()
         thawed.wait(120)
         return forward()

@@ -17,7 +17,7 @@ import threading
 import pytest
 
 from lib.certificates import Authority
-from lib.harness import eventually, free_ports
+from lib.harness import eventually, free_ports, pause
 from lib.pipelines.connect import consume
 from lib.services import Http
 
@@ -48,7 +48,7 @@ def test_success_means_that_the_log_has_the_record(source, hook):
 def test_no_success_while_the_broker_is_frozen(source, sink, hook):
     listen(source, hook, {"http.handler.timeout.ms": 1000})
     assert eventually(lambda: hook.post("/", 1, headers=TOKEN)[0] == 200, 60)
-    sink.broker.process.send_signal(signal.SIGSTOP)
+    pause(sink.broker.process)
     try:
         assert [hook.post("/", n, headers=TOKEN)[0] for n in (2, 3)] == [503, 503]
     finally:
