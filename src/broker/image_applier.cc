@@ -58,6 +58,8 @@ struct ImageApplier::Change {
   std::vector<PartitionRef> to_remove;
   std::vector<std::string> tombstones;  // as to_remove
   std::vector<FoundPartitions::Stray> strays;
+  /// For each of `to_remove` and `strays`: its path, if the rename has failed.
+  std::vector<std::string> left_behind;
   std::vector<std::pair<PartitionRef, partition::Partition::Leadership>> to_lead;
   std::vector<std::pair<PartitionRef, meta::Partition>> to_wake;  // at rest, and has other replicas now
   std::map<Uuid, std::vector<PartitionRef>> topics;               // new contents
@@ -272,8 +274,12 @@ bool ImageApplier::may_put_aside(const partition::Partition& partition, const me
          took_part_in < state.leader_epoch;
 }
 
+std::string ImageApplier::kept_path(const std::string& path) const {
+  return path + "." + env_.random->uuid().to_string() + kPutAside;
+}
+
 std::string ImageApplier::keep_moved(const std::string& path) const {
-  std::string kept = path + "." + env_.random->uuid().to_string() + kPutAside;
+  std::string kept = kept_path(path);
   trace_.warn(
       "{} is no longer assigned to this broker, but may have records that were lost in an unclean election "
       "or a recovery: it is kept as {}",
@@ -289,8 +295,7 @@ void ImageApplier::put_aside(Change& change, PartitionRef& partition) {
   partition->stop(ErrorCode::not_leader_or_follower);
   replication_.forget(partition);
   change.to_remove.push_back(partition);
-  change.tombstones.push_back(io::join_path(
-      partition->directory(), partition->name().text() + "." + env_.random->uuid().to_string() + kPutAside));
+  change.tombstones.push_back(kept_path(io::join_path(partition->directory(), partition->name().text())));
   host_.forget(*partition);
   host_.found_damaged({partition->topic_id(), partition->name().partition});
   unopened_[partition->topic_id()].insert(partition->name().partition.v);
@@ -351,30 +356,38 @@ void ImageApplier::tell_leaders_of_brokers(const meta::Image& image) {
 
 // Removals come before any opening: a topic that was created again needs the directory names of the old one.
 void ImageApplier::run_change(std::shared_ptr<Change> change) {
+  change->left_behind.resize(change->to_remove.size() + change->strays.size());
   run_jobs(
-      change, change->to_remove.size() + change->strays.size(),
+      change, change->left_behind.size(),
       [this, change](size_t i) {
         if (i < change->to_remove.size()) {
-          const Status removed = change->to_remove[i]->remove(change->tombstones[i]);
+          partition::Partition& partition = *change->to_remove[i];
+          const Status removed = partition.remove(change->tombstones[i]);
           if (removed.ok()) return;
-          host_.note_left_behind();
+          change->left_behind[i] = io::join_path(partition.directory(), partition.name().text());
           trace_.error("{}", removed.error().message);
           return;
         }
         FoundPartitions::Stray& stray = change->strays[i - change->to_remove.size()];
-        if ((stray.moved && change->keeps_moved) ||
-            may_end_before(*env_.disk, stray.path, stray.unclean_epoch))
+        if (stray.is_kept) {
+          stray.tombstone = kept_path(stray.path);
+        } else if ((stray.moved && change->keeps_moved) ||
+                   may_end_before(*env_.disk, stray.path, stray.unclean_epoch)) {
           stray.tombstone = keep_moved(stray.path);
+        }
         Status renamed = env_.disk->rename(stray.path, stray.tombstone);
         if (renamed.ok()) renamed = env_.disk->sync_directory(io::parent_path(stray.path));
         if (renamed.ok()) return;
-        host_.note_left_behind();
+        change->left_behind[i] = stray.path;
         trace_.error("{}: {}", stray.path, renamed.error().message);
       },
       [this, change] { open_and_lead(change); });
 }
 
 void ImageApplier::open_and_lead(const std::shared_ptr<Change>& change) {
+  for (std::string& path : change->left_behind) {
+    if (!path.empty()) host_.note_left_behind(std::move(path));
+  }
   for (size_t i = 0; i < change->to_open.size(); ++i)
     change->opened.emplace_back(ErrorCode::unknown_server_error);
   run_jobs(
@@ -426,7 +439,11 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
     const PartitionSpec& spec = change->to_open[i].spec;
     if (!change->opened[i].ok()) {
       trace_.error("{}: {}; the partition is offline", spec.name.text(), change->opened[i].error().message);
-      if (change->to_open[i].create) host_.abandon(change->to_open[i]);
+      if (change->to_open[i].create) {
+        host_.abandon(change->to_open[i]);
+      } else {
+        for (const std::string& path : change->to_open[i].stale) host_.note_left_behind(path);
+      }
       if (change->opened[i].code() == ErrorCode::corrupt) {
         host_.found_damaged({spec.topic_id, spec.name.partition});
         // Other replicas have the data: the next try starts from empty.

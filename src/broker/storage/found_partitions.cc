@@ -252,6 +252,15 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
     const auto& [key, f] = *it;
     const RecordedOffsets::Checkpoints& c = recorded_.checkpoints()[f.directory];
     partition::CommitRecorder* recorder = directories_.recorder(f.directory);
+    if (!f.topic_id && f.metadata_error == ErrorCode::none && image.topic(key.topic) == nullptr) {
+      // Nothing would show that it does not belong to the next topic of this name.
+      trace_.warn("{} has no partition.metadata, and no topic has its name; renamed to {}.<id>.stray", f.path,
+                  f.path);
+      strays.push_back({.path = f.path, .tombstone = "", .is_kept = true});
+      placement_.removed(f.directory);
+      it = found_.erase(it);
+      continue;
+    }
     // Only for topics that these metadata have, or had since the start, and for partitions that were served
     // here.
     const bool topic_is_gone = f.claimed && f.topic_id && image.topic(*f.topic_id) == nullptr;

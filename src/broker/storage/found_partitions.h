@@ -37,6 +37,7 @@ class FoundPartitions {
     std::string tombstone;                       // `path` is renamed to it, then removed
     LeaderEpoch unclean_epoch = kNoLeaderEpoch;  // of the partition, if it still exists
     bool moved = false;                          // to other brokers; otherwise its topic was deleted
+    bool is_kept = false;                        // it is only renamed, and has no tombstone yet
   };
 
   FoundPartitions(io::Disk& disk, DataDirectories& directories, RecordedOffsets& recorded,

@@ -177,10 +177,7 @@ Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
               damaged ? "is damaged" : "is an older copy, or of another topic of that name", path);
   const Status renamed = disk_.rename(path, path + "." + random_.uuid().to_string() + ".stray");
   // A partition that was never written to has no directory yet.
-  if (!renamed && renamed.code() != ErrorCode::not_found) {
-    left_behind_.store(true, std::memory_order_relaxed);
-    return renamed.error();
-  }
+  if (!renamed && renamed.code() != ErrorCode::not_found) return renamed.error();
   // The new log may be in another directory: a crash must not leave both.
   return disk_.sync_directory(io::parent_path(path));
 }
@@ -195,12 +192,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
     TRY(moved_.drop_pending({plan.spec.topic_id, plan.spec.name.partition}));
   }
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.anew));
-  if (plan.create && left_behind_.load(std::memory_order_relaxed)) {
-    const auto there = log::read_partition_metadata(disk_, plan.path);
-    if (log::is_metadata_damage(there.code()) ||
-        (there.ok() && *there && (*there)->topic_id != plan.spec.topic_id))
-      TRY(put_aside(plan.path, plan.anew));
-  }
+  if (plan.create && left_behind_.contains(plan.path)) TRY(put_aside(plan.path, plan.anew));
   if (plan.create && plan.log_start > Offset(0)) {
     // The directory that had the partition before has the log start recorded. The next start reads it from
     // the new one.
@@ -279,6 +271,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
 
 void PartitionHost::opened(const OpenPlan& plan, partition::Partition& partition) {
   found_.opened({plan.spec.name.topic, plan.spec.name.partition});
+  left_behind_.erase(plan.path);
   if (is_incomplete_at_start(partition, plan.spec))
     incomplete_.insert({plan.spec.topic_id, plan.spec.name.partition});
   if (plan.clean || plan.high_watermark <= partition.usage().offsets.log_end) return;

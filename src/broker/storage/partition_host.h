@@ -66,7 +66,7 @@ class PartitionHost {
   /// only replica, the log's files stay closed until they are needed. A new log gets its files with the first
   /// append. Blocking, any thread.
   Result<PartitionRef> open(const OpenPlan& plan) const;
-  /// Call it after open() succeeded: drops what was recorded about the partition at start.
+  /// Call it after open() succeeded: drops what was recorded about the partition at start. No open() may be running.
   void opened(const OpenPlan& plan, partition::Partition& partition);
   /// Call it when open() failed for a new partition, so that the next plan() starts from the beginning.
   void abandon(const OpenPlan& plan);
@@ -88,9 +88,9 @@ class PartitionHost {
   std::string tombstone(const partition::Partition& partition);
   /// Call it when a partition is removed. DataDirectories::flush_commit_files() writes the change to disk.
   void forget(const partition::Partition& partition);
-  /// Call it when the directory of a removed partition could not be renamed. From then on, open() checks
-  /// whether an old directory occupies the path of a new partition. From any thread.
-  void note_left_behind() { left_behind_.store(true, std::memory_order_relaxed); }
+  /// Call it when the directory of a removed partition could not be renamed. open() then puts it aside before it
+  /// creates a log at that path. No open() may be running.
+  void note_left_behind(std::string path) { left_behind_.insert(std::move(path)); }
 
  private:
   /// Fills in the plan from its spec and from the directories and offsets found on disk.
@@ -103,7 +103,7 @@ class PartitionHost {
   const io::Clock& clock_;
   io::Random& random_;
   std::shared_ptr<const partition::Lease> lease_;
-  mutable std::atomic<bool> left_behind_ = false;
+  std::set<std::string> left_behind_;  // paths
   const std::shared_ptr<std::atomic<bool>> closed_compacted_ = std::make_shared<std::atomic<bool>>(false);
   Trace trace_;
   std::function<void(const std::string&, const Error&)> on_storage_failure_;

@@ -151,7 +151,7 @@ void StorageSim::recreate_topic(Slot& chosen) {
         host_->forget(*old);
         const Status removed = old->remove(tombstone);
         if (removed.ok()) return;
-        host_->note_left_behind();
+        host_->note_left_behind(io::join_path(old->directory(), old->name().text()));
         report_.say("  {}", removed.error().message);
       });
       disk_.run(loop_, [this, tombstone] { (void)disk_.remove_tree(tombstone); }, [] {});
@@ -331,6 +331,8 @@ void StorageSim::verify_live(Slot& slot) {
   // evicted.
   if (slot.model.damaged) faults_.evict(slot);
   if (slot.model.damaged || faults_.faulty(slot)) return;
+  // An unreadable index has stopped the replica, perhaps in the middle of a truncation.
+  if (slot.allowed.refusal && slot.ref->damaged()) return;
   for (const log::Finding& f : verdict->findings.list) {
     // The file may be outdated until the next checkpoint; a start corrects it.
     if (f.path.ends_with(log::kEpochCheckpointName)) continue;

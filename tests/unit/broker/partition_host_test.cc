@@ -307,7 +307,7 @@ TEST_CASE("a replica whose log at rest turns out to be damaged does not open", "
   CHECK(r.host->open(*plan).code() == (damaged ? ErrorCode::corrupt : ErrorCode::none));
 }
 
-TEST_CASE("a topic that could not be removed does not stand in the way of the next of its name", "[broker]") {
+TEST_CASE("a log that could not be removed is not taken for the next one at its path", "[broker]") {
   HostRig r;
   r.populate();
   REQUIRE(r.open().ok());
@@ -319,8 +319,17 @@ TEST_CASE("a topic that could not be removed does not stand in the way of the ne
     return op == test::DiskOp::rename ? ErrorCode::no_space : ErrorCode::none;
   };
   REQUIRE(old->remove(tombstone).code() == ErrorCode::no_space);
-  r.host->note_left_behind();
-  r.topic = r.random.uuid();
+  r.host->note_left_behind("/a/t-0");
+  SECTION("the topic is created again") {
+    r.topic = r.random.uuid();
+  }
+  SECTION("the old directory does not name its topic") {
+    REQUIRE(r.files.remove("/a/t-0/partition.metadata").ok());
+    r.topic = r.random.uuid();
+  }
+  SECTION("the replica is copied again") {
+    r.host->recorded().forget_checkpoints({"t", PartitionId(0)});
+  }
   CHECK(r.place(0).code() == ErrorCode::no_space);
   r.files.fault = nullptr;
   const Result<PartitionRef> p = r.place(0);
