@@ -189,11 +189,18 @@ Status LogAppender::roll_at(Offset base_offset, Now now) {
   // Appends to an open file do not notice that somebody has deleted or emptied the directory. As in Kafka, the data
   // directory then fails; the next start reports to the controller what is missing. One lost file costs only its replica.
   io::Disk& disk = files_.disk();
-  if (!disk.exists(old.path_of(FileKind::log)) &&
-      !disk.exists(io::join_path(files_.path(), kPartitionMetadataName))) {
-    files_.set_failed();
-    return Error(ErrorCode::kafka_storage_error,
-                 files_.path() + " was deleted or moved while it was in use; restart the broker");
+  if (const std::string path = old.path_of(FileKind::log); !disk.exists(path)) {
+    if (!disk.exists(io::join_path(files_.path(), kPartitionMetadataName))) {
+      files_.set_failed();
+      return Error(ErrorCode::kafka_storage_error,
+                   files_.path() + " was deleted or moved while it was in use; restart the broker");
+    }
+    // With another segment behind it, the next start could overlook the loss, or take it for a gap of compaction.
+    if (!old.empty()) {
+      files_.set_failed();
+      files_.trace().error("{} was deleted while it was in use; the replica is offline", path);
+      return Error(ErrorCode::corrupt, path + " is gone");
+    }
   }
   if (old.empty()) {
     // The active segment is empty. It is replaced, unless it already has the wanted base offset.

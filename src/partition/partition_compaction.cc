@@ -11,11 +11,17 @@ Result<log::CompactionNeed> PartitionCompaction::need(Now now) {
   std::unique_ptr<log::Log> copy;
   Offset stable;
   {
-    const std::lock_guard lock(local_.mutex());
+    std::unique_lock lock(local_.mutex());
     if (const ErrorCode why = local_.hosting_locked(); why != ErrorCode::none) return why;
     // A log at rest that may need compaction is opened by housekeeping (keep_house).
     if (!log_ || paused_) return log::CompactionNeed();
-    TRY(log_->compactor().roll_overdue(now));
+    if (const Status rolled = log_->compactor().roll_overdue(now); !rolled.ok()) {
+      Notices notices;
+      if (log_->failed()) local_.fail_locked(rolled.error(), notices);
+      lock.unlock();
+      local_.notify(std::move(notices));
+      return rolled.error();
+    }
     stable = log_->last_stable_offset(local_.offsets_locked().high_watermark);
     copy = log_->copy();
   }

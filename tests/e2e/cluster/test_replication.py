@@ -17,7 +17,8 @@ from confluent_kafka import Producer
 
 from lib.clients.numbered_records import PARTITIONS, QUICK, TOPIC, Writer, judge, read_all
 from lib.clusters.nodes import Grown
-from lib.harness import eventually, free_ports, poll_until
+from lib.harness import batch, eventually, free_ports, poll_until
+from lib.pipelines.connect import produce
 
 EVERY_SECONDS = 5  # from kill to kill
 
@@ -129,6 +130,43 @@ def test_a_broker_stops_when_its_files_are_deleted_and_the_others_take_over(clus
         assert cluster.wait_full(topic, 40), said(node, since)[-2000:]
     found, _, _ = read_all(cluster.servers, topic, topic, 1)
     assert [number for _, _, number in found[0]] == list(range(600))
+
+
+@pytest.mark.faults
+@pytest.mark.parametrize(
+    "config", [{}, {"cleanup.policy": "compact"}, {"cleanup.policy": "compact", "max.compaction.lag.ms": "8000"}], ids=str
+)
+@pytest.mark.settings("log.cleaner.backoff.ms=200")
+def test_a_replica_is_rebuilt_when_its_deleted_segment_ends(cluster, config):
+    """An append ends it, or the cleaner. After a later start, the loss could pass for a gap that compaction has left."""
+    topic = cluster.next_topic("deleted")
+    assert cluster.create(topic, 1, config={"segment.bytes": str(1 << 20), **config}) is None
+    records = [{"key": str(number), "value": "x" * 5_000} for number in range(300)]
+    produce(cluster.servers, topic, records[:150])
+    node = cluster.nodes[cluster.partitions(topic)[0].leader % 3 + 1]
+    since = node.log_path.stat().st_size
+    max((node.directory / f"{topic}-0").glob("*.log")).unlink()
+    if "max.compaction.lag.ms" in config:
+        assert eventually(lambda: "copied anew" in said(node, since), 30)
+    produce(cluster.servers, topic, records[150:])
+    assert eventually(lambda: "copied anew" in said(node, since), 30)
+    assert "was deleted while it was in use" in said(node, since)
+    assert cluster.wait_full(topic, 40), said(node, since)[-2000:]
+    assert sum(file.stat().st_size for file in (node.directory / f"{topic}-0").glob("*.log")) > 300 * 5_000
+
+
+def test_a_directory_without_a_topic_id_is_not_given_to_a_later_topic(broker):
+    """A deleted topic leaves such a directory if the file was lost, and a full disk has refused the rename."""
+    with broker.connect() as c:
+        c.create_topic("old")
+        c.produce("old", batch([b"deleted"]))
+    broker.stop()
+    shutil.copytree(broker.directory / "old-0", broker.directory / "t-0", ignore=shutil.ignore_patterns("partition.metadata"))
+    broker.start()
+    assert eventually(lambda: list(broker.directory.glob("t-0.*.stray/*.log")))
+    with broker.connect() as c:
+        c.create_topic("t")
+        assert c.list_offset("t", -1)[2] == 0
 
 
 def test_damaged_while_serving(cluster):
