@@ -37,6 +37,7 @@ CASES = {
     },
     "names": {"schema.name.adjustment.mode": "avro", "field.name.adjustment.mode": "avro", "topic.delimiter": "-"},
     "escaped_names": {"schema.name.adjustment.mode": "avro_unicode", "field.name.adjustment.mode": "avro_unicode"},
+    "escaped_topics": {"topic.naming.strategy": "io.debezium.schema.SchemaUnicodeTopicNamingStrategy"},
     "keys": {
         "message.key.columns": "public.orders_1:customer,id",
         "column.exclude.list": ".*secret,public.orders_2.n",

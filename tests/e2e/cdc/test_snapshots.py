@@ -357,6 +357,37 @@ def test_a_misspelt_column_and_a_shared_slot_are_reported(captured):
         assert "slot.name: connector c has the same" in captured.worker.refusal(config)
 
 
+def test_two_tables_do_not_share_a_topic(captured):
+    for table, rows in ("{t}$", 1), ("{t}_", 2):
+        captured.fill(table, rows)
+    captured.start()
+    assert "would both have the topic" in captured.worker.await_task("c", "FAILED", seconds=30)["trace"]
+    kind = "Schema" if captured.server.product == "postgresql" else "Default"
+    captured.start(**{"topic.naming.strategy": f"io.debezium.schema.{kind}UnicodeTopicNamingStrategy"})
+    prefix = captured.named("p.{g}.{t}").replace("_", "_u005f")
+    captured.wait(lambda: [len(consume(captured.bootstrap, prefix + end)) for end in ("_u0024", "_u005f")] == [1, 2])
+
+
+def test_a_new_table_cannot_take_the_topic_of_a_quiet_one(captured):
+    captured.fill("{t}$", 1)
+    captured.start()
+    captured.await_stream()
+    captured.start(**{"heartbeat.interval.ms": 60_000})  # a new task, which sees no change of the first table
+    captured.await_stream()
+    captured.fill("{t}_", 1)
+    assert "would both have the topic" in captured.worker.await_task("c", "FAILED", seconds=30)["trace"]
+    assert len(captured.events("{t}_")) == 1
+
+
+def test_a_renamed_table_can_keep_its_topic(captured):
+    captured.fill("{t}$", 1)
+    captured.start()
+    captured.await_stream()
+    captured.run("ALTER TABLE {t}$ RENAME TO {t}_")
+    captured.run("UPDATE {t}_ SET n = 7")
+    captured.wait(lambda: any(event["after"]["n"] == 7 for event in captured.events("{t}_")))
+
+
 def test_a_first_snapshot_gives_way_to_ddl(captured, broker):
     captured.fill("{t}a", 1)
     captured.fill("{t}b", 100_000)

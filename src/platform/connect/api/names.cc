@@ -14,14 +14,24 @@ bool is_alphanumeric(char c) {
   return is_ascii_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
+// Debezium replaces UTF-16 units, so one character can become two underscores.
+void append_replacement(const std::u16string& units, bool escapes, std::string& out) {
+  for (const char16_t unit : units)
+    out += escapes ? fmt::format("_u{:04x}", static_cast<uint32_t>(unit)) : "_";
+}
+
 }  // namespace
 
-// Debezium replaces UTF-16 units, so one character can become two underscores.
-std::string topic_name_of(std::string_view name) {
+std::string topic_name_of(std::string_view name, bool escapes) {
   std::string out;
   while (!name.empty()) {
     const char c = name[0];
-    out.append(take_utf16(name).size(), is_alphanumeric(c) || c == '.' || c == '-' ? c : '_');
+    const std::u16string units = take_utf16(name);
+    if (is_alphanumeric(c) || c == '.' || c == '-') {
+      out += c;
+    } else {
+      append_replacement(units, escapes, out);
+    }
   }
   return out;
 }
@@ -39,8 +49,7 @@ std::string adjusted_name(std::string_view name, std::string_view mode, bool has
     } else if ((is_alphanumeric(c) && !leads_with_digit) || (c == '.' && has_parts)) {
       out += c;
     } else {
-      for (const char16_t unit : units)
-        out += escapes ? fmt::format("_u{:04x}", static_cast<uint32_t>(unit)) : "_";
+      append_replacement(units, escapes, out);
     }
   }
   return out;

@@ -295,6 +295,7 @@ Status Backfill::look_for_new_tables() {
   listed_ms_ = context_.wall_ms();
 
   TRY_ASSIGN(std::vector<TableName> tables, log_.tables());
+  TRY(recorder_.rules().check_topics(tables));
   finds_no_table_ = tables.empty();
   std::set<std::string> complete, missed;
   for (const TableName& table : tables) {

@@ -10,6 +10,7 @@ Result<TableRules> TableRules::read(const service::Options& options, const Produ
   TableRules rules;
   rules.prefix_ = options.text("topic.prefix");
   rules.delimiter_ = options.text("topic.delimiter");
+  rules.escapes_topics_ = options.text("topic.naming.strategy").ends_with("UnicodeTopicNamingStrategy");
   for (const char* key : {"topic.prefix", "topic.delimiter", "topic.heartbeat.prefix", "topic.transaction"}) {
     if (const std::string part = options.text(key); rules.topic({part}) != part)
       return connect::wrong_setting(key,
@@ -96,6 +97,33 @@ std::string TableRules::topic(std::initializer_list<std::string_view> parts) con
   return out;
 }
 
+std::string TableRules::topic_of(const TableName& table) const {
+  const std::string_view group = table.schema.empty() ? table.catalog : table.schema;
+  return connect::topic_name_of(fmt::format("{1}{0}{2}{0}{3}", delimiter_, prefix_, group, table.name),
+                                escapes_topics_);
+}
+
+const TableName* TableRules::claim_topic(const TableName& table) const {
+  const TableName& owner = topic_owners_.try_emplace(topic_of(table), table).first->second;
+  return owner.name == table.name && owner.text() == table.text() ? nullptr : &owner;
+}
+
+Status TableRules::check_topics(std::span<const TableName> tables) const {
+  topic_owners_.clear();
+  has_contested_topic_ = false;
+  for (const TableName& table : tables) {
+    if (const TableName* owner = claim_topic(table))
+      return Error(
+          ErrorCode::invalid_config,
+          fmt::format(
+              "the tables {} and {} would both have the topic {}; exclude one of them, and capture it with "
+              "a connector that has another topic.prefix. Such a new connector can keep all tables apart "
+              "with the Unicode form of topic.naming.strategy",
+              owner->text(), table.text(), topic_of(table)));
+  }
+  return {};
+}
+
 std::string TableRules::schema_name(std::string_view name) const {
   return connect::adjusted_name(name, schema_name_mode_, true);
 }
@@ -103,9 +131,10 @@ std::string TableRules::schema_name(std::string_view name) const {
 Result<Table> TableRules::prepare(TableShape shape, const TypeModes& types, const Schema* source,
                                   const Schema* transaction) const {
   const TableName& name = shape.name;
+  if (claim_topic(name) != nullptr) has_contested_topic_ = true;
   Table table{.shape = {},
               .name = name.text(),
-              .topic = topic({prefix_, name.schema.empty() ? name.catalog : name.schema, name.name}),
+              .topic = topic_of(name),
               .key_columns = shape.key,
               .is_signal_table = is_signal_table(name)};
   if (const std::optional<NamePatterns> key = own_key(name)) {

@@ -1,6 +1,7 @@
 // Which tables are captured, and the topics and schemas of their records.
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "platform/connectors/cdc/change_log.h"
@@ -41,6 +42,10 @@ class TableRules {
   std::string schema_name(std::string_view name) const;
   Result<Table> prepare(TableShape shape, const TypeModes& types, const Schema* source,
                         const Schema* transaction) const;
+  /// Error: invalid_config if two of the captured `tables` have one topic, where rows with equal keys replace each other.
+  Status check_topics(std::span<const TableName> tables) const;
+  /// Whether prepare() has given a table the topic of another one since check_topics(). That can also be a rename.
+  bool has_contested_topic() const { return has_contested_topic_; }
   /// A column of this table that a mask or column.exclude.list names, and that no shape or call of captures_column() has had.
   std::optional<std::string> misspelt_column(const TableShape& shape) const;
 
@@ -48,9 +53,13 @@ class TableRules {
   bool is_signal_table(const TableName& name) const;
   /// Nothing if message.key.columns does not name the table.
   std::optional<NamePatterns> own_key(const TableName& table) const;
+  std::string topic_of(const TableName& table) const;
+  /// The table that has had the topic of `table` so far, if that is another one.
+  const TableName* claim_topic(const TableName& table) const;
 
   std::string prefix_;
   std::string delimiter_;
+  bool escapes_topics_ = false;
   std::string schema_name_mode_;
   std::string field_name_mode_;
   std::string signal_table_;
@@ -59,7 +68,9 @@ class TableRules {
   NameFilter columns_;
   std::vector<std::pair<NamePatterns, NamePatterns>> own_keys_;  // tables, and their columns
   ColumnRules column_rules_;
-  mutable std::set<std::string> unseen_columns_;  // for misspelt_column()
+  mutable std::set<std::string> unseen_columns_;           // for misspelt_column()
+  mutable std::map<std::string, TableName> topic_owners_;  // for claim_topic()
+  mutable bool has_contested_topic_ = false;
 };
 
 }  // namespace millrace::connectors::cdc

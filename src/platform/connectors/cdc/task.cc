@@ -128,6 +128,10 @@ class CaptureTask final : public connect::SourceTask {
     } else {
       TRY(stream());
     }
+    if (recorder_->rules().has_contested_topic()) {
+      TRY_ASSIGN(const std::vector<TableName> tables, log_->tables());
+      TRY(recorder_->rules().check_topics(tables));
+    }
 
     const int64_t now_ms = context_.wall_ms();
     const bool reports =
@@ -190,6 +194,7 @@ class CaptureTask final : public connect::SourceTask {
         serde::parse_json(serde::string_member(offset, "snapshot_at").value_or(""));
     const std::optional<TableRead> interrupted = at.ok() ? TableRead::of_json(*at) : std::nullopt;
     TRY_ASSIGN(std::vector<TableName> tables, log_->tables());
+    TRY(recorder_->rules().check_topics(tables));
     recorder_->rules().sort(tables);
     std::vector<TableRead> unread;
     for (const TableName& table : tables) {

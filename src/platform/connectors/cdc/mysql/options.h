@@ -9,7 +9,8 @@ namespace millrace::connectors::cdc::mysql {
 inline constexpr Option kOwnOptions[] = {
   {.name = "database.port", .type = OptionType::number, .default_value = "3306", .min = 1, .max = 65535, .doc = "The server's port."},
   {.name = "topic.naming.strategy", .type = OptionType::choice, .default_value = "io.debezium.schema.DefaultTopicNamingStrategy",
-   .allowed = "io.debezium.schema.DefaultTopicNamingStrategy", .doc = "Only the default. A transform can rename topics."},
+   .allowed = "io.debezium.schema.DefaultTopicNamingStrategy,io.debezium.schema.DefaultUnicodeTopicNamingStrategy",
+   .doc = "A character that a topic's name cannot have becomes `_`. The Unicode strategy writes it as `_uXXXX`, and `_` too."},
   {.name = "database.server.id", .type = OptionType::number, .min = 1, .max = UINT32_MAX,
    .doc = "A number that no other replica or connector of this server has. By default one that is computed from the connector's name."},
   {.name = "database.include.list", .older_name = "database.whitelist",
