@@ -93,18 +93,21 @@ TEST_CASE_METHOD(ConverterRig, "a change event is recognized by its fields, what
 }
 
 TEST_CASE_METHOD(ConverterRig, "a key gets its unit from its row, and from another row only with a doubt") {
-  const Datum row = envelope(R"({"type":"struct","fields":[
+  const Datum typed = envelope(R"({"type":"struct","fields":[
       {"field":"at","type":"int64","name":"io.debezium.time.MicroTime"}]})",
-                             R"({"at":7})");
-  const auto key = [](int64_t number) { return Member{"at", {nullptr, Value::integer(number)}}; };
-  using Origin = KeyTypes::Origin;
+                               R"({"at":7})");
+  const auto key_of = [](int64_t number) { return Member{"at", {nullptr, Value::integer(number)}}; };
+  using enum KeyTypes::Source;
+  const client::TopicPartition first{"t", 0};
   KeyTypes types;
-  CHECK(types.restore("t", 0, key(8), row).origin == Origin::key);  // a transform has changed the key
-  CHECK(types.restore("t", 0, key(7), row).datum.schema == row.schema->fields[0].schema);
-  CHECK(types.restore("t", 0, key(7), {}).origin == Origin::row);
-  CHECK(types.restore("t", 0, key(8), {}).origin == Origin::other_row);
-  CHECK(types.restore("t", 1, key(7), {}).origin == Origin::other_row);
-  CHECK(types.restore("s", 0, key(7), {}).origin == Origin::key);
+  CHECK(types.restore(first, key_of(8), typed, false).source == none);  // a transform has changed the key
+  CHECK(types.restore(first, key_of(7), typed, false).datum.schema == typed.schema->fields[0].schema);
+  CHECK(types.restore(first, key_of(7), {}, true).source == other_row);  // the number can be equal by chance
+  CHECK(types.restore(first, key_of(7), typed, true).source == row);
+  CHECK(types.restore(first, key_of(7), {}, true).source == row);
+  CHECK(types.restore(first, key_of(8), {}, true).source == other_row);
+  CHECK(types.restore({"t", 1}, key_of(7), {}, true).source == other_row);
+  CHECK(types.restore({"s", 0}, key_of(7), {}, true).source == none);
 }
 
 TEST_CASE_METHOD(ConverterRig, "the unit of a time survives each format of the registry") {

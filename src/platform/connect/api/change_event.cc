@@ -39,6 +39,12 @@ bool has_logical_type(const serde::Schema* schema) {
   return type.logical != serde::Logical::none || type.name.starts_with("io.debezium.");
 }
 
+/// ExtractNewRecordState can turn a delete event into a row with this field, which users often cast to a boolean.
+bool is_marked_deleted(Datum row) {
+  const serde::Value mark = member_of(row, "__deleted").value_or(Datum()).value;
+  return mark == serde::Value::string("true") || mark == serde::Value::boolean(true);
+}
+
 }  // namespace
 
 Result<std::optional<ChangeEvent>> ChangeEvent::of(Datum value, Among among) {
@@ -83,23 +89,27 @@ ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
   }
 }
 
-KeyTypes::Field KeyTypes::restore(std::string_view topic, int32_t partition, const Member& field, Datum row) {
+KeyTypes::Field KeyTypes::restore(const client::TopicPartition& where, const Member& field, Datum row,
+                                  bool is_delete) {
   constexpr size_t kKnownMax = 100'000;
   const serde::Value value = field.datum.value;
   // The items of another struct could have another order than those in the row.
-  if (value.kind() >= serde::Kind::array || has_logical_type(field.datum.schema)) return {field.datum};
+  if (value.kind() >= serde::Kind::array || has_logical_type(field.datum.schema))
+    return {field.datum, Source::key};
   const std::optional<Datum> in_row = member_of(row, field.name);
   // If the values differ, a transform has changed one of them.
   const bool is_typed_in_row = in_row && has_logical_type(in_row->schema) && in_row->value == value;
   const int64_t number = value.kind() == serde::Kind::integer ? value.as_integer() : 0;
+  const auto& [topic, partition] = where;
   ByPartition* partitions = find(topic, field.name);
   if (is_typed_in_row) {
-    const Known known{&in_row->schema->non_null(), value.kind(), number};
+    Known known{&in_row->schema->non_null(), value.kind(), std::nullopt};
+    if (is_delete || is_marked_deleted(row)) known.deleted = number;
     if (known_count_ < kKnownMax && partitions == nullptr)
-      partitions = &known_[std::string(topic)][std::string(field.name)];
+      partitions = &known_[topic][std::string(field.name)];
     if (partitions != nullptr && (known_count_ < kKnownMax || partitions->contains(partition)))
       known_count_ += partitions->insert_or_assign(partition, known).second;
-    return {{known.type, value}, Origin::row};
+    return {{known.type, value}, Source::row};
   }
   if (partitions == nullptr) return {field.datum};
   if (in_row) known_count_ -= partitions->erase(partition);
@@ -109,9 +119,9 @@ KeyTypes::Field KeyTypes::restore(std::string_view topic, int32_t partition, con
   if (known.kind != value.kind()) return {field.datum};
   // Milliseconds are what every number without a unit is taken for.
   const std::optional<TimeType> time = field_time_type(*known.type);
-  const bool follows_its_row = here != partitions->end() && number == known.number;
-  const bool is_doubtful = !follows_its_row && time && time->per_second != 1000;
-  return {{known.type, value}, is_doubtful ? Origin::other_row : Origin::row};
+  const bool follows_its_delete = here != partitions->end() && number == known.deleted;
+  const bool is_doubtful = !follows_its_delete && time && time->per_second != 1000;
+  return {{known.type, value}, is_doubtful ? Source::other_row : Source::row};
 }
 
 KeyTypes::ByPartition* KeyTypes::find(std::string_view topic, std::string_view field) {

@@ -35,25 +35,27 @@ struct ChangeEvent {
 /// Schemas.
 class KeyTypes {
  public:
-  enum class Origin : uint8_t {
-    key,        ///< the field is unchanged
+  enum class Source : uint8_t {
+    key,        ///< it has a logical type of its own
+    none,       ///< it has no logical type, and no row has given it one
     row,        ///< the row with this key, or any row if the unit cannot be mistaken
     other_row,  ///< the column may have got another unit since that row; see kUnknownKeyUnit
   };
   struct Field {
     Datum datum;
-    Origin origin = Origin::key;  ///< of its type
+    Source source = Source::none;  ///< of its type
   };
 
   /// `field` of a key, with the type of the equal field in `row`. If `row` lacks the field, as that of a tombstone
-  /// does, it gets the type that it had in the latest row of the partition, or else of another one.
-  Field restore(std::string_view topic, int32_t partition, const Member& field, Datum row);
+  /// does, it gets the type that it had in the latest row of the partition, or else of another one. `where`:
+  /// the partition that the record was read from. `is_delete`: the record deletes `row`.
+  Field restore(const client::TopicPartition& where, const Member& field, Datum row, bool is_delete);
 
  private:
   struct Known {
     const serde::Schema* type;
     serde::Kind kind;
-    int64_t number;  // the latest value, if it is an integer
+    std::optional<int64_t> deleted;  // the value in the latest row, if that row was deleted
   };
   template <class T>
   using ByName = std::map<std::string, T, std::less<>>;

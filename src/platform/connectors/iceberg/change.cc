@@ -16,10 +16,7 @@ using serde::Kind;
 }  // namespace
 
 Result<Change> change_of(const connect::Record& record, const Settings& settings) {
-  Change change{.row = record.value,
-                .key = record.key,
-                .topic = record.topic,
-                .partition = record.partition.value_or(0)};
+  Change change{.row = record.value, .key = record.key, .where = record.origin.where};
   if (record.value.value.is_null()) return change;
   using Operation = ChangeEvent::Operation;
   std::optional<ChangeEvent> event;

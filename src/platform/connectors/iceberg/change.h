@@ -9,9 +9,8 @@ struct Change {
   connect::Datum row{};     ///< null for a deletion
   connect::Datum before{};  ///< the row that is deleted or replaced, if the record has it
   connect::Datum key{};
-  std::string_view topic{};
-  int32_t partition = 0;
-  bool is_event = false;  ///< the record is a change event of Debezium
+  const client::TopicPartition* where = nullptr;  ///< Origin::where
+  bool is_event = false;                          ///< the record is a change event of Debezium
 };
 
 /// Only a change stream has its envelopes opened. Error: invalid_record.

@@ -2,13 +2,13 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cmath>
 
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/api/members.h"
+#include "platform/connectors/inexact_number.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
@@ -39,14 +39,6 @@ Value variable_decimal_of(Value pair) {
       pair[1].kind() != Kind::bytes || !std::in_range<int16_t>(pair[0].as_integer()))
     return {};
   return or_null(serde::decimal_from_bytes(pair[1].as_bytes(), static_cast<int16_t>(pair[0].as_integer())));
-}
-
-/// A double keeps 15 digits of a number in JSON. If it needs more, the converter may have changed them.
-bool may_be_rounded(double number) {
-  const std::string text = fmt::format("{:.15g}", number);
-  double shortened = 0;
-  std::from_chars(text.data(), text.data() + text.size(), shortened);
-  return shortened != number;
 }
 
 bool is_empty(Value value) {
@@ -106,8 +98,7 @@ Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) cons
   }
   if (source_ == nullptr && kind == Kind::real && (type == Type::decimal || type == Type::int64) &&
       may_be_rounded(value.as_real()))
-    return Error(ErrorCode::invalid_record,
-                 "without a schema this number is not exact beyond 15 digits; send it as a string");
+    return Error(ErrorCode::invalid_record, kInexactNumber);
   if (!numbers_are_ms_ && kind == Kind::integer && !meaning_.type && type >= Type::time &&
       type <= Type::timestamptz)
     return Error(ErrorCode::invalid_record, connect::kUnknownTimeUnit);

@@ -233,7 +233,7 @@ void RowShaper::learn_key_types(const Change& change, Datum row) {
   for (const Field& column : id_columns_) {
     if (!holds_times(column)) continue;
     if (const std::optional<Datum> part = id_part(change.key, column))
-      key_types_.restore(change.topic, change.partition, {column.name, *part}, row);
+      key_types_.restore(*change.where, {column.name, *part}, row, change.row.value.is_null());
   }
 }
 
@@ -254,8 +254,8 @@ Result<std::string> RowShaper::key_of(Datum datum, const Change* keyed) {
     std::optional<Datum> part = id_part(datum, column);
     if (!part || part->value.is_null()) return no_id(column);
     if (keyed != nullptr && holds_times(column)) {
-      const auto typed = key_types_.restore(keyed->topic, keyed->partition, {column.name, *part}, {});
-      if (typed.origin == connect::KeyTypes::Origin::other_row)
+      const auto typed = key_types_.restore(*keyed->where, {column.name, *part}, {}, true);
+      if (typed.source == connect::KeyTypes::Source::other_row)
         return Error(ErrorCode::invalid_record, connect::kUnknownKeyUnit);
       part = typed.datum;
     }

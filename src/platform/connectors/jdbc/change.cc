@@ -58,7 +58,7 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   if (kind == Kind::none) return {};
   if (kind == Kind::truncate) return {};
   TRY(add_key(record, value, settings));
-  type_origins.assign(key_count, connect::KeyTypes::Origin::key);
+  type_sources.assign(key_count, connect::KeyTypes::Source::key);
   if (settings.key_mode == KeyMode::record_key)
     restore_key_types(record, event && kind == Kind::remove ? event->before : value, settings);
   return kind == Kind::write ? add_values(record.topic, value, settings) : Status();
@@ -159,9 +159,9 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
 void Change::restore_key_types(const connect::Record& record, Datum row, const SinkSettings& settings) {
   for (size_t i = 0; i < key_count; ++i) {
     if (contains(settings.timestamp_fields, fields[i].name)) continue;  // the user has given the unit
-    const auto typed = key_types_.restore(record.topic, record.partition.value_or(0), fields[i], row);
+    const auto typed = key_types_.restore(*record.origin.where, fields[i], row, kind == Kind::remove);
     fields[i].datum = typed.datum;
-    type_origins[i] = typed.origin;
+    type_sources[i] = typed.source;
   }
 }
 

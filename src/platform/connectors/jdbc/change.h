@@ -18,7 +18,7 @@ struct Change {
   std::string table;                    ///< with dots between its parts
   std::vector<connect::Member> fields;  ///< the key first; no field of it is null
   size_t key_count = 0;
-  std::vector<connect::KeyTypes::Origin> type_origins;  ///< for each field of the key
+  std::vector<connect::KeyTypes::Source> type_sources;  ///< for each field of the key
   /// A field is left out, because PostgreSQL's log does not repeat a large value that has not changed.
   bool is_partial = false;
   bool is_event = false;          ///< the record is a change event of Debezium

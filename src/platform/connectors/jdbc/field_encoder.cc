@@ -66,6 +66,10 @@ bool is_temporal(SqlType type) {
   return type >= SqlType::date && type <= SqlType::zoned_timestamp;
 }
 
+bool is_plausible_ms(int64_t number) {
+  return number >= -kPlausibleMsMax && number <= kPlausibleMsMax;
+}
+
 }  // namespace
 
 FieldType FieldType::of(std::string_view name, const serde::Schema* schema, const SinkSettings& settings) {
@@ -110,12 +114,15 @@ bool FieldType::guesses_unit(serde::Value value, const database::Column& target)
   return any_scalar(value, target, [](serde::Value item) { return item.kind() == serde::Kind::integer; });
 }
 
-bool FieldEncoder::guesses_zone(connect::Datum datum, const database::Column& target) const {
-  if (datum.schema != nullptr || target.type != SqlType::timestamp) return false;
-  return any_scalar(datum.value, target, [this](serde::Value item) {
+bool FieldEncoder::guesses_zone(serde::Value value, const database::Column& target) const {
+  if (target.type != SqlType::timestamp) return false;
+  const auto is_shifted = [this](serde::Time utc) { return zone_.to_local(utc).seconds != utc.seconds; };
+  return any_scalar(value, target, [&](serde::Value item) {
+    if (item.kind() == serde::Kind::integer)
+      return is_plausible_ms(item.as_integer()) && is_shifted(serde::Time::of(item.as_integer(), 1000));
     if (item.kind() != serde::Kind::string || !item.as_string().ends_with('Z')) return false;
     const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(item.as_string());
-    return parsed && zone_.to_local(parsed->time).seconds != parsed->time.seconds;
+    return parsed && is_shifted(parsed->time);
   });
 }
 
@@ -229,7 +236,7 @@ Result<Parameter> FieldEncoder::integer(int64_t number, const FieldType& type,
     serde::append_time_of_day(serde::Time::of(std::abs(number), type.per_second), text_);
   } else if (number >= database::kInfinityMs || number <= database::kMinusInfinityMs) {
     return Parameter{Parameter::Kind::text, number > 0 ? "infinity" : "-infinity"};
-  } else if (!is_temporal(given) && (number > kPlausibleMsMax || number < -kPlausibleMsMax)) {
+  } else if (!is_temporal(given) && !is_plausible_ms(number)) {
     return Error(ErrorCode::invalid_record,
                  "the number is too large for milliseconds: name the field in timestamp.fields.list");
   } else if (type.is_local) {

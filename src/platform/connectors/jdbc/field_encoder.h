@@ -33,9 +33,9 @@ class FieldEncoder {
   /// invalid_record.
   Result<database::Parameter> encode(connect::Datum datum, const FieldType& type,
                                      const database::Column& column, serde::Arena& arena);
-  /// Whether encode() would convert a text without a schema to the zone of `target`. In a change event such a text can
-  /// also be the reading of a clock, because Debezium ends both with Z.
-  bool guesses_zone(connect::Datum datum, const database::Column& target) const;
+  /// Whether encode() would convert `value`, which has no logical type, to the sink's time zone. Debezium writes the
+  /// reading of a clock in the same way as an instant: as a number, or as a text that ends with Z.
+  bool guesses_zone(serde::Value value, const database::Column& target) const;
 
  private:
   /// Appends to `text_`, or returns a view of the datum.

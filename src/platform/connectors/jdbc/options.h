@@ -86,6 +86,9 @@ inline constexpr auto kCommonSinkOptions = std::to_array<Option>({
    .doc = "The columns in which the database may round numbers and times, separated by commas, or `*` for all. In other columns, and "
           "always in the key, a value that would lose digits makes the record invalid."},
   {.name = "truncate.enabled", .type = OptionType::flag, .default_value = "false", .doc = "A change event of a TRUNCATE deletes all rows."},
+  {.name = "timestamp.fields.list", .doc = "Integer and string fields that are timestamps, separated by commas."},
+  {.name = "timestamp.precision.mode", .type = OptionType::choice, .default_value = "microseconds",
+   .allowed = "milliseconds,microseconds,nanoseconds", .doc = "The unit of the integers in `timestamp.fields.list`."},
 });
 
 inline constexpr auto kConfluentOptions = std::to_array<Option>({
@@ -105,9 +108,6 @@ inline constexpr auto kConfluentOptions = std::to_array<Option>({
    .older_name = "sql.quote.identifiers", .doc = "With `never`, names get the case that the database gives to names without quotes."},
   {.name = "replace.null.with.default", .type = OptionType::flag, .default_value = "false",
    .doc = "Writes the default of a field's schema in place of null."},
-  {.name = "timestamp.fields.list", .doc = "Integer and string fields that are timestamps, separated by commas."},
-  {.name = "timestamp.precision.mode", .type = OptionType::choice, .default_value = "microseconds",
-   .allowed = "milliseconds,microseconds,nanoseconds", .doc = "The unit of the integers in `timestamp.fields.list`."},
 });
 
 inline constexpr auto kDebeziumOptions = std::to_array<Option>({

@@ -2,6 +2,7 @@
 #include <filesystem>
 
 #include "platform/connect/api/change_event.h"
+#include "platform/connectors/inexact_number.h"
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/jdbc/options.h"
 #include "platform/connectors/jdbc/row_batch.h"
@@ -70,13 +71,26 @@ class JdbcSinkTask final : public connect::SinkTask {
   /// What the sink would have to guess to write field `i` of the change; empty if nothing.
   std::string_view doubt_about(size_t i) const {
     const database::Column& column = layout_->columns[i];
-    if (!holds_times(column)) return "";
-    if (i < change_.key_count && change_.type_origins[i] == connect::KeyTypes::Origin::other_row)
-      return connect::kUnknownKeyUnit;
-    if (!change_.is_event) return "";
     const connect::Datum datum = change_.fields[i].datum;
+    const bool is_key = i < change_.key_count;
+    if (datum.schema == nullptr && datum.value.kind() == serde::Kind::real &&
+        column.type == database::SqlType::decimal && (is_key || layout_->fields[i].checks_digits) &&
+        may_be_rounded(datum.value.as_real()))
+      return kInexactNumber;
+    if (!holds_times(column)) return "";
+    using Source = connect::KeyTypes::Source;
+    const Source source = is_key ? change_.type_sources[i] : Source::key;
+    if (source == Source::other_row) return connect::kUnknownKeyUnit;
+    if (!change_.is_event) {
+      if (source != Source::none || change_.kind != Change::Kind::remove ||
+          !encoder_.guesses_zone(datum.value, column))
+        return "";
+      return "the key of this tombstone has no type, so its timestamp can be UTC or local time; if the rows "
+             "have Debezium's types, set the sink's time zone to UTC, and otherwise set "
+             "timestamp.fields.list and timestamp.precision.mode";
+    }
     if (layout_->fields[i].type.guesses_unit(datum.value, column)) return connect::kUnknownTimeUnit;
-    if (!encoder_.guesses_zone(datum, column)) return "";
+    if (datum.schema != nullptr || !encoder_.guesses_zone(datum.value, column)) return "";
     return "the change event has no schema, so this timestamp can be UTC or local time; use a converter that "
            "keeps schemas, or set the sink's time zone to UTC";
   }

@@ -16,11 +16,6 @@ Status read_confluent_keys(const service::Options& options, SinkSettings& s) {
   s.keeps_case = quoting == "always" || quoting == "true";
   s.included_fields = options.list("fields.whitelist");
   s.replaces_null = options.flag("replace.null.with.default");
-  s.timestamp_fields = options.list("timestamp.fields.list");
-  const std::string unit = options.text("timestamp.precision.mode");
-  s.timestamp_per_second = unit == "milliseconds"   ? 1000
-                           : unit == "microseconds" ? 1'000'000
-                                                    : serde::kSecondNanos;
   for (const std::string& entry : options.list("topics.to.tables.mapping")) {
     std::string_view table = entry;
     const std::string_view topic = take_until(table, ':');
@@ -55,6 +50,11 @@ Result<SinkSettings> SinkSettings::read(const service::Options& options, bool is
   s.truncates = options.flag("truncate.enabled");
   s.rounded_columns = options.list("rounded.columns");
   s.placeholders = placeholder_forms(options.text("unavailable.value.placeholder"));
+  s.timestamp_fields = options.list("timestamp.fields.list");
+  const std::string unit = options.text("timestamp.precision.mode");
+  s.timestamp_per_second = unit == "milliseconds"   ? 1000
+                           : unit == "microseconds" ? 1'000'000
+                                                    : serde::kSecondNanos;
   if (is_debezium) read_debezium_keys(options, s);
   if (!is_debezium) TRY(read_confluent_keys(options, s));
 

@@ -116,6 +116,10 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
         return Error(ErrorCode::invalid_config,
                      fmt::format("the records for {} have different key fields; name them in pk.fields",
                                  layout.table.text()));
+      if (i < layout.key_count && column.type == database::SqlType::interval)
+        return Error(ErrorCode::invalid_config,
+                     fmt::format("the key of {} has an interval, so its rows cannot be compared",
+                                 layout.table.text()));
       if (i++ >= layout.key_count && !is_comparable(column))
         notes.insert(fmt::format("The column {} of {} was not compared, because of its type.", column.name,
                                  layout.table.text()));

@@ -111,7 +111,7 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
     const size_t position = layout->columns.size();
     const bool is_key = position < layout->key_count;
     // A column that is not for times may already have such keys, as the numbers that they are in the records.
-    if (position < change.key_count && change.type_origins[position] != connect::KeyTypes::Origin::key &&
+    if (position < change.key_count && change.type_sources[position] >= connect::KeyTypes::Source::row &&
         !holds_times(column))
       field.type = FieldType::of(field.type.column.name, nullptr, settings_);
     const bool may_round =

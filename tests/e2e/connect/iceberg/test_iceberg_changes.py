@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from lib.harness import Broker, assert_becomes
+from lib.harness import Broker, assert_becomes, eventually
 from lib.pipelines.connect import Worker, consume, produce
 from lib.pipelines.sinks import Sink, enveloped, field, struct
 from lib.targets.databases import LogicalPostgres
@@ -358,6 +358,53 @@ def test_a_tombstone_without_a_unit_stops_both_sinks_unless_the_key_is_stored_as
         for name in "lake", "copy":
             assert "a time without a unit" in platform.worker.await_task(name, "FAILED", seconds=30)["trace"]
         assert_becomes(lambda: postgres.rows("SELECT id FROM as_text"), [("2000000",)], "the delete", 60)
+
+
+def test_topics_that_a_transform_merges_do_not_share_the_unit_of_their_keys(platform, table, folder):
+    formats = {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false", "value.converter": "JsonConverter"}
+    formats |= {"topics": "fine,coarse", "transforms": "one", "transforms.one.type": "RegexRouter"}
+    formats |= {"transforms.one.regex": ".*", "transforms.one.replacement": "shifts"}
+
+    def row(unit, number):
+        schema = {"type": "struct", "fields": [{"field": "id", "type": "int64", "name": f"io.debezium.time.{unit}"}]}
+        return {"key": json.dumps({"id": number}), "value": json.dumps({"schema": schema, "payload": {"id": number}})}
+
+    def stored():
+        return [sum(entry["offset"]["kafka_offset"] for entry in platform.worker.offsets(name)) for name in ("lake", "copy")]
+
+    with LogicalPostgres(folder) as postgres:
+        produce(platform.bootstrap, "fine", [row("MicroTime", 1_000_000)])
+        with platform.connect() as c:
+            c.create_topic("coarse")
+        platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
+        platform.worker.create("copy", copy_into(postgres) | formats)
+        assert_becomes(stored, [1, 1], "the row in microseconds", 60)
+        produce(platform.bootstrap, "coarse", [row("Time", 1_000_000)])
+        assert_becomes(stored, [2, 2], "the row in milliseconds", 60)
+        produce(platform.bootstrap, "fine", [{"key": '{"id": 1000000}', "value": None}])
+        for name in "lake", "copy":
+            assert "a time without a unit" in platform.worker.await_task(name, "FAILED", seconds=30)["trace"]
+
+
+@pytest.mark.parametrize(
+    ("column", "key", "reason", "remedy"),
+    [
+        ("timestamp", "0", "UTC or local time", {"timestamp.fields.list": "id", "timestamp.precision.mode": "milliseconds"}),
+        ("timestamp", '"1970-01-01T00:00:00Z"', "UTC or local time", {"use.time.zone": "UTC"}),
+        ("numeric(18,2)", "1234567890123456.01", "not exact beyond 15 digits", None),
+    ],
+)
+def test_the_jdbc_sink_does_not_guess_which_row_a_tombstone_means(platform, folder, column, key, reason, remedy):
+    produce(platform.bootstrap, "rows", [{"key": f'{{"id": {key}}}', "value": None}])
+    with LogicalPostgres(folder) as postgres:
+        postgres.run(f"CREATE TABLE rows (id {column} PRIMARY KEY)")
+        config = copy_into(postgres) | {"topics": "rows", "use.time.zone": "Asia/Tokyo"}
+        config |= {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false", "value.converter": "AvroConverter"}
+        platform.worker.create("copy", config)
+        assert reason in platform.worker.await_task("copy", "FAILED", seconds=30)["trace"]
+        if remedy:
+            platform.worker.create("copy", config | remedy)
+            assert eventually(lambda: platform.worker.offsets("copy"), 30)
 
 
 def test_the_jdbc_sink_does_not_guess_whether_a_timestamp_is_local(platform, folder):
