@@ -52,7 +52,7 @@ bool FoundPartitions::has_unplaced_records(size_t directory, PartitionId partiti
     const auto names_it = [&](const auto& entry) {
       return entry.first.partition == partition && entry.second.topic_id == synced.topic_id;
     };
-    return synced.partition == partition && !was_being_deleted(synced) &&
+    return synced.partition == partition && !was_being_deleted(synced) && !opened_.contains(synced) &&
            std::ranges::none_of(found_, names_it) && std::ranges::none_of(rivals_, names_it);
   });
 }
@@ -230,7 +230,14 @@ bool FoundPartitions::claim(const log::TopicPartition& key, const Uuid& topic_id
   return true;
 }
 
+void FoundPartitions::opened(const log::TopicPartition& key, const Uuid& topic_id) {
+  found_.erase(key);
+  opened_.insert({topic_id, key.partition});
+  if (found_.empty()) opened_.clear();
+}
+
 void FoundPartitions::forget(const log::TopicPartition& key, const Uuid& topic_id) {
+  opened_.erase({topic_id, key.partition});
   // Drops what the start found of the partition, whether or not the directory named the topic.
   const auto found = found_.find(key);
   if (found != found_.end() && found->second.claimed &&

@@ -68,7 +68,7 @@ class FoundPartitions {
   void give_up(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
   /// Sets plan.directory and plan.path to the chosen directory. False if there is none.
   bool claim(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
-  void opened(const log::TopicPartition& key) { found_.erase(key); }
+  void opened(const log::TopicPartition& key, const Uuid& topic_id);
   /// Drops the claimed directory of a partition that is removed.
   void forget(const log::TopicPartition& key, const Uuid& topic_id);
   /// Whether the last stop interrupted the deletion of the partition.
@@ -130,6 +130,7 @@ class FoundPartitions {
   std::vector<std::string> leftovers_;
   std::vector<FutureCopy> future_copies_;
   std::set<log::CommitKey> being_deleted_;  // deletions that the last stop interrupted; see leftovers_
+  std::set<log::CommitKey> opened_;         // for has_unplaced_records(), while `found_` has entries
 };
 
 }  // namespace millrace::broker

@@ -270,7 +270,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
 }
 
 void PartitionHost::opened(const OpenPlan& plan, partition::Partition& partition) {
-  found_.opened({plan.spec.name.topic, plan.spec.name.partition});
+  found_.opened({plan.spec.name.topic, plan.spec.name.partition}, plan.spec.topic_id);
   left_behind_.erase(plan.path);
   if (is_incomplete_at_start(partition, plan.spec))
     incomplete_.insert({plan.spec.topic_id, plan.spec.name.partition});

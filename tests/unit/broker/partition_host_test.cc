@@ -352,6 +352,26 @@ TEST_CASE("a directory that lost its name is not given to the next topic of its 
   CHECK(plan->stale == std::vector<std::string>{"/a/t-0"});
 }
 
+TEST_CASE("the records of an open partition do not count against a directory without a topic id",
+          "[broker]") {
+  HostRig r;
+  r.populate();
+  REQUIRE(r.files.make_directories("/a/u-0").ok());
+  REQUIRE(r.open().ok());
+  REQUIRE(r.host->data_directories().recorder(0)->adopt({r.topic, PartitionId(0)}, Offset(1), {}).ok());
+  const Result<OpenPlan> first = r.host->plan(r.spec(0, true));
+  REQUIRE(first.ok());
+  const Result<PartitionRef> opened = r.host->open(*first);
+  REQUIRE(opened.ok());
+  r.host->opened(*first, **opened);
+  r.topic = r.random.uuid();
+  PartitionSpec spec = r.spec(0, false);
+  spec.name.topic = "u";
+  const Result<OpenPlan> second = r.host->plan(spec);
+  REQUIRE(second.ok());
+  CHECK(second->stale.empty());
+}
+
 TEST_CASE("a damaged partition is copied anew once others have it, and what was there is kept", "[broker]") {
   HostRig r;
   r.populate();
