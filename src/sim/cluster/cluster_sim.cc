@@ -460,6 +460,10 @@ class ClusterRun {
       world_.count("run ended early: the only complete replica is damaged");
       return false;
     }
+    if (!whole && watch_->unlocated().contains(ill.substr(0, ill.find(' ')))) {
+      world_.count("run ended early: the directory of an only replica is not known");
+      return false;
+    }
     if (!whole) {
       for (const auto& node : nodes_) world_.say(quorum_of(*node));
       world_.fail("liveness: " + ill);

@@ -35,6 +35,16 @@ std::string described(const meta::Partition& p) {
                      numbers(p.removing_replicas), numbers(p.isr), numbers(p.elr));
 }
 
+bool is_unlocated(const meta::Image& was, const meta::Image& is, const meta::Partition& before,
+                  const meta::Partition& now) {
+  const BrokerId only = before.replicas.front();
+  if (before.replicas.size() > 1 || !before.directory_of(only).is_zero() || !now.isr.empty() ||
+      !now.elr.empty())
+    return false;
+  return was.broker(only) != nullptr && is.broker(only) != nullptr &&
+         is.broker(only)->log_dirs.size() < was.broker(only)->log_dirs.size();
+}
+
 }  // namespace
 
 void note_partition_change(World& world, const meta::Image& was, const meta::Image& is,
@@ -109,6 +119,7 @@ void StateWatch::look_at_image() {
         if (p.partition_epoch == b.partition_epoch && p.leader_epoch == b.leader_epoch) continue;
         if (world_.narrate) world_.say(fmt::format("{}-{}: {}", name, i, described(p)));
         note_partition_change(world_, was, *newest, b, p, world_.knobs.min_insync);
+        if (is_unlocated(was, *newest, b, p)) unlocated_.insert(fmt::format("{}-{}", name, i));
         for (const BrokerId id : b.replicas) {
           if (!contains(p.replicas, id) && following_.contains({id.v, name, static_cast<int32_t>(i)}))
             world_.meet(rare("removed-as-follower"));

@@ -33,6 +33,9 @@ class StateWatch {
       : world_(world), nodes_(nodes), members_(std::move(members)) {}
 
   void look();
+  /// The partitions, as TOPIC-N, whose only replica registered without one of its data directories before the controller
+  /// knew which of them has it. They wait for an unclean election.
+  const std::set<std::string>& unlocated() const { return unlocated_; }
 
  private:
   struct Quorum {
@@ -65,6 +68,7 @@ class StateWatch {
   std::set<Place> following_;  // replicas that were followers at the last look()
   std::set<Place> held_, zombies_;
   std::set<std::string> offline_;  // data directories that have failed
+  std::set<std::string> unlocated_;
 };
 
 }  // namespace millrace::sim
