@@ -17,6 +17,9 @@ class SinkVerifyRun final : public VerifyRun {
     reads_committed_ = config_.client_options().text("isolation.level") == "read_committed";
     TRY_ASSIGN(topics_, topics_of_sink(context_.worker().config, config_, session_));
     TRY_ASSIGN(const TopicOffsets ends, bounds_of(topics_, client::kLatest));
+    if (ends.empty())
+      return Error(ErrorCode::invalid_config,
+                   "the sink has no topic to compare; check topics or topics.regex");
     TopicOffsets settled;
     const auto find_obstacle = [&]() -> Result<std::string> {
       TRY_ASSIGN(client::GroupOffsets committed, client::committed_of(session_, config_.consumer_group()));

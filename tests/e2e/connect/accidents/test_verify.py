@@ -247,6 +247,9 @@ def test_what_cannot_be_checked_is_not_called_equal(platform, db):
     produce(platform.bootstrap, "t", [{"value": json.dumps({"id": n, **row}), "partition": 0} for n in range(200)])
     worker.create("out", sink)
     assert "without a key" in verify(platform, "out")["error"]
+    misspelt = {key: value for key, value in sink.items() if key != "topics"} | {"topics.regex": "tt"}
+    worker.create("out", misspelt | {"insert.mode": "upsert", "pk.mode": "record_value", "pk.fields": "id"})
+    assert "no topic to compare" in verify(platform, "out")["error"]
     worker.create("out", sink | {"insert.mode": "upsert", "pk.mode": "record_value", "pk.fields": "id"})
     assert_equal(platform, "out", 200)
 
