@@ -460,7 +460,7 @@ class ClusterRun {
       world_.count("run ended early: the only complete replica is damaged");
       return false;
     }
-    if (!whole && watch_->unlocated().contains(ill.substr(0, ill.find(' ')))) {
+    if (!whole && watch_->is_still_unlocated(ill.substr(0, ill.find(' ')))) {
       world_.count("run ended early: the directory of an only replica is not known");
       return false;
     }

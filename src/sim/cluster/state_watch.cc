@@ -105,6 +105,13 @@ void StateWatch::look() {
   }
 }
 
+bool StateWatch::is_still_unlocated(const std::string& name) const {
+  const auto found = unlocated_.find(name);
+  if (found == unlocated_.end()) return false;
+  const meta::Partition* p = image_->partition(found->second.topic_id, found->second.partition);
+  return p != nullptr && p->leader_epoch == found->second.epoch && p->isr.empty() && p->elr.empty();
+}
+
 void StateWatch::look_at_image() {
   std::shared_ptr<const meta::Image> newest = newest_image(nodes_);
   if (!newest || (image_ && newest->applied_index() <= image_->applied_index())) return;
@@ -119,7 +126,9 @@ void StateWatch::look_at_image() {
         if (p.partition_epoch == b.partition_epoch && p.leader_epoch == b.leader_epoch) continue;
         if (world_.narrate) world_.say(fmt::format("{}-{}: {}", name, i, described(p)));
         note_partition_change(world_, was, *newest, b, p, world_.knobs.min_insync);
-        if (is_unlocated(was, *newest, b, p)) unlocated_.insert(fmt::format("{}-{}", name, i));
+        if (is_unlocated(was, *newest, b, p))
+          unlocated_[fmt::format("{}-{}", name, i)] = {topic->id, PartitionId(static_cast<int32_t>(i)),
+                                                       p.leader_epoch};
         for (const BrokerId id : b.replicas) {
           if (!contains(p.replicas, id) && following_.contains({id.v, name, static_cast<int32_t>(i)}))
             world_.meet(rare("removed-as-follower"));

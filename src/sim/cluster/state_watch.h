@@ -33,9 +33,9 @@ class StateWatch {
       : world_(world), nodes_(nodes), members_(std::move(members)) {}
 
   void look();
-  /// The partitions, as TOPIC-N, whose only replica registered without one of its data directories before the controller
-  /// knew which of them has it. They wait for an unclean election.
-  const std::set<std::string>& unlocated() const { return unlocated_; }
+  /// Whether the only replica of the partition TOPIC-N registered without one of its data directories before the controller
+  /// knew which of them has it, and the partition has not changed since. It waits for an unclean election.
+  bool is_still_unlocated(const std::string& name) const;
 
  private:
   struct Quorum {
@@ -68,7 +68,12 @@ class StateWatch {
   std::set<Place> following_;  // replicas that were followers at the last look()
   std::set<Place> held_, zombies_;
   std::set<std::string> offline_;  // data directories that have failed
-  std::set<std::string> unlocated_;
+  struct Unlocated {
+    Uuid topic_id;
+    PartitionId partition;
+    LeaderEpoch epoch;
+  };
+  std::map<std::string, Unlocated> unlocated_;  // by TOPIC-N
 };
 
 }  // namespace millrace::sim

@@ -331,8 +331,8 @@ void StorageSim::verify_live(Slot& slot) {
   // evicted.
   if (slot.model.damaged) faults_.evict(slot);
   if (slot.model.damaged || faults_.faulty(slot)) return;
-  // An unreadable index has stopped the replica, perhaps in the middle of a truncation.
-  if (slot.allowed.refusal && slot.ref->damaged()) return;
+  // An unreadable index has stopped the replica in a truncation: its files are cut, but its offsets are not.
+  if (slot.allowed.refusal && slot.ref->damaged() && verdict->end < usage.offsets.log_end) return;
   for (const log::Finding& f : verdict->findings.list) {
     // The file may be outdated until the next checkpoint; a start corrects it.
     if (f.path.ends_with(log::kEpochCheckpointName)) continue;
