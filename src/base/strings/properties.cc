@@ -4,6 +4,8 @@
 
 #include <optional>
 
+#include "base/strings/utf8.h"
+
 namespace millrace {
 namespace {
 
@@ -54,25 +56,6 @@ std::optional<uint32_t> four_hex_digits(std::string_view text) {
   return unit;
 }
 
-void append_utf8(std::string& out, uint32_t c) {
-  const auto byte = [&out](uint32_t b) { out.push_back(static_cast<char>(b)); };
-  if (c < 0x80) {
-    byte(c);
-  } else if (c < 0x800) {
-    byte(0xC0 | c >> 6);
-    byte(0x80 | (c & 0x3F));
-  } else if (c < 0x10000) {
-    byte(0xE0 | c >> 12);
-    byte(0x80 | (c >> 6 & 0x3F));
-    byte(0x80 | (c & 0x3F));
-  } else {
-    byte(0xF0 | c >> 18);
-    byte(0x80 | (c >> 12 & 0x3F));
-    byte(0x80 | (c >> 6 & 0x3F));
-    byte(0x80 | (c & 0x3F));
-  }
-}
-
 /// Decodes the \uXXXX whose digits start at `text[at]` (a surrogate pair for a character beyond the basic
 /// plane) and moves `at` past it. False: malformed.
 bool decode_unicode(std::string_view text, size_t& at, std::string& out) {
@@ -80,14 +63,14 @@ bool decode_unicode(std::string_view text, size_t& at, std::string& out) {
   if (!high) return false;
   at += 4;
   if (*high < 0xD800 || *high > 0xDFFF) {
-    append_utf8(out, *high);
+    append_code_point(*high, out);
     return true;
   }
   if (*high > 0xDBFF || text.substr(at, 2) != "\\u") return false;
   const std::optional<uint32_t> low = four_hex_digits(text.substr(at + 2));
   if (!low || *low < 0xDC00 || *low > 0xDFFF) return false;
   at += 6;
-  append_utf8(out, 0x10000 + ((*high - 0xD800) << 10) + (*low - 0xDC00));
+  append_code_point(0x10000 + ((*high - 0xD800) << 10) + (*low - 0xDC00), out);
   return true;
 }
 

@@ -42,6 +42,11 @@ bool is_utf8(ByteView bytes) {
   return true;
 }
 
+void append_code_point(char32_t code, std::string& out) {
+  char bytes[4];
+  out.append(bytes, put_code_point(code, bytes));
+}
+
 char32_t take_code_point(std::string_view& text) {
   const auto lead = static_cast<uint8_t>(text[0]);
   const size_t size = character_size(lead);

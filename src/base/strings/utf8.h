@@ -10,6 +10,15 @@ namespace millrace {
 /// Whether `bytes` are valid UTF-8 (RFC 3629): no overlong forms, no surrogates, nothing beyond U+10FFFF.
 bool is_utf8(ByteView bytes);
 
+/// Writes the 1 to 4 bytes of `code`, which is at most U+10FFFF, and returns their end.
+inline char* put_code_point(char32_t code, char* out) {
+  const int following = int{code >= 0x80} + int{code >= 0x800} + int{code >= 0x10000};
+  *out++ = static_cast<char>(following == 0 ? code : 0xf80u >> following | code >> 6 * following);
+  for (int i = following; i-- > 0;) *out++ = static_cast<char>(0x80 | (code >> 6 * i & 0x3f));
+  return out;
+}
+void append_code_point(char32_t code, std::string& out);
+
 /// Removes the first code point from `text`, which is not empty. A byte outside a valid sequence counts as U+FFFD.
 char32_t take_code_point(std::string_view& text);
 /// Likewise, but returns the one or two UTF-16 units that Java has for it.

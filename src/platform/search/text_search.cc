@@ -42,7 +42,7 @@ void take_escape(std::string_view& text, std::string& out) {
   if (std::optional<uint32_t> code = take_code_unit(text)) {
     if (*code >> 10 == 0xD800 >> 10)
       code = 0x10000 + ((*code & 0x3FF) << 10 | (take_code_unit(text).value_or(0) & 0x3FF));
-    return sql::append_code_point(*code, out);
+    return append_code_point(*code, out);
   }
   const size_t letter = text.size() < 2 ? kLetters.npos : kLetters.find(text[1]);
   out += letter == kLetters.npos ? '\\' : kMeanings[letter];

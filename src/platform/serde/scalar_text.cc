@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/serde/decimal.h"
 #include "security/crypto.h"
 
@@ -128,6 +129,13 @@ void append_real(double number, Type type, std::string& out) {
   out += take_prefix(rest, "-") ? "E-" : "E";
   take_prefix(rest, "0");
   out += rest;
+}
+
+std::string_view valid_utf8(std::string_view bytes, Arena& arena) {
+  if (is_utf8(as_bytes(bytes))) return bytes;
+  std::string repaired;
+  while (!bytes.empty()) append_code_point(take_code_point(bytes), repaired);
+  return arena.string(repaired).as_string();
 }
 
 }  // namespace millrace::serde

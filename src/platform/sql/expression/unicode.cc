@@ -44,20 +44,6 @@ std::string_view take_character(std::string_view& text) {
   return {start, text.data()};
 }
 
-void append_code_point(char32_t code, std::string& out) {
-  if (code < 0x80) return out.push_back(static_cast<char>(code));
-  int following = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out += static_cast<char>(0xf80u >> following | code >> (6 * following));
-  while (following-- > 0) out += static_cast<char>(0x80 | (code >> (6 * following) & 0x3f));
-}
-
-std::string_view valid_utf8(std::string_view text, serde::Arena& arena) {
-  if (is_utf8(as_bytes(text))) return text;
-  std::string repaired;
-  while (!text.empty()) append_code_point(take_code_point(text), repaired);
-  return arena.string(repaired).as_string();
-}
-
 size_t utf16_length(std::string_view text) {
   size_t units = 0;
   while (!text.empty()) units += take_utf16_units(text);

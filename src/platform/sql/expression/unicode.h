@@ -5,15 +5,12 @@
 #include <string>
 
 #include "base/strings/utf8.h"
-#include "platform/serde/arena.h"
+#include "platform/serde/scalar_text.h"
 
 namespace millrace::sql {
 
 /// Like take_code_point(), but returns the bytes.
 std::string_view take_character(std::string_view& text);
-void append_code_point(char32_t code, std::string& out);
-/// `text` if it is valid UTF-8, otherwise a repaired copy.
-std::string_view valid_utf8(std::string_view text, serde::Arena& arena);
 
 size_t utf16_length(std::string_view text);
 /// The units from `begin` to before `end`, as far as they exist. Half of a surrogate pair becomes '?', which

@@ -72,11 +72,8 @@ std::vector<uint32_t> sequences_of(std::string_view form) {
 }
 
 char* put_utf8(char32_t c, char* out) {
-  if (c > 0x10ffff || (c >= 0xd800 && c < 0xe000)) c = '?';
-  const int more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-  *out++ = static_cast<char>(more == 0 ? c : 0xff80u >> more | c >> 6 * more);
-  for (int i = more; i-- > 0;) *out++ = static_cast<char>(0x80 | (c >> 6 * i & 0x3f));
-  return out;
+  const bool is_character = c <= 0x10ffff && (c < 0xd800 || c >= 0xe000);
+  return put_code_point(is_character ? c : U'?', out);
 }
 
 }  // namespace
@@ -102,14 +99,6 @@ std::string_view charset_of_collation(uint64_t collation) {
 int32_t character_bytes_max(std::string_view charset) {
   const CharsetFacts* facts = facts_of_charset(charset);
   return facts != nullptr ? facts->bytes_max : 1;
-}
-
-std::string_view valid_utf8(std::string_view bytes, serde::Arena& arena) {
-  if (is_utf8(as_bytes(bytes))) return bytes;
-  char* const start = text_space(3 * bytes.size(), arena);
-  char* out = start;
-  while (!bytes.empty()) out = put_utf8(take_code_point(bytes), out);
-  return {start, out};
 }
 
 char32_t Charset::take_mapped(std::string_view& bytes) const {

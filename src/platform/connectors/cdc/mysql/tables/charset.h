@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "base/result.h"
-#include "platform/serde/arena.h"
+#include "platform/serde/scalar_text.h"
 
 namespace millrace::connectors::cdc::mysql {
 
@@ -17,8 +17,6 @@ std::string_view charset_named(std::string_view name);
 std::string_view charset_of_collation(uint64_t collation);
 /// 1 for a name that is not known.
 int32_t character_bytes_max(std::string_view charset);
-/// `bytes` itself if it is valid; otherwise a copy with U+FFFD for each byte that is not.
-std::string_view valid_utf8(std::string_view bytes, serde::Arena& arena);
 
 class Charset {
  public:
