@@ -22,4 +22,15 @@ std::vector<size_t> hash_map_order(const auto& keys, size_t capacity, auto hash_
   return order;
 }
 
+/// The same for the `name` of each field in a `new HashMap()`, which Confluent's converter has for the properties of
+/// a JSON Schema. Names that are not ASCII can get another order than in Java.
+std::vector<size_t> property_order(const auto& fields) {
+  constexpr size_t kDefaultCapacity = 16;
+  return hash_map_order(fields, kDefaultCapacity, [](const auto& field) {
+    uint32_t hash = 0;
+    for (const char byte : field.name) hash = 31 * hash + static_cast<uint8_t>(byte);
+    return hash;
+  });
+}
+
 }  // namespace millrace::serde

@@ -1,2 +1,2 @@
 millrace_module(sql HOT expression/ formats/ functions/ execution/
-  DEPS serde http service registry client blocking streams PRIVATE_LIBS cctz::cctz re2::re2 OpenSSL::Crypto)
+  DEPS serde http service registry client blocking streams connect PRIVATE_LIBS cctz::cctz re2::re2 OpenSSL::Crypto)

@@ -20,6 +20,9 @@ struct SchemaStyle {
   /// For files; it has no key. Annotations and fixed types are kept, and so are the enums in a union. Inside a
   /// namespace, not all of Avro's libraries find a type that has none, so it is defined again under another name.
   bool for_any_reader = false;
+  /// For streaming SQL; it has no key. The parts have ksqlDB's order, and the items of a Protobuf array can be
+  /// wrapped. The text decides the schema id, which is in the bytes of each key, so neither form may change.
+  bool for_sql = false;
 };
 
 inline constexpr std::string_view kAvroDefaultName = "io.confluent.connect.avro.ConnectDefault";

@@ -1,13 +1,14 @@
 // export_schema() of registry_schemas.h.
 
 #include <map>
-#include <set>
 
+#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/hash_map_order.h"
 #include "platform/serde/json/codec.h"
 
 namespace millrace::connect::converters {
@@ -38,11 +39,9 @@ Parameters symbols_of(const Schema& schema, std::string_view enum_parameter) {
   return symbols;
 }
 
-void add_version_and_parameters(const Schema& schema, std::string& object) {
-  for (const std::string_view name : {"connect.version", "connect.parameters"}) {
-    if (const std::string* json = serde::find_property(schema.properties, name))
-      add_member(name, *json, object);
-  }
+void add_property(const Schema& schema, std::string_view name, std::string& object) {
+  if (const std::string* json = serde::find_property(schema.properties, name))
+    add_member(name, *json, object);
 }
 
 std::string scrubbed_full_name(std::string_view name) {
@@ -74,7 +73,8 @@ class AvroExport {
     add_structure(type, use.name, out);
     if (style_.connect_meta_data) {
       if (type.doc) add_member("connect.doc", json_quoted(*type.doc), out);
-      add_version_and_parameters(type, out);
+      add_property(type, "connect.version", out);
+      add_property(type, "connect.parameters", out);
       if (type.default_value) add_member("connect.default", default_of(type, *type.default_value), out);
       if (!type.name.empty()) add_member("connect.name", json_quoted(type.name), out);
       if (type.type == Type::int8 || type.type == Type::int16)
@@ -264,54 +264,81 @@ class AvroExport {
   bool in_namespace_ = false;                     // the enclosing record has one
 };
 
-std::string json_schema_of(const Schema& schema, std::optional<size_t> index = std::nullopt) {
-  const Schema& type = required(schema);
-  const bool is_union = type.type == Type::record && type.name == kJsonUnionName;
-  std::string out = "{";
-  if (is_optional(schema) || is_union) {
-    if (index) add_member("connect.index", std::to_string(*index), out);
-    std::string branches = is_optional(schema) ? R"([{"type":"null"})" : "[";
-    if (!is_union) add_item(json_schema_of(type), branches);
-    for (size_t i = 0; is_union && i < type.fields.size(); ++i)
-      add_item(json_schema_of(required(*type.fields[i].schema), i), branches);
-    add_member("oneOf", branches + "]", out);
+class JsonSchemaExport {
+ public:
+  explicit JsonSchemaExport(const SchemaStyle& style) : for_sql_(style.for_sql) {}
+
+  /// `index`: its position among the fields of a struct or the branches of a union.
+  std::string type_of(const Schema& schema, std::optional<size_t> index = std::nullopt) const {
+    const Schema& type = required(schema);
+    const bool is_union = type.type == Type::record && type.name == kJsonUnionName;
+    std::string out = "{";
+    const auto add_index = [&] {
+      if (index) add_member("connect.index", std::to_string(*index), out);
+    };
+    if (is_optional(schema) || is_union) {
+      add_index();
+      std::string branches = is_optional(schema) ? R"([{"type":"null"})" : "[";
+      if (!is_union) add_item(type_of(type), branches);
+      for (size_t i = 0; is_union && i < type.fields.size(); ++i)
+        add_item(type_of(required(*type.fields[i].schema), i), branches);
+      add_member("oneOf", branches + "]", out);
+      return out + "}";
+    }
+    add_member("type", json_quoted(keyword_of(type)), out);
+    if (!type.name.empty()) add_member("title", json_quoted(type.name), out);
+    if (type.doc) add_member("description", json_quoted(*type.doc), out);
+    if (std::string json;
+        type.default_value && append_json_value(&type, *type.default_value, {true, false, true}, json))
+      add_member("default", json, out);
+    if (!for_sql_) add_index();
+    add_property(type, "connect.version", out);
+    if (!for_sql_) add_property(type, "connect.parameters", out);
+    const Kind kind = type.kind();
+    if (kind != Kind::boolean && kind != Kind::string && kind != Kind::array && kind != Kind::record)
+      add_member("connect.type", json_quoted(serde::type_name(type.type)), out);
+    if (for_sql_) add_property(type, "connect.parameters", out);
+    add_parts(type, out);
+    if (for_sql_) add_index();
     return out + "}";
   }
-  const Kind kind = type.kind();
-  const bool entries = kind == Kind::map && type.key->type != Type::string;
-  add_member("type",
-             kind == Kind::boolean                         ? R"("boolean")"
-             : kind == Kind::integer                       ? R"("integer")"
-             : kind == Kind::real || kind == Kind::decimal ? R"("number")"
-             : kind == Kind::string || kind == Kind::bytes ? R"("string")"
-             : kind == Kind::array || entries              ? R"("array")"
-                                                           : R"("object")",
-             out);
-  if (!type.name.empty()) add_member("title", json_quoted(type.name), out);
-  if (type.doc) add_member("description", json_quoted(*type.doc), out);
-  if (std::string json;
-      type.default_value && append_json_value(&type, *type.default_value, {true, false, true}, json))
-    add_member("default", json, out);
-  if (index) add_member("connect.index", std::to_string(*index), out);
-  add_version_and_parameters(type, out);
-  if (kind != Kind::boolean && kind != Kind::string && kind != Kind::array && kind != Kind::record)
-    add_member("connect.type", json_quoted(serde::type_name(type.type)), out);
-  if (entries) {
-    add_member("items",
-               fmt::format(R"({{"type":"object","properties":{{"key":{},"value":{}}}}})",
-                           json_schema_of(*type.key, 0), json_schema_of(*type.element, 1)),
-               out);
-  } else if (type.element != nullptr) {
-    add_member(kind == Kind::map ? "additionalProperties" : "items", json_schema_of(*type.element), out);
-  } else if (kind == Kind::record) {
-    out += R"(,"properties":{)";
-    for (size_t i = 0; i < type.fields.size(); ++i)
-      out += (i > 0 ? "," : "") + json_quoted(type.fields[i].name) + ":" +
-             json_schema_of(*type.fields[i].schema, i);
-    out += '}';
+
+ private:
+  static bool has_entries(const Schema& type) {
+    return type.type == Type::map && type.key->type != Type::string;
   }
-  return out + "}";
-}
+
+  static std::string_view keyword_of(const Schema& type) {
+    const Kind kind = type.kind();
+    if (kind == Kind::boolean) return "boolean";
+    if (kind == Kind::integer) return "integer";
+    if (kind == Kind::real || kind == Kind::decimal) return "number";
+    if (kind == Kind::string || kind == Kind::bytes) return "string";
+    return kind == Kind::array || has_entries(type) ? "array" : "object";
+  }
+
+  void add_parts(const Schema& type, std::string& out) const {
+    if (has_entries(type)) {
+      const Schema entry{
+          .type = Type::record,
+          .fields = {{.name = "key", .schema = type.key}, {.name = "value", .schema = type.element}}};
+      add_member("items", type_of(entry), out);
+    } else if (type.element != nullptr) {
+      add_member(type.type == Type::map ? "additionalProperties" : "items", type_of(*type.element), out);
+    } else if (type.type == Type::record && !(for_sql_ && type.fields.empty())) {
+      std::vector<size_t> order = serde::property_order(type.fields);
+      if (!for_sql_) std::ranges::sort(order);
+      std::string properties;
+      for (const size_t i : order) {
+        if (!properties.empty()) properties += ',';
+        properties += json_quoted(type.fields[i].name) + ":" + type_of(*type.fields[i].schema, i);
+      }
+      add_member("properties", "{" + properties + "}", out);
+    }
+  }
+
+  const bool for_sql_;
+};
 
 class ProtobufExport {
  public:
@@ -328,6 +355,7 @@ class ProtobufExport {
       if (scrubbed_full_name(package) != package) TRY(legal(package));
       out += fmt::format("package {};\n", scrubbed_full_name(package));
     }
+    if (!style_.for_sql) std::ranges::sort(imports_);
     for (const std::string_view path : imports_) out += fmt::format("import \"{}.proto\";\n", path);
     return out + message;
   }
@@ -337,8 +365,13 @@ class ProtobufExport {
   struct Scope {
     std::span<const serde::Field> fields;
     std::map<std::string, std::string> types{};  // by name
+    std::string types_in_order_of_use{};
     int next_number = 1;
   };
+
+  void add_import(std::string_view path) {
+    if (!contains(imports_, path)) imports_.push_back(path);
+  }
 
   /// Names go into source text, so each one is checked.
   Result<std::string> legal(std::string_view name) const {
@@ -365,6 +398,7 @@ class ProtobufExport {
       for (const serde::Field& member : type.fields) TRY(add_field(member, false, scope, out));
       out += "}\n";
     }
+    if (style_.for_sql) return out + scope.types_in_order_of_use + "}\n";
     for (const auto& [_, definition] : scope.types) out += definition;
     return out + "}\n";
   }
@@ -373,19 +407,23 @@ class ProtobufExport {
     const Schema& outer = required(*field.schema);
     const Schema& item = outer.type == Type::array ? required(*outer.element) : outer;
     if (outer.type == Type::array && item.element != nullptr)
-      return bad_record("field {}: Protobuf has no arrays of arrays or of maps", field.name);
+      return bad_record(
+          "field {}: Protobuf does not support arrays of arrays or of maps; put a struct between them",
+          field.name);
     const bool nullable = may_have_label && is_optional(*field.schema) && outer.element == nullptr;
     TRY_ASSIGN(const std::string name, legal(field.name));
-    TRY_ASSIGN(const std::string type, type_of(item, nullable && style_.wrapper_for_nullables, scope));
+    const bool wrapped = style_.wrapper_for_nullables && (nullable || style_.for_sql);
+    TRY_ASSIGN(const std::string type, type_of(item, wrapped, scope));
     const auto tag = parse_integer<int>(parameter_of(outer, kProtobufTagParameter).value_or(""));
-    const std::string_view label = outer.element != nullptr                    ? "repeated "
-                                   : nullable && style_.optional_for_nullables ? "optional "
-                                                                               : "";
+    std::string_view label = outer.element != nullptr ? "repeated " : "";
+    if (nullable && style_.optional_for_nullables) label = "optional ";
     out += fmt::format("{}{} {} = {}", label, type, name, tag ? *tag : scope.next_number);
     scope.next_number = std::max(scope.next_number, std::min(tag.value_or(scope.next_number), 1 << 29) + 1);
     std::string params = "[";
     const auto add_param = [&](std::string_view key, const auto& value) {
-      add_item(fmt::format(R"({{key: "{}", value: "{}"}})", key, value), params);
+      add_item(style_.for_sql ? fmt::format(R"({{value: "{}", key: "{}"}})", value, key)
+                              : fmt::format(R"({{key: "{}", value: "{}"}})", key, value),
+               params);
     };
     if (item.type == Type::int8 || item.type == Type::int16)
       add_param("connect.type", serde::type_name(item.type));
@@ -397,7 +435,7 @@ class ProtobufExport {
     if (item.precision > 0) add_param("precision", item.precision);
     if (item.scale) add_param("scale", *item.scale);
     if (params != "[") {
-      imports_.insert("confluent/meta");
+      if (!style_.for_sql) add_import("confluent/meta");
       out += fmt::format(" [(confluent.field_meta) = {{params: {}]}}]", params);
     }
     out += ";\n";
@@ -406,7 +444,7 @@ class ProtobufExport {
 
   Result<std::string> type_of(const Schema& type, bool wrapped, Scope& scope) {
     const auto imported = [&](std::string_view path, std::string name) {
-      imports_.insert(path);
+      add_import(path);
       return name;
     };
     if (type.logical == Logical::decimal) return imported("confluent/type/decimal", "confluent.type.Decimal");
@@ -451,11 +489,12 @@ class ProtobufExport {
       name += '_';
       definition.insert(name_end, "_");
     }
+    scope.types_in_order_of_use += definition;  // SQL's types have no names, so each is used once
     return name;
   }
 
   const SchemaStyle style_;
-  std::set<std::string_view> imports_;
+  std::vector<std::string_view> imports_;
   int unnamed_ = 0;
 };
 
@@ -463,7 +502,8 @@ class ProtobufExport {
 
 Result<std::string> export_schema(serde::Format format, const Schema& schema, const SchemaStyle& style) {
   if (format == serde::Format::protobuf) return ProtobufExport(style).file_of(required(schema));
-  return format == serde::Format::avro ? AvroExport(style).type_of(schema) : json_schema_of(schema);
+  return format == serde::Format::avro ? AvroExport(style).type_of(schema)
+                                       : JsonSchemaExport(style).type_of(schema);
 }
 
 }  // namespace millrace::connect::converters

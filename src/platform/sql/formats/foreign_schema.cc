@@ -204,7 +204,7 @@ class TypeInference {
       return in_final_case(std::move(fields));
     // The order decides the schemas of the queries that select all columns.
     std::vector<SqlField> ordered;
-    for (const size_t index : hash_map_order(fields)) ordered.push_back(fields[index]);
+    for (const size_t index : serde::property_order(fields)) ordered.push_back(fields[index]);
     return in_final_case(std::move(ordered));
   }
 
@@ -244,15 +244,6 @@ Result<SqlType> infer_type(const serde::Schema& schema, serde::Format format, bo
   if (type.id() == TypeId::null) return Error(ErrorCode::invalid_argument, "SQL has no such type");
   TRY(type.check_limits());
   return type;
-}
-
-std::vector<size_t> hash_map_order(std::span<const SqlField> fields) {
-  constexpr size_t kDefaultCapacity = 16;
-  return serde::hash_map_order(fields, kDefaultCapacity, [](const SqlField& field) {
-    uint32_t hash = 0;
-    for (const uint8_t byte : as_bytes(field.name)) hash = 31 * hash + byte;
-    return hash;
-  });
 }
 
 bool is_json_union(const SqlType& type) {

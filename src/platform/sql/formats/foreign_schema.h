@@ -13,10 +13,6 @@ Result<std::vector<int32_t>> message_path(const serde::ParsedSchema& schema, con
 /// finer than milliseconds, are BIGINT. Errors: INVALID_ARGUMENT.
 Result<SqlType> infer_type(const serde::Schema& schema, serde::Format format, bool keep_case);
 
-/// The indexes of the fields in the order of a java.util.HashMap, which Connect's converter has for the properties
-/// of JSON Schema. Names that are not ASCII can get another order.
-std::vector<size_t> hash_map_order(std::span<const SqlField> fields);
-
 /// Whether the fields of a STRUCT have the names that Connect gives to the branches of a union of JSON Schema.
 bool is_json_union(const SqlType& type);
 
