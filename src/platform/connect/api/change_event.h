@@ -79,6 +79,12 @@ inline constexpr char kUnknownTimeUnit[] =
     "the change event has no schema, so this number can be milliseconds or microseconds; write the topic "
     "with a converter that keeps schemas";
 
+/// A number without a unit is taken as milliseconds since 1970. Beyond the year 9999, it had another unit.
+inline bool is_plausible_ms(int64_t number) {
+  constexpr int64_t kEndOfYear9999 = 253'402'300'799'999;
+  return number >= -kEndOfYear9999 && number <= kEndOfYear9999;
+}
+
 /// The meaning of the schema names io.debezium.time.Time and Timestamp and of their Micro and Nano forms, none of which
 /// has a zone, or else the logical type. Looks through an optional schema.
 std::optional<TimeType> field_time_type(const serde::Schema& schema);

@@ -21,8 +21,6 @@ using serde::Kind;
 using serde::Value;
 
 constexpr int64_t kSecondMicros = 1'000'000;
-/// The end of the year 9999. A larger number without a unit was not milliseconds.
-constexpr int64_t kPlausibleMsMax = 253'402'300'799'999;
 
 Value or_null(const Result<Value>& value) {
   return value ? *value : Value();
@@ -103,8 +101,7 @@ Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) cons
       type <= Type::timestamptz)
     return Error(ErrorCode::invalid_record, connect::kUnknownTimeUnit);
   if (meaning_.has_own_scale) value = variable_decimal_of(value);
-  if (!value.is_null())
-    value = type >= Type::date && type <= Type::timestamptz ? time_of(value) : scalar_of(value, arena);
+  if (!value.is_null()) value = holds_times(*target_) ? time_of(value) : scalar_of(value, arena);
   if (!value.is_null()) return {};
   return Error(ErrorCode::invalid_record, fmt::format("this {} value does not fit a column of type {}",
                                                       serde::kind_name(kind), target_->type_name()));
@@ -191,7 +188,7 @@ Value Conversion::time_of(Value value) const {
   int64_t micros = 0;
   if (value.kind() == Kind::integer) {
     const int64_t number = value.as_integer();
-    if (!meaning_.type && (number > kPlausibleMsMax || number < -kPlausibleMsMax)) return {};
+    if (!meaning_.type && !connect::is_plausible_ms(number)) return {};
     if (meaning_.type && meaning_.is_span != (type == Type::time)) return {};
     if (meaning_.per_second > kSecondMicros) {
       if (number % 1000 != 0) return {};

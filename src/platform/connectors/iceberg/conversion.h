@@ -8,6 +8,10 @@
 
 namespace millrace::connectors::iceberg {
 
+inline bool holds_times(const Field& column) {
+  return column.type >= Type::date && column.type <= Type::timestamptz;
+}
+
 class Conversion {
  public:
   using Names = std::vector<std::string_view>;

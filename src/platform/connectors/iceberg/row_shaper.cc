@@ -42,10 +42,6 @@ Error no_id(const Field& column) {
   return {ErrorCode::invalid_record, "the record has no value for the id column " + column.name};
 }
 
-bool holds_times(const Field& column) {
-  return column.type >= Type::date && column.type <= Type::timestamptz;
-}
-
 }  // namespace
 
 Result<std::vector<size_t>> RowShaper::id_positions(const Field& row, const Change& change) const {
@@ -69,7 +65,7 @@ Result<std::vector<size_t>> RowShaper::id_positions(const Field& row, const Chan
   if (names.empty() && settings_.upserts) names = member_names(change.key);
   if (names.empty() && settings_.upserts)
     return Error(fault,
-                 "the record's key is no struct, so the id columns are unknown; set "
+                 "the record's key is not a struct, so the id columns are unknown; set "
                  "iceberg.tables.default-id-columns");
   for (const std::string& name : names) {
     const std::optional<size_t> index = row.find(name, settings_.rules.ignore_case);

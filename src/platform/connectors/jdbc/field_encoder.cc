@@ -33,8 +33,6 @@ constexpr NamedType kDebeziumTypes[] = {
     {"data.VariableScaleDecimal", SqlType::decimal},
 };
 
-/// A number in a timestamp column without a schema that says so is milliseconds. Beyond the year 9999, it was not.
-constexpr int64_t kPlausibleMsMax = 253'402'300'799'999;
 constexpr int64_t kTimeSecondsMax = int64_t{839} * 3600;
 constexpr int kArrayDepthMax = 6;  // PostgreSQL's
 
@@ -64,10 +62,6 @@ bool any_scalar(serde::Value value, const database::Column& target, const auto& 
 
 bool is_temporal(SqlType type) {
   return type >= SqlType::date && type <= SqlType::zoned_timestamp;
-}
-
-bool is_plausible_ms(int64_t number) {
-  return number >= -kPlausibleMsMax && number <= kPlausibleMsMax;
 }
 
 }  // namespace
@@ -119,7 +113,8 @@ bool FieldEncoder::guesses_zone(serde::Value value, const database::Column& targ
   const auto is_shifted = [this](serde::Time utc) { return zone_.to_local(utc).seconds != utc.seconds; };
   return any_scalar(value, target, [&](serde::Value item) {
     if (item.kind() == serde::Kind::integer)
-      return is_plausible_ms(item.as_integer()) && is_shifted(serde::Time::of(item.as_integer(), 1000));
+      return connect::is_plausible_ms(item.as_integer()) &&
+             is_shifted(serde::Time::of(item.as_integer(), 1000));
     if (item.kind() != serde::Kind::string || !item.as_string().ends_with('Z')) return false;
     const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(item.as_string());
     return parsed && is_shifted(parsed->time);
@@ -236,7 +231,7 @@ Result<Parameter> FieldEncoder::integer(int64_t number, const FieldType& type,
     serde::append_time_of_day(serde::Time::of(std::abs(number), type.per_second), text_);
   } else if (number >= database::kInfinityMs || number <= database::kMinusInfinityMs) {
     return Parameter{Parameter::Kind::text, number > 0 ? "infinity" : "-infinity"};
-  } else if (!is_temporal(given) && !is_plausible_ms(number)) {
+  } else if (!is_temporal(given) && !connect::is_plausible_ms(number)) {
     return Error(ErrorCode::invalid_record,
                  "the number is too large for milliseconds: name the field in timestamp.fields.list");
   } else if (type.is_local) {

@@ -73,11 +73,7 @@ class JdbcSinkTask final : public connect::SinkTask {
     const database::Column& column = layout_->columns[i];
     const connect::Datum datum = change_.fields[i].datum;
     const bool is_key = i < change_.key_count;
-    if (datum.schema == nullptr && datum.value.kind() == serde::Kind::real &&
-        column.type == database::SqlType::decimal && (is_key || layout_->fields[i].checks_digits) &&
-        may_be_rounded(datum.value.as_real()))
-      return kInexactNumber;
-    if (!holds_times(column)) return "";
+    if (!holds_times(column)) return layout_->may_have_been_rounded(i, datum) ? kInexactNumber : "";
     using Source = connect::KeyTypes::Source;
     const Source source = is_key ? change_.type_sources[i] : Source::key;
     if (source == Source::other_row) return connect::kUnknownKeyUnit;
