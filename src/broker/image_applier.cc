@@ -21,7 +21,6 @@ namespace {
 
 constexpr int64_t kDepartedMs = 10'000;  // View::names
 constexpr size_t kLeadersAtOnce = 12;    // leaves some threads of the sync lane to producers
-constexpr const char* kPutAside = ".stray";
 
 // Whether the log in `path`, which is not open, may end before `unclean_epoch`. Blocking.
 bool may_end_before(io::Disk& disk, const std::string& path, LeaderEpoch unclean_epoch) {
@@ -238,7 +237,7 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
       spec.expendable = true;
       host_.found_damaged(key);  // whatever is left of the log is renamed
     }
-    const bool may_begin_anew = spec.expendable && !host_.damaged().contains(key);
+    const bool may_recreate = spec.expendable && !host_.damaged().contains(key);
     Result<OpenPlan> plan = host_.plan(std::move(spec));
     if (plan.code() == ErrorCode::unknown_topic_id) {
       // Either these metadata or the data here are old; the newest metadata will show which.
@@ -250,7 +249,7 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
       trace_.error("{}-{}: {}", topic->name, i, plan.error().message);
       if (plan.code() == ErrorCode::corrupt) {
         host_.found_damaged(key);
-        if (may_begin_anew) unopened_[id].insert(key.partition.v);
+        if (may_recreate) unopened_[id].insert(key.partition.v);
       }
       continue;
     }
@@ -274,12 +273,8 @@ bool ImageApplier::may_put_aside(const partition::Partition& partition, const me
          took_part_in < state.leader_epoch;
 }
 
-std::string ImageApplier::kept_path(const std::string& path) const {
-  return path + "." + env_.random->uuid().to_string() + kPutAside;
-}
-
 std::string ImageApplier::keep_moved(const std::string& path) const {
-  std::string kept = kept_path(path);
+  std::string kept = log::stray_path(path, env_.random->uuid());
   trace_.warn(
       "{} is no longer assigned to this broker, but may have records that were lost in an unclean election "
       "or a recovery: it is kept as {}",
@@ -289,13 +284,14 @@ std::string ImageApplier::keep_moved(const std::string& path) const {
 
 // Renames the data that are here. The next change creates the replica again, empty, to be copied.
 void ImageApplier::put_aside(Change& change, PartitionRef& partition) {
-  trace_.warn("{} is damaged here, where it was {}; it is put aside and copied from its leader",
+  trace_.warn("{}: the {} replica is damaged; it is renamed to *.stray and copied from the leader",
               partition->name().text(),
-              partition->role() == partition::Partition::Role::follower ? "followed" : "led");
+              partition->role() == partition::Partition::Role::follower ? "follower" : "leader");
   partition->stop(ErrorCode::not_leader_or_follower);
   replication_.forget(partition);
   change.to_remove.push_back(partition);
-  change.tombstones.push_back(kept_path(io::join_path(partition->directory(), partition->name().text())));
+  const std::string path = io::join_path(partition->directory(), partition->name().text());
+  change.tombstones.push_back(log::stray_path(path, env_.random->uuid()));
   host_.forget(*partition);
   host_.found_damaged({partition->topic_id(), partition->name().partition});
   unopened_[partition->topic_id()].insert(partition->name().partition.v);
@@ -369,12 +365,9 @@ void ImageApplier::run_change(std::shared_ptr<Change> change) {
           return;
         }
         FoundPartitions::Stray& stray = change->strays[i - change->to_remove.size()];
-        if (stray.is_kept) {
-          stray.tombstone = kept_path(stray.path);
-        } else if ((stray.moved && change->keeps_moved) ||
-                   may_end_before(*env_.disk, stray.path, stray.unclean_epoch)) {
+        if ((stray.moved && change->keeps_moved) ||
+            may_end_before(*env_.disk, stray.path, stray.unclean_epoch))
           stray.tombstone = keep_moved(stray.path);
-        }
         Status renamed = env_.disk->rename(stray.path, stray.tombstone);
         if (renamed.ok()) renamed = env_.disk->sync_directory(io::parent_path(stray.path));
         if (renamed.ok()) return;
@@ -447,7 +440,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
       if (change->opened[i].code() == ErrorCode::corrupt) {
         host_.found_damaged({spec.topic_id, spec.name.partition});
         // Other replicas have the data: the next try starts from empty.
-        if (spec.expendable && !change->to_open[i].anew)
+        if (spec.expendable && !change->to_open[i].rebuild)
           unopened_[spec.topic_id].insert(spec.name.partition.v);
       }
       // Try again later: there was no space, or the metadata that are known here are too old. A new partition
@@ -494,7 +487,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
   // The trees of deleted topics are removed in the background.
   std::vector<std::string> trees = std::move(change->tombstones);
   for (FoundPartitions::Stray& stray : change->strays) trees.push_back(std::move(stray.tombstone));
-  std::erase_if(trees, [](const std::string& t) { return t.ends_with(kPutAside); });
+  std::erase_if(trees, [](const std::string& t) { return t.ends_with(log::kStraySuffix); });
   for (std::string& leftover : host_.found().take_leftovers()) trees.push_back(std::move(leftover));
   if (!trees.empty()) {
     env_.disk->run(

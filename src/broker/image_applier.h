@@ -76,8 +76,6 @@ class ImageApplier {
   bool is_expendable(const meta::Partition& state) const;
   bool may_put_aside(const partition::Partition& partition, const meta::Partition& state) const;
   void put_aside(Change& change, PartitionRef& partition);
-  /// A new name for a directory that is never read or deleted again.
-  std::string kept_path(const std::string& path) const;
   /// The new name for the directory of a replica that is kept although it was moved away. Any thread.
   std::string keep_moved(const std::string& path) const;
   void tell_leaders_of_brokers(const meta::Image& image);

@@ -34,7 +34,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   {
     const std::lock_guard lock(local_.mutex());
     if (log_.removed() || local_.hosting_locked() != ErrorCode::none)
-      return Error(ErrorCode::cancelled, log_.name().text() + " does not serve");
+      return Error(ErrorCode::cancelled, log_.name().text() + " is not online");
     TRY(log_.usable());
     if (!log_ || log_->failed() || log_->closed() || log_.cuts() != cuts || compaction_.running_locked() ||
         commit_.busy_locked() || log_->sync().cut_unsynced() ||
@@ -92,6 +92,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   }
   if (from.state) from.state->forget_unreadable(name);
   if (from.shared_sync) (void)from.shared_sync->leave(name, {});  // its records belong to removed files
+  if (to.recorder) to.recorder->note_served(log_.commit_key());
   if (from.recorder) {
     from.recorder->forget(log_.commit_key());
     (void)from.recorder->flush();  // or a start could take its durable end for that of a log moved by hand

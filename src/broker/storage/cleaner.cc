@@ -261,7 +261,7 @@ void Cleaner::end(const std::shared_ptr<Run>& run, const Status& outcome) {
                          outcome.code() == ErrorCode::kafka_storage_error ||
                          outcome.code() == ErrorCode::not_leader_or_follower;
     if (!passing) set_aside_[name] = {run->partition, outcome.error().message};
-    env_.trace.error("{}: compaction failed{}: {}", name, passing ? "" : ", it is not tried again",
+    env_.trace.error("{}: compaction failed{}: {}", name, passing ? "" : ", and will not be retried",
                      outcome.error().message);
   }
   maybe_stopped();
@@ -272,18 +272,17 @@ void Cleaner::end(const std::shared_ptr<Run>& run, const Status& outcome) {
 void Cleaner::register_metrics() {
   MetricsRegistry& m = *env_.metrics;
   using Samples = MetricsRegistry::Samples;
-  completed_ = &m.counter("millrace_cleaner_runs_total", "Compaction runs that ended well.");
-  failed_ = &m.counter("millrace_cleaner_failed_runs_total", "Compaction runs that ended with an error.");
+  completed_ = &m.counter("millrace_cleaner_runs_total", "Compaction runs that succeeded.");
+  failed_ = &m.counter("millrace_cleaner_failed_runs_total", "Compaction runs that failed.");
   bytes_read_ = &m.counter("millrace_cleaner_read_bytes_total", "Bytes of batches that compaction read.");
   bytes_written_ = &m.counter("millrace_cleaner_written_bytes_total", "Bytes that compaction wrote.");
   bytes_freed_ =
       &m.counter("millrace_cleaner_freed_bytes_total", "Bytes by which compaction made logs smaller.");
-  m.gauge("millrace_cleaner_dirty_ratio_max",
-          "Greatest share of a compacted log that waits for compaction, at the last look.",
+  m.gauge("millrace_cleaner_dirty_ratio_max", "Highest dirty ratio of any compacted log at the last check.",
           [this](Samples& s) { s.push_back({{}, dirty_ratio_max_}); });
-  m.gauge("millrace_cleaner_uncleanable_partitions", "Compacted logs that are set aside because of damage.",
+  m.gauge("millrace_cleaner_uncleanable_partitions", "Logs that compaction skips because of damage.",
           [this](Samples& s) { s.push_back({{}, static_cast<double>(uncleanable().size())}); });
-  m.gauge("millrace_cleaner_running", "Compaction runs going on.",
+  m.gauge("millrace_cleaner_running", "Compactions in progress.",
           [this](Samples& s) { s.push_back({{}, static_cast<double>(runs_.size())}); });
   m.gauge("millrace_cleaner_last_run_seconds", "How long the last compaction run took.",
           [this](Samples& s) { s.push_back({{}, last_run_seconds_}); });

@@ -68,7 +68,7 @@ Status DataDirectories::give_up(size_t directory, const Error& why) {
   const std::string& path = states_[directory]->path();
   if (directory == 0) {
     return Error(why.code, path + " holds the metadata log and cannot be used (" + why.message +
-                               "): nothing can be served without it; mend or restore the directory");
+                               "): the node cannot run without it; repair or restore the directory");
   }
   // Its journal may have the only copy of acknowledged records, so it cannot serve before they are put back.
   const std::string reason =
@@ -78,7 +78,7 @@ Status DataDirectories::give_up(size_t directory, const Error& why) {
   recorders_[directory] = nullptr;
   shared_syncs_[directory] = nullptr;
   tail_buffers_[directory] = nullptr;
-  trace_.error("{} is offline: {}; the partitions in it are, too", path, reason);
+  trace_.error("{} is offline: {}; its partitions are offline, too", path, reason);
   return {};
 }
 
@@ -130,10 +130,10 @@ Status DataDirectories::recover_directory(size_t index) {
 Status DataDirectories::complete_segments(const std::string& path) {
   TRY_ASSIGN(const log::Redone redone, log::complete_segments(disk_, path));
   if (redone.partitions > 0)
-    trace_.info("{}: {} bytes of {} partitions put back from the journal", path, redone.bytes,
+    trace_.info("{}: {} bytes of {} partitions restored from the journal", path, redone.bytes,
                 redone.partitions);
   if (redone.tail_bytes > 0)
-    trace_.info("{}: {} bytes put back from the tail buffer", path, redone.tail_bytes);
+    trace_.info("{}: {} bytes restored from the tail buffer", path, redone.tail_bytes);
   return {};
 }
 

@@ -70,15 +70,16 @@ void DiskWatch::end_round(const std::vector<Room>& rooms) {
     if (state.full()) {
       if (!was_full || changed || now_ms >= w.make_room_at_ms) {
         if (changed || w.make_room_at_ms == 0) {
-          env_.trace.warn("log dir {} has {} bytes free, fewer than the floor of {}: clients may not write",
-                          state.path(), state.free_bytes(), state.floor_bytes());
+          env_.trace.warn(
+              "log dir {} has {} bytes free, below the minimum of {}: produce requests are rejected",
+              state.path(), state.free_bytes(), state.floor_bytes());
         }
         w.make_room_at_ms = now_ms + kMakeRoomMs;
         handlers_.on_low(state.path());
       }
     } else if (changed) {
       w.make_room_at_ms = 0;
-      env_.trace.info("log dir {} has {} bytes free again: clients may write", state.path(),
+      env_.trace.info("log dir {} has {} bytes free again: produce requests are accepted", state.path(),
                       state.free_bytes());
     } else if (no_space != w.no_space_seen) {
       // There is no floor, but a write found no space: retention should free some.
@@ -109,9 +110,9 @@ void register_directory_metrics(MetricsRegistry& metrics,
         [](const State& d) { return d.free_bytes(); });
   gauge("millrace_log_dir_total_bytes", "Size of the file system of the data directory.",
         [](const State& d) { return d.total_bytes(); });
-  gauge("millrace_log_dir_floor_bytes", "Clients may not write with fewer bytes free than this.",
+  gauge("millrace_log_dir_floor_bytes", "Produce requests are rejected if fewer bytes are free.",
         [](const State& d) { return d.floor_bytes(); });
-  gauge("millrace_log_dir_full", "1 while clients may not write for want of space.",
+  gauge("millrace_log_dir_full", "1 while writes are rejected for lack of disk space.",
         [](const State& d) { return d.full() ? 1 : 0; });
   gauge("millrace_log_dir_offline", "1 if the data directory failed and is not used any more.",
         [](const State& d) { return d.failed() ? 1 : 0; });

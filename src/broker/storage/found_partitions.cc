@@ -21,7 +21,7 @@ void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
         .directory = index, .path = d.path, .topic_id = d.topic_id, .metadata_error = d.metadata_error};
     const auto [it, added] = found_.emplace(key, found);
     if (added) continue;
-    trace_.warn("{} and {} hold a partition of one name", it->second.path, d.path);
+    trace_.warn("{} and {} hold partitions with the same name", it->second.path, d.path);
     it->second.empty = has_no_record(it->second.path);
     found.empty = has_no_record(found.path);
     rivals_.emplace(key, found);
@@ -47,16 +47,6 @@ bool FoundPartitions::has_no_record(const std::string& path) const {
          });
 }
 
-bool FoundPartitions::has_unplaced_records(size_t directory, PartitionId partition) const {
-  return std::ranges::any_of(directories_.recorder(directory)->synced(), [&](const log::CommitKey& synced) {
-    const auto names_it = [&](const auto& entry) {
-      return entry.first.partition == partition && entry.second.topic_id == synced.topic_id;
-    };
-    return synced.partition == partition && !was_being_deleted(synced) && !opened_.contains(synced) &&
-           std::ranges::none_of(found_, names_it) && std::ranges::none_of(rivals_, names_it);
-  });
-}
-
 // The broker ended while a copy took the place of a partition's log: both directories have the same records.
 void FoundPartitions::drop_unconfirmed_copies() {
   const auto unconfirmed = [this](const Found& f) {
@@ -80,7 +70,7 @@ void FoundPartitions::drop_unconfirmed_copies() {
       ++it;
       continue;
     }
-    trace_.info("{} is a copy of {}, which did not come to take its place: it is removed", second.path,
+    trace_.info("{} is a copy of {} left by an unfinished move, and is removed", second.path,
                 first->second.path);
     leftovers_.push_back(gone);
     if (second.topic_id)
@@ -127,15 +117,20 @@ FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::Topi
   // The first sync writes partition.metadata, so no record was acknowledged as synced if that file is torn.
   if (f.metadata_error != ErrorCode::none) return Owner::other;
 
-  // Without the file, the directory belongs to the topic that was served there last. Until the first checkpoint, only
-  // the commit file shows that a topic was served.
+  // Without the file, the directory is this topic's only if another file says so (decision 156).
   const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
+  const partition::CommitRecorder& recorder = *directories_.recorder(f.directory);
   const bool listed = recorded.topic_ids && recorded.topic_ids->contains(key);
-  const bool served_another =
-      listed ? !recorded.is_of(key, topic_id) : has_unplaced_records(f.directory, key.partition);
-  if (served_another || recorded.topic_ids_damaged) return Owner::other;
-  const bool synced = directories_.files(f.directory)->was_clean() || recorded.reached_disk(key, topic_id);
-  return synced ? Owner::this_topic : Owner::none;
+  if (listed && recorded.is_of(key, topic_id)) {
+    const bool synced = directories_.files(f.directory)->was_clean() || recorded.reached_disk(key, topic_id);
+    return synced ? Owner::this_topic : Owner::unsynced;
+  }
+  // A checkpoint that lists another topic can be older than this topic.
+  if (recorder.was_served({topic_id, key.partition})) return Owner::unsynced;
+  if (listed || recorded.topic_ids_damaged) return Owner::other;
+  const bool was_moved_here = recorded_.lost({topic_id, key.partition}).has_value();
+  const bool entry_may_be_lost = recorder.was_incomplete() && f.topic_at_start == topic_id;
+  return was_moved_here || entry_may_be_lost ? Owner::unsynced : Owner::other;
 }
 
 Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, OpenPlan& plan) {
@@ -152,8 +147,8 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
     if (spec.existing && !spec.expendable) f.topic_at_start = topic_id;
     const Owner owner = owner_of(f, key, topic_id);
     if (owner == Owner::unknown) unknown = &f;
-    if (owner == Owner::none) ++unowned;
-    if (owner == Owner::this_topic || owner == Owner::none) {
+    if (owner == Owner::unsynced) ++unowned;
+    if (owner == Owner::this_topic || owner == Owner::unsynced) {
       mine.push_back(f);
     } else {
       stale.push_back(f.path);
@@ -182,12 +177,12 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
                                             [&](const Found& f) { return !f.empty || has_records(f); });
     if (named == mine.begin() || used - mine.begin() > 1) {
       // The disks do not show which one has the records that the cluster relies on. If it relies on none of
-      // them, all are put aside. Otherwise the replica was copied anew while a directory was offline, and it
+      // them, all are put aside. Otherwise the replica was rebuilt while a directory was offline, and it
       // came into the ISR only after the metadata had named its new directory.
       const auto assigned = std::find_if(mine.begin(), used, [&](const Found& f) {
         return directories_.files(f.directory)->id() == spec.directory;
       });
-      const std::string both = "the partition lies in " + mine[0].path + " and in " + mine[1].path;
+      const std::string both = "the partition exists in " + mine[0].path + " and in " + mine[1].path;
       if (spec.expendable) {
         damaged = true;
       } else if (spec.has_peers && spec.existing) {
@@ -230,14 +225,7 @@ bool FoundPartitions::claim(const log::TopicPartition& key, const Uuid& topic_id
   return true;
 }
 
-void FoundPartitions::opened(const log::TopicPartition& key, const Uuid& topic_id) {
-  found_.erase(key);
-  opened_.insert({topic_id, key.partition});
-  if (found_.empty()) opened_.clear();
-}
-
 void FoundPartitions::forget(const log::TopicPartition& key, const Uuid& topic_id) {
-  opened_.erase({topic_id, key.partition});
   // Drops what the start found of the partition, whether or not the directory named the topic.
   const auto found = found_.find(key);
   if (found != found_.end() && found->second.claimed &&
@@ -259,15 +247,6 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
     const auto& [key, f] = *it;
     const RecordedOffsets::Checkpoints& c = recorded_.checkpoints()[f.directory];
     partition::CommitRecorder* recorder = directories_.recorder(f.directory);
-    if (!f.topic_id && f.metadata_error == ErrorCode::none && image.topic(key.topic) == nullptr) {
-      // Nothing would show that it does not belong to the next topic of this name.
-      trace_.warn("{} has no partition.metadata, and no topic has its name; renamed to {}.<id>.stray", f.path,
-                  f.path);
-      strays.push_back({.path = f.path, .tombstone = "", .is_kept = true});
-      placement_.removed(f.directory);
-      it = found_.erase(it);
-      continue;
-    }
     // Only for topics that these metadata have, or had since the start, and for partitions that were served
     // here.
     const bool topic_is_gone = f.claimed && f.topic_id && image.topic(*f.topic_id) == nullptr;
@@ -280,7 +259,7 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
       continue;
     }
     trace_.info("{} is removed: the {}", f.path,
-                moved ? "partition was moved to others" : "topic was deleted");
+                moved ? "partition was reassigned to other brokers" : "topic was deleted");
     strays.push_back({f.path, directories_.tombstone(io::parent_path(f.path), key),
                       moved ? known->unclean_epoch : kNoLeaderEpoch, moved});
     recorded_.forget_durable_end({*f.topic_id, key.partition});
@@ -304,7 +283,7 @@ void FoundPartitions::report_strays(const meta::Image& image) {
     if (recorder) recorder->keep_only([&](const log::CommitKey& key) { return image.topic(key.topic_id); });
   for (const auto& [key, f] : found_) {
     if (!f.claimed)
-      trace_.warn("{} holds a partition that the cluster does not have here; it is left alone", f.path);
+      trace_.warn("{} holds a partition that is not assigned to this broker; it is ignored", f.path);
   }
 }
 

@@ -37,7 +37,6 @@ class FoundPartitions {
     std::string tombstone;                       // `path` is renamed to it, then removed
     LeaderEpoch unclean_epoch = kNoLeaderEpoch;  // of the partition, if it still exists
     bool moved = false;                          // to other brokers; otherwise its topic was deleted
-    bool is_kept = false;                        // it is only renamed, and has no tombstone yet
   };
 
   FoundPartitions(io::Disk& disk, DataDirectories& directories, RecordedOffsets& recorded,
@@ -68,7 +67,7 @@ class FoundPartitions {
   void give_up(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
   /// Sets plan.directory and plan.path to the chosen directory. False if there is none.
   bool claim(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
-  void opened(const log::TopicPartition& key, const Uuid& topic_id);
+  void opened(const log::TopicPartition& key) { found_.erase(key); }
   /// Drops the claimed directory of a partition that is removed.
   void forget(const log::TopicPartition& key, const Uuid& topic_id);
   /// Whether the last stop interrupted the deletion of the partition.
@@ -107,16 +106,14 @@ class FoundPartitions {
   };
   enum class Owner : uint8_t {
     this_topic,
-    other,    // an older topic of this name, or one that cannot be identified and has no synced record
-    none,     // a power failure took partition.metadata before the first sync
-    unknown,  // only an operator can tell
+    other,     // an older topic of this name, or one that cannot be identified and has no synced record
+    unsynced,  // this topic's, unless another directory is: partition.metadata was lost before the first sync
+    unknown,   // only an operator can tell
   };
 
   Owner owner_of(const Found& f, const log::TopicPartition& key, const Uuid& topic_id) const;
   bool has_synced_records(const Found& f, const log::TopicPartition& key, const Uuid& topic_id) const;
   bool has_no_record(const std::string& path) const;
-  /// Whether a partition with this number has synced records in the data directory, but no directory names its topic.
-  bool has_unplaced_records(size_t directory, PartitionId partition) const;
 
   io::Disk& disk_;
   DataDirectories& directories_;
@@ -130,7 +127,6 @@ class FoundPartitions {
   std::vector<std::string> leftovers_;
   std::vector<FutureCopy> future_copies_;
   std::set<log::CommitKey> being_deleted_;  // deletions that the last stop interrupted; see leftovers_
-  std::set<log::CommitKey> opened_;         // for has_unplaced_records(), while `found_` has entries
 };
 
 }  // namespace millrace::broker

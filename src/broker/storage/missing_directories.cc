@@ -31,7 +31,7 @@ Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offlin
   // If the partition has data somewhere, it never starts again from empty in another directory.
   const bool elsewhere =
       in_offline_directory || (!spec.directory.is_zero() && !directories_.has(spec.directory));
-  if (!plan.anew && (elsewhere || (spec.existing && !missing_ids_.empty()))) missed_.insert(identity);
+  if (!plan.rebuild && (elsewhere || (spec.existing && !missing_ids_.empty()))) missed_.insert(identity);
   // Other replicas have the data. If its directory was replaced, the partition is copied again; a directory
   // that only cannot be read now may come back.
   const std::string unreadable = unreadable_paths();
@@ -40,7 +40,7 @@ Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offlin
   return Error(ErrorCode::kafka_storage_error,
                unreadable.empty()
                    ? "its data directory was replaced by an empty one, or is not in log.dirs any more"
-                   : "the partition is in no directory that can be read; it may be in " + unreadable);
+                   : "the partition is not in any readable directory; it may be in " + unreadable);
 }
 
 Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
@@ -49,23 +49,22 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
   // Recovered metadata may name a disk that was replaced long ago. The controller compares this log with the others.
   if (spec.awaits_comparison && unreadable_paths().empty()) return {};
   // A directory that was moved by hand has no durable end in its new place. This one was served here, before the
-  // replica was copied anew to the directory that is missing now.
+  // replica was rebuilt to the directory that is missing now.
   if (plan.durable_end > Offset(0)) {
     // Without another replica to copy from, only a reset makes a second log.
     if ((!spec.has_peers || spec.leadership.replicas == 1) && !spec.was_reset) return {};
     if (spec.existing)
-      return Error(ErrorCode::unknown_topic_id, "these metadata name another directory, but may be old");
+      return Error(ErrorCode::unknown_topic_id, "the metadata name another directory, but may be outdated");
     return Error(
         ErrorCode::kafka_storage_error,
-        plan.path + " is an older copy: the replica lies in the data directory " +
-            spec.directory.to_string() +
-            ", which is missing. Bring that back, or let another replica lead by an unclean election");
+        plan.path + " is an older copy: the replica is in the data directory " + spec.directory.to_string() +
+            ", which is missing. Restore that directory, or elect another replica with an unclean election");
   }
   const std::string unreadable = unreadable_paths();
   if (unreadable.empty()) return {};
   return Error(ErrorCode::kafka_storage_error,
                plan.path + " was moved here, and its newest records may still be in " + unreadable +
-                   ": mend that directory, or remove it from log.dirs to go on without them");
+                   ": repair that directory, or remove it from log.dirs to continue without them");
 }
 
 void MissingDirectories::note_not_found(const log::TopicPartition& key, const Uuid& topic_id) {

@@ -76,8 +76,8 @@ Status MovedPartitions::restore(const std::vector<log::DirectoryListing>& listin
   std::erase_if(places, [](const Place& p) { return !p.partition->topic_id; });
   if (places.size() != 1) {
     trace_.warn(
-        "{} has the newest records of {}, which is in {} data directory: they wait for a start that "
-        "finds it in one",
+        "{} has the newest records of {}, which is in {} data directory: they are restored at a start that "
+        "finds the partition in exactly one",
         path, records->partition, places.empty() ? "no" : "more than one");
     waiting_.emplace_back(key, path);
     return {};
@@ -85,7 +85,7 @@ Status MovedPartitions::restore(const std::vector<log::DirectoryListing>& listin
   const std::string& directory = places.front().partition->path;
   const Result<uint64_t> bytes = log::restore_pending(disk_, std::move(*records), directory);
   if (!bytes.ok()) return directories_.give_up(places.front().directory, bytes.error());
-  trace_.info("{}: {} bytes put back from {}", directory, *bytes, path);
+  trace_.info("{}: {} bytes restored from {}", directory, *bytes, path);
   const Status removed = remove_file(path);
   return removed.ok() ? removed : directories_.give_up(from, removed.error());
 }
@@ -99,7 +99,7 @@ Status MovedPartitions::check_none_pending(const log::CommitKey& key) const {
   for (const auto& [waiting, path] : waiting_) {
     if (waiting != key) continue;
     return Error(ErrorCode::corrupt,
-                 "the partition's directory is not there, but " + path +
+                 "the partition's directory is missing, but " + path +
                      " has its newest records: move the directory back, or remove that file");
   }
   return {};

@@ -28,7 +28,7 @@ class MovedPartitions {
   Status follow(const std::vector<log::DirectoryListing>& listings);
   /// Checks a partition that was not found. Error: corrupt, if records of it are pending.
   Status check_none_pending(const log::CommitKey& key) const;
-  /// Removes the pending records of a replica that is copied anew. Blocking, any thread.
+  /// Removes the pending records of a replica that is rebuilt. Blocking, any thread.
   Status drop_pending(const log::CommitKey& key) const;
   /// The files with pending records of partitions that this broker does not have in `image`.
   std::vector<std::string> unwanted(const meta::Image& image) const;

@@ -41,7 +41,7 @@ struct OpenPlan {
   std::string path;
   /// Directories to rename before the open: they are damaged, or belong to another topic of this name.
   std::vector<std::string> stale;
-  bool anew = false;  // discard the local data and copy them again from the leader
+  bool rebuild = false;  // discard the local data and copy them again from the leader
   bool create = false;
   bool clean = false;
   std::optional<log::RestingLog> rest;  // offsets of a log that may stay closed until it is needed

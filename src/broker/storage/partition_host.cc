@@ -4,6 +4,7 @@
 
 #include "log/directory/partition_metadata.h"
 #include "log/log.h"
+#include "log/segment/file_names.h"
 
 namespace millrace::broker {
 namespace {
@@ -110,7 +111,7 @@ Result<OpenPlan> PartitionHost::plan(PartitionSpec spec) {
 void PartitionHost::keep_for_later(const OpenPlan& plan) {
   const PartitionSpec& spec = plan.spec;
   if (!plan.stale.empty()) stale_[{spec.name.topic, spec.name.partition}] = plan.stale;
-  if (plan.anew) damaged_.insert({spec.topic_id, spec.name.partition});
+  if (plan.rebuild) damaged_.insert({spec.topic_id, spec.name.partition});
 }
 
 Status PartitionHost::complete(OpenPlan& plan) {
@@ -122,7 +123,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
     // If the other topic is the older one, this partition's data are in a missing directory.
     missing_.note_not_found(key, spec.topic_id);
     return Error(ErrorCode::unknown_topic_id,
-                 "what lies here is of another topic of that name, perhaps a newer one");
+                 "the directory belongs to another topic with the same name, perhaps a newer one");
   }
   const Result<bool> ambiguous = found_.choose_directory(key, plan);
   // It opens only after the registration, which must say what may have been lost in a crash.
@@ -130,7 +131,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
   TRY(ambiguous);
   if (*ambiguous) damaged_.insert(commit_key);
   if (spec.expendable && damaged_.contains(commit_key)) {
-    plan.anew = true;
+    plan.rebuild = true;
     found_.give_up(key, spec.topic_id, plan);
     recorded_.forget_checkpoints(key);
   }
@@ -142,9 +143,9 @@ Status PartitionHost::complete(OpenPlan& plan) {
         plan.durable_end < plan.high_watermark)
       unsynced_.insert(commit_key);  // as above
     TRY(adopted);
-  } else if (const auto lost = plan.anew ? std::nullopt : recorded_.lost(commit_key)) {
+  } else if (const auto lost = plan.rebuild ? std::nullopt : recorded_.lost(commit_key)) {
     if (spec.existing && found_.was_being_deleted(commit_key))
-      return Error(ErrorCode::unknown_topic_id, "it was being deleted when the broker died");
+      return Error(ErrorCode::unknown_topic_id, "it was being deleted when the broker crashed");
     // The partition had data here, and they are gone: opening it reports the loss. It does not start again
     // from empty: that would hide the loss.
     plan.directory = lost->first;
@@ -158,7 +159,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
   } else {
     TRY(missing_.check_may_create(plan, recorded_.in_offline_directory(spec)));
     TRY(recorded_.check_never_written(spec));
-    if (!plan.anew) TRY(moved_.check_none_pending(commit_key));
+    if (!plan.rebuild) TRY(moved_.check_none_pending(commit_key));
     TRY_ASSIGN(plan.directory, placement_.place(key));
     // The new log is not damaged. If it cannot be opened, keep_for_later() restores the mark.
     damaged_.erase(commit_key);
@@ -174,8 +175,8 @@ Status PartitionHost::complete(OpenPlan& plan) {
 // Kept, under a name that no partition has: an operator may have moved it here and forgotten the topic id.
 Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
   trace_.warn("{} {}; renamed to {}.<id>.stray", path,
-              damaged ? "is damaged" : "is an older copy, or of another topic of that name", path);
-  const Status renamed = disk_.rename(path, path + "." + random_.uuid().to_string() + ".stray");
+              damaged ? "is damaged" : "is an older copy, or belongs to another topic with that name", path);
+  const Status renamed = disk_.rename(path, log::stray_path(path, random_.uuid()));
   // A partition that was never written to has no directory yet.
   if (!renamed && renamed.code() != ErrorCode::not_found) return renamed.error();
   // The new log may be in another directory: a crash must not leave both.
@@ -183,16 +184,18 @@ Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
 }
 
 Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
-  if (plan.anew) {
+  if (plan.rebuild) {
     trace_.warn("{}: {}", plan.spec.name.text(),
                 plan.spec.leads ? "the partition was reset, and starts empty"
-                                : "what is here is damaged and others have it: it is copied anew");
+                                : "the replica is damaged and is rebuilt from the leader");
     for (const auto& recorder : directories_.recorders())
       if (recorder) TRY(recorder->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
     TRY(moved_.drop_pending({plan.spec.topic_id, plan.spec.name.partition}));
   }
-  for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.anew));
-  if (plan.create && left_behind_.contains(plan.path)) TRY(put_aside(plan.path, plan.anew));
+  for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.rebuild));
+  if (plan.create && left_behind_.contains(plan.path)) TRY(put_aside(plan.path, plan.rebuild));
+  // Only now, because no directory of another topic is left at this path.
+  directories_.recorder(plan.directory)->note_served({plan.spec.topic_id, plan.spec.name.partition});
   if (plan.create && plan.log_start > Offset(0)) {
     // The directory that had the partition before has the log start recorded. The next start reads it from
     // the new one.
@@ -212,9 +215,9 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
     // After an append the log would have epochs that go backwards, and a recovery would cut it there. During
     // a start the metadata may be old, for example from a snapshot: then this is no damage.
     return Error(plan.spec.existing ? ErrorCode::unknown_leader_epoch : ErrorCode::corrupt,
-                 plan.path + " has leader epoch " + std::to_string(epoch.v) + ", the topic only " +
+                 plan.path + " has leader epoch " + std::to_string(epoch.v) + ", but the topic only " +
                      std::to_string(plan.spec.leadership.epoch.v) +
-                     ": a directory from elsewhere is taken in with `millrace disk adopt`");
+                     ": if the directory was copied from elsewhere, run `millrace disk adopt`");
   };
   const auto begin = [&](partition::Partition& partition) -> Status {
     Status begun = begin_role(partition, plan.spec);
@@ -259,8 +262,8 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (plan.spec.leads && has_records && log->epochs().latest_epoch() > plan.spec.leadership.epoch)
     return ahead(log->epochs().latest_epoch());
   if (stats.segments_scanned > 0) {
-    trace_.info("{}: recovered, {} bytes scanned, {} cut{}{}", plan.spec.name.text(), stats.bytes_scanned,
-                stats.bytes_cut, stats.cut_reason.empty() ? "" : ": ", stats.cut_reason);
+    trace_.info("{}: recovered, {} bytes scanned, {} truncated{}{}", plan.spec.name.text(),
+                stats.bytes_scanned, stats.bytes_cut, stats.cut_reason.empty() ? "" : ": ", stats.cut_reason);
   }
   auto partition =
       std::make_shared<partition::Partition>(std::move(environment), plan.spec.name, plan.spec.topic_id, home,
@@ -270,13 +273,13 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
 }
 
 void PartitionHost::opened(const OpenPlan& plan, partition::Partition& partition) {
-  found_.opened({plan.spec.name.topic, plan.spec.name.partition}, plan.spec.topic_id);
+  found_.opened({plan.spec.name.topic, plan.spec.name.partition});
   left_behind_.erase(plan.path);
   if (is_incomplete_at_start(partition, plan.spec))
     incomplete_.insert({plan.spec.topic_id, plan.spec.name.partition});
   if (plan.clean || plan.high_watermark <= partition.usage().offsets.log_end) return;
   trace_.warn(
-      "{} ends at {}, though records below {} were committed: it was not synced when the broker ended",
+      "{} ends at {}, though records below {} were committed: it was not synced when the broker stopped",
       plan.spec.name.text(), partition.usage().offsets.log_end.v, plan.high_watermark.v);
   unsynced_.insert({plan.spec.topic_id, plan.spec.name.partition});
 }

@@ -95,7 +95,7 @@ class PartitionHost {
  private:
   /// Fills in the plan from its spec and from the directories and offsets found on disk.
   Status complete(OpenPlan& plan);
-  /// After a plan has failed, keeps its `stale` and `anew` for the partition's next plan.
+  /// After a plan has failed, keeps its `stale` and `rebuild` for the partition's next plan.
   void keep_for_later(const OpenPlan& plan);
   Status put_aside(const std::string& path, bool damaged) const;
 

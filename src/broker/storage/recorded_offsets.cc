@@ -24,7 +24,7 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
   manifests_.resize(directories_.size());
   log::DataDirectory& directory = *directories_.files(index);
   Checkpoints& checkpoints = checkpoints_[index];
-  // Damaged checkpoints are ignored and written anew, as in Kafka: every log is scanned completely, and the
+  // Damaged checkpoints are ignored and rewritten, as in Kafka: every log is scanned completely, and the
   // commit file has the durable ends and the log starts.
   const auto read_or_forget = [&](std::string_view name, log::OffsetCheckpoint& out) -> Status {
     Result<log::OffsetCheckpoint> known = directory.read_checkpoint(name);
@@ -33,7 +33,7 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
     } else if (known.code() == ErrorCode::io_error) {
       return known.error();
     } else {
-      trace_.error("{}; it counts for nothing", known.error().message);
+      trace_.error("{}; it is ignored", known.error().message);
     }
     return {};
   };
@@ -42,7 +42,7 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
   Result<std::optional<log::TopicIdCheckpoint>> topic_ids = directory.read_topic_ids();
   checkpoints.topic_ids_damaged = topic_ids.code() == ErrorCode::corrupt;
   if (checkpoints.topic_ids_damaged) {
-    trace_.warn("{}; the checkpoints count for nothing", topic_ids.error().message);
+    trace_.warn("{}; the checkpoints are ignored", topic_ids.error().message);
     checkpoints.topic_ids.emplace();
   } else {
     TRY_ASSIGN(checkpoints.topic_ids, std::move(topic_ids));
@@ -281,7 +281,7 @@ void RecordedOffsets::fill_in_new(OpenPlan& plan) const {
   const log::CommitKey commit_key{plan.spec.topic_id, plan.spec.name.partition};
   // A log start may have been recorded for a log that was never synced: the new log begins there.
   for (const auto& recorder : directories_.recorders()) {
-    const auto known = recorder && !plan.anew ? recorder->known(commit_key) : std::nullopt;
+    const auto known = recorder && !plan.rebuild ? recorder->known(commit_key) : std::nullopt;
     if (known && known->log_start) plan.log_start = std::max(plan.log_start, *known->log_start);
   }
 }
@@ -300,13 +300,13 @@ Status RecordedOffsets::check_never_written(const PartitionSpec& spec) const {
     if (at_rest(i, spec) == nullptr) continue;
     return Error(ErrorCode::corrupt,
                  directories_.files(i)->partition_path(spec.name.topic, spec.name.partition) +
-                     " is not there, but was when the broker stopped");
+                     " is missing, but existed when the broker stopped");
   }
   for (size_t i = 0; i < checkpoints_.size(); ++i) {
     if (directories_.files(i) == nullptr || !checkpoints_[i].reached_disk(key, spec.topic_id)) continue;
     return Error(ErrorCode::corrupt,
                  directories_.files(i)->partition_path(spec.name.topic, spec.name.partition) +
-                     " is not there, but records of it were on disk");
+                     " is missing, but had records on disk");
   }
   return {};
 }

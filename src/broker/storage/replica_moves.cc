@@ -174,7 +174,7 @@ void ReplicaMoves::on_exchange(const std::shared_ptr<Move>& m) {
   env_.on_exchanged();
   if (again) return;
   if (!done) return m->outcome.ok() && !m->given_up && !stopping_ ? later(m, kMoveRetryMs) : on_step(m);
-  env_.trace.info("{} lies in {} now", m->partition->name().text(), m->path);
+  env_.trace.info("{} is now in {}", m->partition->name().text(), m->path);
   env_.host->placement().moved(m->from, m->path);
   env_.on_moved(m->partition);
   m->running = true;

@@ -31,9 +31,9 @@ Scrubber::Scrubber(Environment environment, std::function<std::vector<PartitionR
   bytes_ = &m.counter("millrace_scrubbed_bytes_total", "Bytes of closed segments that the scrub has read.");
   passes_ = &m.counter("millrace_scrub_passes_total", "Passes of the scrub over a data directory.");
   damaged_ = &m.counter("millrace_scrub_damaged_ranges_total",
-                        "Damaged places that the scrub has found in closed segments.");
+                        "Damaged ranges that the scrub has found in closed segments.");
   rebuilt_ = &m.counter("millrace_scrub_rebuilt_indexes_total",
-                        "Segments whose indexes did not fit and were made anew by the scrub.");
+                        "Segments with invalid indexes that the scrub has rebuilt.");
 }
 
 Scrubber::~Scrubber() = default;
@@ -144,8 +144,8 @@ void Scrubber::step(io::Disk& disk, Scan& scan, uint64_t budget, Outcome& out) {
       continue;
     } else if (!s.index_problem().empty()) {
       const Status rebuilt = scan.partition->scrub().rebuild_indexes_of(s.target().base);
-      out.warnings.push_back(s.index_problem() + (rebuilt.ok() ? "; the indexes were made anew"
-                                                               : "; " + rebuilt.error().message));
+      out.warnings.push_back(s.index_problem() +
+                             (rebuilt.ok() ? "; the indexes were rebuilt" : "; " + rebuilt.error().message));
       if (rebuilt.ok()) ++out.rebuilt;
     }
     scan.segment.reset();

@@ -58,7 +58,7 @@ void WriteRefusals::look(const View& view, const std::vector<Uuid>& topics) {
       if (refuses) {
         trace_.warn("topic {}: {}", now.topic, now.text());
       } else {
-        trace_.info("topic {} takes writes again", now.topic);
+        trace_.info("topic {} accepts writes again", now.topic);
       }
     }
     if (refuses) {
@@ -67,7 +67,7 @@ void WriteRefusals::look(const View& view, const std::vector<Uuid>& topics) {
       refusing_.erase(before);
     }
   }
-  if (lines > kNamedMax) trace_.info("the same of {} other topics", lines - kNamedMax);
+  if (lines > kNamedMax) trace_.info("the same applies to {} other topics", lines - kNamedMax);
 }
 
 void WriteRefusals::look_at_all(const View& view) {

@@ -15,6 +15,7 @@ constexpr size_t kFrameHead = 9;
 constexpr uint8_t kKindDurableEnds = 1;
 constexpr uint8_t kKindCaps = 2;
 constexpr uint8_t kKindStarts = 3;
+constexpr uint8_t kKindServed = 4;
 // Blocks are reserved ahead of the end: on a full disk a log start must still be recorded, or nothing could
 // be removed.
 constexpr uint64_t kCommitReserveBytes = 64 * 1024;
@@ -61,7 +62,7 @@ size_t frame_at(ByteView file, size_t at, bool known_kinds) {
   const auto payload = load_be<uint32_t>(&file[at]);
   if (payload > file.size() - at - kFrameHead) return 0;
   const uint8_t kind = file[at + 8];
-  const bool known = kind == kKindDurableEnds || kind == kKindCaps || kind == kKindStarts;
+  const bool known = kind >= kKindDurableEnds && kind <= kKindServed;
   if (known && !has_entries(file.subspan(at + kFrameHead, payload))) return 0;
   if (known_kinds && !known) return 0;
   if (load_be<uint32_t>(&file[at + 4]) != crc32c(file.subspan(at + 8, 1 + size_t{payload}))) return 0;
@@ -99,6 +100,7 @@ CommitFile::Replayed CommitFile::replay(ByteView file) {
     if (file[at + 8] == kKindDurableEnds) fold_entries(payload, out.ends);
     if (file[at + 8] == kKindCaps) fold_entries(payload, out.caps);
     if (file[at + 8] == kKindStarts) fold_entries(payload, out.starts);
+    if (file[at + 8] == kKindServed) fold_entries(payload, out.served);
     at += frame;
     out.bytes = at;
   }
@@ -117,6 +119,7 @@ Result<std::unique_ptr<CommitFile>> CommitFile::open(io::Disk& disk, const std::
   out->ends_ = std::move(replayed.ends);
   out->caps_ = std::move(replayed.caps);
   out->starts_ = std::move(replayed.starts);
+  out->served_ = std::move(replayed.served);
   out->size_ = replayed.bytes;
   out->was_damaged_ = replayed.damaged;
   if (replayed.damaged) {
@@ -134,8 +137,9 @@ Result<std::unique_ptr<CommitFile>> CommitFile::open(io::Disk& disk, const std::
 uint64_t CommitFile::rewrite_at() const {
   // The limit is several times the size after a rewrite: otherwise a directory with many partitions would be
   // rewritten all the time.
-  return std::max<uint64_t>(rewrite_bytes_,
-                            uint64_t{4} * (ends_.size() + caps_.size() + starts_.size()) * kEntrySize);
+  return std::max<uint64_t>(
+      rewrite_bytes_,
+      uint64_t{4} * (ends_.size() + caps_.size() + starts_.size() + served_.size()) * kEntrySize);
 }
 
 Status CommitFile::record(std::span<const std::pair<CommitKey, Offset>> changes, bool sync) {
@@ -174,6 +178,19 @@ Status CommitFile::record_starts(std::span<const std::pair<CommitKey, Offset>> c
   return written;
 }
 
+Status CommitFile::record_served(const std::set<CommitKey>& keys) {
+  std::vector<std::pair<CommitKey, Offset>> added;
+  for (const CommitKey& key : keys) {
+    if (served_.emplace(key, Offset(0)).second) added.emplace_back(key, Offset(0));
+  }
+  if (added.empty()) return {};
+  Status written = append(encode_entries(kKindServed, added), true);
+  for (const auto& entry : added) {
+    if (!written) served_.erase(entry.first);
+  }
+  return written;
+}
+
 Status CommitFile::append(ByteView frame, bool sync) {
   if (size_ >= rewrite_at()) return rewrite();
   if (size_ + frame.size() + kCommitReserveBytes / 2 > reserved_until_) {
@@ -194,7 +211,7 @@ Bytes CommitFile::encode_all(const Replayed& known) {
   Bytes out;
   for (const auto& [kind, entries] :
        {std::pair(kKindDurableEnds, &known.ends), std::pair(kKindCaps, &known.caps),
-        std::pair(kKindStarts, &known.starts)}) {
+        std::pair(kKindStarts, &known.starts), std::pair(kKindServed, &known.served)}) {
     if (entries->empty() && kind != kKindDurableEnds) continue;
     const std::vector<std::pair<CommitKey, Offset>> list(entries->begin(), entries->end());
     const Bytes frame = encode_entries(kind, list);
@@ -204,7 +221,7 @@ Bytes CommitFile::encode_all(const Replayed& known) {
 }
 
 Status CommitFile::rewrite() {
-  const Bytes content = encode_all({ends_, caps_, starts_});
+  const Bytes content = encode_all({ends_, caps_, starts_, served_});
   TRY(disk_.replace_file(path_, content));
   TRY_ASSIGN(file_, disk_.open(path_, io::OpenMode::write));
   size_ = content.size();

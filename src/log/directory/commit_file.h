@@ -9,6 +9,7 @@
 //   kind 2, caps: the same entries; the recovery point in the checkpoint file is valid at most up to `end`
 //           (written before a truncation; -1 removes the cap after the checkpoint file was written again)
 //   kind 3, log starts: the same entries; synced before the records below the log start are removed
+//   kind 4, served: the same entries, with the offset 0; the partition was opened in this data directory
 // A later entry replaces an earlier one, also when it is lower (truncation). Bytes at the end that do not
 // verify are a torn tail and are cut off. Bytes in the middle that do not verify are damage. No entry depends
 // on an earlier one, so reading continues at the next frame that verifies, and the file is rewritten.
@@ -17,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -52,15 +54,19 @@ class CommitFile {
   Status record_caps(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
   /// Like record(), for log start offsets.
   Status record_starts(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
+  /// Records that the partitions were opened here, and syncs. Errors: as record().
+  Status record_served(const std::set<CommitKey>& keys);
   /// Removes the entries of a deleted partition. They leave the file at the next rewrite.
   void forget(const CommitKey& key) {
     ends_.erase(key);
     caps_.erase(key);
     starts_.erase(key);
+    served_.erase(key);
   }
   const DurableEnds& ends() const { return ends_; }
   const DurableEnds& caps() const { return caps_; }
   const DurableEnds& starts() const { return starts_; }
+  const DurableEnds& served() const { return served_; }
   /// True if open() found invalid bytes in the middle of the file.
   bool was_damaged() const { return was_damaged_; }
   uint64_t size_bytes() const { return size_; }
@@ -73,6 +79,7 @@ class CommitFile {
     DurableEnds ends;
     DurableEnds caps;
     DurableEnds starts;
+    DurableEnds served;
     size_t bytes = 0;      // up to the end of the last frame that verifies
     bool damaged = false;  // the file has invalid bytes before position `bytes`
   };
@@ -94,6 +101,7 @@ class CommitFile {
   DurableEnds ends_;
   DurableEnds caps_;
   DurableEnds starts_;
+  DurableEnds served_;
   uint64_t reserved_until_ = 0;
   bool was_damaged_ = false;
 };

@@ -56,6 +56,11 @@ struct PartitionName {
 };
 
 std::string partition_directory_name(std::string_view topic, PartitionId partition);
+inline constexpr std::string_view kStraySuffix = ".stray";
+/// The path that a partition directory gets when it is no longer used, but is kept for the operator.
+inline std::string stray_path(const std::string& path, const Uuid& id) {
+  return path + "." + id.to_string() + std::string(kStraySuffix);
+}
 /// The name that a partition directory gets before it is removed; never longer than 255 bytes.
 std::string deleted_directory_name(std::string_view topic, PartitionId partition, const Uuid& id);
 /// For the longest topic names the result is longer than 255 bytes: such a directory cannot be created.

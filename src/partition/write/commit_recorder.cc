@@ -27,12 +27,14 @@ Result<std::shared_ptr<CommitRecorder>> CommitRecorder::open(Environment environ
   std::shared_ptr<CommitRecorder> out(new CommitRecorder(std::move(environment), std::move(data_directory)));
   TRY_ASSIGN(out->file_, log::CommitFile::open(*out->env_.disk, out->directory_, nullptr));
   if (out->file_->was_damaged()) {
-    out->env_.trace.warn("{}: damaged, some durable ends may be unknown; what could be read was written anew",
+    out->env_.trace.warn("{}: damaged, some durable ends may be unknown; the readable entries were rewritten",
                          io::join_path(out->directory_, log::kCommitFileName));
   }
   out->known_ends_ = out->file_->ends();
   out->known_caps_ = out->file_->caps();
   out->known_starts_ = out->file_->starts();
+  out->known_served_ = out->file_->served();
+  out->was_incomplete_ = out->file_->was_damaged() || out->file_->size_bytes() == 0;
   for (const auto& [key, cap] : out->known_caps_) out->capped_[key] = 0;
   out->size_bytes_ = out->file_->size_bytes();
   return out;
@@ -70,6 +72,13 @@ void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_star
   arm_locked(kWriteDelayMs);
 }
 
+void CommitRecorder::note_served(const log::CommitKey& key) {
+  const std::lock_guard lock(mutex_);
+  if (closed_ || known_served_.contains(key)) return;
+  noted_served_.insert(key);
+  arm_locked(kWriteDelayMs);
+}
+
 // A timer can be set only on its own loop, so this posts to the loop first.
 void CommitRecorder::arm_locked(int64_t delay_ms) {
   if (armed_ || env_.loop == nullptr) return;
@@ -102,7 +111,24 @@ Status CommitRecorder::flush() {
     const std::lock_guard lock(mutex_);
     changes = std::exchange(noted_, {});
   }
-  return write(std::move(changes));
+  TRY(write(std::move(changes)));
+  return write_served();
+}
+
+// No response and no other entry depends on these entries, so a full disk only delays them.
+Status CommitRecorder::write_served() {
+  std::set<log::CommitKey> keys;
+  {
+    const std::lock_guard lock(mutex_);
+    keys.swap(noted_served_);
+  }
+  if (keys.empty()) return {};
+  Status written = judge(file_->record_served(keys));
+  if (written.code() != ErrorCode::no_space) return written;
+  const std::lock_guard lock(mutex_);
+  noted_served_.merge(keys);
+  if (!closed_) arm_locked(kFullRetryMs);
+  return {};
 }
 
 Status CommitRecorder::write(Changes changes) {
@@ -171,7 +197,8 @@ Status CommitRecorder::advance_start(const log::CommitKey& key, Offset log_start
 Status CommitRecorder::judge(Status written) {
   size_bytes_.store(file_->size_bytes(), std::memory_order_relaxed);
   if (written.ok()) {
-    if (std::exchange(full_told_, false)) env_.trace.info("{}: the commit file is written again", directory_);
+    if (std::exchange(full_told_, false))
+      env_.trace.info("{}: the commit file is writable again", directory_);
     return written;
   }
   if (written.code() == ErrorCode::no_space) {
@@ -228,21 +255,19 @@ void CommitRecorder::forget(const log::CommitKey& key) {
   known_ends_.erase(key);
   known_caps_.erase(key);
   known_starts_.erase(key);
+  known_served_.erase(key);
+  noted_served_.erase(key);
   forgotten_.push_back(key);
 }
 
-std::vector<log::CommitKey> CommitRecorder::synced() const {
+bool CommitRecorder::was_served(const log::CommitKey& key) const {
   const std::lock_guard lock(mutex_);
-  std::vector<log::CommitKey> keys;
-  for (const auto& [key, end] : known_ends_) {
-    if (end > Offset(0)) keys.push_back(key);
-  }
-  return keys;
+  return known_served_.contains(key);
 }
 
 void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>& wanted) {
   const std::lock_guard lock(mutex_);
-  for (const log::DurableEnds* ends : {&known_ends_, &known_caps_, &known_starts_}) {
+  for (const log::DurableEnds* ends : {&known_ends_, &known_caps_, &known_starts_, &known_served_}) {
     for (const auto& [key, end] : *ends) {
       if (wanted(key)) continue;
       forgotten_.push_back(key);
@@ -253,6 +278,7 @@ void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>&
   std::erase_if(known_ends_, unwanted);
   std::erase_if(known_caps_, unwanted);
   std::erase_if(known_starts_, unwanted);
+  std::erase_if(known_served_, unwanted);
   std::erase_if(capped_, unwanted);
 }
 

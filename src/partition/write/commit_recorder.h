@@ -19,6 +19,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,8 +54,10 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
     std::optional<Offset> log_start;     // recorded before records below it were removed
   };
   std::optional<Known> known(const log::CommitKey& key) const;
-  /// The partitions that have synced records in this data directory.
-  std::vector<log::CommitKey> synced() const;
+  /// Whether the file had an entry of note_served() when it was opened.
+  bool was_served(const log::CommitKey& key) const;
+  /// Whether the file was missing, empty or damaged when it was opened, so that a missing entry proves nothing.
+  bool was_incomplete() const { return was_incomplete_; }
 
   /// Records the offsets of a partition that was moved here while the broker was down; known() then returns
   /// them. Blocks. Errors: no_space, io_error.
@@ -62,6 +65,8 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
 
   /// Reports that everything below `end` is synced and that the log begins at `log_start`. Returns at once.
   void note(const log::CommitKey& key, Offset end, Offset log_start = Offset(0));
+  /// Reports that the partition's directory here, if there is one, belongs to this topic. Returns at once.
+  void note_served(const log::CommitKey& key);
   /// Records a new log start offset. Records below it may be removed after this returns ok. A lower offset
   /// than the recorded one is ignored. Blocks. Errors: no_space, io_error: nothing may be removed.
   Status advance_start(const log::CommitKey& key, Offset log_start);
@@ -94,6 +99,8 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   using Changes = std::map<log::CommitKey, Offset>;
   /// Writes the reported log starts that are higher than the recorded ones. The caller holds file_mutex_.
   Status write_starts();
+  /// The caller holds file_mutex_.
+  Status write_served();
   /// Writes a log start that may be lower than the recorded one. The caller holds file_mutex_.
   Status replace_start(const log::CommitKey& key, Offset log_start);
 
@@ -107,6 +114,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
 
   const Environment env_;
   const std::string directory_;
+  bool was_incomplete_ = false;
 
   // Keeps the frames in order. Held during writes, so taken only where blocking is allowed. Taken before
   // mutex_.
@@ -118,11 +126,13 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   mutable std::mutex mutex_;  // never held across a write
   Changes noted_;             // durable ends that are not yet written
   Changes noted_starts_;      // log starts that are not yet written
+  std::set<log::CommitKey> noted_served_;
   std::vector<log::CommitKey> forgotten_;
   std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last lower()
   log::DurableEnds known_ends_;
   log::DurableEnds known_caps_;
   log::DurableEnds known_starts_;
+  log::DurableEnds known_served_;
   uint64_t serial_ = 0;
   bool armed_ = false;
   bool closed_ = false;

@@ -15,6 +15,7 @@ import time
 import pytest
 from confluent_kafka import Producer
 
+from lib.clients.disk_client import delete_topic
 from lib.clients.numbered_records import PARTITIONS, QUICK, TOPIC, Writer, judge, read_all
 from lib.clusters.nodes import Grown
 from lib.harness import batch, eventually, free_ports, poll_until
@@ -28,7 +29,7 @@ pytestmark = pytest.mark.settings(*QUICK_SCRUB)
 
 
 def damaged_replica(cluster):
-    """A bit flips in what a follower has synced, while it is down: it copies the partition anew and keeps what was there."""
+    """A bit flips in what a follower has synced, while it is down: it rebuilds the partition and keeps what was there."""
     writer = Producer({"bootstrap.servers": cluster.servers, "acks": "all", **QUICK})
     for i in range(200):
         writer.produce(TOPIC, b"damage:%d:" % i + b"x" * 200, partition=0)
@@ -53,7 +54,7 @@ def damaged_replica(cluster):
         return node.log_path.read_bytes()[said:].decode(errors="replace")
 
     node.spawn()
-    assert poll_until(lambda: "copied anew" in log(), 40, 0.2), f"what was damaged is copied anew: {log()[-2000:]}"
+    assert poll_until(lambda: "damaged and is rebuilt" in log(), 40, 0.2), f"what was damaged is rebuilt: {log()[-2000:]}"
     assert "the partition is offline" in log() and str(partition) in log(), f"the damage was named: {log()[-2000:]}"
     assert cluster.wait_full(TOPIC, 40), "it is in every ISR again"
     kept = list(partition.parent.glob(f"{TOPIC}-0.*.stray"))
@@ -94,7 +95,7 @@ def test_damage_is_repaired_in_a_cluster_that_has_grown_from_one_node(folder, da
         node = nodes[damaged]
         assert eventually(lambda: len(list((node.directory / "t-0").glob("*.log"))) > 1), "a segment is closed"
         since = flip(node, "t")
-        assert poll_until(lambda: "copied anew" in said(node, since), 30, 0.2), said(node, since)[-2000:]
+        assert poll_until(lambda: "damaged and is rebuilt" in said(node, since), 30, 0.2), said(node, since)[-2000:]
 
 
 @pytest.mark.faults
@@ -147,9 +148,9 @@ def test_a_replica_is_rebuilt_when_its_deleted_segment_ends(cluster, config):
     since = node.log_path.stat().st_size
     max((node.directory / f"{topic}-0").glob("*.log")).unlink()
     if "max.compaction.lag.ms" in config:
-        assert eventually(lambda: "copied anew" in said(node, since), 30)
+        assert eventually(lambda: "damaged and is rebuilt" in said(node, since), 30)
     produce(cluster.servers, topic, records[150:])
-    assert eventually(lambda: "copied anew" in said(node, since), 30)
+    assert eventually(lambda: "damaged and is rebuilt" in said(node, since), 30)
     assert "was deleted while it was in use" in said(node, since)
     assert cluster.wait_full(topic, 40), said(node, since)[-2000:]
     assert sum(file.stat().st_size for file in (node.directory / f"{topic}-0").glob("*.log")) > 300 * 5_000
@@ -163,15 +164,35 @@ def test_a_directory_without_a_topic_id_is_not_given_to_a_later_topic(broker):
     broker.stop()
     shutil.copytree(broker.directory / "old-0", broker.directory / "t-0", ignore=shutil.ignore_patterns("partition.metadata"))
     broker.start()
-    assert eventually(lambda: list(broker.directory.glob("t-0.*.stray/*.log")))
     with broker.connect() as c:
         c.create_topic("t")
         assert c.list_offset("t", -1)[2] == 0
+    assert list(broker.directory.glob("t-0.*.stray/*.log"))
+
+
+def test_a_recreated_topic_keeps_its_directory_without_a_topic_id(broker):
+    """The checkpoints still list the deleted topic, and the new one has never been synced."""
+    unsynced = {"durability": "replicated"}
+    with broker.connect() as c:
+        c.create_topic("t", configs=unsynced)
+        c.produce("t", batch([b"deleted"]))
+    broker.stop()
+    broker.start()
+    with broker.connect() as c:
+        assert delete_topic(c, "t") == 0
+        assert c.create_topic("t", configs=unsynced) == 0
+        assert c.produce("t", batch([b"kept"]))[0] == 0
+    time.sleep(0.5)  # the commit file is written with a delay
+    broker.kill()
+    (broker.directory / "t-0/partition.metadata").unlink()
+    broker.start()
+    with broker.connect() as c:
+        assert c.read_values("t") == [(0, b"kept")]
 
 
 def test_damaged_while_serving(cluster):
     """A bit flips in a closed segment of a follower, then of a leader, while they serve and a producer goes on: the scrub finds it,
-    the replica leaves the ISR (the leader hands over first), is copied anew and comes back. Where two of three are in sync and one
+    the replica leaves the ISR (the leader hands over first), is rebuilt and comes back. Where two of three are in sync and one
     is the only replica, nothing is given up. At the end every broker in turn is the only one that was not killed."""
     topic, lone = "scrubbed", "lone"
     segments = {"segment.bytes": str(1 << 20)}
@@ -197,8 +218,8 @@ def test_damaged_while_serving(cluster):
         node = cluster.nodes[number]
         before = len(list(node.directory.glob(f"{topic}-0.*.stray")))
         since = flip(node, topic)
-        assert poll_until(lambda: "copied anew" in said(node, since), 30, 0.2), (
-            f"{role}: what was damaged is copied anew: {said(node, since)[-2000:]}"
+        assert poll_until(lambda: "damaged and is rebuilt" in said(node, since), 30, 0.2), (
+            f"{role}: what was damaged is rebuilt: {said(node, since)[-2000:]}"
         )
         assert cluster.wait_full(topic, 40), f"{role}: it is in the ISR again: {said(node, since)[-2000:]}"
         if role == "leader":
@@ -216,12 +237,13 @@ def test_damaged_while_serving(cluster):
         "two in sync: the damage is named"
     )
     time.sleep(3)
-    assert (sorted(cluster.partitions(topic)[0].isrs), "put aside" in said(node, since)) == (sorted([leader, damaged]), False), (
-        "two in sync: nothing is given up"
-    )
+    assert (sorted(cluster.partitions(topic)[0].isrs), "renamed to *.stray" in said(node, since)) == (
+        sorted([leader, damaged]),
+        False,
+    ), "two in sync: nothing is given up"
     cluster.nodes[away].spawn()
-    assert poll_until(lambda: "copied anew" in said(node, since), 60, 0.2), (
-        f"three in sync: it is copied anew: {said(node, since)[-2000:]}"
+    assert poll_until(lambda: "damaged and is rebuilt" in said(node, since), 60, 0.2), (
+        f"three in sync: it is rebuilt: {said(node, since)[-2000:]}"
     )
     assert cluster.wait_full(topic, 40), "three in sync again"
 

@@ -86,7 +86,7 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
   CHECK_FALSE(r.host->data_directories().states()[0]->failed());
   CHECK(r.host->data_directories().states()[1]->failed());
   r.host->missing().expect(ids);
-  // What lies there is not begun anew next door.
+  // What lies there is not recreated next door.
   int served = 0;
   for (int32_t i = 0; i < 4; ++i) {
     const Result<PartitionRef> p = r.place(i, true);
@@ -174,7 +174,7 @@ TEST_CASE("what was moved away while the broker was down is removed, and nothing
   };
   const meta::Image moved = image_of({BrokerId(2), BrokerId(1), BrokerId(3)});
   r.note_what_is_served();
-  // A metadata log that was begun anew knows no topic: that says nothing.
+  // A metadata log that was recreated knows no topic: that says nothing.
   REQUIRE(r.open().ok());
   CHECK(r.host->found().take_strays({}).empty());
   // 1 could not be opened, 3 has a number that the topic has not.
@@ -233,7 +233,7 @@ TEST_CASE("an empty disk in the place of a full one: its partitions are missed, 
   for (int32_t i = 0; i < 4; ++i) CHECK(r.place(i, false).ok());
 }
 
-TEST_CASE("what lies in a missing directory is not begun anew beside a directory of its name", "[broker]") {
+TEST_CASE("what lies in a missing directory is not recreated beside a directory of its name", "[broker]") {
   HostRig r;
   const std::vector<Uuid> ids = r.populate();
   REQUIRE(r.files.has("/b/t-1/00000000000000000000.log"));
@@ -303,7 +303,7 @@ TEST_CASE("a replica whose log at rest turns out to be damaged does not open", "
   const Result<OpenPlan> plan = r.host->plan(spec);
   REQUIRE(plan.ok());
   REQUIRE(plan->rest);
-  // So the controller hears of it, and it is copied anew once others lead.
+  // So the controller hears of it, and it is rebuilt once others lead.
   CHECK(r.host->open(*plan).code() == (damaged ? ErrorCode::corrupt : ErrorCode::none));
 }
 
@@ -352,27 +352,32 @@ TEST_CASE("a directory that lost its name is not given to the next topic of its 
   CHECK(plan->stale == std::vector<std::string>{"/a/t-0"});
 }
 
-TEST_CASE("the records of an open partition do not count against a directory without a topic id",
-          "[broker]") {
+TEST_CASE(
+    "a directory that lost its topic id before its first sync belongs to the topic that was served there",
+    "[broker]") {
   HostRig r;
   r.populate();
-  REQUIRE(r.files.make_directories("/a/u-0").ok());
-  REQUIRE(r.open().ok());
-  REQUIRE(r.host->data_directories().recorder(0)->adopt({r.topic, PartitionId(0)}, Offset(1), {}).ok());
-  const Result<OpenPlan> first = r.host->plan(r.spec(0, true));
-  REQUIRE(first.ok());
-  const Result<PartitionRef> opened = r.host->open(*first);
-  REQUIRE(opened.ok());
-  r.host->opened(*first, **opened);
+  if (GENERATE(false, true)) r.note_what_is_served();  // the checkpoints then list an older topic
   r.topic = r.random.uuid();
-  PartitionSpec spec = r.spec(0, false);
-  spec.name.topic = "u";
-  const Result<OpenPlan> second = r.host->plan(spec);
-  REQUIRE(second.ok());
-  CHECK(second->stale.empty());
+  REQUIRE(r.open().ok());
+  const Result<PartitionRef> unsynced = r.place(0);
+  REQUIRE(unsynced.ok());
+  REQUIRE((*unsynced)->open().ok());
+  const std::string path = (*unsynced)->directory() + "/t-0";
+  r.host->data_directories().flush_commit_files();
+  (*unsynced)->stop(ErrorCode::not_leader_or_follower);
+  REQUIRE((*unsynced)->close().ok());
+  REQUIRE(r.files.remove(path + "/partition.metadata").ok());
+  REQUIRE(r.open().ok());
+  const bool is_recreated = GENERATE(false, true);
+  if (is_recreated) r.topic = r.random.uuid();
+  const Result<OpenPlan> plan = r.host->plan(r.spec(0, GENERATE(false, true)));
+  REQUIRE(plan.ok());
+  CHECK(plan->create == is_recreated);
+  CHECK(plan->stale == (is_recreated ? std::vector{path} : std::vector<std::string>()));
 }
 
-TEST_CASE("a damaged partition is copied anew once others have it, and what was there is kept", "[broker]") {
+TEST_CASE("a damaged partition is rebuilt once others have it, and what was there is kept", "[broker]") {
   HostRig r;
   r.populate();
   REQUIRE(r.open().ok());
@@ -387,11 +392,11 @@ TEST_CASE("a damaged partition is copied anew once others have it, and what was 
   // Nobody else vouches for it: it stays what it is.
   CHECK_FALSE(r.host->plan(spec)->create);
   spec.expendable = true;
-  const Result<OpenPlan> anew = r.host->plan(spec);
-  REQUIRE(anew.ok());
-  CHECK(anew->create);
-  CHECK(anew->stale == std::vector<std::string>{path});
-  const Result<PartitionRef> opened = r.host->open(*anew);
+  const Result<OpenPlan> rebuild = r.host->plan(spec);
+  REQUIRE(rebuild.ok());
+  CHECK(rebuild->create);
+  CHECK(rebuild->stale == std::vector<std::string>{path});
+  const Result<PartitionRef> opened = r.host->open(*rebuild);
   REQUIRE(opened.ok());
   CHECK((*opened)->usage().offsets.log_end == Offset(0));
   const std::vector<std::string> files = r.files.paths();
@@ -518,7 +523,7 @@ TEST_CASE("a partition that nobody wrote to leaves nothing on the disk", "[broke
   r.loop.in_tick([&] { CHECK((*p)->append(again, true, r.loop, r.clock.now()).ok()); });
 }
 
-TEST_CASE("what power took half of when a replica was begun anew does not hinder the next beginning",
+TEST_CASE("what power took half of when a replica was recreated does not hinder the next beginning",
           "[broker]") {
   HostRig r;
   r.populate();
@@ -559,7 +564,7 @@ TEST_CASE("of two copies of a replica, only the one that the metadata name is op
   const std::vector<Uuid> ids = r.populate();
   r.note_what_is_served();
   REQUIRE(r.host->data_directories().recorder(0)->close().ok());
-  // t-0 lies in /a, and was copied anew to /b while /a was offline.
+  // t-0 lies in /a, and was rebuilt to /b while /a was offline.
   const std::string log = "/00000000000000000000.log";
   REQUIRE(r.files.make_directories("/b/t-0").ok());
   r.files.put("/b/t-0" + log, r.files.content("/a/t-0" + log));
@@ -653,10 +658,10 @@ TEST_CASE("two directories of one name do not keep the broker from starting", "[
     // Others have it and count on neither: both are put aside, and it is copied.
     PartitionSpec spec = r.spec(0, true);
     spec.expendable = true;
-    const Result<OpenPlan> anew = r.host->plan(spec);
-    REQUIRE(anew.ok());
-    CHECK(anew->create);
-    CHECK(anew->stale.size() == 2);
+    const Result<OpenPlan> rebuild = r.host->plan(spec);
+    REQUIRE(rebuild.ok());
+    CHECK(rebuild->create);
+    CHECK(rebuild->stale.size() == 2);
   }
 }
 
