@@ -33,7 +33,7 @@ Deliveries Producer::send(const std::vector<client::ProducerRecord>& records) {
 Status Producer::enqueue(std::vector<client::ProducerRecord>&& records,
                          std::function<void(Deliveries)> done) {
   if (queued_bytes_ >= queued_bytes_max_)
-    return Error(ErrorCode::limit_exceeded, "too many records wait for the brokers");
+    return Error(ErrorCode::limit_exceeded, "too many records are waiting for the brokers");
   size_t bytes = 0;
   for (const client::ProducerRecord& r : records) {
     bytes += sizeof(r) + (r.key ? r.key->size() : 0) + (r.value ? r.value->size() : 0);

@@ -95,7 +95,7 @@ class ConnectService final : public service::Service {
                    "1 while the task waits for a system that is unreachable.",
                    of_tasks([](const TaskStatus& s, const TaskSignals&) -> Sample { return s.waiting; }));
     metrics_.gauge("millrace_connect_task_lag_records",
-                   "Records that the task has not moved yet, if it knows.",
+                   "Records that the task has not transferred yet, if the number is known.",
                    of_tasks([](const TaskStatus& s, const TaskSignals&) -> Sample { return s.lag; }));
     static constexpr auto known = [](int64_t value, double unit) {
       return value < 0 ? Sample() : static_cast<double>(value) * unit;
@@ -112,7 +112,7 @@ class ConnectService final : public service::Service {
         "The WAL that PostgreSQL keeps for the task's replication slot.",
         of_tasks([](const TaskStatus&, const TaskSignals& s) { return known(s.retained_bytes, 1); }));
     metrics_.computed_counter(
-        "millrace_connect_task_records_total", "Records that the task has moved.",
+        "millrace_connect_task_records_total", "Records that the task has transferred.",
         of_tasks([](const TaskStatus&, const TaskSignals& s) -> Sample { return s.records.load(); }));
     metrics_.computed_counter(
         "millrace_connect_task_skipped_records_total",

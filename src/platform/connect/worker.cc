@@ -64,7 +64,7 @@ Status Worker::load_connector_file(const std::string& path) {
   TRY(try_plugins(parts_, config, false));
   TRY(config.status());
   if (versions_of_files_.contains(config.name))
-    return wrong_setting("name", "another file has this name, too");
+    return wrong_setting("name", "another file uses the same connector name");
   TRY(configs_.put(config.name, definition.properties, definition.target));
   versions_of_files_[config.name] = configs_.snapshot()->at(config.name).version;
   return {};
@@ -92,7 +92,8 @@ bool Worker::stop() {
   for (Journal* journal : {&configs_.journal(), &offsets_.journal(), &statuses_.journal()}) journal->stop();
   if (!await_end(kAfterCancelMs)) {
     for_each_task([this](const TaskId& id, const TaskStatus&, const TaskSignals&) {
-      parts_.trace.error("task {}-{} does not end; its last records will be repeated", id.connector, id.task);
+      parts_.trace.error("task {}-{} has not stopped; its last records will be repeated", id.connector,
+                         id.task);
     });
     return false;
   }

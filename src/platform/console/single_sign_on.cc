@@ -246,7 +246,7 @@ Result<SingleSignOn::Provider> SingleSignOn::provider() {
   const Result<serde::Json> found = call({.url = base + "/.well-known/openid-configuration"});
   if (!found.ok()) return Error(ErrorCode::io_error, found.error().message);
   if (text_in(*found, "issuer") != config_.issuer)
-    return Error(ErrorCode::io_error, "the provider calls itself " + bounded_text(text_in(*found, "issuer")) +
+    return Error(ErrorCode::io_error, "the provider's issuer is " + bounded_text(text_in(*found, "issuer")) +
                                           "; oidc.issuer.url must be exactly that");
   const auto endpoint = [&](std::string_view key) {
     return is_safe_for_tokens(text_in(*found, key)) ? text_in(*found, key) : "";
@@ -286,7 +286,7 @@ Result<serde::Json> SingleSignOn::call(http::ClientRequest request) {
   // Anybody can begin a login, so a provider that hangs must not get all threads.
   const std::shared_ptr<void> finished(nullptr, [this](void*) { --calls_; });
   if (++calls_ > Upstream::kCallsMax)
-    return Error(ErrorCode::io_error, "too many calls wait for the provider");
+    return Error(ErrorCode::io_error, "too many requests are waiting for the provider");
   request.cancelled = &stopping_;
   const Result<http::Response> response = http_.send(request);
   if (!response.ok()) return Error(ErrorCode::io_error, request.url + ": " + response.error().message);

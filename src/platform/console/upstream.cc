@@ -44,7 +44,7 @@ Result<std::string> Upstream::send(const http::Credentials& user, http::ClientRe
   std::ranges::move(http::login_headers(user), std::back_inserter(request.headers));
   const std::shared_ptr<void> slot = request.on_piece ? nullptr : calls_.take(user.user);
   if (!slot && !request.on_piece)
-    return Error(ErrorCode::limit_exceeded, fmt::format("Too many calls wait for {}.", config_.title));
+    return Error(ErrorCode::limit_exceeded, fmt::format("Too many calls are waiting for {}.", config_.title));
 
   const bool changes = request.method != "GET" && !question && !request.on_piece;
   const http::Client& client = request.on_piece ? endless_ : changes ? slow_ : quick_;

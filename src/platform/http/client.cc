@@ -54,7 +54,7 @@ class Transfer {
     set(CURLOPT_NOPROGRESS, 0L);
     const CURLcode outcome = libcurl().easy_perform(handle_);
     if (!config_.proxy.url.empty() && response_.status == 407)
-      return Error(ErrorCode::permission_denied, "the proxy demands a login, or has refused it (HTTP 407)");
+      return Error(ErrorCode::permission_denied, "the proxy requires a login, or has refused it (HTTP 407)");
     if (outcome == CURLE_OK) return std::move(response_);
     if (!config_.proxy.url.empty() && !connected_ && response_.status >= 300)
       return Error(ErrorCode::closed,

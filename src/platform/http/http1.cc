@@ -189,7 +189,7 @@ class Http1 final : public Framing {
     });
     const auto length = parse_integer<uint64_t>(request_.header("content-length"));
     chunked_in_ = !version_1_0_ && lower_case(request_.header("transfer-encoding")) == "chunked";
-    if (lengths > (length || chunked_in_ ? 1 : 0)) return fail("The length of the body is unclear");
+    if (lengths > (length || chunked_in_ ? 1 : 0)) return fail("The length of the body is ambiguous");
     if (!version_1_0_ && !find_field(request_.headers, "host"))
       return fail("There is no Host");  // RFC 9112, 3.2
     const std::string options = lower_case(request_.header("connection"));

@@ -174,7 +174,8 @@ Checked<ContentPtr> RegistryCall::formatted(const std::string& name, const Versi
   TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, parse(name, found));
   const Result<std::string> text = parsed->formatted_text(format);
   if (!text.ok())
-    return Refusal{Code::invalid_schema, "The schema cannot be written so: " + text.error().message};
+    return Refusal{Code::invalid_schema,
+                   "The schema cannot be written in this format: " + text.error().message};
   content->text = *text;
   return ContentPtr(std::move(content));
 }

@@ -22,7 +22,7 @@ Status ConsumerInstances::add(const InstanceName& name, Ptr instance) {
       std::ranges::count_if(slots_, [&](const auto& s) { return s.first.principal == name.principal; });
   if (name.principal != security::kAnonymous && own >= config_.instances_max - std::ssize(slots_))
     return problem(Problem::overloaded,
-                   "this user has its share of the consumer instances (consumer.instances.max)");
+                   "this user has reached its share of the consumer instances (consumer.instances.max)");
   slots_[name] = {std::move(instance), root_.mono_ms()};
   return {};
 }

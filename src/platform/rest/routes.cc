@@ -88,13 +88,13 @@ void Routes::add_deferred(const char* method, const std::string& path, const cha
       exchange->respond(response_of(why, version_of(exchange->request())));
     };
     if (proxy.workers().queued() >= kQueuedRequestsMax)
-      return refuse(problem(Problem::overloaded, "too many requests wait"));
+      return refuse(problem(Problem::overloaded, "too many requests are waiting"));
     proxy.workers().run([&proxy, handler, exchange, refuse] {
       if (exchange->is_closed()) return;
       const http::Request& request = exchange->request();
       if (!request.body.empty() && proxy.unsent().exhausted())
-        return refuse(
-            problem(Problem::overloaded, "too many records wait for the brokers (producer.buffer.memory)"));
+        return refuse(problem(Problem::overloaded,
+                              "too many records are waiting for the brokers (producer.buffer.memory)"));
       const auto caller = proxy.admit(request);
       const Status started = caller.ok() ? handler({proxy, request, *caller}, exchange) : caller.error();
       if (!started.ok()) refuse(started.error());

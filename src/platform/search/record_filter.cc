@@ -119,7 +119,7 @@ class DynamicFilter final : public RecordFilter {
     if (!is_value) return {};
     return sql::error_at(
         syntax_.position,
-        "This is a value, and no condition. Compare it with something, or search for text instead.");
+        "This is a value, not a condition. Compare it with something, or search for text instead.");
   }
 
   /// Finds the paths, and refuses what would fail for every record.

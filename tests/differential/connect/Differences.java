@@ -141,14 +141,14 @@ final class Differences {
       return "a null time passes, whatever its type is";
     if (is("TimestampConverter apply") && ourError.endsWith("is out of range") && java.matches(".*(" + Long.MIN_VALUE + "|" + Long.MAX_VALUE + ").*"))
       return "a time beyond int64 is an error; Java takes the limit";
-    if (is("TimestampConverter apply") && ourError.endsWith("'2024-02-30' is no date: there is no such day") && javaError.isEmpty())
+    if (is("TimestampConverter apply") && ourError.endsWith("'2024-02-30' is not a date: there is no such day") && javaError.isEmpty())
       return "a day that does not exist is an error; Java counts on";
     if (is("TimestampRouter apply") && c.ours().has("refused") && ourError.contains("qq") && javaError.matches(".*(character 'q'|Timestamp missing).*"))
       return "a wrong pattern is refused; Java fails at the first record";
     if (is("InsertField apply") && ourError.matches("the record has no value for the required field '.*") && javaError.isEmpty()
         && (c.input().get(1).isNull() || c.input().get(2).isNull()))
       return "null for a required field is an error at once; in Java the converter fails later";
-    if (is("RegexRouter apply") && ourError.contains("names no group") && (javaError.contains("No group") || javaUnchanged()))
+    if (is("RegexRouter apply") && ourError.contains("does not refer to a group") && (javaError.contains("No group") || javaUnchanged()))
       return "a replacement with an unknown group is refused; Java fails at the first topic that matches";
     if (is("ExtractField apply") && javaPart.path(1).isNull() && ourPart.path(1).isNull()
         && Notation.sorted(javaPart).replaceFirst(",false,", ",true,").equals(Notation.sorted(ourPart)))

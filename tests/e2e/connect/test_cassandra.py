@@ -55,7 +55,7 @@ def test_the_example_with_tls_and_login(server, sink, folder):
         ("topic.users.shop.users.mapping", "id=key, age=value", "Undefined column"),
         ("topic.users.shop.users.mapping", "id=name", "COLUMN=value.FIELD"),
         ("topic.users.shop.Users.mapping", "id=key", "no such table"),
-        ("topic.users.shop.users.tll", "1", "no key of a table"),
+        ("topic.users.shop.users.tll", "1", "not a setting of a table"),
     ]:
         assert words in sink.refusal(right, {key: value})
     assert "counters" in sink.refusal(Table(server, n="counter").settings())

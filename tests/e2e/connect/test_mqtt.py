@@ -196,7 +196,7 @@ def test_tls_and_login(sink, folder, version):
             ("mqtt.ssl.trust.store.path", "/etc/passwd", "allowed.paths"),
             ("mqtt.server.uri", f"ssl://localhost:{port}", "certificate"),
             ("mqtt.server.uri", f"tcp://localhost:{port}", "ssl://"),
-            ("mqtt.topics", "a/#/b", "no topic filter"),
+            ("mqtt.topics", "a/#/b", "not a valid topic filter"),
         ]:
             assert words in source_of(sink, server, right, {key: value}).refusal()
         source = source_of(sink, server, right).start("subscribed")

@@ -59,4 +59,4 @@ def test_a_task_that_never_returns_does_not_keep_the_worker(broker, folder):
         worker.http.create("in", {"connector.class": "Counter", "topic": "t"})
         threads = pathlib.Path(f"/proc/{worker.process.pid}/task")
         assert eventually(lambda: any("pause" in path.read_text() for path in threads.glob("*/wchan")), 60)
-        assert worker.stop(120) == 0 and "task in-0 does not end" in worker.log()
+        assert worker.stop(120) == 0 and "task in-0 has not stopped" in worker.log()

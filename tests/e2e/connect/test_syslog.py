@@ -98,7 +98,7 @@ def test_limits_on_size_and_connections(sink):
     assert found[:4] == [cut, cut, ("<13>two\nlines", None), ("caf\ufffd", [("syslog.bytes", b"caf\xe9")])]
     assert sorted(found[4:]) == [("last", None), ("third", None)]
     assert "syslog.port" in source.refusal(), "a second connector on that port"
-    assert "topic: 'my log' is no name" in Source(sink, "SyslogSourceConnector", {"topic": "my log"}).refusal()
+    assert "topic: 'my log' is not a valid topic name" in Source(sink, "SyslogSourceConnector", {"topic": "my log"}).refusal()
 
 
 def test_a_number_in_a_line_is_no_count_and_a_line_that_the_source_ends_is_marked(sink):

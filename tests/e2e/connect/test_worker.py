@@ -103,8 +103,8 @@ def test_wrong_settings_are_refused_with_their_keys(platform, folder):
     for changes, expected in [
         ({"connector.class": "FileStreamSinc"}, "did you mean 'FileStreamSink'"),
         ({"connector.class": " "}, "connector.class: a value is required"),
-        ({"topics": "a b"}, "topics: 'a b' is no name for a topic"),
-        ({"errors.deadletterqueue.topic.name": "a/b"}, "no name for a topic"),
+        ({"topics": "a b"}, "topics: 'a b' is not a valid topic name"),
+        ({"errors.deadletterqueue.topic.name": "a/b"}, "not a valid topic name"),
         ({**mask, "transforms.m.fields": ","}, "transforms.m.fields: names no field"),
         *[
             ({"consumer.override.sasl.oauthbearer.token.endpoint.url": url}, "the path of a token")

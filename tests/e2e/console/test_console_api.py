@@ -88,7 +88,9 @@ def test_text_is_found_in_any_case_here_and_by_the_command_line(site):
         found = site.search("haystack", order=order, text="NEEDLE")[0]
         assert sorted(int(r["value"]["text"].split()[0]) for r in found) == list(range(0, 20_000, 977))
     for where in ("'timeout'", "amount + 1", "UCASE(note)"):
-        assert "no condition" in site.api("GET", f"topics/notes/records?where={urllib.parse.quote(where)}", status=400)["message"]
+        assert (
+            "not a condition" in site.api("GET", f"topics/notes/records?where={urllib.parse.quote(where)}", status=400)["message"]
+        )
 
 
 def test_a_replay_that_fails_says_where_to_continue(site):

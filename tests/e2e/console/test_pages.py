@@ -37,7 +37,7 @@ VIEWS = {
     "/brokers?open=2": "free of",
     "/brokers?tab=quorum": "voter",
     "/brokers?tab=moves": "No replica is being moved",
-    "/brokers?tab=transactions": "None hangs",
+    "/brokers?tab=transactions": "No hanging transactions",
     "/brokers?tab=config": "listeners",
     "/schemas": "ratings-value",
     "/schemas/ratings-value": "fields",
@@ -314,7 +314,11 @@ def test_a_user_with_few_rights_and_an_administrator(open_tab, in_folder):
             tab.log_in(*user.login)
             tab.sees("ann-notes")
         assert ann.page.get_by_text("payroll").count() == 0
-        refusals = {"/access": "lack the right", "/topics/payroll": "lack the right", "/groups": "that ann may see"}
+        refusals = {
+            "/access": "do not have permission",
+            "/topics/payroll": "do not have permission",
+            "/groups": "that ann may see",
+        }
         for path, text in {
             **dict.fromkeys(["/", "/flow", "/brokers", "/schemas", "/connectors", "/sql"], "Log out"),
             **refusals,

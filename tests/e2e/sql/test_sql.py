@@ -436,7 +436,7 @@ def test_no_threads(node, sums):
         def refused():
             # The request itself gets no thread while the query tries how many are left.
             status, answer = tight.sql.post("/ksql", {"ksql": "SHOW QUERIES EXTENDED;"})
-            return status == 200 and "refuses more threads" in str(answer)
+            return status == 200 and "cannot start more threads" in str(answer)
 
         tight.sql.run(CREATE.format("i", "s"))
         limit = (int(tight.memory_mb("VmSize")) << 20) + 6 * stack

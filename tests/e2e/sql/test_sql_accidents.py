@@ -199,7 +199,7 @@ def test_old_state(sql):
         other = other or sql.add(*QUICK)
     server.start()
     has_rows("a server returns after longer than tombstones are kept", server, [["k1", 1], ["k2", 1]])
-    assert "may have forgotten deletions" in server.log(), "it does not use its saved state"
+    assert "may have lost tombstones" in server.log(), "it does not use its saved state"
 
 
 def test_replaced_changelog(sql):

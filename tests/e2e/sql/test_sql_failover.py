@@ -245,7 +245,7 @@ def test_broken_topics(folder, brokers):
         eventually(lambda: sql.explain(server, "totals")["counters"]["commits"], PATIENCE)
         sql.cli("topic", "delete", changelog)
         sql.write("votes", ["b:1"])
-        expect_error("a query does not continue without its changelog", "totals", "and with it the state")
+        expect_error("a query does not continue without its changelog", "totals", "so the state is lost")
         server.sql.run(f"TERMINATE {sql.queries['totals']};")
 
         def replace_input(lines):

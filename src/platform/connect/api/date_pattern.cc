@@ -186,7 +186,7 @@ bool DatePattern::take(size_t index, std::string_view& text, Fields& fields) con
 
 Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms, Rest policy) const {
   const auto refuse = [&](std::string_view why) {
-    return Error(ErrorCode::invalid_record, fmt::format("'{}' is no date: {}", bounded_text(text), why));
+    return Error(ErrorCode::invalid_record, fmt::format("'{}' is not a date: {}", bounded_text(text), why));
   };
   Fields fields;
   std::string_view rest = text;

@@ -12,7 +12,7 @@ inline constexpr service::Option kClientOptions[] = {
      .type = service::OptionType::choice,
      .default_value = "none",
      .allowed = "none,gzip,snappy,lz4,zstd",
-     .doc = "Of the batches that a task writes."},
+     .doc = "The compression of the batches that a task writes."},
     {.name = "enable.idempotence",
      .type = service::OptionType::flag,
      .default_value = "true",
@@ -21,8 +21,8 @@ inline constexpr service::Option kClientOptions[] = {
      .type = service::OptionType::number,
      .default_value = "60000",
      .min = 1,
-     .doc = "Of a source that writes in transactions."},
-    {.name = "group.id", .doc = "Of a sink. Without it, `connect-NAME`."},
+     .doc = "The transaction timeout of a source that writes in transactions."},
+    {.name = "group.id", .doc = "The consumer group of a sink. The default is `connect-NAME`."},
     {.name = "auto.offset.reset",
      .type = service::OptionType::choice,
      .default_value = "earliest",
@@ -47,7 +47,7 @@ inline constexpr service::Option kClientOptions[] = {
      .type = service::OptionType::number,
      .default_value = "10000",
      .min = 1,
-     .doc = "A sink task that is silent for so long loses its partitions."},
+     .doc = "A sink task that sends no heartbeat for this long loses its partitions."},
 };
 /// Java's tuning. Tasks always write with acks=all, and batches grow with the load.
 inline constexpr std::string_view kIgnoredClientKeys =

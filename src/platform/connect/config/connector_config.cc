@@ -250,7 +250,7 @@ class ConnectorReader {
 
   void check_topic(const std::string& key, std::string_view name) {
     if (!name.empty() && !is_topic_name(name))
-      problem(key, fmt::format("'{}' is no name for a topic; use letters, digits, '.', '_' and '-'",
+      problem(key, fmt::format("'{}' is not a valid topic name; use letters, digits, '.', '_' and '-'",
                                bounded_text(name)));
   }
 
@@ -338,7 +338,8 @@ void ConnectorConfig::check_beside(const WorkerConfig& worker, const Properties&
   const auto [key, used] = connector.plugin->exclusive_use(connector.options());
   if (!used.empty() && used == connector.plugin->exclusive_use(theirs.connector.options()).second)
     add_problem("", wrong_setting(
-                        key, fmt::format("connector {} has the same, and each needs its own", theirs.name)));
+                        key, fmt::format("connector {} has the same value, and each connector needs its own",
+                                         theirs.name)));
 }
 
 Status ConnectorConfig::status() const {

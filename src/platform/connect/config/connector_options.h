@@ -73,7 +73,7 @@ inline constexpr service::Option kSinkOptions[] = {
      .default_value = "-1",
      .min = -1,
      .max = INT16_MAX,
-     .doc = "Of a new topic. -1: the broker's default."},
+     .doc = "The replication factor if the topic has to be created. -1 means the broker's default."},
     {.name = "errors.deadletterqueue.context.headers.enable",
      .type = service::OptionType::flag,
      .default_value = "false",
@@ -105,7 +105,7 @@ inline constexpr service::Option kSourceOptions[] = {
     {.name = "transaction.boundary.interval.ms",
      .type = service::OptionType::number,
      .max = 50'000,
-     .doc = "That time. Without it, the worker's `offset.flush.interval.ms`."},
+     .doc = "The duration of a transaction. The default is the worker's `offset.flush.interval.ms`."},
 };
 
 }  // namespace millrace::connect

@@ -72,7 +72,7 @@ Result<LocalAccess> LocalAccess::of(std::string_view allowed_paths, const servic
     provider.folders = folder_list(worker.text(prefix + ".param.allowed.paths", allowed_paths));
     provider.variables = worker.text(prefix + ".param.allowlist.pattern", ".*");
     if (!RE2(provider.variables, RE2::Quiet).ok())
-      return wrong_setting(prefix + ".param.allowlist.pattern", "this is no regular expression");
+      return wrong_setting(prefix + ".param.allowlist.pattern", "this is not a valid regular expression");
   }
   return out;
 }

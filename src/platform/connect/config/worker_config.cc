@@ -52,7 +52,7 @@ Status read_mode(const service::Options& options, WorkerConfig& out) {
   if (std::set<std::string>{"", out.config_topic.name, out.offset_topic.name, out.status_topic.name}.size() !=
       4)
     return wrong_setting("config.storage.topic",
-                         "the topics for configs, offsets and statuses need three names");
+                         "the topics for configs, offsets and statuses need three different names");
   out.session_timeout_ms = static_cast<int32_t>(options.number("session.timeout.ms"));
   out.heartbeat_interval_ms = options.number("heartbeat.interval.ms");
   out.rebalance_delay_ms = options.number("scheduled.rebalance.max.delay.ms");

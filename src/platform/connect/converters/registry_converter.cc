@@ -209,8 +209,9 @@ class RegistryConverter final : public Converter {
     Result<serde::ParsedSchemaPtr> parsed = serde::parse_schema(settings_.format, text);
     if (parsed) return parsed;
     const bool about_name = parsed.error().message.find("the name") != std::string::npos;
-    return bad_record("the record's schema has no form in {}: {}{}", serde::format_name(settings_.format),
-                      parsed.error().message, about_name ? "; set scrub.invalid.names=true" : "");
+    return bad_record("the record's schema cannot be represented in {}: {}{}",
+                      serde::format_name(settings_.format), parsed.error().message,
+                      about_name ? "; set scrub.invalid.names=true" : "");
   }
 
   /// A subject can have the same Protobuf schema without the names of Debezium's types, from Confluent's converter. Keys

@@ -184,7 +184,7 @@ Result<Datum> CValues::from_c(const millrace_connect_datum& datum, serde::Arena&
 Result<Record> CValues::from_c(const millrace_connect_record& record, serde::Arena& arena) {
   constexpr size_t kHeadersMax = 1 << 20;
   if (record.topic == nullptr || record.header_count > (record.headers == nullptr ? 0 : kHeadersMax))
-    return bad_record("the plug-in's record has no topic, or not the headers that it counts");
+    return bad_record("the plug-in's record has no topic, or its headers do not match its header count");
   Record out{.topic = arena.string(record.topic).as_string()};
   if (record.partition >= 0) out.partition = record.partition;
   if (record.timestamp_ms >= 0) out.timestamp_ms = record.timestamp_ms;
@@ -194,7 +194,7 @@ Result<Record> CValues::from_c(const millrace_connect_record& record, serde::Are
   for (size_t i = 0; i < headers.size(); ++i) {
     TRY_ASSIGN(const serde::Value name, CValueReader(arena).read(nullptr, record.headers[i].name));
     if (name.kind() != serde::Kind::string)
-      return bad_record("the name of the plug-in's header is no string");
+      return bad_record("the name of the plug-in's header is not a string");
     headers[i].name = name.as_string();
     TRY_ASSIGN(headers[i].datum, from_c(record.headers[i].datum, arena));
   }

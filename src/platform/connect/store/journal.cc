@@ -52,7 +52,7 @@ class TopicJournal final : public Journal {
   std::string loss() const override {
     if (!topic_.is_deleted()) return "";
     return fmt::format(
-        "topic {} was deleted; restore it, or restart the workers to go on without its records",
+        "topic {} was deleted; restore it, or restart the workers to continue without its records",
         topic_.name());
   }
   void stop() override { topic_.stop(); }

@@ -60,7 +60,7 @@ Bytes encode_offset_file(const OffsetFile& entries) {
 }
 
 Result<OffsetFile> decode_offset_file(ByteView bytes) {
-  const Error damaged(ErrorCode::corrupt, "this is no offset file of a Connect worker, or it is damaged");
+  const Error damaged(ErrorCode::corrupt, "this is not an offset file of a Connect worker, or it is damaged");
   std::string_view in = as_text(bytes);
   OffsetFile out;
   if (in.empty()) return out;

@@ -93,7 +93,8 @@ Result<LogWriter::Topic*> LogWriter::topic_named(std::string_view name) {
   auto found = topics_.find(name);
   if (found == topics_.end()) {
     if (!is_topic_name(name))
-      return Error(ErrorCode::invalid_record, fmt::format("'{}' is no name for a topic", bounded_text(name)));
+      return Error(ErrorCode::invalid_record,
+                   fmt::format("'{}' is not a valid topic name", bounded_text(name)));
     if (topics_.size() >= kKnownTopicsMax)
       std::erase_if(topics_, [](const auto& t) { return t.second.open.empty(); });
     found = topics_.emplace(name, Topic()).first;

@@ -147,7 +147,7 @@ Status Pipeline::tolerate(Stage stage, const Error& why, std::string_view which,
                   stage.plugin == nullptr ? "" : simple_name(stage.plugin->class_name), why.message);
   if (!tolerant_)
     return Error(ErrorCode::invalid_record,
-                 fmt::format("{}. To go on without such records set errors.tolerance=all{}", text,
+                 fmt::format("{}. To continue without such records set errors.tolerance=all{}", text,
                              context_.config().is_sink() ? " and errors.deadletterqueue.topic.name" : ""));
   ++context_.signals().skipped;
   uint64_t others = 0;

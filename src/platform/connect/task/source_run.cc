@@ -106,7 +106,7 @@ class SourceRun final : public Run {
       const std::string reason = status_text(config_.secrets.remove_from(why.message));
       const Status stored =
           offsets_.write({{std::string(kRefusalPartition), serde::dump_json({{"reason", reason}})}});
-      if (!stored.ok()) context_.trace().warn("cannot store why the task fails: {}", stored.error().message);
+      if (!stored.ok()) context_.trace().warn("cannot store why the task failed: {}", stored.error().message);
     }
     return Error(why.code, fmt::format("{}\n{}", why.message, how_to_set_offsets(config_.name)));
   }

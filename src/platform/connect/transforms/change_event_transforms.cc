@@ -164,7 +164,7 @@ class ExtractNewRecordState final : public Transform {
     if (topic_field_.empty()) return plan;
     TRY_ASSIGN(plan.topic_field, index_of(row, topic_field_));
     if (required(*row.fields[*plan.topic_field].schema).type != Type::string)
-      return bad_record("route.by.field: {} is no string", topic_field_);
+      return bad_record("route.by.field: {} is not a string", topic_field_);
     return plan;
   }
 

@@ -448,9 +448,9 @@ void add_field_transforms(Plugins& plugins) {
                      new_part_transform<MaskField>);
   add_part_transform(plugins, "HeaderFrom", "Moves or copies fields into headers.", kHeaderFromOptions,
                      new_part_transform<HeaderFrom>);
-  add_part_transform(plugins, "ValueToKey", "Makes the key of some fields of the value.", kValueToKeyOptions,
+  add_part_transform(plugins, "ValueToKey", "Builds the key from fields of the value.", kValueToKeyOptions,
                      new_part_transform<ValueToKey>);
-  add_part_transform(plugins, "TimestampNowField", "Puts the present time into fields.", kNowFieldOptions,
+  add_part_transform(plugins, "TimestampNowField", "Puts the current time into fields.", kNowFieldOptions,
                      new_part_transform<TimestampNowField>, kCommunityPackage);
 }
 

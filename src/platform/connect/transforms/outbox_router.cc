@@ -167,7 +167,8 @@ class OutboxRouter final : public Transform {
     if (!*envelope) return true;
     const std::string_view operation = (*envelope)->operation(event.value);
     if (operation == "u" && refuses_updates_) return bad_record("a row of the outbox was updated");
-    if (operation == "u") context_->trace().warn("drops an update of the outbox in topic {}", record.topic);
+    if (operation == "u")
+      context_->trace().warn("dropping an update of the outbox in topic {}", record.topic);
     const Datum row{(*envelope)->row, event.value[(*envelope)->after]};
     if (operation == "u" || row.value.is_null()) return false;
 
@@ -224,7 +225,7 @@ class OutboxRouter final : public Transform {
     const Result<const Schema*> schema = expansion.schema_of({&*json}, payload_);
     const Result<Value> value = schema.ok() ? expansion.value_of(*json, **schema, arena) : schema.error();
     if (value.ok()) return Datum{*schema, *value};
-    context_->trace().warn("leaves a payload of the outbox as a string: {}", value.error().message);
+    context_->trace().warn("leaving a payload of the outbox as a string: {}", value.error().message);
     return payload;
   }
 
@@ -245,7 +246,7 @@ class OutboxRouter final : public Transform {
                  serde::in_range(Type::int32, datum.value.as_integer())) {
         record.partition = static_cast<int32_t>(datum.value.as_integer());
       } else if (!datum.value.is_null()) {
-        return bad_record("the column {} of the outbox has no number of a partition", placed.column);
+        return bad_record("the column {} of the outbox does not contain a partition number", placed.column);
       }
     }
     if (!has_envelope_ || record.value.schema == nullptr) return {};
@@ -277,7 +278,7 @@ class OutboxRouter final : public Transform {
 void add_outbox_router(Plugins& plugins) {
   plugins.transforms.push_back(
       {{.class_name = "io.debezium.transforms.outbox.EventRouter",
-        .summary = "Makes a message of each row that is inserted into an outbox table.",
+        .summary = "Creates a message from each row that is inserted into an outbox table.",
         .options = kOutboxOptions,
         .ignored = "table.field.event.type,tracing.*"},
        make_configured<OutboxRouter>});

@@ -197,7 +197,7 @@ class ExtractTimestamp final : public PartTransform {
   Status change(Datum& datum, Record& record, Arena&) override {
     if (datum.value.is_null()) return {};
     const std::optional<int64_t> time = instant_of(member_of(datum, name_).value_or(Datum()));
-    if (!time || *time < 0) return bad_record("the field {} is missing, or is no time since 1970", name_);
+    if (!time || *time < 0) return bad_record("the field {} is missing, or is not a time since 1970", name_);
     record.timestamp_ms = time;
     return {};
   }
@@ -311,7 +311,7 @@ void add_record_transforms(Plugins& plugins) {
        {info("InsertHeader", "Adds a header with a constant value.", kInsertHeaderOptions),
         make_configured<InsertHeader>},
        {info("DropHeaders", "Removes headers.", kDropHeadersOptions), make_configured<DropHeaders>},
-       {info("Filter", "Drops each record for which its predicate holds."), make_configured<Filter>}});
+       {info("Filter", "Drops each record for which its predicate is true."), make_configured<Filter>}});
   plugins.transforms.insert(plugins.transforms.end(),
                             {{{.class_name = "io.confluent.connect.transforms.MessageTimestampRouter",
                                .summary = "Adds a time from the value to the name of the topic.",
@@ -325,11 +325,11 @@ void add_record_transforms(Plugins& plugins) {
                      kExtractTimestampOptions, new_part_transform<ExtractTimestamp>, kCommunityPackage);
   plugins.predicates.insert(
       plugins.predicates.end(),
-      {{info("predicates.HasHeaderKey", "Holds if the record has a header of this name.", kHasHeaderOptions),
+      {{info("predicates.HasHeaderKey", "True if the record has a header of this name.", kHasHeaderOptions),
         make_configured<HasHeaderKey, Predicate>},
-       {info("predicates.RecordIsTombstone", "Holds if the value is null."),
+       {info("predicates.RecordIsTombstone", "True if the value is null."),
         make_configured<RecordIsTombstone, Predicate>},
-       {info("predicates.TopicNameMatches", "Holds if the topic matches a regular expression.",
+       {info("predicates.TopicNameMatches", "True if the topic matches a regular expression.",
              kTopicMatchesOptions),
         make_configured<TopicNameMatches, Predicate>}});
 }

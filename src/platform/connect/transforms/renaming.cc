@@ -27,7 +27,8 @@ Status Renaming::configure(const service::Options& options, std::string_view reg
     if (take_prefix(rest, "$")) {
       pieces_.back().group = take_group(rest);
       if (pieces_.back().group < 0)
-        return wrong_setting(replacement_key, fmt::format("a $ names no group of `{}`", regex_key));
+        return wrong_setting(replacement_key,
+                             fmt::format("a $ does not refer to a group of `{}`", regex_key));
       pieces_.emplace_back();
       continue;
     }

@@ -32,13 +32,13 @@ std::optional<std::vector<std::string>> steps_of(std::string_view path) {
 }
 
 constexpr service::Option kExtractOptions[] = {
-    {.name = "field", .required = true, .doc = "The field that replaces the whole."},
+    {.name = "field", .required = true, .doc = "The field that replaces the whole key or value."},
     {.name = "field.syntax.version",
      .type = service::OptionType::choice,
      .default_value = "V1",
      .allowed = "V1,V2",
-     .doc = "With `V2`, `field` is a path such as `address.city`; a name that contains a dot stands in "
-            "backticks."},
+     .doc = "With `V2`, `field` is a path such as `address.city`; a name that contains a dot is enclosed "
+            "in backticks."},
     kReplaceNull};
 
 class ExtractField final : public PartTransform {
@@ -262,8 +262,9 @@ class SetSchemaMetadata final : public PartTransform {
 void add_shape_transforms(Plugins& plugins) {
   add_part_transform(plugins, "ExtractField", "Replaces a struct or an object by one of its fields.",
                      kExtractOptions, new_part_transform<ExtractField>);
-  add_part_transform(plugins, "HoistField", "Wraps the whole in a struct or an object with one field.",
-                     kHoistOptions, new_part_transform<HoistField>);
+  add_part_transform(plugins, "HoistField",
+                     "Wraps the whole key or value in a struct or an object with one field.", kHoistOptions,
+                     new_part_transform<HoistField>);
   add_part_transform(plugins, "Flatten", "Moves the fields of nested structs or objects to the top.",
                      kFlattenOptions, new_part_transform<Flatten>);
   add_part_transform(plugins, "SetSchemaMetadata", "Sets the name and the version of the schema.",

@@ -157,8 +157,9 @@ double to_real(Value number, Type type) {
 constexpr service::Option kCastOptions[] = {{.name = "spec",
                                              .required = true,
                                              .doc = "`FIELD:TYPE`, separated by commas, or one type for the "
-                                                    "whole. The types are `int8`, `int16`, `int32`, "
-                                                    "`int64`, `float32`, `float64`, `boolean` and `string`."},
+                                                    "whole key or value. The types are `int8`, `int16`, "
+                                                    "`int32`, `int64`, `float32`, `float64`, `boolean` and "
+                                                    "`string`."},
                                             kReplaceNull};
 
 class Cast final : public TypeTransform {
@@ -173,7 +174,7 @@ class Cast final : public TypeTransform {
       while (type <= Type::string && serde::type_name(type) != lower_case(type_name))
         type = static_cast<Type>(static_cast<int>(type) + 1);
       if (type > Type::string)
-        return wrong_setting("spec", fmt::format("'{}' is no type for a cast", bounded_text(type_name)));
+        return wrong_setting("spec", fmt::format("'{}' is not a valid cast type", bounded_text(type_name)));
       if (name.empty() && spec.size() > 1) return wrong_setting("spec", "a field has no name");
       std::erase_if(targets_, [field = &name](const auto& earlier) { return earlier.first == *field; });
       targets_.emplace_back(name, schemas().primitive(type));
@@ -227,7 +228,7 @@ constexpr service::Option kTimestampOptions[] = {
      .allowed = "string,unix,Date,Time,Timestamp",
      .required = true,
      .doc = "The new type. Without a schema the last three are Unix milliseconds."},
-    {.name = "field", .doc = "The field to convert. Without it, the whole."},
+    {.name = "field", .doc = "The field to convert. By default the whole key or value is converted."},
     {.name = "format",
      .doc = "For reading or writing a string: a pattern of Java's `SimpleDateFormat`, in UTC."},
     {.name = "unix.precision",
@@ -309,7 +310,8 @@ class TimestampConverter final : public TypeTransform {
 }  // namespace
 
 void add_type_transforms(Plugins& plugins) {
-  add_part_transform(plugins, "Cast", "Converts fields, or the whole, to numbers, booleans or strings.",
+  add_part_transform(plugins, "Cast",
+                     "Converts fields, or the whole key or value, to numbers, booleans or strings.",
                      kCastOptions, new_part_transform<Cast>);
   add_part_transform(plugins, "TimestampConverter",
                      "Converts between text, Unix times and Connect's time types.", kTimestampOptions,

@@ -9,7 +9,7 @@ Status check_verifiable(const ConnectorConfig& config) {
     if (step.transform.plugin->info.class_name.ends_with(".EventRouter"))
       return Error(
           ErrorCode::invalid_argument,
-          "The records of an outbox are events, and no copy of its table, so they cannot be verified.");
+          "The records of an outbox are events, not a copy of its table, so they cannot be verified.");
   }
   const ConnectorPlugin& plugin = *config.connector.plugin;
   if (plugin.make_source_verifier || plugin.make_sink_verifier) return {};

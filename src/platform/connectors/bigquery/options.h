@@ -69,11 +69,12 @@ inline constexpr service::Option kOptions[] = {
      .type = service::OptionType::number,
      .default_value = "10",
      .doc =
-         "How often a request is repeated at once. After that the task waits, and reads its records again."},
+         "How many times a request is retried immediately. After that the task waits, and reads its "
+         "records again."},
     {.name = "bigQueryRetryWait",
      .type = service::OptionType::number,
      .default_value = "1000",
-     .doc = "The milliseconds before the first repetition. They double, up to 10 s."},
+     .doc = "The milliseconds before the first retry. They double, up to 10 s."},
     {.name = "upsertEnabled",
      .type = service::OptionType::flag,
      .default_value = "false",

@@ -72,7 +72,7 @@ Result<serde::Json> answer_of(const http::Response& response, std::string_view s
   Result<serde::Json> body = serde::parse_json(response.body);
   if (body && body->is_object()) return body;
   return Error(ErrorCode::parse_error,
-               fmt::format("{}: this is no answer of BigQuery: {}", subject, status_text(response)));
+               fmt::format("{}: this is not a BigQuery response: {}", subject, status_text(response)));
 }
 
 }  // namespace millrace::connectors::bigquery

@@ -86,9 +86,9 @@ struct ColumnMaker {
     const serde::Schema& schema = outer.type == Type::array ? outer.element->non_null() : outer;
     const auto repeats = [](const serde::Schema& s) { return s.type == Type::array || s.type == Type::map; };
     if (outer.type == Type::array && repeats(schema))
-      return serde::in_field(field.name, unfit("BigQuery has no arrays of arrays or of maps"));
+      return serde::in_field(field.name, unfit("BigQuery does not support arrays of arrays or of maps"));
     if (schema.type == Type::record && schema.fields.empty())
-      return serde::in_field(field.name, unfit("BigQuery has no struct without fields"));
+      return serde::in_field(field.name, unfit("BigQuery does not support a struct without fields"));
     TRY_ASSIGN(const std::string name, names.add(field.name));
     Json made = column(name, type_of(schema),
                        repeats(outer)                                    ? "REPEATED"

@@ -28,7 +28,7 @@ class Sink final : public BatchSink {
     if (row.size() > kRowBytesMax)
       return Error(ErrorCode::invalid_record, "a row of BigQuery has at most 10 MB");
     TRY_ASSIGN(item.target, tables_.prepare(project_, record));
-    // An id has at most 128 characters. The timestamp keeps apart the records of a topic that was made anew.
+    // An id has at most 128 characters. The timestamp keeps apart the records of a topic that was recreated.
     const client::TopicPartition& where = *record.origin.where;
     item.text = fmt::format(R"({{"insertId":"{:.60}-{:08x}-{}-{}-{}","json":{}}})", where.topic,
                             crc32c(as_bytes(where.topic)), where.partition, record.origin.fetched->offset,
@@ -71,7 +71,7 @@ class Sink final : public BatchSink {
       const auto index = static_cast<size_t>(serde::integer_member(failure, "index").value_or(-1));
       const serde::Json* errors = serde::find_member(failure, "errors");
       if (index >= sent.size() || errors == nullptr || errors->empty())
-        return Error(ErrorCode::parse_error, "an error of BigQuery names no row of the request");
+        return Error(ErrorCode::parse_error, "a BigQuery error does not refer to a row of the request");
       Item row = std::exchange(sent[index], {});
       if (row.record == nullptr) continue;  // it was named before
       const Error why = error_of(row, errors->front());

@@ -57,7 +57,8 @@ Result<std::string> Tables::prepare(HttpCaller& project, const connect::Record& 
   const std::string table = sanitizes_ && mapped == names_.end() ? sanitized(name) : std::string(name);
   if (table.empty() || (dataset + table).find('.') != std::string::npos)
     return connect::wrong_setting(
-        "sanitizeTopics", fmt::format("'{}' is no name of a table; set this key, or topic2TableMap", table));
+        "sanitizeTopics",
+        fmt::format("'{}' is not a valid table name; set this key, or topic2TableMap", table));
   const std::string path = http::percent_encode(dataset) + "/tables/" + http::percent_encode(table);
 
   TRY_ASSIGN(const serde::Json wanted, record.value.schema != nullptr ? format_.columns_of(record)

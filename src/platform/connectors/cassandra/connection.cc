@@ -55,7 +55,8 @@ Status Connection::start(const Settings& settings) {
     TRY_ASSIGN(answer, call(opcodes::auth_response, token));
   }
   if (answer.opcode != opcodes::ready && answer.opcode != opcodes::auth_success)
-    return connect::wrong_setting("auth.provider", "Cassandra requires another login than a password");
+    return connect::wrong_setting("auth.provider",
+                                  "Cassandra requires an authentication method other than a password");
   if (settings.data_centre.empty()) return {};
   TRY_ASSIGN(const Rows rows, query("SELECT data_center FROM system.local", 1));
   if (rows.empty() || rows[0][0] == settings.data_centre) return {};

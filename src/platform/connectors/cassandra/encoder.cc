@@ -90,7 +90,7 @@ Encoder::Encoder(const TimeRules& times) : times_(times), json_(serde::schemales
 Result<Datum> Encoder::structured(Datum datum) {
   if (datum.value.kind() != Kind::string) return datum;
   const Result<Value> value = json_->decode(datum.value.as_bytes(), arena_);
-  if (!value.ok()) return bad_record("the string is no JSON: {}", value.error().message);
+  if (!value.ok()) return bad_record("the string is not valid JSON: {}", value.error().message);
   return Datum{nullptr, *value};
 }
 
@@ -180,13 +180,14 @@ Status Encoder::put_from_text(TypeId type, std::string_view text, std::string& o
   } else if (type == TypeId::uuid || type == TypeId::timeuuid) {
     const std::optional<std::string> bytes = uuid_bytes(text);
     if (!bytes || (type == TypeId::timeuuid && text[14] != '1'))
-      return bad_record("'{}' is no {}", bounded_text(text), type == TypeId::uuid ? "uuid" : "timeuuid");
+      return bad_record("'{}' is not a valid {}", bounded_text(text),
+                        type == TypeId::uuid ? "uuid" : "timeuuid");
     out += *bytes;
   } else if (type == TypeId::inet) {
     const bool is_v6 = text.find(':') != text.npos;
     char address[16];
     if (::inet_pton(is_v6 ? AF_INET6 : AF_INET, std::string(text).c_str(), address) != 1)
-      return bad_record("'{}' is no IP address", bounded_text(text));
+      return bad_record("'{}' is not an IP address", bounded_text(text));
     out.append(address, is_v6 ? 16 : 4);
   } else {
     if (type == TypeId::ascii && std::ranges::any_of(as_bytes(text), [](uint8_t byte) { return byte > 127; }))

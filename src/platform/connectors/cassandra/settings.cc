@@ -18,7 +18,7 @@ constexpr service::Option kOptions[] = {
      .default_value = "9042",
      .min = 1,
      .max = 65535,
-     .doc = "Of the nodes that have none."},
+     .doc = "The port for contact points that do not specify one."},
     {.name = "loadBalancing.localDc", .doc = "If set, only contact points in this data centre are used."},
     {.name = "topic.*",
      .doc = "`TOPIC.KEYSPACE.TABLE.mapping`, and [the other keys of a "
@@ -234,7 +234,8 @@ Result<Settings> Settings::of(const service::Options& options, const connect::Co
   }
   for (const std::string& key : all.unread()) {
     if (key.starts_with("topic."))
-      return wrong_setting(key, "it is no key of a table that has a mapping; the case of its letters counts");
+      return wrong_setting(key,
+                           "it is not a setting of a table that has a mapping; names are case-sensitive");
   }
   if (settings.tables.empty()) return wrong_setting("topic.*", "set topic.TOPIC.KEYSPACE.TABLE.mapping");
   return settings;

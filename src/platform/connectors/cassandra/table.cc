@@ -53,8 +53,7 @@ Status Table::read_columns(Connection& connection) {
                                    in_quotes(settings_.keyspace, '\''), in_quotes(settings_.name, '\'')),
                        3));
   const std::string key = settings_.prefix + "mapping";
-  if (rows.empty())
-    return connect::wrong_setting(key, "there is no such table; the case of the names counts");
+  if (rows.empty()) return connect::wrong_setting(key, "there is no such table; names are case-sensitive");
   for (const std::vector<std::string>& row : rows) {
     const bool is_key = row[1] == "partition_key" || row[1] == "clustering";
     if (row[2] == "counter")

@@ -189,7 +189,8 @@ Status Backfill::receive_signals() {
     const Status obeyed = obey(signal);
     if (obeyed.code() != ErrorCode::invalid_argument) TRY(obeyed);
     if (!obeyed.ok())
-      context_.trace().warn("ignores the signal '{}': {}", bounded_text(signal.type), obeyed.error().message);
+      context_.trace().warn("ignoring the signal '{}': {}", bounded_text(signal.type),
+                            obeyed.error().message);
   }
   return {};
 }
@@ -201,7 +202,7 @@ Status Backfill::obey(const Signal& signal) {
     return {};
   }
   const Result<Json> data = serde::parse_json(trim(signal.data).empty() ? "{}" : signal.data);
-  if (!data.ok()) return bad_signal("its data is no JSON: " + data.error().message);
+  if (!data.ok()) return bad_signal("its data is not valid JSON: " + data.error().message);
   if (signal.type == "execute-snapshot" || signal.type == "stop-snapshot")
     return obey_for_tables(signal.type == "execute-snapshot", *data);
   if (signal.type != "log")
@@ -340,7 +341,7 @@ Status Backfill::step() {
 Status Backfill::unless_filter_is_wrong(Status read) {
   if (read.ok() || connect::is_transient(read.error()) || queue_.empty() || is_whole(queue_.front()))
     return read;
-  context_.trace().warn("gives up the snapshot of {} that a signal has asked for: {}",
+  context_.trace().warn("abandoning the snapshot of {} that a signal requested: {}",
                         queue_.front().name.text(), read.error().message);
   queue_.pop_front();
   chunk_.reset();

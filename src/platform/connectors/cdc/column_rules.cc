@@ -113,7 +113,9 @@ Result<std::optional<ColumnMask>> ColumnRules::apply(const TableName& table, Col
       if (!is_text)
         return Error(
             ErrorCode::invalid_config,
-            fmt::format("column {} is no text and cannot be masked; put it into column.exclude.list", name));
+            fmt::format(
+                "column {} is not a text column and cannot be masked; put it into column.exclude.list",
+                name));
       mask = candidate;
       if (mask->algorithm != nullptr && column.length > 0) mask->length = static_cast<size_t>(*column.length);
       parameters.emplace_back("masked", "true");

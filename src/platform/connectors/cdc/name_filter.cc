@@ -29,7 +29,7 @@ Result<NamePatterns> NamePatterns::parse(std::string_view key, std::string_view 
     out.patterns_.push_back(std::make_shared<RE2>(std::string(trim(item)), how));
     if (!out.patterns_.back()->ok())
       return connect::wrong_setting(
-          key, fmt::format("'{}' is no regular expression of RE2, which has no lookaround: {}",
+          key, fmt::format("'{}' is not a valid regular expression for RE2, which has no lookaround: {}",
                            bounded_text(item), out.patterns_.back()->error()));
   }
   return out;

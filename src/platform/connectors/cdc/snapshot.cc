@@ -228,7 +228,7 @@ Status Snapshot::give_way() {
     const Status read = probe_->execute(fmt::format("SELECT 1 FROM {} LIMIT 0", probe_->quoted(table)));
     if (!read.ok() && connect::is_transient(read.error()))
       return connect::unavailable(
-          fmt::format("the snapshot gives way to DDL on {}: {}", table.text(), read.error().message));
+          fmt::format("the snapshot yields to DDL on {}: {}", table.text(), read.error().message));
   }
   return {};
 }

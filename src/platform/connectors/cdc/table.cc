@@ -117,8 +117,10 @@ Status TableRules::check_topics(std::span<const TableName> tables) const {
           ErrorCode::invalid_config,
           fmt::format(
               "the tables {} and {} would both have the topic {}; exclude one of them, and capture it with "
-              "a connector that has another topic.prefix. Such a new connector can keep all tables apart "
-              "with the Unicode form of topic.naming.strategy",
+              "a connector that has another topic.prefix, and another slot.name and publication.name on "
+              "PostgreSQL. A new connector can also keep all tables apart with "
+              "topic.naming.strategy=io.debezium.schema.DefaultUnicodeTopicNamingStrategy "
+              "(SchemaUnicodeTopicNamingStrategy on PostgreSQL)",
               owner->text(), table.text(), topic_of(table)));
   }
   return {};

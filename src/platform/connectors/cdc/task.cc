@@ -33,7 +33,7 @@ class CaptureTask final : public connect::SourceTask {
     recorder_->use(batch);
     const Status filled = fill(batch);
     if (filled.code() != ErrorCode::offset_out_of_range || mode_ != "when_needed") return filled;
-    context_.trace().warn("takes a new snapshot, which cannot show what was deleted meanwhile: {}",
+    context_.trace().warn("taking a new snapshot, which cannot show what was deleted meanwhile: {}",
                           filled.error().message);
     if (known_.complete) known_.stale.insert(known_.complete->begin(), known_.complete->end());
     known_.stale.insert(known_.missed.begin(), known_.missed.end());
@@ -281,9 +281,9 @@ class CaptureTask final : public connect::SourceTask {
     constexpr size_t kNamedMax = 5;
     const size_t count = known_.stale.size();
     return fmt::format(
-        "rows may have gone from {}{} without a record, so the topic and its copies may still have them: "
-        "`millrace connect verify {} --repair` deletes them, and the signal execute-snapshot then ends this "
-        "warning",
+        "rows may have been removed from {}{} without a record, so the topic and its copies may still have "
+        "them: `millrace connect verify {} --repair` deletes them, and the signal execute-snapshot then "
+        "ends this warning",
         fmt::join(known_.stale | std::views::take(kNamedMax), ", "),
         count > kNamedMax ? fmt::format(" and {} more tables", count - kNamedMax) : "", context_.connector());
   }

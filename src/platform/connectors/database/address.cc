@@ -220,7 +220,7 @@ Result<Address> parse_jdbc_url(std::string_view url, const connect::Context& con
     // Attributes can name libraries to load and files to write, and each driver has its own.
     if (location.empty() || !has_only(location, " .-_"))
       return bad_url(
-          "expected jdbc:odbc:NAME; the driver and its attributes belong into the worker's odbc.ini");
+          "expected jdbc:odbc:NAME; the driver and its attributes belong in the worker's odbc.ini");
     address.product = Product::odbc;
     address.database = location;
   } else if (const Dialect* dialect = Dialect::of_scheme(product)) {

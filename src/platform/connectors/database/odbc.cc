@@ -271,7 +271,8 @@ class Odbc final : public Connection {
     TRY_ASSIGN(const Rows rows, query(std::string(dialect_->clock_query), 2));
     const auto utc = rows.empty() ? std::nullopt : serde::parse_timestamp(rows[0][0]);
     const auto local = rows.empty() ? std::nullopt : serde::parse_timestamp(rows[0][1]);
-    if (!utc || !local) return Error(ErrorCode::invalid_config, "the database does not tell its time");
+    if (!utc || !local)
+      return Error(ErrorCode::invalid_config, "the database did not return its current time");
     // The clock may have been read twice.
     const std::chrono::seconds offset(local->time.seconds - utc->time.seconds);
     return DatabaseClock{utc->time.count(1000).value_or(0),

@@ -422,7 +422,7 @@ class Postgres final : public ReplicationSession {
     const ExecStatusType status = pq_.resultStatus(result_);
     if (status == PGRES_SINGLE_TUPLE || status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) return {};
     if (status == PGRES_COPY_BOTH) return {};
-    if (status != PGRES_FATAL_ERROR) return Error(ErrorCode::invalid_config, "the statement is no query");
+    if (status != PGRES_FATAL_ERROR) return Error(ErrorCode::invalid_config, "the statement is not a query");
     Error error = result_error();
     if (!connect::is_transient(error)) TRY(finish_statement());
     return error;

@@ -24,12 +24,12 @@ inline constexpr service::Option kOptions[] = {
      .type = service::OptionType::number,
      .default_value = "10000",
      .min = 1,
-     .doc = "The time for making a connection."},
+     .doc = "The timeout for opening a connection."},
     {.name = "read.timeout.ms",
      .type = service::OptionType::number,
      .default_value = "60000",
      .min = 1,
-     .doc = "The time for a whole request. It is then sent again."},
+     .doc = "The timeout for a whole request. A request that times out is retried."},
     {.name = "elastic.security.protocol",
      .type = service::OptionType::choice,
      .default_value = "PLAINTEXT",
@@ -66,7 +66,7 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "true",
      .doc =
          "Whether `INSERT` sends the offset as the version of a document with a key, so that no older record "
-         "replaces it. Turn it off after keys have moved to other partitions, or the topic was made anew."},
+         "replaces it. Turn it off after keys have moved to other partitions, or the topic was recreated."},
     {.name = "external.version.header", .doc = "A header whose number is the version instead of the offset."},
     {.name = "behavior.on.null.values",
      .type = service::OptionType::choice,
@@ -118,11 +118,12 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "5",
      .max = INT32_MAX,
      .doc =
-         "How often a request is repeated at once. After that the task waits, and reads its records again."},
+         "How many times a request is retried immediately. After that the task waits, and reads its "
+         "records again."},
     {.name = "retry.backoff.ms",
      .type = service::OptionType::number,
      .default_value = "100",
-     .doc = "The pause before the first repetition. It doubles, up to 10 s."},
+     .doc = "The pause before the first retry. It doubles, up to 10 s."},
     {.name = "proxy.host", .doc = "The host of an HTTP proxy for all requests."},
     {.name = "proxy.port",
      .type = service::OptionType::number,

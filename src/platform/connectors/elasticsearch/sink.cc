@@ -172,7 +172,7 @@ class Sink final : public connect::SinkTask {
           kind_name(key.kind())));
     }
     if (key.as_string().empty() || key.as_string().size() > kIdBytesMax || !is_utf8(key.as_bytes()))
-      return invalid("the key is no id: that has from 1 to 512 bytes of UTF-8");
+      return invalid("the key is not a valid id: an id has from 1 to 512 bytes of UTF-8");
     return std::string(key.as_string());
   }
 
@@ -185,7 +185,8 @@ class Sink final : public connect::SinkTask {
       if (datum.value.kind() == Kind::integer) version = datum.value.as_integer();
     }
     if (version >= 0) return *version;
-    return invalid(fmt::format("the header {} is missing, or is not a number from 0", rules_.version_header));
+    return invalid(
+        fmt::format("the header {} is missing, or is not a non-negative number", rules_.version_header));
   }
 
   Status append_source(const Record& record, const std::string& index, std::string& out) {

@@ -76,7 +76,7 @@ serde::Json answer_of(const http::Response& response, std::string_view name) {
 Status status_of(const http::Response& response) {
   if (response.status / 100 == 2 || response.status == 307) return {};
   if (response.status == 401)
-    return Error(ErrorCode::permission_denied, "HDFS demands a login; Kerberos is not supported");
+    return Error(ErrorCode::permission_denied, "HDFS requires a login; Kerberos is not supported");
   const serde::Json failure = answer_of(response, "RemoteException");
   const std::string name = serde::string_member(failure, "exception").value_or("");
   const std::string text =
@@ -107,7 +107,7 @@ std::string_view folder_of(std::string_view path) {
 
 Result<std::vector<std::string>> name_nodes_of(const service::Options& options) {
   const Error wrong =
-      connect::wrong_setting("store.url", "expected http://HOST:PORT; folders belong into topics.dir");
+      connect::wrong_setting("store.url", "expected http://HOST:PORT; folders belong in topics.dir");
   std::vector<std::string> nodes;
   for (const std::string& url : options.list("store.url")) {
     std::string scheme, host, port;

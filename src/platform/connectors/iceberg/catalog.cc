@@ -44,7 +44,7 @@ Result<Json> answer_of(const http::Response& response, std::string_view path) {
   const Json* details = json ? serde::find_member(*json, "error") : nullptr;
   std::string why = response.body;
   if (details != nullptr) why = serde::string_member(*details, "message").value_or(response.body);
-  if (status / 100 == 2) why = "the answer is no JSON or too large";  // it can hold credentials
+  if (status / 100 == 2) why = "the response is not valid JSON or is too large";  // it can hold credentials
   const ErrorCode code = status == 404                                  ? ErrorCode::not_found
                          : status == 409                                ? ErrorCode::already_exists
                          : is_transient_status(status) || status == 419 ? ErrorCode::closed

@@ -76,7 +76,7 @@ inline constexpr service::Option kOptions[] = {
   {.name = "iceberg.catalog.client.region", .doc = "The region of the buckets. By default what the catalog says, or `us-east-1`."},
   {.name = "iceberg.catalog.client.assume-role.arn", .doc = "A role that is assumed for the store, and for the signature."},
   {.name = "iceberg.catalog.client.assume-role.session-name", .doc = "The name of its session. By default `millrace`."},
-  {.name = "iceberg.catalog.client.assume-role.external-id", .doc = "The external id, if the role demands one."},
+  {.name = "iceberg.catalog.client.assume-role.external-id", .doc = "The external id, if the role requires one."},
   {.name = "iceberg.catalog.client.assume-role.region", .doc = "Where the role is assumed. By default the region of the buckets."},
   {.name = "iceberg.catalog.client.factory", .type = OptionType::choice, .allowed = "org.apache.iceberg.aws.AssumeRoleAwsClientFactory",
    .doc = "Has no effect: the role is assumed if `client.assume-role.arn` is set."},

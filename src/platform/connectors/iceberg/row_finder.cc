@@ -43,7 +43,7 @@ Status read_rows(Table& table, const DataFile& file, std::span<const parquet::Wa
                                         [&](std::span<const Value> row) {
                                           if (rows++ < file.rows) visit(row);
                                         });
-  if (status && rows != file.rows) status = bad_metadata("the manifest has another number of rows");
+  if (status && rows != file.rows) status = bad_metadata("the manifest has a different number of rows");
   return status ? status
                 : Error(status.code(),
                         fmt::format("{}: {}", bounded_text(file.location), status.error().message));

@@ -27,7 +27,7 @@ Status set_for_table(std::string_view key, std::string_view name, const std::str
     table.partitioning = *spec;
   } else if (name == "route-regex") {
     table.route = std::make_shared<RE2>(value, RE2::Quiet);
-    if (!table.route->ok()) return wrong_setting(key, "this is no regular expression");
+    if (!table.route->ok()) return wrong_setting(key, "this is not a valid regular expression");
   } else {
     return wrong_setting(key,
                          "a table has the settings route-regex, id-columns, partition-by and commit-branch");

@@ -141,7 +141,7 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
         fields.push_back({name, connect::member_of(object, name).value_or(Datum())});
     } else if (is_in_key && !record.key.value.is_null()) {
       if (names.size() != 1)
-        return bad_record("the key is no struct, so the settings must name exactly one column for it");
+        return bad_record("the key is not a struct, so the settings must name exactly one column for it");
       fields.push_back({names[0], record.key});
     }
   }

@@ -123,7 +123,7 @@ Result<std::string> TableReader::find_number_column(std::span<const database::Co
   if (!(column.type >= int8 && column.type <= int64) && !(column.type == decimal && column.scale == 0) &&
       column.type != other)
     return connect::wrong_setting(kKey,
-                                  fmt::format("the column {} of {} is no integer", column.name, title()));
+                                  fmt::format("the column {} of {} is not an integer", column.name, title()));
   if (column.nullable && settings_.validate_non_null && !table_.name.empty())
     return connect::wrong_setting("validate.non.null",
                                   fmt::format("the column {} of {} allows NULL, and such rows would "
@@ -144,8 +144,8 @@ Result<std::string> TableReader::find_time_expression(std::span<const database::
     TRY_ASSIGN(const database::Column column, named_column(columns, kKey, name));
     if (column.type != database::SqlType::timestamp && column.type != database::SqlType::zoned_timestamp &&
         settings_.login.address.product != database::Product::sqlite)
-      return connect::wrong_setting(kKey,
-                                    fmt::format("the column {} of {} is no timestamp", column.name, title()));
+      return connect::wrong_setting(
+          kKey, fmt::format("the column {} of {} is not a timestamp", column.name, title()));
     nullable = nullable && column.nullable;
     list += (list.empty() ? "q." : ", q.") + connection_.quoted(column.name);
   }
@@ -274,7 +274,7 @@ Status TableReader::mark() {
   const std::optional<int64_t> lowest = parse_integer(rows[0][0]);
   highest_ = parse_integer(rows[0][1]);
   if (!lowest || !highest_)
-    return Error(ErrorCode::invalid_record, "a value of the incrementing column is no 64-bit integer");
+    return Error(ErrorCode::invalid_record, "a value of the incrementing column is not a 64-bit integer");
   const int64_t expected = position_.number.value_or(0);  // a sequence begins with 1
   has_gaps_ = *lowest <= expected || *highest_ - lag_ != expected;
   return {};
@@ -389,7 +389,7 @@ Status TableReader::advance(std::span<const database::Cell> row) {
     const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(row.back().value_or(""));
     if (!parsed)
       return Error(ErrorCode::invalid_record,
-                   "a value of the timestamp column is no valid time; timestamp.initial skips such rows");
+                   "a value of the timestamp column is not a valid time; timestamp.initial skips such rows");
     row = row.first(row.size() - 1);
     if (settings_.by_number) {
       position_.time = parsed->time;
@@ -401,7 +401,7 @@ Status TableReader::advance(std::span<const database::Cell> row) {
   if (settings_.by_number) {
     position_.number = parse_integer(row.back().value_or(""));
     if (!position_.number)
-      return Error(ErrorCode::invalid_record, "a value of the incrementing column is no 64-bit integer");
+      return Error(ErrorCode::invalid_record, "a value of the incrementing column is not a 64-bit integer");
   }
   return {};
 }

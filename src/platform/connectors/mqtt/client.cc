@@ -252,7 +252,8 @@ Result<int> Client::publish(const std::string& topic, std::string_view payload, 
                        ? MOSQ_ERR_INVAL
                        : library_.publish(handle_, &id, topic.c_str(), size, payload.data(), qos, retain);
   if (code == MOSQ_ERR_INVAL || code == MOSQ_ERR_MALFORMED_UTF8)
-    return Error(ErrorCode::invalid_record, fmt::format("'{}' is no MQTT topic", bounded_text(topic)));
+    return Error(ErrorCode::invalid_record,
+                 fmt::format("'{}' is not a valid MQTT topic", bounded_text(topic)));
   if (code == MOSQ_ERR_PAYLOAD_SIZE || code == MOSQ_ERR_OVERSIZE_PACKET)
     return outcome_of_reason(MQTT_RC_PACKET_TOO_LARGE).error();
   TRY(outcome_of_call(code));

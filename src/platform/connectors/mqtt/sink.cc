@@ -75,7 +75,7 @@ class Sink final : public connect::SinkTask {
 connect::ConnectorPlugin sink_plugin() {
   return {
       .info = {.class_name = "io.confluent.connect.mqtt.MqttSinkConnector",
-               .summary = "Publishes the values of records at an MQTT server.",
+               .summary = "Publishes the values of records to an MQTT server.",
                .options = kSinkOptions,
                .ignored = "max.retry.time.ms,mqtt.clean.session.enabled",
                .guarantee = "at least once",

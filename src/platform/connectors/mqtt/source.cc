@@ -126,7 +126,7 @@ Status check_source(const service::Options& options, connect::Context& context) 
   for (const std::string& filter : options.list("mqtt.topics")) {
     if (!is_topic_filter(filter))
       return connect::wrong_setting("mqtt.topics",
-                                    fmt::format("'{}' is no topic filter", bounded_text(filter)));
+                                    fmt::format("'{}' is not a valid topic filter", bounded_text(filter)));
   }
   return {};
 }
@@ -137,7 +137,7 @@ connect::ConnectorPlugin source_plugin() {
   return {
       .info =
           {.class_name = "io.confluent.connect.mqtt.MqttSourceConnector",
-           .summary = "Subscribes at an MQTT server and writes the messages to a topic.",
+           .summary = "Subscribes to topics on an MQTT server and writes the messages to a topic.",
            .options = kSourceOptions,
            .ignored = "max.retry.time.ms,records.buffer.queue.*",
            .guarantee = "at least once",

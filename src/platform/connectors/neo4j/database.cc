@@ -50,8 +50,9 @@ Status outcome_of(const http::Response& response) {
   const serde::Json* errors = answer ? serde::find_member(*answer, "errors") : nullptr;
   if (errors == nullptr || errors->empty()) {
     if (response.status != 202)
-      return status_error(response.status, "no answer of the Query API, which Neo4j has from 5.26 on: " +
-                                               status_text(response));
+      return status_error(
+          response.status,
+          "not a response of the Query API, which needs Neo4j 5.26 or later: " + status_text(response));
     // The bookmark is written after the commit.
     if (answer && serde::find_member(*answer, "bookmarks") != nullptr) return {};
     return answer.code() == ErrorCode::limit_exceeded

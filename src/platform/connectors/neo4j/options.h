@@ -57,13 +57,13 @@ inline constexpr service::Option kOptions[] = {
      .type = service::OptionType::number,
      .default_value = "120000",
      .min = 1,
-     .doc = "The time for a transaction. It is then sent again."},
+     .doc = "The timeout for a transaction. A transaction that times out is retried."},
     {.name = "neo4j.max-retry-attempts",
      .type = service::OptionType::number,
      .default_value = "5",
      .older_name = "neo4j.retry.max.attemps",
-     .doc = "How often a transaction is repeated at once. After that the task waits, and reads its records "
-            "again."},
+     .doc = "How many times a transaction is retried immediately. After that the task waits, and reads its "
+            "records again."},
 };
 
 inline constexpr std::string_view kIgnored =

@@ -268,7 +268,7 @@ Status Layout::add_children(Node& node, const Column& place) {
   };
   if (schema.type == Type::record) {
     if (schema.fields.empty())
-      return Error(ErrorCode::invalid_record, "Parquet has no struct without fields");
+      return Error(ErrorCode::invalid_record, "Parquet does not support a struct without fields");
     for (const serde::Field& field : schema.fields)
       TRY(add_child(field.name, *field.schema, field.schema->nullable(), field.number));
     return {};

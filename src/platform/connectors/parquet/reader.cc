@@ -288,7 +288,7 @@ Status read_columns(const ReadRange& read, uint64_t file_bytes, std::span<const 
     return unreadable("it has another format or size, or is encrypted");
   const ReadRange read_exactly = [&](uint64_t position, uint64_t size) -> Result<std::string> {
     if (size == 0 || size > std::min(file_bytes, kPieceBytesMax) || position > file_bytes - size)
-      return unreadable("a part lies outside it");
+      return unreadable("an offset points outside the file");
     if (position >= tail_start) return tail.substr(position - tail_start, size);
     TRY_ASSIGN(std::string bytes, read(position, size));
     if (bytes.size() != size) return unreadable("it ends early");

@@ -53,7 +53,7 @@ Result<Endpoint> endpoint_of(const Address& address, const std::string& url) {
   if (!RE2::FullMatch(bucket, "[A-Za-z0-9][A-Za-z0-9._-]{0,254}"))
     return wrong_setting(
         address.bucket.key,
-        "this is not the name of a bucket, which has no scheme and no slash; folders belong into topics.dir");
+        "this is not the name of a bucket, which has no scheme and no slash; folders belong in topics.dir");
   if (url.empty() ? !is_aws_region(endpoint.region) : !RE2::FullMatch(endpoint.region, "[A-Za-z0-9_-]+"))
     return wrong_setting(address.region.key, "this is not the name of a region, such as eu-west-1");
   if (url.empty()) {
@@ -89,7 +89,7 @@ Status choose_provider(const service::Options& options, CredentialsConfig& confi
   if (provider == std::end(kProviders))
     return wrong_setting(
         prefix + "class",
-        "classes of your own do not run here; leave the key out to search as AWS's default chain does");
+        "custom Java classes are not supported; leave the key out to search as AWS's default chain does");
   config.source = provider->second;
   if (name.starts_with("EC2Container")) {
     const bool is_container = !(worker_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") +

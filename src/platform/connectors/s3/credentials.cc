@@ -115,7 +115,7 @@ class KeySearch {
     const auto wrong = [&](std::string_view why) {
       return Error(ErrorCode::invalid_config, fmt::format("the worker's AWS profile '{}' {}", name, why));
     };
-    if (profile.empty() && name != "default") return wrong("is in no file that can be read");
+    if (profile.empty() && name != "default") return wrong("was not found in any readable file");
     ExpiringKey found{
         {profile["aws_access_key_id"], profile["aws_secret_access_key"], profile["aws_session_token"]}};
     const Role role{profile["role_arn"], profile["role_session_name"], profile["external_id"]};

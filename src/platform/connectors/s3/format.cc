@@ -232,7 +232,8 @@ class AvroFormat final : public Format {
     TRY_ASSIGN(std::string text, converters::export_schema(serde::Format::avro, schema, style_));
     Result<serde::avro::Document> document = serde::avro::parse_document(text);
     if (!document)
-      return Error(ErrorCode::invalid_record, "the schema has no form in Avro: " + document.error().message);
+      return Error(ErrorCode::invalid_record,
+                   "the schema cannot be represented in Avro: " + document.error().message);
     const serde::Schema& root = *document->root;
     TRY_ASSIGN(converters::Mapping mapping, converters::Mapping::compile(schema, root));
     return Encoding{std::move(text), std::move(*document), std::move(mapping),

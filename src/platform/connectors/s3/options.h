@@ -31,7 +31,7 @@ inline constexpr service::Option kBucketOptions[] = {
      .default_value = "millrace",
      .doc = "The name of its session."},
     {.name = "s3.credentials.provider.sts.role.external.id",
-     .doc = "The external id, if the role demands one."},
+     .doc = "The external id, if the role requires one."},
     {.name = "s3.credentials.provider.sts.region",
      .doc = "Where the role is assumed. By default `s3.region`."},
     {.name = "s3.proxy.url", .doc = "An HTTP proxy for all requests: `http://HOST:PORT`."},
@@ -51,7 +51,7 @@ inline constexpr service::Option kBucketOptions[] = {
      .default_value = "-1",
      .min = -1,
      .max = 9,
-     .doc = "Of gzip and deflate: from 1, the fastest, to 9. -1 means 6."},
+     .doc = "The compression level of gzip and deflate: from 1, the fastest, to 9. -1 means 6."},
     {.name = "s3.part.size",
      .type = service::OptionType::number,
      .default_value = "26214400",
@@ -78,11 +78,12 @@ inline constexpr service::Option kBucketOptions[] = {
      .default_value = "3",
      .max = 1000,
      .doc =
-         "How often a request is repeated at once. After that the task waits, and reads its records again."},
+         "How many times a request is retried immediately. After that the task waits, and reads its "
+         "records again."},
     {.name = "s3.retry.backoff.ms",
      .type = service::OptionType::number,
      .default_value = "200",
-     .doc = "The pause before the first repetition. It doubles, up to 10 s."},
+     .doc = "The pause before the first retry. It doubles, up to 10 s."},
     {.name = "s3.ssl.keystore.password", .secret = true, .doc = "The password of the key store."},
     {.name = "s3.ssl.keystore.key", .secret = true, .doc = "The private key, as PEM text."},
     {.name = "s3.ssl.key.password", .secret = true, .doc = "The password of the private key."},
@@ -153,7 +154,7 @@ inline constexpr service::Option kObjectOptions[] = {
      .type = service::OptionType::number,
      .default_value = "10",
      .max = 40,
-     .doc = "The least digits of the offset in a name."},
+     .doc = "The minimum number of digits of the offset in a name."},
     {.name = "partitioner.class",
      .default_value = "DefaultPartitioner",
      .doc = "Chooses a record's folder: `io.confluent.connect.storage.partitioner.DefaultPartitioner`, "
@@ -180,8 +181,8 @@ inline constexpr service::Option kObjectOptions[] = {
          "The time of a record: `Wallclock` (when it is read), `Record` (its timestamp) or `RecordField`."},
     {.name = "timestamp.field",
      .default_value = "timestamp",
-     .doc = "For `RecordField`: a field with a timestamp, Unix milliseconds or ISO 8601 text. Dots lead into "
-            "structs."},
+     .doc = "For `RecordField`: a field with a timestamp, Unix milliseconds or ISO 8601 text. Use dots for "
+            "nested fields."},
     {.name = "schema.compatibility",
      .type = service::OptionType::choice,
      .default_value = "NONE",

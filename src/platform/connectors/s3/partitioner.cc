@@ -166,7 +166,7 @@ Status Partitioner::append_fields(Datum value, std::string& out) const {
     if (kind != serde::Kind::null && kind != serde::Kind::boolean && kind != serde::Kind::integer &&
         kind != serde::Kind::string)
       return Error(ErrorCode::invalid_record,
-                   fmt::format("the field {} is no string, integer or boolean", name));
+                   fmt::format("the field {} is not a string, an integer or a boolean", name));
     std::string text = name + (kind == serde::Kind::null ? "=null" : "=");
     serde::append_scalar({.type = serde::Type::any}, field->value, text);
     TRY(append_folder(text, out));

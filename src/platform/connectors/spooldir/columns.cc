@@ -28,7 +28,7 @@ Result<const Schema*> schema_of(const serde::Json* json, connect::Schemas& schem
   const std::string word = serde::string_member(*json, "type").value_or("");
   const auto* type = std::ranges::find_if(kTypes, [&](const auto& known) { return known.first == word; });
   if (type == std::end(kTypes))
-    return bad_record("'{}' is no type such as STRING or INT64", bounded_text(word));
+    return bad_record("'{}' is not a type such as STRING or INT64", bounded_text(word));
   Schema schema{.type = type->second,
                 .name = serde::string_member(*json, "name").value_or(""),
                 .doc = serde::string_member(*json, "doc")};

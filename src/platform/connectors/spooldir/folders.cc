@@ -77,7 +77,7 @@ Result<Folders> Folders::of(const service::Options& options, const connect::Cont
   folders.order_ = options.list("files.sort.attributes");
   for (const std::string& word : folders.order_) {
     if (!RE2::FullMatch(word, "(Name|Length|LastModified)(Asc|Desc)"))
-      return connect::wrong_setting("files.sort.attributes", word + " is no order such as NameAsc");
+      return connect::wrong_setting("files.sort.attributes", word + " is not a sort order such as NameAsc");
   }
   return folders;
 }

@@ -110,7 +110,7 @@ Status RowParser::parse_json(std::string_view text, serde::Arena& arena, connect
     record.value = {string_, Value::string(text)};
     return {};
   }
-  if (!text.starts_with('{')) return bad_record("it is no JSON object");
+  if (!text.starts_with('{')) return bad_record("it is not a JSON object");
   if (generates_) {  // a member that first appears in a later row extends the schema
     TRY_ASSIGN(const Value object, any_json_->decode(as_bytes(text), arena));
     for (size_t i = 0; i < object.items().size(); i += 2) {

@@ -123,7 +123,7 @@ class Source final : public connect::SourceTask {
 
   void describe(std::string words) {
     if (broken_ > 0) words += fmt::format("; {} files moved to error.path", broken_);
-    if (misnamed_ > 0) words += fmt::format("; {} names are not UTF-8 and are passed over", misnamed_);
+    if (misnamed_ > 0) words += fmt::format("; {} names are not UTF-8 and are skipped", misnamed_);
     context_.set_activity(words);
   }
 
@@ -195,7 +195,7 @@ class Source final : public connect::SourceTask {
   /// Reads again from the start of the unfinished row.
   Status read_more() {
     const size_t had = unread_.size();
-    if (had >= kRowBytesMax) return Error(ErrorCode::invalid_record, "the row has no end within 16 MiB");
+    if (had >= kRowBytesMax) return Error(ErrorCode::invalid_record, "the row does not end within 16 MiB");
     buffer_.resize(std::min(std::max(kReadBytes, 2 * had), static_cast<size_t>(file_.size - at_.position)));
     const ssize_t got = ::pread(input_->get(), buffer_.data(), buffer_.size(), at_.position);
     if (got < 0) return connect::unavailable(io::posix_error(errno, "read", file_.name).message);

@@ -27,7 +27,7 @@ constexpr service::Option kOptions[] = {
      .default_value = "127.0.0.1",
      .address = true,
      .doc =
-         "`0.0.0.0`, which is Confluent's default, lets everybody who reaches the port write to the topic."},
+         "`0.0.0.0`, which is Confluent's default, lets anyone who can reach the port write to the topic."},
     {.name = "syslog.port",
      .type = OptionType::number,
      .default_value = "5514",
@@ -62,7 +62,7 @@ constexpr service::Option kOptions[] = {
      .type = OptionType::number,
      .default_value = "60000",
      .min = 1000,
-     .doc = "A connection without a message for so long is closed if another one waits."},
+     .doc = "A connection that is idle for this long is closed if another one is waiting."},
     {.name = "syslog.ssl.cert.chain.path", .doc = "For `TCPSSL`: the listener's certificates, as PEM."},
     {.name = "syslog.ssl.key.path", .doc = "Its private key, as PEM."},
     {.name = "syslog.ssl.key.password", .secret = true, .doc = "The password of that key."},

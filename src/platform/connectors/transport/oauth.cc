@@ -38,7 +38,7 @@ Bytes rsa_signature(const std::string& key_pem, std::string_view text) {
 
 /// RFC 6749, section 5.2. The rest of the answer is left out, because it could hold a token.
 Error refused_grant(int status, const serde::Json& answer) {
-  std::string message = fmt::format("the token endpoint has given no token: HTTP {}", status);
+  std::string message = fmt::format("the token endpoint did not return a token: HTTP {}", status);
   for (const char* member : {"error", "error_description"}) {
     if (const auto text = serde::string_member(answer, member)) message += ": " + bounded_text(*text);
   }

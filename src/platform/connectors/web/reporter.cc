@@ -19,7 +19,7 @@ Result<Reporter> Reporter::of(const service::Options& options, std::string_view 
     topic.replace(at, kVariable.size(), context.connector());
   if (!topic.empty() && !connect::is_topic_name(topic))
     return connect::wrong_setting(prefix + "name",
-                                  fmt::format("'{}' is no name for a topic", bounded_text(topic)));
+                                  fmt::format("'{}' is not a valid topic name", bounded_text(topic)));
   return Reporter{std::move(topic), static_cast<int32_t>(options.number(prefix + "partitions")),
                   static_cast<int16_t>(options.number(prefix + "replication.factor")),
                   options.text(prefix + "key.format") == "json",

@@ -24,7 +24,7 @@ Result<std::vector<Replacement>> replacements_of(const service::Options& options
   const auto patterns = split_at(options.text("regex.patterns"), options.text("regex.separator"));
   auto texts = split_at(options.text("regex.replacements"), options.text("regex.separator"));
   if (texts.size() > patterns.size())
-    return connect::wrong_setting("regex.replacements", "there are more than patterns");
+    return connect::wrong_setting("regex.replacements", "there are more replacements than patterns");
   texts.resize(patterns.size());
   std::vector<Replacement> all;
   for (const std::string& java : texts) {

@@ -97,7 +97,7 @@ class Pages final : public Feed {
   Status prepare(const service::Options& options) {
     if (counts() && position_.offset.empty()) position_.offset += mode_ == "PAGE_NUMBER" ? '1' : '0';
     if (counts() && !number())
-      return connect::wrong_setting("http.initial.offset", "expected a number from 0");
+      return connect::wrong_setting("http.initial.offset", "expected a non-negative number");
     if (sends_offset_ ? mode_ == "LINK_HEADER" : mode_ == "CHAINING" || mode_ == "PAGE_NUMBER")
       return connect::wrong_setting(
           "http.offset.mode",
@@ -119,7 +119,7 @@ class Pages final : public Feed {
                                bounded_text(position_.mode), offset_mode()));
     if (counts() && !number())
       return Error(ErrorCode::invalid_argument,
-                   "the stored offset is no number; reset it after a change of http.offset.mode");
+                   "the stored offset is not a number; reset it after a change of http.offset.mode");
     return {};
   }
 
@@ -280,7 +280,7 @@ Result<Polling> polling_of_pages(const service::Options& options, connect::Conte
   TRY(set_only_if(mode == "CURSOR_PAGINATION", "http.offset.mode=CURSOR_PAGINATION", options,
                   {"http.next.page.json.pointer"}));
   if ((mode == "PAGE_NUMBER") != (options.number("http.page.size") > 0))
-    return connect::wrong_setting("http.page.size", "it goes together with http.offset.mode=PAGE_NUMBER");
+    return connect::wrong_setting("http.page.size", "must be set together with http.offset.mode=PAGE_NUMBER");
   for (const service::Option& option : kSourceOptions) {
     const std::string pointer = option.name.ends_with(".pointer") ? options.text(option.name) : "";
     if (!pointer.empty() && pointer[0] != '/')

@@ -60,7 +60,7 @@ Result<std::string> expand(std::string_view text, Place place, const connect::Re
     while (datum && !path.empty()) datum = member_of(*datum, take_until(path, '.'));
     Result<std::string> value = datum && !datum->value.is_null() ? text_of(*datum) : std::string();
     if (!datum || (place == Place::url && value && value->empty()))
-      return Error(ErrorCode::invalid_record, fmt::format("the record has nothing for ${{{}}}", name));
+      return Error(ErrorCode::invalid_record, fmt::format("the record has no value for ${{{}}}", name));
     return value;
   });
 }

@@ -122,7 +122,7 @@ Answer check_access(const Call& call) {
   };
   if (config && config->is_super_user(asked.principal)) return verdict(true, "The user is in super.users.");
   if (!denying.empty())
-    return verdict(false, "An entry denies it, and that wins over all that allow it.", denying);
+    return verdict(false, "An entry denies it, which takes precedence over entries that allow it.", denying);
   if (!allowing.empty()) return verdict(true, "An entry allows it, and none denies it.", allowing);
   if (config && config->allow_if_no_acl && acls.empty())
     return verdict(true, "The resource has no ACL, and allow.everyone.if.no.acl.found is true.");

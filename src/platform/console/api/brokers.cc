@@ -197,7 +197,7 @@ Answer start_moves(const Call& call) {
   TRY_ASSIGN(plan.bytes_per_second, call.number("throttle", 0, 1, int64_t{1} << 50));
   TRY_ASSIGN(const int64_t previewed, call.number("moves", std::nullopt));
   if (previewed != std::ssize(plan.moves))
-    return bad_request("The cluster has changed since the preview. Look at a new one.");
+    return bad_request("The cluster has changed since the preview. Create a new preview.");
   ReplicaMoves& job = call.console.moves;
   const std::lock_guard lock(job.mutex);
   if (job.running) return bad_request("An earlier rebalance or drain is still running.");

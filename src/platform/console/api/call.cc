@@ -64,11 +64,11 @@ std::string message_of(const Error& error) {
     return error.message;
   switch (error.code) {
     case ErrorCode::topic_authorization_failed:
-      return "You lack the right for this on the topic.";
+      return "You do not have permission to do this on the topic.";
     case ErrorCode::group_authorization_failed:
-      return "You lack the right for this on the group.";
+      return "You do not have permission to do this on the group.";
     case ErrorCode::cluster_authorization_failed:
-      return "You lack the right for this on the cluster.";
+      return "You do not have permission to do this on the cluster.";
     case ErrorCode::non_empty_group:
     case ErrorCode::unknown_member_id:
       return "The group has members. Stop its consumers first.";

@@ -40,7 +40,7 @@ Answer produce_records(const Call& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   TRY(call.visitor->check(security::Operation::write, topic.name));
   if (member(call.body, "records").size() > kProducedRecordsMax)
-    return bad_request("A request can have 5,000 records.");
+    return bad_request("A request can have at most 5,000 records.");
   std::vector<client::ProducerRecord> records;
   const std::shared_ptr<registry::Client> schemas = call.schemas();
   for (registry::JsonLineReader reader(schemas.get(), topic.name);

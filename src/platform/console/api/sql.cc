@@ -130,7 +130,7 @@ class Script {
   Status run() {
     const std::string text = call_.text("text");
     const std::vector<sql::StatementText> all = sql::split_statements(text);
-    if (all.size() > kScriptStatementsMax) return bad_request("A script can have 1,000 statements.");
+    if (all.size() > kScriptStatementsMax) return bad_request("A script can have at most 1,000 statements.");
     for (const sql::StatementText& source : all) {
       const Json place{{"line", source.start.line}, {"column", source.start.column}, {"text", source.text}};
       if (!stream_.write_line({{"statement", place}})) break;
@@ -203,7 +203,7 @@ class Script {
          .headers = {{"accept", "application/vnd.ksqlapi.delimited.v1"}},
          .on_piece = pass_on,
          .cancelled = &stream_.closed()});
-    if (logged_out) return Error(ErrorCode::permission_denied, "Your login has ended.");
+    if (logged_out) return Error(ErrorCode::permission_denied, "Your session has ended.");
     if (pending.size() > kResultLineBytesMax) return bad_request("A row is larger than 16 MiB.");
     if (!done.ok()) return done.error();
     pass_on("\n");

@@ -209,7 +209,7 @@ Status datum_to_json(const File& file, const pb::Descriptor& type, ByteView data
   TRY(run_converter(file, type, [&](pb::util::TypeResolver* resolver, const std::string& url) {
     return pb::util::BinaryToJsonString(resolver, url, ordered, &json, options);
   }));
-  if (json.empty()) return bad_datum("the message has no JSON form");
+  if (json.empty()) return bad_datum("the message cannot be represented in JSON");
   out += json;
   return {};
 }

@@ -69,7 +69,7 @@ class SourceParser {
       } else if (const size_t end = rest_.find("*/", 2); end != rest_.npos) {
         rest_.remove_prefix(end + 2);
       } else {
-        fail("the comment has no end");
+        fail("the comment is not closed");
       }
     }
   }
@@ -141,7 +141,7 @@ class SourceParser {
       take(quote);
       while (!take_prefix(rest_, std::string_view(&quote, 1)) && status_.ok()) {
         if (rest_.size() < 2) {
-          fail("the string has no end");
+          fail("the string is not closed");
         } else if (take_prefix(rest_, "\\")) {
           escape(text);
         } else {
@@ -302,7 +302,7 @@ class SourceParser {
     if (f.label == "required" && file_.syntax == "proto3") fail("proto3 has no required fields");
     f.type = type_name();
     if (f.type == "map" && take('<')) {
-      if (!f.label.empty()) fail("a map has no label");
+      if (!f.label.empty()) fail("a map field cannot have a label");
       f.key_type = word();
       expect(',');
       f.type = type_name();

@@ -322,7 +322,7 @@ Status Compiler::build_comparison(const ast::Expression& syntax, ExpressionNode&
   if (orders && has_number && !type.is_numeric())  // as strings, 10 would be less than 9
     return error_at(syntax.position, "cannot compare a STRING with a number; use CAST");
   if (orders && (type.is_nested() || (!scope_.ksql5 && has_boolean)))
-    return error_at(syntax.position, fmt::format("values of {} have no order", type.to_string()));
+    return error_at(syntax.position, fmt::format("values of {} cannot be ordered", type.to_string()));
   node.evaluator = evaluator;
   node.index = outcomes;
   node.type = TypeId::boolean;

@@ -188,7 +188,7 @@ class HandoverPlanner {
     const bool repartitions = std::ranges::count(succession_.topology->topics,
                                                  streams::TopicRole::repartition, &streams::Topic::role) > 0;
     if (!repartitions && ranges.size() != input_ranges_[0].size())
-      return unsound("{} has another number of partitions than the input", topic);
+      return unsound("{} has a different number of partitions than the input", topic);
     if (!repartitions && !unread_.empty()) return unsound("ksqlDB has moved the keys to other partitions");
     out_.aggregation = std::move(aggregation);
     out_.aggregate_changelog = std::move(ranges);

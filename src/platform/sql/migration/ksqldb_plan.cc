@@ -92,7 +92,7 @@ Status add_format_properties(const Json& formats, serde::RecordPart part, ast::S
   const auto count = std::ranges::count(
       statement.columns, is_key ? ast::ColumnRole::key : ast::ColumnRole::value, &ast::Column::role);
   if (count != 1 || (format != json && format != json_sr && format != avro)) return {};
-  if (is_key && encoding.wrapped) return plan_error("its single key column has a record around it");
+  if (is_key && encoding.wrapped) return plan_error("its single key column is wrapped in a record");
   if (!is_key) add_property(statement, "WRAP_SINGLE_VALUE", encoding.wrapped ? "true" : "false");
   return {};
 }

@@ -349,7 +349,7 @@ class StateTransfer final : private streams::TaskOutput {
         const bool external =
             topology_->topics[*topology_->find_topic(input.topic)].role == streams::TopicRole::external;
         if (external && !handover_.starts.contains(input))
-          return Error(ErrorCode::invalid_partitions, input.topic + " has got more partitions");
+          return Error(ErrorCode::invalid_partitions, input.topic + " now has more partitions");
         offsets[input] = external ? handover_.starts.at(input) : 0;
         metadata[input] = clocks;
       }

@@ -84,7 +84,8 @@ Status delete_data(ClientCall& call, const std::string& topic, const DoomedTopic
 }
 
 Error lost_race() {
-  return refusal(Refusal::overloaded, "Other statements came first. This one had no effect; send it again.");
+  return refusal(Refusal::overloaded,
+                 "Other statements were stored first. This one had no effect; send it again.");
 }
 
 /// The topics of query results whose whole name matches one of the regular expressions.

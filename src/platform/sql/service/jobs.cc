@@ -13,7 +13,7 @@ constexpr int64_t kSpareJobs = 4;
 
 Error too_many_requests() {
   return refusal(Refusal::overloaded,
-                 "Too many requests are running, in all or of this user (ksql.max.concurrent.requests).");
+                 "Too many requests are running, in total or for this user (ksql.max.concurrent.requests).");
 }
 
 void Job::stop(Status reason) {
@@ -83,7 +83,8 @@ void Jobs::start(const http::ExchangePtr& exchange, std::function<void(Job&)> wo
                                            [](const Entry& e) -> int64_t { return e.job->spare(); })))
     return refuse(too_many_requests());
   Entry& entry = entries_.emplace_back(Entry{std::make_shared<Job>(exchange, spare), user});
-  exchange->on_close([job = entry.job] { job->stop(Error(ErrorCode::cancelled, "The client has left.")); });
+  exchange->on_close(
+      [job = entry.job] { job->stop(Error(ErrorCode::cancelled, "The client has disconnected.")); });
   try {
     entry.thread = std::thread([this, &entry, run = std::move(work)] {
       run(*entry.job);
@@ -102,11 +103,11 @@ Status Jobs::declare(const Job& job, TransientQuery query) {
   if (!has_room_locked(query.user, 1, limits_.queries,
                        [](const Entry& e) -> int64_t { return e.runs_query(); }))
     return refusal(Refusal::too_many_push_queries,
-                   "Too many push queries are running, in all or of this user (ksql.max.push.queries).");
+                   "Too many push queries are running, in total or for this user (ksql.max.push.queries).");
   if (!has_room_locked(query.user, query.cache_bytes, limits_.cache_bytes,
                        [](const Entry& e) { return e.runs_query() ? e.query->cache_bytes : 0; }))
     return refusal(Refusal::too_many_push_queries,
-                   "The caches of push queries, in all or of this user, would be too large "
+                   "The caches of push queries, in total or for this user, would be too large "
                    "(ksql.query.transient.max.bytes.buffering.total). End one, or set a smaller "
                    "cache.max.bytes.buffering.");
   std::ranges::find_if(entries_, [&](const Entry& e) { return e.job.get() == &job; })->query =

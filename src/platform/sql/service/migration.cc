@@ -121,7 +121,7 @@ class Migration {
   using Facts = std::map<std::string, std::string>;
   using Created = Result<bool>;  // false: it exists
 
-  /// `statement` is shown with a refusal, because the user must write it anew and ksqlDB is stopped.
+  /// `statement` is shown with a refusal, because the user must rewrite it and ksqlDB is stopped.
   bool attempt(std::string_view kind, const std::string& name, const std::function<Created(Lines&)>& step,
                std::string_view statement = {}) {
     if (call_.job.stopped()) return false;
@@ -338,7 +338,7 @@ class Migration {
     }
     for (const auto& [key, value] : facts) stored.command.facts[key] = value;
     TRY_ASSIGN(const auto outcome, call_.engine.submit(state_, std::move(stored)));
-    if (!outcome) return bad_statement("another statement came in between. Migrate again");
+    if (!outcome) return bad_statement("another statement was run in the meantime. Migrate again");
     call_.engine.runner.await(*outcome);
     return {};
   }

@@ -184,7 +184,7 @@ std::string TokenReader::advice() const {
   if (token.is("==")) return "Write = to compare";
   if (token.is("&&")) return "Write AND";
   if (token.is("::")) return "Write CAST(value AS type)";
-  if (at(". . .")) return "Replace the dots by what they stand for";
+  if (at(". . .")) return "Replace the dots with the text that they stand for";
   if (at("ORDER BY")) return "A stream has no end, so it cannot be sorted; see the function TOPK";
   if (token.is("UNION")) return "To merge streams, write INSERT INTO target SELECT ... for each of them";
   if (token.is("DISTINCT")) return "For distinct values use GROUP BY, COUNT_DISTINCT or COLLECT_SET";

@@ -224,11 +224,11 @@ bool is_no_partner_response(std::string_view topic, ByteView value) {
 Table TopologyBuilder::join(Table left, Table right, PerTask<Mapper> foreign_key, const Join& how,
                             const Materialized& result) {
   Graph& graph = *graph_;
-  graph.require(how.kind != JoinKind::outer, "there is no outer join by a foreign key");
-  graph.require(how.left.value != nullptr, "a join by a foreign key needs the formats of both sides");
+  graph.require(how.kind != JoinKind::outer, "a foreign-key join cannot be an outer join");
+  graph.require(how.left.value != nullptr, "a foreign-key join needs the formats of both sides");
   for (const Table side : {left, right}) {
     graph.require(graph.nodes[side.node].windows.kind == WindowKind::none,
-                  "windowed tables have no join by a foreign key");
+                  "windowed tables do not support foreign-key joins");
     graph.request_old_values(side.node);
   }
   const std::string subscription_name = how.name + "-subscription-registration-topic";

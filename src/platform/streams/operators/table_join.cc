@@ -110,7 +110,7 @@ std::set<size_t> base_tables_of(const Graph& graph, size_t table) {
 }  // namespace
 
 Stream TopologyBuilder::join(Stream left, Table right, const Join& how) {
-  graph_->require(how.kind != JoinKind::outer, "a stream and a table have no outer join");
+  graph_->require(how.kind != JoinKind::outer, "a stream-table join cannot be an outer join");
   const Stream keyed = partitioned_by_key(left, how.name, how.left);
   graph_->join_keys(keyed.node, right.node);
   const size_t node = graph_->add("STREAM-TABLE-JOIN", {keyed.node}, maker<StreamTableJoin>(how));

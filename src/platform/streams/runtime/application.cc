@@ -123,7 +123,7 @@ Result<std::unique_ptr<Application>> Application::start(const blocking::Session&
                                                            std::move(events), std::move(trace));
   if (application->start_threads()) return std::unique_ptr<Application>(std::move(application));
   return Error(ErrorCode::io_error,
-               "the system refuses more threads: raise the limits of this process, or terminate queries");
+               "cannot start more threads: raise the limits of this process, or terminate queries");
 }
 
 }  // namespace millrace::streams

@@ -121,7 +121,7 @@ Status OpenTask::follow_changelogs(const Offsets& ends, TaskRole role, int64_t w
     if (log.unverified &&
         position < log.end - (instance_.options.exactly_once ? 1 : 0) &&  // a marker follows
         state_->mark(log.index).complete_ms < wall_ms - tombstone_lifetime_ms(instance_.options))
-      return discard_state(log, "may have forgotten deletions since the state was saved");
+      return discard_state(log, "may have lost tombstones to compaction since the state was saved");
   }
   return {};
 }

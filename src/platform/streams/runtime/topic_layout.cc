@@ -58,7 +58,7 @@ Status check_state_not_lost(client::Session& session, const Topology& topology, 
       session.topic(missing.name);  // another instance may have been faster
   if (again.ok()) return {};
   if (again.code() != ErrorCode::unknown_topic_or_partition) return again.error();
-  return lasting_error(again.code(), fmt::format("topic {} is missing, and with it the state", missing.name));
+  return lasting_error(again.code(), fmt::format("topic {} is missing, so the state is lost", missing.name));
 }
 
 }  // namespace

@@ -58,7 +58,7 @@ def test_a_restore_under_a_running_connector_can_start_a_new_snapshot(capture, s
     restore(server)
     insert(server, 2000, 60)
     assert eventually(lambda: capture.latest().keys() >= {(i,) for i in range(2000, 2060)}, 90)
-    capture.says("rows may have gone from demo.t")
+    capture.says("rows may have been removed from demo.t")
 
 
 @ALL

@@ -167,7 +167,7 @@ class History:
                 tuple(None if row[column] is None else str(row[column]) for column in columns)
                 for row in self.capture.latest(table).values()
             }
-            is_reported = f"demo.{table}" in activity.partition("rows may have gone")[2]
+            is_reported = f"demo.{table}" in activity.partition("rows may have been removed")[2]
             assert not is_reported or table in self.emptied, (activity, self.steps)
             if not (rows <= latest if is_reported else rows == latest):
                 found[table] = (rows - latest, latest - rows)

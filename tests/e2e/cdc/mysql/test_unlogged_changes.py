@@ -220,7 +220,7 @@ def test_ddl_that_brings_or_removes_rows_gives_a_snapshot_and_a_warning(capture)
         rows = [{"id": form(key), "v": int(v)} for key, v in capture.run(f"SELECT id, v FROM {table}")]
         capture.wait(lambda table=table, rows=rows: all(row in capture.latest(table).values() for row in rows))
     capture.wait(lambda: (1, 0) in capture.latest("rekeyed"))
-    assert "rows may have gone from demo.away, demo.emptied" in capture.says(f"and {len(moves) - 5} more tables")
+    assert "rows may have been removed from demo.away, demo.emptied" in capture.says(f"and {len(moves) - 5} more tables")
     assert capture.changes("kept") == [("r", 1, 0), ("r", 2, 0)]
 
 
@@ -282,7 +282,7 @@ def test_a_cascade_from_tables_that_are_not_captured_stops_the_task(capture, cha
     assert "in other.q may have changed rows of demo.t" in capture.failure()
     capture.stop()
     capture.resume({"table.include.list": "demo.t", "cascade.handling.mode": "warn"})
-    capture.says("rows may have gone from demo.t")
+    capture.says("rows may have been removed from demo.t")
     capture.run("DROP TABLE t, m")
 
 

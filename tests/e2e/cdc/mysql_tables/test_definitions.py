@@ -9,7 +9,7 @@ from lib.pipelines.mysql_generator import SERVERS, RandomDdl, run_all, types_of
 from lib.targets.databases import NAME
 
 pytestmark = pytest.mark.parametrize("server", SERVERS, indirect=True)
-FALLBACKS = "cannot follow DDL|takes the server's definition|the stream is at"
+FALLBACKS = "cannot follow DDL|using the server's definition|the stream is at"
 
 
 RARE_DDL = {

@@ -152,4 +152,4 @@ def test_hidden_columns_and_sequences(follower, server):
         ({"id": 1}, "u", {"id": 1, "a": "b", "b": 9}),
         ({"id": 2}, "d", None),
     ]
-    assert follower.records("s") == follower.records("s2") == [] and "takes the server's" not in follower.log()
+    assert follower.records("s") == follower.records("s2") == [] and "using the server's" not in follower.log()

@@ -103,7 +103,7 @@ class History:
         for table in TABLES:
             rows = {int(key): n and int(n) for key, n in self.capture.rows(f"SELECT id, n FROM {table}")}
             copy = {row["id"]: row["n"] for row in self.capture.copy(table)}
-            if table in self.may_lose and f"public.{table}" in activity.partition("rows may have gone")[2]:
+            if table in self.may_lose and f"public.{table}" in activity.partition("rows may have been removed")[2]:
                 copy = {key: n for key, n in copy.items() if key in rows}
             found += [(table, rows, copy, activity)] if copy != rows else []
         return found
@@ -134,4 +134,4 @@ def test_the_topics_equal_the_tables_or_the_task_says_why_not(on_own_server, see
 
     assert poll_until(lambda: failure() or not history.differences(), 60, 0.5), history.differences()
     if reason := failure():
-        assert accident != "none" and ("another history" in reason or "may have been restored" in reason), reason
+        assert accident != "none" and ("a different history" in reason or "may have been restored" in reason), reason

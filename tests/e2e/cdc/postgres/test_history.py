@@ -44,7 +44,7 @@ def test_a_server_that_lacks_delivered_rows_is_refused(backed_up, promote, later
     assert [row["id"] for row in capture.copy("t")] == [1, 2, *range(100, 200)]
 
     capture.node.worker.create(capture.name, capture.config(SETTINGS | {"snapshot.mode": "when_needed"}))
-    capture.node.worker.await_task(capture.name, says="rows may have gone from public.t")
+    capture.node.worker.await_task(capture.name, says="rows may have been removed from public.t")
     await_ids(capture, [1, 2, *range(100, 500 if later == "rows" else 200)])
 
 

@@ -6,7 +6,7 @@ import signal
 import pytest
 
 ALL_TABLES = "CREATE PUBLICATION dbz_publication FOR ALL TABLES"
-GONE = "rows may have gone from"
+GONE = "rows may have been removed from"
 PARTITIONED = """CREATE TABLE {t} (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);
     CREATE TABLE {t}_low PARTITION OF {t} FOR VALUES FROM (0) TO (2);
     CREATE TABLE {t}_high PARTITION OF {t} FOR VALUES FROM (2) TO (3)"""

@@ -171,7 +171,7 @@ def test_a_record_that_is_too_large_after_compression_is_refused_to_its_sender(s
 def test_a_listener_that_cannot_work_is_refused_when_it_is_posted(source, hook, folder):
     listen(source, hook)
     example = source.connect.example("WebhookSourceConnector")
-    assert "each needs its own" in source.connect.refusal(example | {"listeners": hook.url})
+    assert "each connector needs its own" in source.connect.refusal(example | {"listeners": hook.url})
     no_key = {"listeners": hook.url.replace("http", "https"), "ssl.keystore.location": str(folder / "absent.pem")}
     assert "absent.pem" in source.connect.refusal(example | no_key)
     source.connect.create("source", example | {"listeners": hook.url, "topic": "other"})  # its own task has the port

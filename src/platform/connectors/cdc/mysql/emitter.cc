@@ -153,10 +153,10 @@ Status Emitter::lose(std::string_view why, std::string_view remedy) const {
   if (!tolerance_.incomplete_changes)
     return Error(
         ErrorCode::invalid_config,
-        fmt::format("{}. {}. To go on without the change, set event.processing.failure.handling.mode=warn, "
-                    "and then signal a snapshot of the table",
+        fmt::format("{}. {}. To continue without the change, set "
+                    "event.processing.failure.handling.mode=warn, and then signal a snapshot of the table",
                     why, remedy));
-  server_.context().trace().warn("leaves out a change: {}", why);
+  server_.context().trace().warn("skipping a change: {}", why);
   return {};
 }
 

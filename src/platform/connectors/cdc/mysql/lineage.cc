@@ -57,7 +57,8 @@ class LineageCheck {
       return "its binary log does not reach " + position_.text();
     TRY_ASSIGN(const uint32_t created, creation_of(server_, position_.file));
     if (created != lineage_.file_created)
-      return fmt::format("its {} is another file than the one that the connector has read", position_.file);
+      return fmt::format("its {} is a different file from the one that the connector has read",
+                         position_.file);
     const std::optional<TransactionMark>& last = lineage_.last;
     if (!last || last->start.file.empty() || is_purged(last->start)) return other_server;
 

@@ -68,7 +68,8 @@ Result<std::vector<std::string>> Server::instance_of(database::Connection& sessi
 Result<std::unique_ptr<database::Connection>> Server::connect() const {
   TRY_ASSIGN(std::unique_ptr<database::Connection> session, log_in());
   TRY_ASSIGN(const std::vector<std::string> instance, instance_of(*session));
-  if (instance != instance_) return connect::unavailable("database.hostname now leads to another server");
+  if (instance != instance_)
+    return connect::unavailable("database.hostname now points to a different server");
   TRY(session_->execute("DO 1"));  // fails if the server has been restarted
   return session;
 }

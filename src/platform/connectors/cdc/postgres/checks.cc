@@ -22,14 +22,14 @@ Status check_replication(const Settings& settings, Catalog& catalog, bool create
   const std::string user = catalog.session().quoted(settings.address.user);
   if (facts[0] != "logical")
     problems.push_back(fmt::format(
-        "wal_level is {}. Run, and restart the server: ALTER SYSTEM SET wal_level = logical;", facts[0]));
+        "wal_level is {}. Run this and restart the server: ALTER SYSTEM SET wal_level = logical;", facts[0]));
   if (facts[1] == "0")
     problems.push_back(
-        "max_wal_senders is 0. Run, and restart the server: ALTER SYSTEM SET max_wal_senders = 10;");
+        "max_wal_senders is 0. Run this and restart the server: ALTER SYSTEM SET max_wal_senders = 10;");
   if (!slot && facts[2] == "t")
     problems.push_back(
-        fmt::format("no replication slot is free. Drop one, or run and restart the server: ALTER SYSTEM SET "
-                    "max_replication_slots = {};",
+        fmt::format("no replication slot is free. Drop one, or run this and restart the server: ALTER "
+                    "SYSTEM SET max_replication_slots = {};",
                     facts[3]));
   if (facts[4] != "t")
     problems.push_back(fmt::format("the user may not replicate. Run: ALTER ROLE {} REPLICATION;", user));

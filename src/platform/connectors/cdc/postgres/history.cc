@@ -37,12 +37,12 @@ Result<Position> move_to_server(Position stored, const ServerIdentity& server,
   const Lsn end = end_of_timeline(timeline_history, earlier.timeline);
   if (end == 0)
     return changes_are_gone(fmt::format(
-        "the server has another history: its timeline {} does not descend from the offset's timeline {}",
+        "the server has a different history: its timeline {} does not descend from the offset's timeline {}",
         server.timeline, earlier.timeline));
   const Lsn needed = stored.mark.xid != 0 ? stored.mark.lsn + 1 : stored.mark.lsn;
   if (needed > end)
     return changes_are_gone(fmt::format(
-        "the server has another history: a failover or a recovery has ended timeline {} at {}, and the "
+        "the server has a different history: a failover or a recovery has ended timeline {} at {}, and the "
         "connector has read changes up to {}",
         earlier.timeline, lsn_text(end), lsn_text(stored.mark.lsn)));
   // The part of the old timeline that the server lacks had no change for this connector.
@@ -60,7 +60,7 @@ HistoryCheck::HistoryCheck(const Position& position, Lsn confirmed)
 
 Error HistoryCheck::mismatch(std::string_view what) const {
   return changes_are_gone(
-      fmt::format("the server has another history, as after a restore or a failover: its WAL {}", what));
+      fmt::format("the server has a different history, as after a restore or a failover: its WAL {}", what));
 }
 
 Result<bool> HistoryCheck::is_repeat(const Message& message) {

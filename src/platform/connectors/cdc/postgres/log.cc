@@ -241,7 +241,7 @@ class WriteAheadLog final : public ChangeLog {
                                           fails_over ? "(FAILOVER, SNAPSHOT 'export')" : "EXPORT_SNAPSHOT"),
                               3));
     if (made.empty() || parse_lsn(made[0][1]) == 0)
-      return connect::unavailable("the server has created no slot");
+      return connect::unavailable("the server did not create a slot");
     TRY(import_snapshot(readers, made[0][2]));
     return parse_lsn(made[0][1]);
   }

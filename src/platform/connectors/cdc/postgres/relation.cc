@@ -53,7 +53,7 @@ Result<std::unique_ptr<Relation>> Relation::make(Environment& environment, const
   if (topic == 0) {
     if (today == nullptr && publication.has_captured_partitioned_table())
       environment.warn_once(
-          fmt::format("skips the changes of the dropped table {}, which may have been a partition of a "
+          fmt::format("skipping the changes of the dropped table {}, which may have been a partition of a "
                       "captured table",
                       name.text()));
     return std::unique_ptr<Relation>();
@@ -110,9 +110,9 @@ Status Relation::emit(const Message& message, uint32_t xid, const Source& source
                                                                               : remove;
   if ((message.has_before && message.before.size() != width_) ||
       (operation != remove && message.after.size() != width_))
-    return Error(
-        ErrorCode::invalid_record,
-        fmt::format("a change of {} has another number of columns than the table", decoder_.name().text()));
+    return Error(ErrorCode::invalid_record,
+                 fmt::format("a change of {} has a different number of columns than the table",
+                             decoder_.name().text()));
   Arena& arena = environment_.events.arena();
   Row before;
   if (message.has_before) {

@@ -22,13 +22,13 @@ std::span<const Json::object_t::value_type> members_of(const Json* object) {
 
 Result<Offsets> parse_offsets(std::string_view text) {
   const Result<Json> json = serde::parse_json(text);
-  if (!json || !json->is_object()) return bad_metadata("the connector's offsets are no JSON object");
+  if (!json || !json->is_object()) return bad_metadata("the connector's offsets are not a JSON object");
   Offsets offsets;
   for (const auto& [topic, partitions] : members_of(&*json)) {
     for (const auto& [name, offset] : members_of(&partitions)) {
       const std::optional<int32_t> partition = parse_integer<int32_t>(name);
       if (!partition || !offset.is_number_integer())
-        return bad_metadata("an offset of the connector is no number");
+        return bad_metadata("an offset of the connector is not a number");
       offsets[topic][*partition] = offset.get<int64_t>();
     }
   }

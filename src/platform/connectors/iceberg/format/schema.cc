@@ -118,7 +118,7 @@ std::string Field::type_name() const {
 Result<Field> parse_schema(const serde::Json& schema) {
   Field row{.required = true};
   TRY(parse_type(schema, elements_of(schema, "identifier-field-ids"), row));
-  if (row.type != Type::structure) return bad_metadata("the schema is no struct");
+  if (row.type != Type::structure) return bad_metadata("the schema is not a struct");
   return row;
 }
 

@@ -100,7 +100,7 @@ function LogLevel({ broker, close }: Close & { broker: number }) {
       <Field
         label="Level"
         options={["DEBUG", "INFO", "WARN", "ERROR"]}
-        hint="It holds until the broker restarts."
+        hint="It applies until the broker restarts."
         {...bind("level")}
       />
     </Form>
@@ -292,7 +292,7 @@ function Transactions() {
       <Table
         label="Hanging transactions"
         rows={hanging.data}
-        empty="None hangs. A hanging transaction would hold up read_committed consumers for ever."
+        empty="No hanging transactions. One would block read_committed consumers indefinitely."
         columns={[
           {
             title: "First record",

@@ -283,7 +283,7 @@ function Offsets({ name, connector }: { name: string; connector: Connector }) {
       submit={() => change("DELETE", pathOf("connectors", name, "/offsets"))}
       command={command("connect", "offsets", named(name), "--reset")}
     >
-      <p>When the connector is resumed, it starts as a new one does, and can repeat all that it has done.</p>
+      <p>When the connector is resumed, it starts like a new connector and may repeat all of its work.</p>
     </Form>
   );
   return (
@@ -343,7 +343,7 @@ function Verify({ name, close }: Close & { name: string }) {
       submit={() => change("POST", pathOf("connectors", name, "/verification"), { repair })}
       command={command("connect", "verify", named(name), repair && "--repair")}
     >
-      <p>This compares the connector's tables with the latest record of each key, while it runs. It reads all of both.</p>
+      <p>This compares the connector's tables with the latest record of each key, while it runs. It reads both in full.</p>
       <Check checked={repair} set={setRepair}>
         Send the keys that differ again
       </Check>

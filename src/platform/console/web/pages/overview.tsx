@@ -27,7 +27,7 @@ function problemsOf(cluster: Cluster): Problem[] {
   for (const { id, state, directories } of cluster.brokers) {
     const href = `brokers?open=${id}`;
     if (state === "fenced")
-      all.push([state, `Broker ${id} is down`, "The controller does not hear from it. Start it, or check its network.", href]);
+      all.push([state, `Broker ${id} is down`, "The controller gets no heartbeats. Start it, or check its network.", href]);
     if (state === "silent")
       all.push([
         state,
@@ -58,7 +58,7 @@ function problemsOf(cluster: Cluster): Problem[] {
     all.push([
       "unavailable",
       `Writes with acks=all are refused: ${some(cluster.refusing)}`,
-      "Fewer replicas are in sync than min.insync.replicas demands.",
+      "Fewer replicas are in sync than min.insync.replicas requires.",
       troubled,
     ]);
   if (cluster.damaged.length)

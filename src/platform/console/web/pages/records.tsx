@@ -165,7 +165,7 @@ export function Records({ topic, schemas }: { topic: Topic; schemas: string[] })
   const exported = (format: string) =>
     "api/" + withQuery(pathOf("topics", topic.name, "/export"), { ...query, order: live ? "" : query.order || "", format });
   const formats = [...new Set(records.map((r) => r.value.format).filter((format) => format !== "null"))];
-  const limited = { bytes: "The search has read its limit of bytes.", time: "The search has reached its time limit." }[end!];
+  const limited = { bytes: "The search has reached its byte limit.", time: "The search has reached its time limit." }[end!];
   const compacted = !!topic["cleanup.policy"]?.includes("compact");
   const catalog = usePoll<SqlCatalog>(useSession().sql && "sql/queries", 30_000).data;
   const source = sourcesOf(catalog).find((s) => s.topic === topic.name)?.name;

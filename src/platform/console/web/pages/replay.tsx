@@ -98,7 +98,7 @@ export function Replay({ topic, query, close }: Close & { topic: string; query: 
     >
       <p>
         The records are sent oldest first, without the headers that describe their error. They stay in {topic}, so a second replay
-        sends them again. If a key has got a newer record meanwhile, its dead letter now comes after that one.
+        sends them again. If a key has since received a newer record, its dead letter now comes after that one.
       </p>
       {sent.state !== "sending" && sent.state !== "done" && (
         <>

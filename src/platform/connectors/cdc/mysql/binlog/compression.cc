@@ -24,7 +24,7 @@ Result<ByteView> inflated(ByteView data, Bytes& buffer) {
   stream.next_out = buffer.data();
   stream.avail_out = static_cast<uInt>(buffer.size());
   if (inflateInit2_(&stream, (head & 8) != 0 ? -MAX_WBITS : MAX_WBITS, ZLIB_VERSION, sizeof(stream)) != Z_OK)
-    return Error(ErrorCode::invalid_record, "zlib has no memory");
+    return Error(ErrorCode::invalid_record, "zlib is out of memory");
   const bool is_whole = inflate(&stream, Z_FINISH) == Z_STREAM_END && stream.total_out == size;
   inflateEnd(&stream);
   if (!is_whole) return malformed("compressed data");
@@ -51,7 +51,7 @@ Status PayloadReader::start(ByteView body) {
   if (!is_compressed_)
     return Error(ErrorCode::invalid_record, fmt::format("the compression {} is not known", algorithm));
   if (!zstd_) zstd_.reset(ZSTD_createDCtx(), ZSTD_freeDCtx);
-  if (!zstd_) return Error(ErrorCode::invalid_record, "zstd has no memory");
+  if (!zstd_) return Error(ErrorCode::invalid_record, "zstd is out of memory");
   ZSTD_DCtx_reset(zstd_.get(), ZSTD_reset_session_only);
   return {};
 }

@@ -182,8 +182,8 @@ Status RowDecoder::check(const RowsEvent& event) const {
   for (size_t i = 0; i < columns_.size(); ++i) {
     if (!has_bit(event.present[0], i) && (table_->columns[i].index || table_->row_end == i))
       return Error(ErrorCode::not_found,
-                   fmt::format("a change of {} lacks the column {}, because its session had another "
-                               "binlog_row_image than FULL",
+                   fmt::format("a change of {} lacks the column {}, because its session had a "
+                               "binlog_row_image other than FULL",
                                table_->name.text(), table_->columns[i].name));
   }
   return {};

@@ -201,7 +201,7 @@ Status TransactionParser::add_savepoint(std::string_view name, bool is_rollback)
 Status TransactionParser::add_map(const Event& event) {
   TRY_ASSIGN(const MapEvent map, parse_map(event));
   if (!current_.has_begin) return Error(ErrorCode::invalid_record, "the position is inside a transaction");
-  if (maps_.size() == kMapsOfStatementMax) return malformed("a statement with so many tables");
+  if (maps_.size() == kMapsOfStatementMax) return malformed("a statement with this many tables");
   if (captured_.size() == kCachedNamesMax) captured_.clear();
   const auto [known, is_new] = captured_.try_emplace(names_.assign(as_text(map.names)));
   if (is_new) known->second = settings_.captures(map.database, map.table);

@@ -264,9 +264,9 @@ class FollowingCatalog final : public Catalog {
     if (result.ok()) return std::optional(std::move(*result));
     if (connect::is_transient(result.error())) return result.error();
     if (tables_.captures(name))
-      context_.trace().warn("cannot follow DDL for {} that ends at {}:{}, and asks the server: {}",
-                            name.text(), running.logged.end.file, running.logged.end.position,
-                            result.error().message);
+      context_.trace().warn(
+          "cannot follow DDL for {} that ends at {}:{}, so its definition is read from the server: {}",
+          name.text(), running.logged.end.file, running.logged.end.position, result.error().message);
     return std::optional<TableDefinition>();
   }
 

@@ -174,7 +174,7 @@ Status FollowedTables::adopt(const QualifiedName& name, const TableDefinition& f
   history_.advance();  // an offset before this place keeps the followed definition
   set(name, drift.definition);
   if (drift.kind == foreign_keys) return {};
-  context_.trace().warn("takes the server's definition of {}: {}", name.text(), drift.description);
+  context_.trace().warn("using the server's definition of {}: {}", name.text(), drift.description);
   // With another number of columns, no row can have been decoded with the wrong definition.
   const bool was_ambiguous = followed.columns.size() == drift.definition.columns.size();
   const bool has_other_key = !followed.has_keys_like(drift.definition);
@@ -207,7 +207,7 @@ Result<TableDefinition> FollowedTables::definition_for(const QualifiedName& name
       continue;
     }
     if (followed)
-      context_.trace().warn("takes the server's definition of {}: {}", name.text(), difference.value_or(""));
+      context_.trace().warn("using the server's definition of {}: {}", name.text(), difference.value_or(""));
     // One that is only trusted may be ahead of the stream, so no DDL may be applied to it.
     set(name, candidate == &now.definition ? std::nullopt : *candidate, true);
     if (followed && !followed->has_keys_like(**candidate)) TRY(note_other_rows(name));
