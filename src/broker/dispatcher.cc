@@ -300,7 +300,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
     uint64_t held_back = 0;
     const uint64_t kind = uint64_t{static_cast<uint16_t>(key)} << 16 | static_cast<uint16_t>(version);
     if (state.complaints.admit(kind, broker_.environment().clock->now().mono_ms, held_back)) {
-      state.trace.warn("{} {}:{} on {}: {} v{} {} ({} such lines held back)",
+      state.trace.warn("{} {}:{} on {}: {} v{} {} ({} similar lines suppressed)",
                        closing ? "closing the connection from" : "refusing a request from",
                        context->peer.host, context->peer.port, context->listener, what, version, why,
                        held_back);
@@ -340,7 +340,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
       request.responder.reply(writer.take_framed());
       return;
     }
-    return refuse(*api, "is outside the served versions");
+    return refuse(*api, "is an unsupported version");
   }
   const MutableByteView body = request.body;
   RequestMeter meter(state);

@@ -42,7 +42,7 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     uint64_t held_back = 0;
     if (complaints_.admit(broker_.environment().clock->now().mono_ms, held_back)) {
       broker_.environment().trace.warn(
-          "closing the internal connection from {}:{}: {} ({} such lines held back)", context->peer.host,
+          "closing the internal connection from {}:{}: {} ({} similar lines suppressed)", context->peer.host,
           context->peer.port, why, held_back);
     }
     request.responder.close_connection();
@@ -54,8 +54,7 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
                   Operation::cluster_action, Resource::cluster());
     return refuse("its principal is not in super.users");
   }
-  if (request.header.request_api_version != 0)
-    return refuse("a version of the internal protocol that is not known here");
+  if (request.header.request_api_version != 0) return refuse("unknown version of the internal protocol");
   if (api == ledger::kRaftApi) {
     Result<raft::Message> message = ledger::decode_raft_message(request.body, broker_.quorum().id());
     if (!message.ok()) return refuse(message.error().message);

@@ -35,11 +35,11 @@ Result<std::string_view> text_of(const Json& object, const char* field, bool nee
     return std::string_view();
   }
   const auto* text = at->get_ptr<const std::string*>();
-  if (text == nullptr) return bad(std::string("\"") + field + "\" is no text");
+  if (text == nullptr) return bad(std::string("\"") + field + "\" is not a string");
   return std::string_view(*text);
 }
 Result<int64_t> whole(const Json& value, const char* what) {
-  if (!value.is_number_integer()) return bad(std::string(what) + " is no whole number");
+  if (!value.is_number_integer()) return bad(std::string(what) + " is not an integer");
   if (value.is_number_unsigned() && value.get<uint64_t>() > static_cast<uint64_t>(INT64_MAX)) {
     return bad(std::string(what) + " is too large");
   }
@@ -77,7 +77,7 @@ Result<Item> item_of(const Json& j, History& history) {
     item.epoch = static_cast<int32_t>(epoch);
   }
   if (given(4)) {
-    if (!j[4].is_string()) return bad("a key is no text");
+    if (!j[4].is_string()) return bad("a key is not a string");
     item.key = static_cast<int32_t>(history.keys.number(j[4].get_ref<const std::string&>()));
   }
   if (given(5)) {
@@ -121,7 +121,7 @@ Status operation_of(const Json& j, History& history) {
   o.isolation = committed ? Isolation::read_committed : Isolation::read_uncommitted;
   std::vector<Item> items;
   if (const auto at = j.find("items"); at != j.end() && !at->is_null()) {
-    if (!at->is_array()) return bad("\"items\" is no list");
+    if (!at->is_array()) return bad("\"items\" is not a list");
     if (history.items.size() + at->size() > kHistoryItemsMax) return ErrorCode::limit_exceeded;
     items.reserve(at->size());
     for (const Json& i : *at) {
@@ -186,10 +186,10 @@ Status HistoryReader::line(std::string_view text) {
     return operation_of(j, history_);
   }
   if (const auto at = j.find("compacted"); at != j.end()) {
-    if (!at->is_array()) return bad("\"compacted\" is no list");
+    if (!at->is_array()) return bad("\"compacted\" is not a list");
     TRY_ASSIGN(const int64_t kept, number_of(j, "tombstones_kept", kUnknown));
     for (const Json& name : *at) {
-      if (!name.is_string()) return bad("a partition's name is no text");
+      if (!name.is_string()) return bad("a partition's name is not a string");
       history_.set_compacted(history_.partitions.number(name.get_ref<const std::string&>()), kept);
     }
     return {};
@@ -202,7 +202,7 @@ Status HistoryReader::line(std::string_view text) {
 }
 
 Result<History> HistoryReader::finish() {
-  if (lines_ == 0) return bad("no history: it is empty");
+  if (lines_ == 0) return bad("the history is empty");
   const auto earlier = [](const Operation& a, const Operation& b) { return a.invoked < b.invoked; };
   std::stable_sort(history_.operations.begin(), history_.operations.end(), earlier);
   return std::move(history_);

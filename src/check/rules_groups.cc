@@ -241,7 +241,7 @@ void check_group_offsets(const Evidence& e, Findings& out) {
         v.offset = read.offset;
         const std::string& name = e.history().groups.name(static_cast<uint32_t>(group));
         if (!newest) {
-          v.what = fmt::format("group {}: {} had offset {}, which nobody committed", name,
+          v.what = fmt::format("group {}: {} had offset {}, which no client committed", name,
                                e.name_of(partition), read.offset);
           v.operations = {read.operation};
         } else {
@@ -419,7 +419,7 @@ void check_ends(const Evidence& e, Findings& out) {
       if (i->offset < 0 || least == nullptr || i->offset >= least->end) continue;
       out.add(Rule::end_offset, [&] {
         return Violation{{},
-                         fmt::format("{}: the end was said to be {} after {} had been known",
+                         fmt::format("{}: the end offset was reported as {} after it had been {}",
                                      e.name_of(i->partition), i->offset, least->end),
                          i->partition,
                          i->offset,

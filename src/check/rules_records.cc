@@ -86,17 +86,17 @@ void check_lost_writes(const Evidence& e, Findings& out) {
     out.add(Rule::lost_write, [&] {
       const std::string where =
           v.offset == kUnknown ? std::string("an unknown offset") : fmt::format("offset {}", v.offset);
-      return Violation{{},
-                       passed
-                           ? fmt::format("value {} was acknowledged at {} {} and never read, though readers "
-                                         "came to {}",
-                                         v.value, e.name_of(v.partition), where, highest)
-                           : fmt::format("value {} was acknowledged at {} {} and never seen by the final "
-                                         "reads, which end at {}",
-                                         v.value, e.name_of(v.partition), where, highest),
-                       v.partition,
-                       v.offset,
-                       {v.sent_by}};
+      return Violation{
+          {},
+          passed ? fmt::format(
+                       "value {} was acknowledged at {} {} and never read, although consumers reached {}",
+                       v.value, e.name_of(v.partition), where, highest)
+                 : fmt::format("value {} was acknowledged at {} {} and never seen by the final "
+                               "reads, which end at {}",
+                               v.value, e.name_of(v.partition), where, highest),
+          v.partition,
+          v.offset,
+          {v.sent_by}};
     });
   }
 }

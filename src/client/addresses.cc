@@ -8,7 +8,7 @@ namespace {
 Result<io::Endpoint> parse_address(std::string_view text) {
   const auto wrong = [&](const char* why) {
     return Error(ErrorCode::invalid_argument,
-                 "\"" + std::string(text) + "\" is no broker address (host:port): " + why);
+                 "\"" + std::string(text) + "\" is not a broker address (host:port): " + why);
   };
   // As in Kafka's clients, a listener's name may precede the address, and has no effect.
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos)
@@ -26,7 +26,7 @@ Result<io::Endpoint> parse_address(std::string_view text) {
       if (port.empty()) return wrong("the port is missing");
     }
   } else if (const size_t colon = text.rfind(':'); colon != std::string_view::npos) {
-    if (text.find(':') != colon) return wrong("an IPv6 address belongs in brackets");
+    if (text.find(':') != colon) return wrong("an IPv6 address must be in brackets");
     host = text.substr(0, colon);
     port = text.substr(colon + 1);
     if (port.empty()) return wrong("the port is missing");

@@ -62,7 +62,7 @@ Result<FetchedBatch> FetchedBatch::read(const TopicPartition& partition, const r
   }
   const auto count = static_cast<uint32_t>(batch.record_count());
   if (count > kept->bytes.size() / record::kRecordSizeMin)
-    return Error(ErrorCode::corrupt, "more records announced than the bytes can hold");
+    return Error(ErrorCode::corrupt, "the record count is too large for the size of the batch");
   kept->views.resize(std::min<size_t>(count, views_max));
   UnreadRecords rest(batch, kept->bytes, from);
   TRY_ASSIGN(const auto views, rest.read(kept->views));

@@ -56,7 +56,7 @@ bool too_long(const std::string& text, const Limits& limits) {
 Decision<FoundClusterReply> Controller::handle(const FoundCluster& request, Now) {
   Decision<FoundClusterReply> decision;
   if (request.cluster_id.is_zero()) {
-    decision.reply.outcome = {ErrorCode::invalid_request, "A cluster id is not zero"};
+    decision.reply.outcome = {ErrorCode::invalid_request, "The cluster id must not be zero"};
     return decision;
   }
   if (!image_.cluster_id().is_zero()) {
@@ -77,13 +77,13 @@ Decision<FoundClusterReply> Controller::handle(const FoundCluster& request, Now)
 Outcome Controller::check_registration(const RegisterBroker& request, Now now) {
   const auto bad = [](std::string why) { return Outcome{ErrorCode::invalid_registration, std::move(why)}; };
   if (image_.cluster_id().is_zero())
-    return {ErrorCode::invalid_request, "The cluster has not been founded yet"};
+    return {ErrorCode::invalid_request, "The cluster has not been created yet"};
   if (request.cluster_id != image_.cluster_id()) {
     return {ErrorCode::inconsistent_cluster_id,
             fmt::format("Expected cluster ID {}, but got cluster ID {}", image_.cluster_id().to_string(),
                         request.cluster_id.to_string())};
   }
-  if (request.id.v < 0) return bad("A broker id is not negative");
+  if (request.id.v < 0) return bad("The broker id must not be negative");
   if (request.incarnation.is_zero()) return bad("No incarnation id was given");
   if (request.endpoints.empty()) return bad("No listeners were given");
   if (request.endpoints.size() > limits_.endpoints_per_broker ||
@@ -93,7 +93,7 @@ Outcome Controller::check_registration(const RegisterBroker& request, Now now) {
       request.unassigned.size() > limits_.listed_partitions_per_broker ||
       request.incomplete.size() > limits_.listed_partitions_per_broker ||
       request.unsynced.size() > limits_.listed_partitions_per_broker) {
-    return bad("A registration may not list so much");
+    return bad("The registration has too many entries");
   }
   std::set<std::string_view> names;
   for (const meta::Endpoint& e : request.endpoints) {
@@ -114,10 +114,9 @@ Outcome Controller::check_registration(const RegisterBroker& request, Now now) {
   const meta::Image no_settings;
   const std::optional<std::string> own = view(no_settings).broker_value(meta::kMinInsyncReplicas);
   if (by_files && request.min_insync_replicas && std::to_string(*request.min_insync_replicas) != own) {
-    return bad(
-        fmt::format("min.insync.replicas is {} in the cluster and {} at broker {}: elections need the "
-                    "same everywhere",
-                    own.value_or(""), *request.min_insync_replicas, request.id.v));
+    return bad(fmt::format(
+        "min.insync.replicas is {} in the cluster and {} at broker {}: it must be the same on all brokers",
+        own.value_or(""), *request.min_insync_replicas, request.id.v));
   }
   const meta::Broker* known = image_.broker(request.id);
   if (known == nullptr) {
@@ -182,7 +181,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
       PartitionChange change(draft.image(), key.topic, key.partition, rules.of(topic));
       if (request.alone) {
         // There is no other copy. The new incarnation leads in a new leader epoch.
-        if (p.leader == request.id || p.leader == kNoBroker) change.lead_anew();
+        if (p.leader == request.id || p.leader == kNoBroker) change.bump_leader_epoch();
         if (incomplete.contains(key) && p.replicas.size() == 1) change.elect_uncleanly(request.id);
       } else {
         change.without(request.id);
@@ -222,14 +221,14 @@ Decision<AssignDirectoriesReply> Controller::handle(const AssignDirectories& req
     for (const PartitionKey& key : partitions) {
       const auto decide = [&]() -> Outcome {
         if (++seen > limits_.partitions_per_request)
-          return {ErrorCode::operation_not_attempted, "Too many at once"};
+          return {ErrorCode::operation_not_attempted, "Too many partitions"};
         if (!known) return {ErrorCode::log_dir_not_found, "The broker has registered no such directory"};
         if (image_.topic(key.topic) == nullptr) return {ErrorCode::unknown_topic_id, "No such topic"};
         const meta::Partition* p = draft.image().partition(key.topic, key.partition);
         if (p == nullptr) return {ErrorCode::unknown_topic_or_partition, "No such partition"};
         const auto at = std::find(p->replicas.begin(), p->replicas.end(), request.broker);
         if (at == p->replicas.end())
-          return {ErrorCode::not_leader_or_follower, "The broker has no replica of it"};
+          return {ErrorCode::not_leader_or_follower, "The broker has no replica of the partition"};
         const auto i = static_cast<size_t>(at - p->replicas.begin());
         std::vector<Uuid> directories = p->directories;
         directories.resize(p->replicas.size());

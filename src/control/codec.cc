@@ -620,7 +620,7 @@ Result<BrokerAnswer> decode_broker_answer(ByteView bytes) {
   if (in.has_refused()) {
     Outcome outcome;
     TRY(take_outcome(in.refused(), outcome));
-    if (outcome.ok()) return not_asked("refused without a reason");
+    if (outcome.ok()) return not_asked("a rejection without a reason");
     answer.reply = Error(outcome.error, std::move(outcome.message));
     return answer;
   }

@@ -116,9 +116,9 @@ Result<Places> automatic_places(const meta::Image& image, const meta::ConfigView
   const int64_t partitions =
       topic.partitions == -1 ? broker_number(view, "num.partitions") : topic.partitions;
   if (partitions > static_cast<int64_t>(partitions_max)) {
-    return cannot_create(ErrorCode::policy_violation,
-                         fmt::format("{} partitions are more than the {} that may be created here",
-                                     partitions, partitions_max));
+    return cannot_create(
+        ErrorCode::policy_violation,
+        fmt::format("Cannot create {} partitions: the limit is {}", partitions, partitions_max));
   }
   int64_t factor =
       topic.replication_factor == -1 ? default_replication_factor(view) : topic.replication_factor;
@@ -174,7 +174,7 @@ Decision<CreateTopicsReply> Controller::handle(const CreateTopics& request, cons
            limits_.partitions_total - std::min(limits_.partitions_total, draft.image().partition_count())});
       if (t.assignments.size() > left) {
         return cannot_create(ErrorCode::policy_violation,
-                             fmt::format("At most {} partitions may be created here", left));
+                             fmt::format("At most {} partitions can be created", left));
       }
       TRY_ASSIGN(Places places, t.assignments.empty() ? automatic_places(draft.image(), defaults, t, left)
                                                       : manual_places(draft.image(), t));

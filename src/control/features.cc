@@ -42,7 +42,7 @@ Outcome check_update(const meta::Image& image, const FeatureRanges& supported, c
       update.type != FeatureUpgrade::unsafe_downgrade) {
     return bad(fmt::format("The upgrade type {} is unknown.", static_cast<int>(update.type)));
   }
-  if (update.level < 0) return bad("A feature level is not negative.");
+  if (update.level < 0) return bad("A feature level must not be negative.");
   if (!within(known->second, update.level)) {
     return bad(fmt::format("The controller supports levels {} to {}.", known->second.min_level,
                            known->second.max_level));

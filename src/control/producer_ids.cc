@@ -45,7 +45,7 @@ Decision<AllocateProducerIdsReply> Controller::handle(const AllocateProducerIds&
   if (!gave_producer_ids_ && first == next)
     first = next + random_gap(image_.broker(request.broker)->incarnation, now);
   if (first.v > kProducerIdsEnd - kProducerIdBlock) {
-    decision.reply.outcome = {ErrorCode::unknown_server_error, "All producer ids have been given away"};
+    decision.reply.outcome = {ErrorCode::unknown_server_error, "All producer ids have been allocated"};
     return decision;
   }
   decision.reply.first = first;

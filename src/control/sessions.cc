@@ -148,7 +148,7 @@ void Controller::give_up_damaged(Draft& draft, TopicRules& rules, BrokerId broke
     PartitionChange change(draft.image(), key.topic, key.partition, rule);
     if (enough) change.without(broker).mark_lossy(broker);
     if (!contains(in_sync, p->leader)) change.lead_by_one_of(in_sync);
-    auto record = change.lead_anew().build();
+    auto record = change.bump_leader_epoch().build();
     if (!record) continue;
     draft.add(std::move(*record));
     if (++changed == kGivenUpAtOnce) return;
@@ -247,7 +247,7 @@ Decision<BrokerUnreachableReply> Controller::handle(const BrokerUnreachable& req
   }
   if (reply.outcome.ok()) reply.outcome = check_broker_epoch(image_, request.broker, request.epoch);
   if (reply.outcome.ok() && request.broker == request.reporter) {
-    reply.outcome = {ErrorCode::invalid_request, "A broker that reports itself unreachable is not"};
+    reply.outcome = {ErrorCode::invalid_request, "A broker cannot report itself as unreachable"};
   }
   if (!reply.outcome.ok()) return decision;
   decision.atomic = false;

@@ -124,7 +124,7 @@ Decision<CreatePartitionsReply> Controller::handle(const CreatePartitions& reque
       if (added > limits_.partitions_per_request - created ||
           draft.image().partition_count() + added > limits_.partitions_total) {
         return {ErrorCode::policy_violation,
-                fmt::format("{} partitions are more than may be created here", added)};
+                fmt::format("Adding {} partitions would exceed the limit", added)};
       }
       const size_t factor = topic->partitions[0].replicas.size();
       std::vector<std::vector<BrokerId>> places;

@@ -64,7 +64,7 @@ bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& 
   if (out.records.size() >= context_.limits.records_per_tick_max) return false;
   owner.remove(group_id, out);
   ++context_.counters.groups_expired;
-  context_.trace.info("group {} was empty and unused, and is forgotten", group_id);
+  context_.trace.info("group {} was empty and unused, and was deleted", group_id);
   return true;
 }
 

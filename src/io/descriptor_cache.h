@@ -43,7 +43,7 @@ class DescriptorCache {
   /// watch.
   Status unsevered(const std::string& path) const {
     if (!severed_.load(std::memory_order_acquire)) return {};
-    Error error(ErrorCode::io_error, path + ": the disk was cut off");
+    Error error(ErrorCode::io_error, path + ": the disk was taken offline");
     report(path, error);
     return error;
   }

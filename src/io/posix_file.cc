@@ -153,7 +153,7 @@ Result<PinnedDescriptor> PosixFile::pin_named(int flags) const {
   const bool first_time = inode_ == 0;
   if (!first_time && (status.st_dev != device_ || status.st_ino != inode_)) {
     ::close(descriptor);
-    Error error(ErrorCode::io_error, location_ + ": another file took this name");
+    Error error(ErrorCode::io_error, location_ + ": the file was replaced by another one");
     cache_->report(path_, error);
     return error;
   }

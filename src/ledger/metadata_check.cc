@@ -82,7 +82,7 @@ class MetadataCheck {
     if (!some.ok()) return wrong(batch, some.error().message);
     if (!*some || h.record_count != 1 || !r.key || r.key->size() != 1 || !r.value ||
         r.key->front() > static_cast<uint8_t>(raft::EntryKind::membership)) {
-      return wrong(batch, "is no entry of the metadata log");
+      return wrong(batch, "is not a valid metadata log entry");
     }
     const auto kind = static_cast<raft::EntryKind>(r.key->front());
     if (kind == raft::EntryKind::membership) {

@@ -63,7 +63,7 @@ Result<LogIndex> RaftRunner::propose(Bytes payload) {
   if (failed_ || !raft_) return Error(ErrorCode::kafka_storage_error, "the metadata log has failed");
   if (no_space_) {
     return Error(ErrorCode::kafka_storage_error,
-                 "the metadata log's disk is full: nothing can be changed until there is room");
+                 "the metadata log's disk is full: metadata cannot change until space is freed");
   }
   const Slice slice(std::move(payload));
   Result<LogIndex> index = raft_->propose({&slice, 1}, env_.clock->now());
@@ -136,7 +136,7 @@ void RaftRunner::write_snapshot() {
         if (status->ok()) {
           raft_->snapshot_taken(std::move(*snapshot));
         } else if (status->code() == ErrorCode::no_space) {
-          env_.trace.warn("no room for a snapshot of the metadata: {}", status->error().message);
+          env_.trace.warn("no disk space for a snapshot of the metadata: {}", status->error().message);
         } else {
           fail(status->error());
           return;
@@ -208,7 +208,8 @@ void RaftRunner::run(const std::shared_ptr<Job>& job) {
 // accepted before wait for it, and new ones are refused meanwhile. Every other error is final.
 void RaftRunner::on_written(const std::shared_ptr<Job>& job) {
   if (!job->status.ok() && job->status.code() == ErrorCode::no_space) {
-    if (!no_space_) env_.trace.error("{}; tried again until there is room", job->status.error().message);
+    if (!no_space_)
+      env_.trace.error("{}; retrying until disk space is available", job->status.error().message);
     no_space_ = true;
     env_.loop->call_after(kNoSpaceRetryMs, [this, job] { run(job); });
     return;
@@ -218,7 +219,7 @@ void RaftRunner::on_written(const std::shared_ptr<Job>& job) {
     fail(job->status.error());
     return;
   }
-  if (std::exchange(no_space_, false)) env_.trace.info("the metadata log has room again");
+  if (std::exchange(no_space_, false)) env_.trace.info("the metadata log has disk space again");
   raft_->persisted(job->output.ticket, env_.clock->now());
   pump();
 }

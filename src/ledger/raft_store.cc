@@ -101,7 +101,8 @@ Status RaftStore::open(const std::string& directory, bool alone) {
   if (const auto end = ends.find(kMetadataKey); end != ends.end()) params.durable_end = end->second;
   log::RecoveryStats stats;
   TRY_ASSIGN(log_, log::Log::open(disk_, std::move(params), trace_, &stats));
-  if (stats.bytes_cut > 0) trace_.warn("{}: {} bytes of an unfinished entry cut", directory, stats.bytes_cut);
+  if (stats.bytes_cut > 0)
+    trace_.warn("{}: {} bytes of an incomplete entry truncated", directory, stats.bytes_cut);
   TRY(log_->sync().flush());
   const Status known = read_hard_state();
   TRY_ASSIGN(snapshot_, read_newest_snapshot(disk_, directory_));
@@ -127,7 +128,7 @@ Status RaftStore::check_has_log() {
 Status RaftStore::renew_hard_state(const Error& damage) {
   Term last = snapshot_ ? snapshot_->meta.term : Term(0);
   if (!entries_.empty()) last = std::max(last, entries_.back().term);
-  trace_.warn("{}; made anew: nobody else votes", damage.message);
+  trace_.warn("{}; recreated, because there is no other voter", damage.message);
   return write_hard_state({last + kForgottenTerms, kNoBroker});
 }
 
@@ -299,7 +300,7 @@ Status RaftStore::write_snapshot(const raft::Snapshot& snapshot, LogIndex entrie
   TRY(log_->retention().advance_log_start(std::min(keep, log_->log_end_offset())));
   TRY_ASSIGN(const log::DeletedSegments gone,
              log_->retention().delete_old_segments(now, log_->log_end_offset()));
-  if (!gone.empty()) trace_.debug("{}: {} bytes behind the snapshot dropped", directory_, gone.bytes);
+  if (!gone.empty()) trace_.debug("{}: {} bytes covered by the snapshot deleted", directory_, gone.bytes);
   (void)log_->files().remove_pending(now, true);
   return {};
 }

@@ -114,7 +114,7 @@ size_t ClientConnection::on_bytes(MutableByteView bytes) {
     }
     const MutableByteView content = rest.subspan(kResponseSizePrefix, static_cast<size_t>(size));
     if (waiting_.empty() || load_be<int32_t>(content.data()) != waiting_.front().correlation_id) {
-      fail(Error(ErrorCode::corrupt, "a response that nobody asked for"));
+      fail(Error(ErrorCode::corrupt, "a response without a request"));
       return bytes.size();
     }
     Waiting w = std::move(waiting_.front());

@@ -72,7 +72,8 @@ void ConnectionSet::sweep() {
     if (limits_.idle_ms_max >= 0 && c->idle() && now - c->last_active_ms() >= limits_.idle_ms_max) {
       silent.push_back(c);
     } else if (c->holds_up_others()) {
-      complain(c->context(), "its request does not arrive, and others wait for the memory set aside for it",
+      complain(c->context(),
+               "its request is incomplete, and other connections wait for the memory reserved for it",
                kHoldsUp);
       silent.push_back(c);
     }
@@ -120,7 +121,7 @@ void ConnectionSet::complain(const ConnectionContext& context, const std::string
   if (!complaints_.admit(kind, now_ms(), held_back)) return;
   trace_.warn("closing the connection from {}:{} on {}: {}{}", context.peer.host, context.peer.port,
               context.listener, what,
-              held_back == 0 ? "" : " (" + std::to_string(held_back) + " such lines held back)");
+              held_back == 0 ? "" : " (" + std::to_string(held_back) + " similar lines suppressed)");
 }
 
 }  // namespace millrace::link

@@ -41,7 +41,7 @@ Status EpochRecovery::read_file() {
       }
       return {};
     }
-    files_.trace().warn("{}: {}, made anew", path(), parsed.error().message);
+    files_.trace().warn("{}: {}; the file will be rebuilt", path(), parsed.error().message);
   } else if (content.code() != ErrorCode::not_found) {
     return std::move(content).error();
   }
@@ -105,10 +105,11 @@ Status EpochRecovery::compare_with_batches() {
   }
   if (!ascend) {
     // The epoch in a batch is not covered by a checksum either.
-    files_.trace().warn("{} does not fit the batches, whose epochs do not ascend: it stays", path());
+    files_.trace().warn("{} does not match the batches, but is kept because their epochs do not ascend",
+                        path());
     return {};
   }
-  files_.trace().warn("{} does not fit the batches, made anew", path());
+  files_.trace().warn("{} does not match the batches and was rebuilt", path());
   (void)told.truncate_from_start(segments_.log_start_offset());
   epochs_.replace(std::move(told));
   return {};

@@ -108,7 +108,7 @@ Status Log::truncate_fully_and_start_at(Offset offset, Now now) {
   Status status = restart();
   if (!status) {
     files_.set_failed();
-    files_.trace().error("{}: starting anew at {} failed: {}", files_.path(), offset.v,
+    files_.trace().error("{}: emptying the log to start at {} failed: {}", files_.path(), offset.v,
                          status.error().message);
     // A log without segments cannot be used any more.
     if (segments_.empty()) files_.set_closed();

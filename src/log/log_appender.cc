@@ -246,7 +246,7 @@ Status LogAppender::write_out(std::span<const ByteView> pieces, size_t bytes, No
   writer_.reset();
   if (!cut) {
     files_.set_failed();
-    files_.trace().error("{}: could not cut a failed write at position {}: {}", segment.file()->path(),
+    files_.trace().error("{}: could not truncate a failed write at position {}: {}", segment.file()->path(),
                          segment.size_bytes(), cut.error().message);
   }
   return error;

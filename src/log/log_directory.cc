@@ -91,7 +91,7 @@ size_t remove_files(io::Disk& disk, const std::vector<std::string>& paths, const
     if (status) {
       ++removed;
     } else if (status.code() != ErrorCode::not_found) {
-      trace.warn("{}: not removed, next open will: {}", path, status.error().message);
+      trace.warn("{}: not removed; the next open tries again: {}", path, status.error().message);
     }
   }
   return removed;

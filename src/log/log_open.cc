@@ -346,7 +346,7 @@ Status LogOpener::cut(size_t at, const Segment::ScanResult& scan) {
   if (params_.clean_shutdown || lacks_data(segment.next_offset())) {
     if (params_.clean_shutdown) {
       return Error(ErrorCode::corrupt,
-                   fmt::format("{}; the log was closed cleanly, so this is no torn tail", scan.damage));
+                   fmt::format("{}; the log was closed cleanly, so this is not a torn tail", scan.damage));
     }
     return Error(ErrorCode::corrupt,
                  fmt::format("{}; readable up to offset {}, but everything below offset {} was synced",
@@ -368,7 +368,7 @@ Status LogOpener::cut(size_t at, const Segment::ScanResult& scan) {
   TRY(segments_.sync_cut());
   if (stats_.bytes_cut == 0 && stats_.segments_removed == 0) return {};
   stats_.cut_reason = scan.damage;
-  files_.trace().warn("{}: {} bytes cut at offset {}: {}", files_.path(), stats_.bytes_cut,
+  files_.trace().warn("{}: {} bytes truncated at offset {}: {}", files_.path(), stats_.bytes_cut,
                       segment.next_offset().v, scan.damage);
   return {};
 }

@@ -461,7 +461,7 @@ Result<Record> from_message(const pb::Record& in) {
     case pb::Record::KIND_NOT_SET:
       break;
   }
-  return corrupt_record("its level has no record of this kind");
+  return corrupt_record("this record type does not exist at its metadata level");
 }
 
 }  // namespace

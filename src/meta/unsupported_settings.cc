@@ -20,7 +20,8 @@ constexpr std::string_view kNoTiers = "Millrace has no tiered storage, so no seg
 constexpr UnsupportedKey kUnsupportedKeys[] = {
     {"confluent.log.placement.constraints", "", "replicas are placed only by broker.rack"},
     {"confluent.tier.enable", "false", kNoTiers},
-    {"cordoned.log.dirs", "", "only * is, as a dynamic setting of one broker (`millrace cluster drain`)"},
+    {"cordoned.log.dirs", "",
+     "only * is supported, as a dynamic setting of one broker (`millrace cluster drain`)"},
     {"log.message.timestamp.difference.max.ms", "9223372036854775807",
      "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms"},
     {"remote.log.storage.system.enable", "false", kNoTiers},
@@ -44,11 +45,10 @@ Status check_supported(std::string_view key, std::string_view value) {
   value = trim(value);
   if (value.empty()) return {};
   if (is_custom_guard(key, value)) {
-    return Error(
-        ErrorCode::invalid_config,
-        fmt::format("{}: Millrace cannot load the Java class {}, so its rules would not apply; remove the "
-                    "key to go on without them",
-                    key, value));
+    return Error(ErrorCode::invalid_config,
+                 fmt::format("{}: Millrace cannot load the Java class {}, so its rules would not apply; "
+                             "remove the key to continue without them",
+                             key, value));
   }
   for (const UnsupportedKey& u : kUnsupportedKeys) {
     if (key == u.key && upper_case(value) != upper_case(u.harmless))

@@ -36,7 +36,7 @@ const io::PosixFile* sendfile_from(const io::ByteSource& source) {
 }
 
 Error short_file(const io::FileRegion& region) {
-  return Error(ErrorCode::io_error, region.file->path() + ": shorter than what was promised to a reader");
+  return Error(ErrorCode::io_error, region.file->path() + ": the file is shorter than the range to send");
 }
 
 }  // namespace

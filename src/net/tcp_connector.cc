@@ -64,7 +64,8 @@ void Connector::start() {
                               self->resolved(failed, found);
                             });
   } catch (const std::system_error& refused) {  // the loop's first lookup starts a thread
-    failed(Error(ErrorCode::closed, what() + ": no thread can look up the name: " + refused.what()));
+    failed(
+        Error(ErrorCode::closed, what() + ": cannot start a thread to resolve the name: " + refused.what()));
   }
 }
 

@@ -249,8 +249,8 @@ void TcpConnection::start_cold_read() {
     if (!got.ok()) {
       read->result = got.error();
     } else if (got.value() < read->what.length) {
-      read->result =
-          Error(ErrorCode::io_error, read->what.file->path() + ": shorter than what is sent of it");
+      read->result = Error(ErrorCode::io_error,
+                           read->what.file->path() + ": the file is shorter than the range to send");
     }
   };
   auto done = [self = shared_from_this(), read] {
@@ -286,7 +286,7 @@ void TcpConnection::close(bool flush) {
   closing_ = true;
   if (!offering_) received_.clear();
   // A peer that does not read must not hold the connection for ever.
-  set_deadline(flush_ms_max_, "the peer did not take the last bytes");
+  set_deadline(flush_ms_max_, "the peer did not read the remaining bytes");
 }
 
 void TcpConnection::set_deadline(int64_t delay_ms, const char* why) {

@@ -216,7 +216,7 @@ void TlsContext::note_failure(const std::string& peer, const Error& why) {
     const std::lock_guard lock(mutex_);
     if (!complaints_.admit(io::PosixClock().now().mono_ms, held_back)) return;
   }
-  trace_.warn("the handshake with {} failed: {} ({} such lines held back)", peer, why.message, held_back);
+  trace_.warn("the handshake with {} failed: {} ({} similar lines suppressed)", peer, why.message, held_back);
 }
 
 }  // namespace millrace::net

@@ -85,7 +85,7 @@ Status DirectoryState::refusal(Origin origin) const {
       if (origin == Origin::broker) return {};
       return Error(ErrorCode::kafka_storage_error,
                    "log dir " + path_ + " has " + std::to_string(free_bytes()) +
-                       " bytes free, fewer than the floor of " + std::to_string(floor_bytes()) +
+                       " bytes free, below the minimum of " + std::to_string(floor_bytes()) +
                        " (log.dirs.free.bytes.min)");
     case State::failed:
       return Error(ErrorCode::kafka_storage_error, "log dir " + path_ + " is offline: " + failure());

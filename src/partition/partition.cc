@@ -140,7 +140,7 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
     if (local_.stopped() != ErrorCode::none) return local_.stopped();
     if (local_.in_doubt_locked(now.mono_ms)) {
       return Error(ErrorCode::not_leader_or_follower,
-                   "the controller has not been heard of: another may lead");
+                   "the controller is unreachable, so another broker may be the leader");
     }
     if (!room.ok()) {
       if (batches.size() > 1) return room.error();
@@ -153,7 +153,8 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
     // again.
     if (!log_) return ErrorCode::not_leader_or_follower;
     log_.mark_used();
-    if (log_.exchanging()) return Error(ErrorCode::not_enough_replicas, "the log changes its data directory");
+    if (log_.exchanging())
+      return Error(ErrorCode::not_enough_replicas, "the log is moving between directories");
     if (acks_all && !local_.leader()->enough_in_sync()) {
       return Error(ErrorCode::not_enough_replicas, "fewer replicas in sync than min.insync.replicas");
     }

@@ -77,7 +77,7 @@ Result<bool> PartitionCompaction::compact(log::Compaction& run, uint64_t bytes, 
     log_.forget_verified();
     if (!log_ || log_->closed() || log_->segment_list().generation() != run.plan().generation) {
       // The data that was read may have been truncated meanwhile, so the error says nothing about the log.
-      error = Error(ErrorCode::cancelled, log_.name().text() + ": closed or truncated under compaction");
+      error = Error(ErrorCode::cancelled, log_.name().text() + ": closed or truncated during compaction");
     } else if (log_->failed() || run.write_failed()) {
       local_.fail_locked(error, notices);
     }
@@ -91,7 +91,7 @@ Result<log::Compaction::State> PartitionCompaction::compact_step(log::Compaction
   {
     const std::lock_guard lock(local_.mutex());
     if (local_.hosting_locked() != ErrorCode::none || !log_ || log_->closed()) {
-      return Error(ErrorCode::cancelled, log_.name().text() + ": does not serve");
+      return Error(ErrorCode::cancelled, log_.name().text() + ": is not online");
     }
     if (paused_) return Error(ErrorCode::cancelled, log_.name().text() + ": is copied");
     compacting_ = true;

@@ -131,7 +131,7 @@ Error VerifiedReads::damaged_locked(const std::string& what) {
   if (damages_.size() < kDamagesMax && damages_.insert(what).second) {
     if (log_.home().sync.damages != nullptr) log_.home().sync.damages->add();
     log_.mark_damaged();
-    local_.env().trace.error("{}: damaged: {}; readers of it get KAFKA_STORAGE_ERROR", log_.name().text(),
+    local_.env().trace.error("{}: damaged: {}; fetches of it return KAFKA_STORAGE_ERROR", log_.name().text(),
                              what);
   }
   return Error(ErrorCode::kafka_storage_error, what);
@@ -252,7 +252,7 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
         if (scans) scan.add(**next);
       }
     }
-    if (damage.empty() && batches.torn_bytes() != 0) damage = "batch is not whole";
+    if (damage.empty() && batches.torn_bytes() != 0) damage = "batch is incomplete";
   } else {
     damage = bytes.error().message;
   }

@@ -47,9 +47,9 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
       break;
     }
     case ChangeKind::remove:
-      if (!next.contains(node)) return Error(ErrorCode::invalid_argument, "the node is no member");
+      if (!next.contains(node)) return Error(ErrorCode::invalid_argument, "the node is not a member");
       if (next.is_voter(node) && next.voters.size() == 1) {
-        return Error(ErrorCode::invalid_argument, "the last voter stays");
+        return Error(ErrorCode::invalid_argument, "the last voter cannot be removed");
       }
       std::erase(next.voters, node);
       std::erase(next.learners, node);

@@ -121,7 +121,7 @@ Result<LogIndex> Raft::propose(std::span<const Slice> payloads, Now now) {
   size_t bytes = 0;
   for (const Slice& p : payloads) bytes += p.size();
   if (uncommitted_bytes_ > 0 && uncommitted_bytes_ + bytes > options_.uncommitted_bytes_max) {
-    return Error(ErrorCode::limit_exceeded, "too much is waiting to be committed");
+    return Error(ErrorCode::limit_exceeded, "too many entries are uncommitted");
   }
   const LogIndex first = log_.last_index() + 1;
   for (const Slice& p : payloads) append_entry(EntryKind::payload, p);

@@ -47,7 +47,7 @@ Status Raft::transfer_leadership(NodeId to, Now now) {
   see(now);
   if (role_ != Role::leader) return Error(ErrorCode::not_controller, "not the leader");
   if (!followers_.votes(to)) {
-    return Error(ErrorCode::invalid_argument, "leadership goes to another voter");
+    return Error(ErrorCode::invalid_argument, "leadership is moving to another voter");
   }
   transfer_to_ = to;
   transfer_sent_ = false;

@@ -21,13 +21,13 @@ InflatedOutput::InflatedOutput(size_t inflated_max) : limit_(inflated_max + 1), 
 
 Status InflatedOutput::check_limit() const {
   if (left_ > 0) return {};
-  return Error(ErrorCode::limit_exceeded, "batch inflates past the limit");
+  return Error(ErrorCode::limit_exceeded, "decompressed batch exceeds the limit");
 }
 
 Status InflatedOutput::make_room(size_t wanted) {
   ASSERT(wanted > 0);
   if (room() >= wanted) return {};
-  if (wanted > left_) return Error(ErrorCode::limit_exceeded, "batch inflates past the limit");
+  if (wanted > left_) return Error(ErrorCode::limit_exceeded, "decompressed batch exceeds the limit");
   TRY(extend(wanted));
   ASSERT(room() >= wanted);
   return {};

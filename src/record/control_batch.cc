@@ -73,7 +73,7 @@ Result<ControlType> control_type(const BatchView& batch) {
 Result<EndTransactionMarker> read_marker(const BatchView& batch) {
   TRY_ASSIGN(const ControlRecord control, read_control_record(batch));
   if (control.type != ControlType::abort && control.type != ControlType::commit) {
-    return Error(ErrorCode::corrupt, "control batch is no transaction marker");
+    return Error(ErrorCode::corrupt, "control batch is not a transaction marker");
   }
   if (control.value.size() < kMarkerValueSize || load_be<int16_t>(control.value.data()) < 0) {
     return Error(ErrorCode::corrupt, "malformed transaction marker");

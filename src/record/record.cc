@@ -33,7 +33,7 @@ Result<bool> RecordReader::next(Record& out) {
   }
   // Also catches a negative count.
   if (read_ == 0 && static_cast<uint32_t>(count_) > rest_.size() / kRecordSizeMin) {
-    return Error(ErrorCode::corrupt, "more records announced than the bytes can hold");
+    return Error(ErrorCode::corrupt, "the record count is too large for the size of the batch");
   }
   const size_t size = read_record(rest_, out).value_or(0);
   if (size == 0) return Error(ErrorCode::corrupt, "malformed record");

@@ -132,7 +132,7 @@ class SqlCommandLine {
                      "The ksql.service.id of ksqlDB (default: default_)")
         ->type_name("ID");
     migrate_->add_flag("--execute", migration_.execute,
-                       "Do it; without this option, only print what would be done");
+                       "Apply the changes; otherwise only print what would be done");
   }
 
   bool parsed_without_server() const {

@@ -376,9 +376,10 @@ Status Node::listen_internal() {
 
 Status Node::listen_admin() {
   if (!config_.admin_listener) return {};
-  http::Api api{"admin",
-                {admin_route(*control_, "/metrics", "Metrics for Prometheus.", [this] { return metrics(); }),
-                 admin_route(*control_, "/health", "Whether the node serves.", [this] { return health(); })}};
+  http::Api api{
+      "admin",
+      {admin_route(*control_, "/metrics", "Metrics for Prometheus.", [this] { return metrics(); }),
+       admin_route(*control_, "/health", "Whether the node serves requests.", [this] { return health(); })}};
   api.routes.front().realm = http::kMetricsRealm;
   api.routes.back().open = true;  // the probes of orchestrators do not log in
   http::ServerEnvironment environment = http_environment();
@@ -401,7 +402,7 @@ Status Node::listen_admin() {
   }
   TRY(listening);
   if (at != *config_.admin_listener) {
-    trace_.info("admin.listener {} is taken: metrics and health are at {}",
+    trace_.info("admin.listener {} is in use: metrics and health are at {}",
                 config_.admin_listener->to_string(), at.to_string());
   }
   return {};
@@ -415,7 +416,7 @@ http::Response Node::metrics() const {
 http::ServerEnvironment Node::http_environment() {
   const auto authenticator = [this](const http::Credentials& caller) -> Result<http::Identity> {
     const auto seen = server_->serving() ? view(kUsersPatience) : nullptr;
-    if (seen == nullptr) return Error(ErrorCode::timed_out, "the node does not serve");
+    if (seen == nullptr) return Error(ErrorCode::timed_out, "the node is not ready");
     return authenticate_in_node(caller, logins_.listeners(), server_->broker().config(), *seen->image,
                                 clock_.now().wall_ms);
   };
@@ -460,7 +461,7 @@ void Node::announce(int64_t begun_ns) const {
   for (size_t i = 0; i < config_.listeners.size(); ++i) {
     const io::Endpoint at = server_->bound(i);
     const meta::Endpoint& told = server_->broker().config().advertised[i];
-    trace_.info("listener {}://{}:{}, clients are told {}:{}", config_.listeners[i].name, at.host, at.port,
+    trace_.info("listener {}://{}:{}, advertised as {}:{}", config_.listeners[i].name, at.host, at.port,
                 told.host, told.port);
   }
   if (admin_) trace_.info("admin {} (/metrics, /health)", admin_->bound().front().to_string());
@@ -486,7 +487,7 @@ std::optional<io::Endpoint> Node::admin_at() const {
 
 void Node::register_process_metrics() {
   networks_->register_metrics(metrics_);
-  metrics_.gauge("millrace_unauthenticated_listeners", "Listeners off loopback that accept anonymous peers.",
+  metrics_.gauge("millrace_unauthenticated_listeners", "Non-loopback listeners that accept anonymous peers.",
                  [this](MetricsRegistry::Samples& s) {
                    s.push_back({{}, static_cast<double>(config_.exposures.size())});
                  });
@@ -535,7 +536,7 @@ void Node::register_process_metrics() {
   metrics_.gauge("millrace_loop_longest_turn_seconds",
                  "Longest time for which an event loop was blocked, within the last one to two minutes.",
                  by_loop(&net::LoopThread::longest_turn_ns));
-  metrics_.computed_counter("millrace_loop_busy_seconds_total", "Time in which an event loop did not sleep.",
+  metrics_.computed_counter("millrace_loop_busy_seconds_total", "Time that an event loop was busy.",
                             by_loop(&net::LoopThread::busy_ns));
 }
 

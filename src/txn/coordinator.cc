@@ -83,7 +83,7 @@ void Coordinator::make_room(std::string_view user, const std::function<bool(Byte
     out.records.push_back({std::move(key), std::nullopt});
   }
   if (ids == 0) return void(searched_.emplace(user));
-  trace_.warn("{} unused transactional ids are deleted early: their user has its share of {}", ids,
+  trace_.warn("{} unused transactional ids are deleted early: their user has reached its share of {}", ids,
               "transaction.coordinator.max.bytes");
 }
 

@@ -186,7 +186,7 @@ class Reader(Polling):
     def __init__(self, name, arguments, book):
         super().__init__(name, book)
         self.at = {(t, p): 0 for t, n in arguments.reads.items() for p in range(n)}
-        # An offset that is out of range was lost: an error, not a reason to begin anew.
+        # An offset that is out of range was lost: an error, not a reason to start over.
         self.consumer = Consumer(
             {
                 "bootstrap.servers": arguments.bootstrap,

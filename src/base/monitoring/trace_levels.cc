@@ -81,13 +81,14 @@ Status TraceLevels::check(std::string_view logger, std::optional<std::string_vie
   const size_t at = index_of(logger);
   if (at == kLoggers) {
     return Error(ErrorCode::invalid_config,
-                 fmt::format("No logger is called {}; there are {}", logger, fmt::join(kNames, ", ")));
+                 fmt::format("There is no logger {}; the loggers are {}", logger, fmt::join(kNames, ", ")));
   }
   if (!level && at == 0) return Error(ErrorCode::invalid_request, "The root logger has to have a level");
   if (level && place_of(*level) >= place_of("OFF")) {
     return Error(
         ErrorCode::invalid_config,
-        fmt::format("{} is no level of logger {}: TRACE, DEBUG, INFO, WARN, ERROR or FATAL", *level, logger));
+        fmt::format("{} is not a valid level for logger {}: use TRACE, DEBUG, INFO, WARN, ERROR or FATAL",
+                    *level, logger));
   }
   return {};
 }

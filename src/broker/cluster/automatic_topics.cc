@@ -30,7 +30,7 @@ void AutomaticTopics::create(const std::string& topic, const meta::ConfigValues&
                       return;  // another broker was quicker
                     uint64_t held_back = 0;
                     if (!not_created_.admit(env_.clock->now().mono_ms, held_back)) return;
-                    trace_.warn("{} could not be created: {} ({} such lines held back)", topic,
+                    trace_.warn("{} could not be created: {} ({} similar lines suppressed)", topic,
                                 r.ok() && !r->topics.empty() ? r->topics.front().outcome.message
                                                              : std::string("the controller does not answer"),
                                 held_back);

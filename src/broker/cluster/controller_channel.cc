@@ -81,7 +81,8 @@ void ControllerChannel::ask_remote(const control::BrokerRequest& request, int64_
                      // them.
                      const bool early = std::holds_alternative<control::AlterPartitionReply>(*reply) &&
                                         ledger_.published() < applied;
-                     if (early) return done(Error(ErrorCode::timed_out, "the metadata come late"));
+                     if (early)
+                       return done(Error(ErrorCode::timed_out, "the metadata update did not arrive in time"));
                      done(std::move(*reply));
                    });
              });

@@ -91,7 +91,7 @@ class ControllerChannel {
       } else if (Reply* reply = std::get_if<Reply>(&*r)) {
         done(Result<Reply>(std::move(*reply)));
       } else {
-        done(Result<Reply>(Error(ErrorCode::corrupt, "a reply to another question")));
+        done(Result<Reply>(Error(ErrorCode::corrupt, "the reply does not match the request")));
       }
     };
   }

@@ -90,8 +90,8 @@ void Lifecycle::step() {
     const int64_t now_ms = clock_.now().mono_ms;
     if (now_ms >= leave_by_ms_ || now_ms - last_answer_ms_ >= kSilenceMs) {
       trace_.warn(
-          "leaving the cluster without the controller's word: what this broker leads is led anew "
-          "when its session ends");
+          "the controller did not confirm the controlled shutdown; this broker's partitions get new leaders "
+          "when its session expires");
       finish_leaving();
       return;
     }
@@ -195,7 +195,7 @@ void Lifecycle::on_beat(const Result<control::BrokerHeartbeatReply>& r) {
   if (r->fenced != fenced_) {
     fenced_ = r->fenced;
     if (fenced_) {
-      trace_.warn("this broker is fenced: the controller has not heard of it for too long");
+      trace_.warn("this broker is fenced: the controller received no heartbeat in time");
     } else {
       trace_.info("unfenced");
     }

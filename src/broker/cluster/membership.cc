@@ -265,8 +265,8 @@ void BrokerRegistration::watch_lease() {
   if (over != std::exchange(session_over_, over)) {
     if (over) {
       trace_.warn(
-          "the controller has not answered for the time of a session: what is led here and cannot be "
-          "committed is refused");
+          "the controller has not answered within the session timeout; this broker rejects writes that it "
+          "cannot commit");
     } else {
       trace_.info("the controller answers again");
     }

@@ -24,7 +24,7 @@ void ProducerIds::next(std::function<void(Result<ProducerId>)> done) {
     for (auto& w : waiters) {
       if (!r.ok() || !r->outcome.ok()) {
         // Not coordinator_not_available: clients would look for a coordinator, and a producer has none.
-        w(Error(ErrorCode::coordinator_load_in_progress, "no producer ids can be had now"));
+        w(Error(ErrorCode::coordinator_load_in_progress, "no producer ids are available now"));
       } else if (next_id_ < ids_end_) {
         w(next_id_);
         ++next_id_;

@@ -80,7 +80,7 @@ void Reachability::report_refusals() {
     controller_.ask(control::BrokerUnreachable{node, refusal.epoch, reporter, membership_.epoch()},
                     [this, refused = node](const Result<control::BrokerUnreachableReply>& r) {
                       if (r.ok() && r->fenced)
-                        trace_.warn("broker {} refuses connections: it is fenced", refused.v);
+                        trace_.warn("broker {} refuses connections and was fenced", refused.v);
                     });
   }
 }

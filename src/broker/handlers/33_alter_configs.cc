@@ -79,7 +79,7 @@ void note_without_effect(const Call& call, const meta::ConfigResource& resource,
   uint64_t held_back = 0;
   LoopState& state = call.loop_state();
   if (state.complaints.admit(std::hash<std::string>()(key), call.now().mono_ms, held_back))
-    state.trace.warn("broker config {}: without effect here", key);
+    state.trace.warn("broker config {}: has no effect in Millrace", key);
 }
 
 }  // namespace

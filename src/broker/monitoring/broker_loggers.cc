@@ -24,7 +24,7 @@ Status check_change(const AskedResource& resource, size_t at) {
   const auto& c = resource.configs[at];
   const auto op = static_cast<control::AlterOp>(c.config_operation);
   if (op != control::AlterOp::set && op != control::AlterOp::remove)
-    return Error(ErrorCode::invalid_request, "The level of a logger can be set or deleted, nothing else");
+    return Error(ErrorCode::invalid_request, "The level of a logger can only be set or deleted");
   if (op == control::AlterOp::set && !c.value)
     return Error(ErrorCode::invalid_request, "Null value not supported for : " + c.name);
   const bool again = std::any_of(resource.configs.begin(), resource.configs.begin() + static_cast<long>(at),

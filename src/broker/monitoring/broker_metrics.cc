@@ -52,7 +52,7 @@ void register_quorum_metrics(MetricsRegistry& m, const Quorum& quorum, const Met
   m.single_gauge("millrace_metadata_leader", "The node id of the metadata log's leader; -1 if none is known.",
                  [&] { return static_cast<double>(quorum.leader().v); });
   m.single_gauge("millrace_metadata_applied_index",
-                 "The last entry of the metadata log that is in effect here.",
+                 "The last entry of the metadata log that this node has applied.",
                  [&] { return static_cast<double>(metadata.published().v); });
   m.single_gauge("millrace_metadata_failed", "1 if this node cannot use its metadata log any more.",
                  [&] { return metadata.failed() ? 1.0 : 0.0; });
@@ -72,7 +72,7 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
     sync.batches =
         &m.counter("millrace_synced_batches_total", "Batches made durable by group commit.", labels);
     sync.damages = &m.counter("millrace_damaged_batches_total",
-                              "Places in log files that reading found damaged; the log names them.", labels);
+                              "Damaged batches found by reads; the broker's log has the details.", labels);
     Counter& direct_bytes =
         m.counter("millrace_direct_written_bytes_total",
                   "Bytes that went from the tail buffer to their segments without the page cache.", labels);
@@ -91,10 +91,10 @@ LoopMetrics register_loop_metrics(MetricsRegistry& m) {
   s.records_in = &m.counter("millrace_produced_records_total", "Records accepted from producers.");
   s.batches_in = &m.counter("millrace_produced_batches_total", "Record batches accepted from producers.");
   s.produce_rejected =
-      &m.counter("millrace_produce_rejected_total", "Produce requests' partitions answered with an error.");
+      &m.counter("millrace_produce_rejected_total", "Partitions in produce requests that returned an error.");
   s.denials = &m.counter("millrace_authorization_denials_total", "Operations that the authorizer denied.");
   s.fetch_rejected =
-      &m.counter("millrace_fetch_rejected_total", "Fetch requests' partitions answered with an error.");
+      &m.counter("millrace_fetch_rejected_total", "Partitions in fetch requests that returned an error.");
   s.requests_refused =
       &m.counter("millrace_requests_refused_total",
                  "Requests refused by closing the connection: unknown, unserved or unparsable.");

@@ -134,10 +134,10 @@ void register_partition_metrics(const BrokerEnvironment& env, const BrokerConfig
                      by_topic(&OfTopic::fetched_bytes));
 
   m.gauge("millrace_damaged_ranges",
-          "Places in closed segments that are known to be damaged, of partitions that have any.",
+          "Known damaged ranges in closed segments, for each partition that has any.",
           [survey](Samples& s) { s = survey->damaged; });
   m.gauge("millrace_open_transaction_seconds",
-          "Time for which exports have seen the same open transaction hold back the last stable offset.",
+          "How long the same open transaction has been seen to block the last stable offset.",
           [survey](Samples& s) {
             for (const auto& [labels, b] : survey->blocked) {
               const int64_t ms = survey->now_mono_ms - b.since_mono_ms;

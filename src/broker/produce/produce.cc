@@ -101,7 +101,7 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   }
   if (meta::is_coordinator_topic(known->name) && !may_write_internal(call_, known->name))
     return refuse(tag, records.view, ErrorCode::invalid_topic_exception,
-                  "internal topics are not for producers");
+                  "clients cannot produce to internal topics");
   const PartitionRef* partition = call_.view().partition(known->id, index);
   if (partition == nullptr)
     return refuse(tag, records.view, absence(known, index, call_.broker().config().node_id));
@@ -114,7 +114,7 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   record::Codecs& codecs = call_.loop_state().codecs;
   if (inflation_left_ == 0 && is_compressed(records.view))
     return refuse(tag, records.view, ErrorCode::kafka_storage_error,
-                  "the request inflates to too much: repeat the rest");
+                  "the request is too large when decompressed; retry the remaining batches");
   const uint64_t inflated_before = codecs.inflated_bytes();
   Result<record::ValidatedBatch> valid = record::validate(records.view, rules, now, codecs, &record_errors);
   inflation_left_ -= std::min<size_t>(inflation_left_, codecs.inflated_bytes() - inflated_before);
@@ -196,7 +196,7 @@ bool Produce::refuse_if_behind(uint64_t tag, ByteView records) {
   if (call_.loop_state().refused_batches.empty()) return false;
   const ErrorCode behind = error_behind_refused(tag, number_of(records));
   if (behind == ErrorCode::none) return false;
-  fail(tag, produce_refused(partition_of(tag), behind, "the batch before it was refused"));
+  fail(tag, produce_refused(partition_of(tag), behind, "the previous batch was rejected"));
   return true;
 }
 

@@ -68,7 +68,8 @@ class TxnProduces {
         if (write.producer == batch->producer_id() && write.epoch == batch->producer_epoch()) {
           write.partitions.back() = *here;
         } else {
-          w.verdicts.back() = Error(ErrorCode::invalid_record, "a transaction has one producer id and epoch");
+          w.verdicts.back() = Error(ErrorCode::invalid_record,
+                                    "all batches of a transaction must have the same producer id and epoch");
         }
       }
     }

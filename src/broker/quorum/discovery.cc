@@ -233,7 +233,7 @@ Status Discovery::claim(const ledger::NodeAddress& address, const Uuid& director
   if (there == nullptr || reply_of(address.node, *at, kFreshMs) == nullptr)
     return Error(ErrorCode::not_controller, "the address is being checked");
   const std::string text =
-      fmt::format("two processes have node.id {}: the one at {} stays, the one at {} is kept out",
+      fmt::format("two processes have node.id {}: the one at {} is kept, the one at {} is rejected",
                   address.node.v, to_string(*at), to_string(address.endpoint));
   if (uint64_t held_back = 0; complaints_.admit(env_.clock->now().mono_ms, held_back))
     trace_.warn("{}", text);

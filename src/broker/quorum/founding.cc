@@ -241,9 +241,10 @@ std::string QuorumFounding::found_with_all() {
   for (const auto& [from, r] : answers_) {
     // Older releases do not name their founders; they found a quorum only with listed voters.
     if (r.process.is_zero() ? config_.voters.empty() : r.founders != founders_) {
-      return fmt::format("this node would create a cluster with the voters {} ({}), but node {} at {} {}",
-                         ids_text(founders_), quorum_key(config_), r.node.v, to_string(from),
-                         r.founders.empty() ? "creates none: see its log" : "with " + ids_text(r.founders));
+      return fmt::format(
+          "this node would create a cluster with the voters {} ({}), but node {} at {} {}",
+          ids_text(founders_), quorum_key(config_), r.node.v, to_string(from),
+          r.founders.empty() ? "would not create one: see its log" : "with " + ids_text(r.founders));
     }
     if (!contains(f.voters, ledger::FoundingVoter{r.node, r.directory}))
       f.voters.push_back({r.node, r.directory});

@@ -94,10 +94,11 @@ void MetadataLedger::tick() {
   const Now now = env_.clock->now();
   const control::Decision<control::Ticked> decision = controller_->tick(now, start_.clock_trusted(now));
   for (const BrokerId b : decision.reply.fenced)
-    env_.trace.warn("broker {} has not been heard of: it is fenced", b.v);
+    env_.trace.warn("broker {} sent no heartbeat in time and was fenced", b.v);
   if (const Status appended = append(decision.records, decision.atomic); !appended.ok()) {
     if (appended.code() != ErrorCode::not_controller)
-      env_.trace.warn("what time brought could not be recorded yet: {}", appended.error().message);
+      env_.trace.warn("the controller's periodic changes could not be written yet: {}",
+                      appended.error().message);
   }
   arm_tick(decision.reply.next_mono_ms);
 }
@@ -238,7 +239,7 @@ void MetadataLedger::fail(const Error& why) {
   if (why.code == ErrorCode::unsupported_version) {
     env_.trace.error("this node is too old for its cluster: {}", why.message);
   } else {
-    env_.trace.error("the metadata log failed: {}; restart the broker when the cause is mended", why.message);
+    env_.trace.error("the metadata log failed: {}; restart the broker when the cause is fixed", why.message);
   }
   failure_ = why.message;
   on_leadership(false);

@@ -274,7 +274,7 @@ void Quorum::forget_silent_learners() {
   for (const raft::PeerStatus& p : ledger_.runner().peers()) {
     if (!members.is_learner(p.node) || now_ms - p.last_heard_mono_ms < kLearnerSilenceMs) continue;
     if (ledger_.controller()->image().broker(p.node) != nullptr) continue;
-    trace_.info("node {} follows the metadata log no more", p.node.v);
+    trace_.info("node {} no longer follows the metadata log", p.node.v);
     (void)ledger_.runner().change_membership(raft::ChangeKind::remove, p.node);  // if it fails: next time
     return;                                                                      // one change at a time
   }
@@ -309,11 +309,12 @@ ledger::JoinReply Quorum::on_join(const ledger::JoinRequest& request) {
             "this is cluster " + identity_.founding().cluster_id.to_string(), config_.node_id};
   }
   if (!request.quorum_id.is_zero() && request.quorum_id != identity_.founding().quorum_id()) {
-    return {ErrorCode::inconsistent_cluster_id, "this is another quorum, though of the same cluster id",
+    return {ErrorCode::inconsistent_cluster_id, "this is a different quorum with the same cluster id",
             config_.node_id};
   }
   const BrokerId node = request.address.node;
-  if (node == config_.node_id) return {ErrorCode::invalid_request, "the leader has this node.id", node};
+  if (node == config_.node_id)
+    return {ErrorCode::invalid_request, "the quorum leader has the same node.id", node};
   if (const Status own = discovery_.claim(request.address, request.directory, request.process); !own.ok())
     return {own.code(), own.error().message, config_.node_id};
   if (joined_directories_.size() < kJoinedMax) joined_directories_[node] = request.directory;
@@ -408,10 +409,9 @@ Result<Uuid> Quorum::check_change(const VoterChange& change) const {
     return Error(ErrorCode::invalid_request, "no such node follows the metadata log: start it first");
   const auto joined = joined_directories_.find(node);
   if (joined == joined_directories_.end())
-    return Error(ErrorCode::invalid_request,
-                 "the node has not said yet which directory it follows with: try again");
+    return Error(ErrorCode::invalid_request, "the node has not reported its directory id yet: try again");
   if (!change.directory.is_zero() && joined->second != change.directory)
-    return Error(ErrorCode::invalid_request, "the node follows with directory " + joined->second.to_string());
+    return Error(ErrorCode::invalid_request, "the node has the directory id " + joined->second.to_string());
   return joined->second;
 }
 

@@ -157,8 +157,8 @@ Status QuorumIdentity::prepare() {
 void QuorumIdentity::leave_lost_identity() {
   if (!identity_ || !identity_->begun || !ledger_.runner().is_blank()) return;
   trace_.warn(
-      "{}: the metadata log is missing; it is fetched anew, and this node does not vote until it has "
-      "been replaced (millrace cluster replace {})",
+      "{}: the metadata log is missing; it is fetched from the other nodes, and this node does not vote "
+      "until it has been replaced (millrace cluster replace {})",
       host_.data_directories().metadata_path(), config_.node_id.v);
   identity_->founding.may_vote = false;
   identity_->directory = env_.random->uuid();
@@ -183,15 +183,14 @@ void QuorumIdentity::find(const std::function<void(const Status&)>& done) {
     // A node that crashed while it founded continues with that; one that has lost its log looks for others.
     const bool founds = founding.may_vote && contains(founding.nodes(), config_.node_id);
     if (founds || peers_.knows_any() || !addresses_to_ask(config_).empty()) return done({});
-    return done(
-        Error(ErrorCode::invalid_config,
-              host_.data_directories().metadata_path() +
-                  ": the metadata log is missing, and nobody is known who has the metadata: name other "
-                  "nodes in controller.quorum.bootstrap.servers"));
+    return done(Error(ErrorCode::invalid_config,
+                      host_.data_directories().metadata_path() +
+                          ": the metadata log is missing, and no node with the metadata is known: name other "
+                          "nodes in controller.quorum.bootstrap.servers"));
   }
   if (!ledger_.runner().is_blank()) {
     return done(Error(ErrorCode::corrupt,
-                      file_path() + " is missing: nobody knows to which quorum the metadata log belongs"));
+                      file_path() + " is missing: the quorum of the metadata log cannot be determined"));
   }
   finding_->begin([this, done](Result<ledger::Founding> found) {
     if (!found.ok()) return done(found.error());

@@ -63,7 +63,8 @@ void add_cluster(CommandTable& table) {
   {
     auto& o = table.make_options<ClusterFinalize>();
     CLI::App* c = table.broker_command(
-        *cluster, "finalize", "End an upgrade: allow the formats of this release; there is no way back", o);
+        *cluster, "finalize",
+        "Finalize an upgrade: enable the formats of this release; this cannot be undone", o);
     add_dry_run(c, o.dry_run);
     add_yes(c, o.yes);
   }
@@ -73,8 +74,8 @@ void add_cluster(CommandTable& table) {
                                  cluster_replace),
            cluster_replace.node);
   auto& remove_voter = table.make_options<ClusterRemoveVoter>();
-  add_node(table.waiting_command(*cluster, "remove-voter", "Take a node's vote away; it keeps its replicas",
-                                 remove_voter),
+  add_node(table.waiting_command(*cluster, "remove-voter",
+                                 "Remove a node from the voters; it keeps its replicas", remove_voter),
            remove_voter.node);
 }
 

@@ -138,7 +138,7 @@ class ConnectTool {
                                url.substr(url.rfind('@') + 1), response.error().message));
     TRY(response);
     const Result<Json> parsed = serde::parse_json(response->body.empty() ? "null" : response->body);
-    if (!parsed.ok()) return Error(ErrorCode::io_error, "the answer is not that of a Connect worker");
+    if (!parsed.ok()) return Error(ErrorCode::io_error, "the response is not from a Connect worker");
     if (response->status / 100 == 2) return *parsed;
     std::string message = connect_text(*parsed, "message");
     message = message.substr(0, message.find("\nYou can also find"));

@@ -54,7 +54,7 @@ void add_connect(CommandTable& table) {
   restart->add_option("--task", o.task, "Only this task")
       ->type_name("N")
       ->check(CLI::NonNegativeNumber)
-      ->excludes(restart->add_flag("--failed", o.only_failed, "Only what has failed"));
+      ->excludes(restart->add_flag("--failed", o.only_failed, "Restart only failed instances"));
   of_connector(Verb::pause, "pause", "Pause a connector");
   of_connector(Verb::resume, "resume", "Resume a paused or stopped connector");
   of_connector(Verb::stop, "stop", "Stop a connector, so that its offsets can be changed");
@@ -73,12 +73,11 @@ void add_connect(CommandTable& table) {
   CLI::Option* repair =
       verify->add_flag("--repair", o.repair, "Send the keys that differ again, and compare once more");
   CLI::Option* last =
-      verify->add_flag("--last", o.shows_last, "Show the latest result, or follow a verification that runs");
-  verify->add_flag("--cancel", o.cancel, "End a verification that runs")->excludes(repair, last);
+      verify->add_flag("--last", o.shows_last, "Show the latest result, or follow a running verification");
+  verify->add_flag("--cancel", o.cancel, "Cancel a running verification")->excludes(repair, last);
   last->excludes(repair);
   verify
-      ->add_option("--rate", o.rows_per_second,
-                   "The most rows and records to read in a second; 0 is unlimited")
+      ->add_option("--rate", o.rows_per_second, "Maximum rows and records to read per second; 0 is unlimited")
       ->type_name("N")
       ->check(CLI::NonNegativeNumber);
   verify

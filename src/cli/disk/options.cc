@@ -90,7 +90,7 @@ void add_disk(CommandTable& table) {
                                 "Make this node the only voter, after most voters have lost their disks",
                                 [&table, &o] { return cli::run(o, table.context()); });
     c->add_option("directory", o.path, "The first directory of log.dirs")->required()->type_name("DIR");
-    c->add_flag("-y,--yes", o.yes, "Do it; without this the command only says what may be lost");
+    c->add_flag("-y,--yes", o.yes, "Apply the change; otherwise only show what may be lost");
     table.add_output(c);
   }
   {
@@ -99,7 +99,7 @@ void add_disk(CommandTable& table) {
                                 "Let a node start from directories that were restored from a backup",
                                 [&table, &o] { return cli::run(o, table.context()); });
     c->add_option("directory", o.path, "The first directory of log.dirs")->required()->type_name("DIR");
-    c->add_flag("-y,--yes", o.yes, "Do it; without this the command only says what may be lost");
+    c->add_flag("-y,--yes", o.yes, "Apply the change; otherwise only show what may be lost");
     table.add_output(c);
   }
   auto& o = table.make_options<DiskAdopt>();

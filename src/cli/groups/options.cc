@@ -54,7 +54,7 @@ void add_group(CommandTable& table) {
        },
        "Move forward by N offsets, or back if N is negative")
       ->type_name("N");
-  add_repeated(c, "--set", o.set, "To an offset of its own for each partition")
+  add_repeated(c, "--set", o.set, "To a specific offset for each partition")
       ->type_name("TOPIC:PARTITION=OFFSET")
       ->excludes("--topic", "--all-topics");
   CLI::Option* execute = c->add_flag("--execute", o.execute, "Commit the new offsets");

@@ -81,7 +81,7 @@ void add_produce(CommandTable& table) {
       ->excludes("--partition");
   c->add_flag("--no-create", o.needs_topic,
               "Fail if the topic does not exist, instead of letting the broker create it");
-  c->add_flag("--any-order", o.any_order, "With --input json: accept offsets that fall within a partition");
+  c->add_flag("--any-order", o.any_order, "With --input json: accept decreasing offsets in a partition");
   CLI::Option* idempotent =
       c->add_flag("--idempotent", o.idempotent, "Retries create no duplicates (the default with --acks all)");
   c->add_flag("--no-idempotent", o.may_repeat, "Use no producer id: retries may create duplicates")
@@ -150,8 +150,8 @@ void add_replay(CommandTable& table) {
   c->add_option("--topic-id", o.topic_id, "Fail if the topic has another id, because it was created again")
       ->type_name("ID");
   c->add_flag("--keep-timestamps", o.how.keeps_timestamps,
-              "The records keep their time, instead of getting the present one");
-  c->add_flag("--execute", o.execute, "Send them; without this they are only counted");
+              "Keep the original timestamps instead of using the current time");
+  c->add_flag("--execute", o.execute, "Send the records; otherwise they are only counted");
   table.add_registry(c);
 }
 
@@ -197,7 +197,7 @@ void add_schema(CommandTable& table) {
     c->add_option("file", o.file, "The schema: .avsc, .proto or .json; - is standard input")
         ->required()
         ->type_name("FILE");
-    add_schema_format(c, o.format, "Whatever its name is, the file is ");
+    add_schema_format(c, o.format, "Regardless of its name, the file is ");
     add_repeated(c, "--reference", o.references,
                  "A type, import or $ref that is registered under another subject")
         ->type_name("NAME=SUBJECT[@VERSION]");

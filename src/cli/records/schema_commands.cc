@@ -21,7 +21,7 @@ std::string readable_schema(const std::string& text) {
 }
 
 Error unexpected_registry_answer() {
-  return Error(ErrorCode::io_error, "the answer is not that of a schema registry");
+  return Error(ErrorCode::io_error, "the response is not from a schema registry");
 }
 
 /// What `check` prints, in both forms.
@@ -297,8 +297,9 @@ class SchemaTool {
     if (!left.is_array()) return unexpected_registry_answer();
     const size_t count = left.size();
     if (count == 0)
-      return Error(ErrorCode::not_found,
-                   "there is no schema to restore: ask an instance that ran during the accident");
+      return Error(
+          ErrorCode::not_found,
+          "there is no schema to restore: use an instance that was running when the records were lost");
     while (!left.empty()) {
       Json failed = Json::array();
       Status last;

@@ -48,7 +48,7 @@ Result<std::string> follow_migration(const SqlOptions& server, const MigrateOpti
                                   return true;
                                 }));
   if (outcome.empty())
-    return Error(ErrorCode::closed, "the server's answer has broken off. Run the command again");
+    return Error(ErrorCode::closed, "the server's response is incomplete. Run the command again");
   return outcome;
 }
 
@@ -62,7 +62,7 @@ ExitCode run_sql_migration(const SqlOptions& server, const MigrateOptions& optio
   }
   if (!options.execute) fmt::print(stderr, "This was a dry run. Add --execute to do it.\n");
   if (*outcome != "refused") return ExitCode::ok;
-  fmt::print(stderr, "What is marked REFUSED is not taken over. The command can be repeated.\n");
+  fmt::print(stderr, "Items marked REFUSED are not migrated. The command can be repeated.\n");
   return ExitCode::refused;
 }
 

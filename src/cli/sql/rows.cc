@@ -58,7 +58,7 @@ Result<std::string> RowPrinter::render(std::string_view message) {
   if (const std::string_view json = json_member_text(message, "errorMessage"); !json.empty())
     return Error(ErrorCode::invalid_request, plain_text(json_member_text(json, "message")));
   const std::string_view last = json_member_text(message, "finalMessage");
-  if (last.empty()) return Error(ErrorCode::parse_error, "the server's answer is not that of a query");
+  if (last.empty()) return Error(ErrorCode::parse_error, "the server's response is not a query result");
   skipped_ = parse_integer<int64_t>(json_member_text(message, "skippedRecords")).value_or(0);
   if (const std::string text = plain_text(last); text != "Query Completed") final_message_ = text + '\n';
   return std::string();

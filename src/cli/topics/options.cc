@@ -147,7 +147,7 @@ void add_partition(CommandTable& table) {
     c->add_option("partitions", o.partitions, "Partitions; those that work are left as they are")
         ->required()
         ->type_name("TOPIC[:0,3]...");
-    c->add_flag("-y,--yes", o.yes, "Do it; without this the command only says what would be lost");
+    c->add_flag("-y,--yes", o.yes, "Apply the change; otherwise only show what would be lost");
   }
   auto& o = table.make_options<PartitionList>();
   CLI::App* c = table.waiting_command(*partition, "list", "Show partitions", o);

@@ -45,7 +45,7 @@ Result<std::vector<client::TopicInfo>> topics_matching(Session& session, const s
     if (matching.failed()) return wrong(matching.finish({}).error());
   }
   if (topics.empty())
-    return Error(ErrorCode::unknown_topic_or_partition, "the whole name of no topic matches " + pattern);
+    return Error(ErrorCode::unknown_topic_or_partition, "no complete topic name matches " + pattern);
   return topics;
 }
 

@@ -176,9 +176,10 @@ Result<OpenTransactions> abort_by_marker(Session& session, const TopicPartition&
   }
   TRY_ASSIGN(const OpenTransactions hanging, hanging_among(session, view, open));
   if (hanging.empty()) {
-    return Error(ErrorCode::invalid_txn_state,
-                 fmt::format("the transaction of producer {} does not hang; abort it by its transactional id",
-                             open.begin()->second.producer_id));
+    return Error(
+        ErrorCode::invalid_txn_state,
+        fmt::format("the transaction of producer {} is not hanging; abort it by its transactional id",
+                    open.begin()->second.producer_id));
   }
   const auto& producer = hanging.begin()->second;
   wire::WriteTxnMarkersRequest request;

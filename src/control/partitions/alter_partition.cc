@@ -27,7 +27,7 @@ Outcome check_members(const meta::Image& image, const meta::Partition& p, const 
     if (!unsaid && broker.epoch != m.epoch) {
       return ineligible(fmt::format("is registered in epoch {}, not {}", broker.epoch.v, m.epoch.v));
     }
-    if (!directory_is_online(p, broker)) return ineligible("lies in a directory that is offline");
+    if (!directory_is_online(p, broker)) return ineligible("is in an offline log directory");
   }
   return {};
 }
@@ -36,7 +36,7 @@ Outcome check_item(const meta::Image& image, const meta::Partition& p, BrokerId 
                    const AlterPartitionItem& item) {
   const auto bad = [](std::string why) { return Outcome{ErrorCode::invalid_request, std::move(why)}; };
   if (item.leader_epoch > p.leader_epoch || item.partition_epoch > p.partition_epoch) {
-    return {ErrorCode::not_controller, "This controller has not heard of these epochs"};
+    return {ErrorCode::not_controller, "The epochs are newer than this controller's"};
   }
   if (item.leader_epoch < p.leader_epoch) {
     return {ErrorCode::fenced_leader_epoch,
@@ -53,8 +53,10 @@ Outcome check_item(const meta::Image& image, const meta::Partition& p, BrokerId 
     if (!contains(p.replicas, m.broker)) return bad(fmt::format("Broker {} has no replica", m.broker.v));
   }
   if (!seen.contains(p.leader)) return bad("The leader is not in its own ISR");
-  if (item.leader_recovering && item.isr.size() > 1) return bad("A recovering leader is alone in the ISR");
-  if (item.leader_recovering && !p.leader_recovering) return bad("A leader that has recovered does so once");
+  if (item.leader_recovering && item.isr.size() > 1)
+    return bad("A recovering leader must be alone in the ISR");
+  if (item.leader_recovering && !p.leader_recovering)
+    return bad("A recovered leader cannot return to RECOVERING");
   return check_members(image, p, item);
 }
 
@@ -93,7 +95,7 @@ AlteredPartition Controller::alter_partition(Draft& draft, TopicRules& rules, co
   const meta::Partition& after = *draft.image().partition(key.topic, key.partition);
   if (after.leader != request.broker) {
     out.outcome = {ErrorCode::new_leader_elected,
-                   "The change completed a reassignment; the leader is another now"};
+                   "The change completed a reassignment; the partition has a new leader"};
   }
   out.leader = after.leader;
   out.leader_epoch = after.leader_epoch;

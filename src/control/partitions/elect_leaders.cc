@@ -64,7 +64,7 @@ Decision<ElectLeadersReply> Controller::handle(const ElectLeaders& request, Now)
   if (request.partitions) {
     for (const NamedPartition& named : *request.partitions) {
       const auto decide = [&]() -> Outcome {
-        if (!known_type) return {ErrorCode::invalid_request, "No such type of election"};
+        if (!known_type) return {ErrorCode::invalid_request, "Unknown election type"};
         if (request.partitions->size() > limits_.partitions_per_request) {
           return {ErrorCode::policy_violation,
                   fmt::format("A request may elect at most {} leaders", limits_.partitions_per_request)};

@@ -102,7 +102,7 @@ PartitionChange& PartitionChange::elect_preferred() {
 
 // From now on this replica's log is the partition's history: the other copies do not count.
 PartitionChange& PartitionChange::elect_uncleanly(BrokerId broker) {
-  unclean_done_ = anew_ = true;
+  unclean_done_ = bump_epoch_ = true;
   next_.leader = broker;
   next_.isr = {broker};
   next_.leader_recovering = true;
@@ -114,8 +114,8 @@ PartitionChange& PartitionChange::lead_by_one_of(std::vector<BrokerId> wanted) {
   return *this;
 }
 
-PartitionChange& PartitionChange::lead_anew() {
-  anew_ = true;
+PartitionChange& PartitionChange::bump_leader_epoch() {
+  bump_epoch_ = true;
   return *this;
 }
 
@@ -172,8 +172,8 @@ std::optional<meta::PartitionChangeRecord> PartitionChange::build() {
   put(r.leader, before_.leader, next_.leader);
   put(r.directories, before_.directories, directories());
   // Removed replicas must not take part any more: the new leader epoch excludes them.
-  if (!has_all(next_.replicas, before_.replicas)) anew_ = true;
-  if (anew_ && next_.leader != kNoBroker) r.leader = next_.leader;
+  if (!has_all(next_.replicas, before_.replicas)) bump_epoch_ = true;
+  if (bump_epoch_ && next_.leader != kNoBroker) r.leader = next_.leader;
   if (!changed && !r.leader) return std::nullopt;
   return r;
 }
@@ -249,7 +249,7 @@ void PartitionChange::elect() {
   }
 
   // Other logs are compared first (UncleanRecovery). A broker that is the whole cluster asks for a new epoch instead.
-  if ((next_.replicas.size() > 1 || before_.awaits_comparison()) && !anew_) return;
+  if ((next_.replicas.size() > 1 || before_.awaits_comparison()) && !bump_epoch_) return;
   Brokers last = next_.last_known_elr;
   if (was != kNoBroker) last = {was};
   if (next_.isr.empty() && candidates.empty() && last.size() == 1 && !contains(distrusted_, last.front()) &&

@@ -66,7 +66,7 @@ class PartitionChange {
   /// Makes one of `wanted` the leader, if one is in sync and may lead.
   PartitionChange& lead_by_one_of(std::vector<BrokerId> wanted);
   /// Starts a new leader epoch even if the leader stays.
-  PartitionChange& lead_anew();
+  PartitionChange& bump_leader_epoch();
   /// Starts a reassignment to `target`. The lists of replicas to add and to remove are computed from
   /// `target`.
   PartitionChange& reassign(const std::vector<BrokerId>& target);
@@ -97,7 +97,7 @@ class PartitionChange {
   std::vector<BrokerId> wanted_;
   BrokerId restored_ = kNoBroker;
   bool preferred_ = false;
-  bool anew_ = false;
+  bool bump_epoch_ = false;
   bool unclean_done_ = false;
 };
 

@@ -285,7 +285,7 @@ void ClassicProtocol::expire_group(ClassicGroup& group, Now now, Output& out) {
   }
   for (const std::string& id : silent) {
     ++shard_.counters.members_expired;
-    shard_.trace.info("group {}: member {} is silent and out", group.group_id(), id);
+    shard_.trace.info("group {}: member {} was removed after its session timeout", group.group_id(), id);
     expel(group, id, ErrorCode::unknown_member_id, out);
     changed = true;
   }

@@ -88,7 +88,7 @@ void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const
   if (!has_room_for(request, client)) {
     ++shard_.counters.limit_refusals;
     if (uint64_t held_back = 0; complaints_.admit(now.mono_ms, held_back)) {
-      shard_.trace.warn("a join to group {} is refused: the user's members have their share of {}",
+      shard_.trace.warn("a join to group {} is refused: the user has reached its share of {}",
                         bounded_text(request.group_id), "group.coordinator.max.bytes");
     }
     return out.reply(token, join_error(ErrorCode::policy_violation, request.member_id));

@@ -79,7 +79,7 @@ void ClassicProtocol::complete_join(ClassicGroup& group, Now now, Output& out) {
   }
   for (const std::string& id : absent) {
     ++shard_.counters.members_expired;
-    shard_.trace.info("group {}: member {} did not rejoin in time and is out", group.group_id(), id);
+    shard_.trace.info("group {}: member {} did not rejoin in time and was removed", group.group_id(), id);
     expel(group, id, ErrorCode::unknown_member_id, out);
   }
   group.initial_rebalance = false;
@@ -132,7 +132,7 @@ void ClassicProtocol::on_sync_phase_deadline(ClassicGroup& group, Now now, Outpu
   if (silent.empty()) return;
   for (const std::string& id : silent) {
     ++shard_.counters.members_expired;
-    shard_.trace.info("group {}: member {} sent no SyncGroup in time and is out", group.group_id(), id);
+    shard_.trace.info("group {}: member {} sent no SyncGroup in time and was removed", group.group_id(), id);
     expel(group, id, ErrorCode::unknown_member_id, out);
   }
   prepare_rebalance(group, now, out);

@@ -32,7 +32,7 @@ Status CleanedSegment::append(ByteView batch, const BatchHeader& header) {
   ASSERT(batch.size() == header.size);
   if (size_bytes() + batch.size() > static_cast<uint64_t>(INT32_MAX)) {
     return Error(ErrorCode::limit_exceeded,
-                 fmt::format("{}: what remains does not fit a segment", file_->path()));
+                 fmt::format("{}: the remaining records do not fit in a segment", file_->path()));
   }
   buffer_.insert(buffer_.end(), batch.begin(), batch.end());
   segment_.note_appended(header, index_interval_bytes_);

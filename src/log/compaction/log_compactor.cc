@@ -114,7 +114,7 @@ Result<CompactionPlan> LogCompactor::plan_compaction(Now now, Offset high_waterm
 
 Status LogCompactor::add_producers(CompactionPlan& plan) const {
   if (files_.closed() || plan.generation != segments_.generation())
-    return Error(ErrorCode::cancelled, fmt::format("{}: the log changed under compaction", files_.path()));
+    return Error(ErrorCode::cancelled, fmt::format("{}: the log changed during compaction", files_.path()));
   const Offset end = plan.end();
   plan.snapshots = producers_.snapshots();
   producers_.state().for_each([&](const ProducerEntry& p) {
@@ -146,7 +146,7 @@ std::optional<size_t> LogCompactor::find_sources(const CleanedGroup& group) cons
 Status LogCompactor::begin_swap(const CleanedGroup& group) {
   TRY(files_.usable());
   if (swap_base_ != kNoOffset || group.generation != segments_.generation() || !find_sources(group)) {
-    return Error(ErrorCode::cancelled, fmt::format("{}: the log changed under compaction", files_.path()));
+    return Error(ErrorCode::cancelled, fmt::format("{}: the log changed during compaction", files_.path()));
   }
   TRY(files_.disk().rename(
       io::join_path(files_.path(), cleaned_name(group.base_offset, FileKind::log)),
@@ -164,7 +164,7 @@ Status LogCompactor::finish_swap(const CleanedGroup& group, const Status& synced
     return synced;
   }
   if (swap_base_ != group.base_offset) {
-    return Error(ErrorCode::cancelled, fmt::format("{}: truncated under compaction", files_.path()));
+    return Error(ErrorCode::cancelled, fmt::format("{}: truncated during compaction", files_.path()));
   }
   const std::optional<size_t> first = find_sources(group);
   ASSERT(first.has_value());  // nothing else removes segments while swap_base_ is set
@@ -172,7 +172,7 @@ Status LogCompactor::finish_swap(const CleanedGroup& group, const Status& synced
   Status replaced = replace_sources(group, *first, now);
   if (!replaced) {
     files_.set_failed();
-    files_.trace().error("{}: compacted segment {} could not take its place: {}", files_.path(),
+    files_.trace().error("{}: compacted segment {} could not be swapped in: {}", files_.path(),
                          group.base_offset.v, replaced.error().message);
   }
   return replaced;

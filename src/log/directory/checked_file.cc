@@ -41,8 +41,9 @@ Result<Bytes> read_checked_file(io::Disk& disk, const std::string& path) {
   TRY_ASSIGN(const std::string line, read_checksum_line(disk, path));
   const std::string found = fmt::format("{:08x}", crc32c(content.ok() ? ByteView(*content) : ByteView()));
   if (line.empty() || line.find(found) != std::string::npos) return content;
-  return Error(ErrorCode::corrupt, fmt::format("{}: {} its checksum in {}.tmp", path,
-                                               content.ok() ? "does not match" : "is lost, but not", path));
+  return Error(ErrorCode::corrupt,
+               fmt::format("{}: {} its checksum in {}.tmp", path,
+                           content.ok() ? "does not match" : "is missing, but has", path));
 }
 
 Result<bool> has_checksum(io::Disk& disk, const std::string& path) {

@@ -64,10 +64,10 @@ Result<MetaProperties> parse_meta_properties(std::string_view text) {
   meta.cluster_id = std::string(properties["cluster.id"]);
   const std::optional<int64_t> node = parse_integer(properties["node.id"]);
   if (!node || *node < 0 || *node > INT32_MAX)
-    return Error(ErrorCode::parse_error, "node.id is missing or no id");
+    return Error(ErrorCode::parse_error, "node.id is missing or invalid");
   meta.node_id = BrokerId(static_cast<int32_t>(*node));
   Result<Uuid> id = Uuid::parse(properties["directory.id"]);
-  if (!id) return Error(ErrorCode::parse_error, "directory.id is missing or no id");
+  if (!id) return Error(ErrorCode::parse_error, "directory.id is missing or invalid");
   meta.directory_id = *id;
   return meta;
 }
@@ -226,7 +226,7 @@ Result<std::optional<Manifest>> DataDirectory::read_manifest() {
     return std::optional<Manifest>();
   }
   if (parsed->broker_epoch != *last_broker_epoch_) {
-    trace_.info("{} is of broker epoch {}, the last stop of {}: every log is opened", path,
+    trace_.info("{} has broker epoch {}, but the last shutdown had {}: every log is opened", path,
                 parsed->broker_epoch.v, last_broker_epoch_->v);
     return std::optional<Manifest>();
   }

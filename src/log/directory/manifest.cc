@@ -148,7 +148,7 @@ Result<Manifest> parse_manifest(ByteView file) {
     }
     out.topics.push_back(std::move(t));
   }
-  if (!rest.empty()) return damaged_manifest("bytes behind its end");
+  if (!rest.empty()) return damaged_manifest("extra bytes after its end");
   out.sort();
   return out;
 }

@@ -192,7 +192,7 @@ Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Nam
     }
     if (!out.from_damage_on.empty()) {
       out.from_damage_on.push_back({path, 0, walk.file_bytes, base, last ? std::max(walk.end, base) : limit,
-                                    "lies behind the damage"});
+                                    "comes after the damage"});
     } else if (!walk.damaged.empty()) {
       const DamagedSpan& first = walk.damaged.front();
       out.end_at_damage = first.position > 0 ? first.expected : earlier_end;
@@ -216,7 +216,7 @@ Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Nam
 /// Adds the offsets below `reached` that were durable once and do not exist any more.
 void add_lost_tail(std::vector<Loss>& losses, Offset end, Offset reached) {
   for (const Loss& loss : losses) end = std::max(end, loss.to);
-  if (reached > end) losses.push_back({"", 0, 0, end, reached, "was durable and is not there"});
+  if (reached > end) losses.push_back({"", 0, 0, end, reached, "was durable but is missing"});
 }
 
 }  // namespace

@@ -337,7 +337,7 @@ void PartitionVerifier::report_damage(size_t at, const SegmentWalk& walk) {
       continue;
     }
     damage(path,
-           fmt::format("{}; {} bytes are no batch, {}", span.what, span.bytes,
+           fmt::format("{}; {} bytes are not a valid batch, {}", span.what, span.bytes,
                        span.next == kNoOffset ? "to the end of the file"
                                               : fmt::format("the next one begins at offset {}", span.next.v)),
            span.position, span.expected);
@@ -357,7 +357,7 @@ void PartitionVerifier::load_indexes(Offset base, uint64_t segment_bytes, Indexe
       if (bytes.code() != ErrorCode::not_found) {
         damage(path, bytes.error().message);
       } else if (entry > 0 && segment_bytes > 0) {
-        note(path, "is absent; made anew when it is needed");
+        note(path, "is absent; rebuilt when it is needed");
       }
       return Bytes();
     }
@@ -366,7 +366,7 @@ void PartitionVerifier::load_indexes(Offset base, uint64_t segment_bytes, Indexe
     while (used > 0 && (*bytes)[used - 1] == 0) --used;
     if (entry > 0) used = std::min(bytes->size(), (used + entry - 1) / entry * entry);
     if (entry > 0 && used < bytes->size() && used + entry < bytes->size()) {
-      note(path, fmt::format("{} bytes of room at the end", bytes->size() - used));
+      note(path, fmt::format("{} unused bytes at the end", bytes->size() - used));
       bytes->resize(used);
     }
     return std::move(*bytes);
@@ -491,7 +491,7 @@ void PartitionVerifier::compare_snapshot(Offset at) {
   if (!entries) return add(severity, path, entries.error().message);
   for (const ProducerEntry& e : *entries) {
     if (e.last_offset() >= at || e.txn_first_offset >= at) {
-      add(severity, path, fmt::format("producer {} is said to have written beyond it", e.id.v), {}, at);
+      add(severity, path, fmt::format("producer {} has an offset beyond the snapshot", e.id.v), {}, at);
       continue;
     }
     const ProducerEntry* known = producers_.find(e.id);

@@ -120,7 +120,7 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
       add(Severity::damage, meta_path, meta.error().message);
     }
   } else {
-    add(Severity::damage, meta_path, "is missing: this is no data directory, or not a whole one");
+    add(Severity::damage, meta_path, "is missing: this is not a data directory, or it is incomplete");
   }
   const std::optional<Bytes> marker = content_of(disk, io::join_path(path, kCleanMarkerName), out.findings);
   out.clean = marker.has_value();
@@ -143,7 +143,7 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     if (!is_all_zeros(ByteView(*content).subspan(sound))) {
       out.findings.add(
           {Severity::note, commit_path, sound, kNoOffset,
-           fmt::format("{} bytes at the end are no frame (a torn tail)", content->size() - sound)});
+           fmt::format("{} bytes at the end are not a valid frame (a torn tail)", content->size() - sound)});
     }
   }
   if (Result<std::map<std::string, Offset>> journaled = read_journal(disk, path); !journaled.ok()) {
@@ -151,7 +151,7 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
   } else if (!journaled->empty()) {
     out.journaled = std::move(*journaled);
     add(Severity::note, path,
-        fmt::format("the next start puts records of {} partitions back from the journal",
+        fmt::format("the next start restores records of {} partitions from the journal",
                     out.journaled.size()));
   }
   if (const Result<std::vector<TailEntry>> tails = read_tail_index(disk, path); !tails.ok()) {

@@ -229,7 +229,7 @@ Result<ProducerState> ProducerHistory::producers_at(Offset at, int64_t mono_ms) 
 Result<TxnIndex*> ProducerHistory::txn_index_of(size_t segment) {
   Result<TxnIndex*> index = segments_[segment].txn_index();
   if (index || index.code() != ErrorCode::corrupt) return index;
-  files_.trace().warn("{}, made anew", index.error().message);
+  files_.trace().warn("{}; the index is rebuilt", index.error().message);
   return rebuild_txn_index(segment);
 }
 

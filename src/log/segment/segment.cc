@@ -147,8 +147,8 @@ bool Segment::take_over(const Segment& copy) {
     txn_file_ = copy.txn_file_;
     txn_loaded_ = true;
   }
-  const bool anew = copy.indexings_ != indexings_;
-  if (!copy.indexes_loaded_ || (indexes_loaded_ && !anew)) {
+  const bool reindexed = copy.indexings_ != indexings_;
+  if (!copy.indexes_loaded_ || (indexes_loaded_ && !reindexed)) {
     if (max_timestamp_known_ || !copy.max_timestamp_known_) return false;
     max_timestamp_ = copy.max_timestamp_;
     max_timestamp_offset_ = copy.max_timestamp_offset_;

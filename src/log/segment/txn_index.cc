@@ -6,7 +6,7 @@ namespace millrace::log {
 
 Result<TxnIndex> TxnIndex::parse(ByteView file, Offset segment_base) {
   if (file.size() % kEntrySize != 0) {
-    return Error(ErrorCode::corrupt, "transaction index: size is no multiple of 34");
+    return Error(ErrorCode::corrupt, "transaction index: size is not a multiple of 34");
   }
   TxnIndex index;
   index.entries_.reserve(file.size() / kEntrySize);

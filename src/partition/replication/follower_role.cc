@@ -162,8 +162,8 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
     problem = step.problem;
     if (step.lost_committed) {
       local_.env().trace.error(
-          "{}: the leader of epoch {} has lost committed records; they are cut here, too", log_.name().text(),
-          local_.follower()->epoch().v);
+          "{}: the leader of epoch {} has lost committed records; this replica truncates them, too",
+          log_.name().text(), local_.follower()->epoch().v);
     }
     if (step.truncate_to || step.reset_to || step.horizon) {
       cut_ = std::make_unique<Cut>();
@@ -175,7 +175,7 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
       Status done;
       if (step.append) {
         const Result<log::AppendResult> appended =
-            log_.exchanging() ? Error(ErrorCode::kafka_storage_error, "the log changes its data directory")
+            log_.exchanging() ? Error(ErrorCode::kafka_storage_error, "the log is moving between directories")
                               : append_followed(*log_, records, now);
         if (appended.ok()) {
           commit_.count_batches_locked(1);
@@ -348,10 +348,10 @@ void FollowerRole::cut_log(Now now) {
     const std::lock_guard lock(local_.mutex());
     if (done.ok()) {
       if (step.truncate_to || step.reset_to)
-        local_.env().trace.info("{}: cut from {}, in epoch {}, to {}, as the leader of epoch {} has it",
+        local_.env().trace.info("{}: truncated from {}, in epoch {}, to {}, to match the leader of epoch {}",
                                 log_.name().text(), before.v, ended_in.v, after.v, told->epoch.v);
     } else {
-      local_.env().trace.error("{}: could not be cut: {}", log_.name().text(), done.error().message);
+      local_.env().trace.error("{}: could not be truncated: {}", log_.name().text(), done.error().message);
       if (log_ && log_->failed()) {
         local_.fail_locked(done.error(), notices);
       } else if (local_.follower()) {

@@ -24,9 +24,9 @@ Status LeaderRole::lead(const Leadership& leadership) {
                       last.v, leadership.epoch.v));
     }
     if (leadership.epoch >= local_.epoch_locked() && contains(leadership.isr, local_.env().self)) return {};
-    return Error(
-        ErrorCode::not_leader_or_follower,
-        log_.name().text() + ": epoch " + std::to_string(leadership.epoch.v) + " is over, or not its own");
+    return Error(ErrorCode::not_leader_or_follower, log_.name().text() + ": epoch " +
+                                                        std::to_string(leadership.epoch.v) +
+                                                        " has ended, or belongs to another leader");
   };
   // Held so that a running checkpoint cannot overwrite the leader epochs that are synced here with older
   // ones.
@@ -164,7 +164,7 @@ void LeaderRole::note_isr_locked() {
   if (isr == told_isr_) return;
   std::string text;
   for (const BrokerId id : isr) text += (text.empty() ? "" : ", ") + std::to_string(id.v);
-  local_.env().trace.info("{}: in sync are now {}", log_.name().text(), text);
+  local_.env().trace.info("{}: the ISR is now {}", log_.name().text(), text);
   told_isr_ = std::move(isr);
 }
 

@@ -127,7 +127,7 @@ Status SharedSync::next_file(io::Loop& loop) {
   if (files_[next].journal == nullptr) {
     TRY_ASSIGN(const uint64_t free, env_.disk->free_bytes(directory_));
     if (free < kRoomForFiles * options_.file_bytes)
-      return Error(ErrorCode::no_space, directory_ + ": no room for a journal");
+      return Error(ErrorCode::no_space, directory_ + ": no disk space for a journal");
     Result<std::unique_ptr<log::JournalFile>> made =
         log::JournalFile::create(*env_.disk, directory_, next, ++last_life_);
     if (!made.ok()) return judge(made.error());
@@ -147,7 +147,7 @@ void SharedSync::empty(size_t full, io::Loop& loop) {
     self->env_.disk->run(
         loop,
         [self, full, emptied] {
-          if (self->settle(full)) *emptied = self->begin_anew(full);
+          if (self->settle(full)) *emptied = self->reset_file(full);
         },
         [self, full, emptied, &loop] {
           if (emptied->code() == ErrorCode::no_space)
@@ -156,7 +156,7 @@ void SharedSync::empty(size_t full, io::Loop& loop) {
   });
 }
 
-Status SharedSync::begin_anew(size_t full) {
+Status SharedSync::reset_file(size_t full) {
   const std::lock_guard file_lock(file_mutex_);
   log::JournalFile* journal = files_[full].journal.get();
   if (journal == nullptr || failed_) return {};  // closed meanwhile

@@ -93,7 +93,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   Status write(Round& round);
   Status next_file(io::Loop& loop);
   void empty(size_t full, io::Loop& loop);
-  Status begin_anew(size_t full);
+  Status reset_file(size_t full);
   Status judge(Status written);
 
   const Environment env_;

@@ -277,7 +277,7 @@ void SchemaFollower::refresh(io::Loop& home, std::function<void(Status)> done) {
   const std::lock_guard lock(mutex_);
   if (!stopping_ && !try_to_start(thread_, [this] { run(); }))
     return home.post(
-        std::bind_front(std::move(done), Error(ErrorCode::limit_exceeded, "no thread can start")));
+        std::bind_front(std::move(done), Error(ErrorCode::limit_exceeded, "cannot start a thread")));
   waiters_.emplace_back(&home, std::move(done));
   changed_.notify_one();
 }

@@ -14,26 +14,26 @@ struct Mark {
 };
 
 constexpr Mark kMarks[] = {
-    {"has not been heard of: it is fenced", rare("fenced-for-silence")},
-    {"refuses connections: it is fenced", rare("fenced-as-refusing")},
-    {"the controller has not answered for the time of a session", rare("session-over")},
-    {"leaving the cluster without the controller's word", rare("left-unheard")},
-    {"bytes of an unfinished entry cut", rare("quorum-torn-entry")},
-    {", as the leader of epoch ", rare("follower-cut")},
+    {"sent no heartbeat in time and was fenced", rare("fenced-for-silence")},
+    {"refuses connections and was fenced", rare("fenced-as-refusing")},
+    {"the controller has not answered within the session timeout", rare("session-over")},
+    {"the controller did not confirm the controlled shutdown", rare("left-unheard")},
+    {"bytes of an incomplete entry truncated", rare("quorum-torn-entry")},
+    {", to match the leader of epoch ", rare("follower-cut")},
     {"; it is rebuilt from the leader", rare("replica-rebuilt")},
     {": FENCED_LEADER_EPOCH", rare("fetch-fenced-epoch")},
     {": UNKNOWN_LEADER_EPOCH", rare("fetch-unknown-epoch")},
     {": NOT_LEADER_OR_FOLLOWER", rare("fetch-other-leader")},
-    {" bytes cut at offset ", rare("torn-tail-cut")},
-    {"put back from the journal", rare("journal-put-back")},
+    {" bytes truncated at offset ", rare("torn-tail-cut")},
+    {"restored from the journal", rare("journal-put-back")},
     {"sync failed, nothing more is written", rare("sync-failed")},
-    {"is damaged here, where it was followed", rare("damaged-follower")},
-    {"is damaged here, where it was led", rare("damaged-leader")},
-    {"the metadata log is missing; it is fetched anew", rare("metadata-lost")},
-    {"does not fit the batches, made anew", rare("epochs-made-anew")},
+    {"the follower replica is damaged", rare("damaged-follower")},
+    {"the leader replica is damaged", rare("damaged-leader")},
+    {"the metadata log is missing; it is fetched from the other nodes", rare("metadata-lost")},
+    {"does not match the batches and was rebuilt", rare("epochs-rebuilt")},
     {"the quorum knows node", rare("empty-disk")},
-    {" is silent and out", rare("member-silent")},
-    {" did not rejoin in time and is out", rare("member-not-rejoined")},
+    {" was removed after its session timeout", rare("member-silent")},
+    {" did not rejoin in time and was removed", rare("member-not-rejoined")},
     {"; the coordinator is loaded again", rare("coordinator-reloaded")},
 };
 
@@ -51,7 +51,7 @@ int64_t number_after(std::string_view message, std::string_view word) {
 
 /// How many epochs the end of the follower's log was behind its leader when it was truncated.
 int64_t epochs_behind(std::string_view message) {
-  return number_after(message, ", as the leader of epoch ") - number_after(message, ", in epoch ");
+  return number_after(message, ", to match the leader of epoch ") - number_after(message, ", in epoch ");
 }
 
 }  // namespace

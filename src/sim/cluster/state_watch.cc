@@ -50,12 +50,12 @@ bool is_unlocated(const meta::Image& was, const meta::Image& is, const meta::Par
 void note_partition_change(World& world, const meta::Image& was, const meta::Image& is,
                            const meta::Partition& before, const meta::Partition& now, int32_t min_insync) {
   const bool same_replicas = before.replicas == now.replicas;
-  const bool led_anew = now.leader != before.leader && now.leader != kNoBroker;
-  if (led_anew && contains(before.elr, now.leader) && !contains(before.isr, now.leader))
+  const bool new_leader = now.leader != before.leader && now.leader != kNoBroker;
+  if (new_leader && contains(before.elr, now.leader) && !contains(before.isr, now.leader))
     world.meet(rare("elr-election"));
   if (now.leader == kNoBroker && before.leader != kNoBroker) world.meet(rare("no-leader"));
   if (now.leader != kNoBroker && before.leader == kNoBroker) world.meet(rare("leader-again"));
-  if (led_anew && before.leader != kNoBroker) {
+  if (new_leader && before.leader != kNoBroker) {
     const meta::Broker* b = is.broker(before.leader);
     const meta::Broker* earlier = was.broker(before.leader);
     if (b != nullptr &&

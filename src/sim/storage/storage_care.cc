@@ -297,9 +297,9 @@ void StorageSim::scrub(Slot& slot) {
     };
     if (healthy && !was_damaged(log::FileKind::offset_index) && !was_damaged(log::FileKind::time_index))
       report_.fail("{}: scrub: {}", slot.name(), run.index_problem());
-    report_.saw("index made anew by scrub");
+    report_.saw("index rebuilt by scrub");
     if (const Status made = slot.ref->scrub().rebuild_indexes_of(target->base); !made.ok())
-      (void)faults_.judge_error(slot, made.error(), "making an index anew");
+      (void)faults_.judge_error(slot, made.error(), "rebuilding an index");
   }
 }
 

@@ -427,7 +427,7 @@ void StorageSim::open_slot(Slot& slot) {
     slot.torn_indexes = true;
   if (plan->create && slot.model.promised > slot.model.log_start && slot.model.promised > 0 &&
       plan->log_start.v < slot.model.promised) {
-    report_.fail("{}: was made anew, but reached offset {}", slot.name(), slot.model.promised);
+    report_.fail("{}: was recreated, but reached offset {}", slot.name(), slot.model.promised);
     return;
   }
   const bool end_is_forgotten = slot.allowed.forgotten_end && plan->durable_end.v < slot.model.promised;
@@ -490,7 +490,7 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
       return;
     }
   }
-  const bool began_anew = std::exchange(slot.restarting, false) && start == end;
+  const bool restarted_empty = std::exchange(slot.restarting, false) && start == end;
   slot.cutting_to = slot.nameless_from = INT64_MAX;
   model.deleted_below = std::max(model.deleted_below, model.log_start);
   model.log_start = start;
@@ -503,7 +503,7 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
     return;
   }
   if (end > model.end() && !model.damaged) {
-    if (!emptied && !began_anew)
+    if (!emptied && !restarted_empty)
       report_.fail("{}: ends at {}, only {} was ever written", slot.name(), end, model.end());
   }
   if (!report_.ok()) return;

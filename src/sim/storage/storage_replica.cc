@@ -297,11 +297,11 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
   slot.high_watermark = std::min(slot.high_watermark, end);
   const int64_t taken = given.empty() ? shared : given.back().last + 1;
   if (restarts && (end == shared ? start == shared : end == taken && start >= shared)) {
-    report_.saw("follower: began anew");
+    report_.saw("follower: started over");
     keep_for_leader(slot, shared);
     model.restart_at(shared);
     if (end > shared) {
-      report_.saw("follower: began anew with half a batch below the start");
+      report_.saw("follower: started over with half a batch below the start");
       for (const ModelBatch& b : given) model.append(b);
       model.log_start = start;
     }

@@ -427,7 +427,7 @@ std::vector<std::string_view> expected_sightings() {
           "file lost",
           "follower: appended",
           "follower: became the leader",
-          "follower: began anew",
+          "follower: started over",
           "follower: cut",
           "follower: leader begins beyond the end",
           "log at rest at the start",

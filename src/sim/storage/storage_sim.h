@@ -25,7 +25,7 @@ struct StorageBugs {
   bool forget_checkpoints = false;       // damage below the recovery point counts as a torn tail
   bool forget_log_start = false;         // a start uses the first segment's base as the log start
   bool forget_swaps = false;             // a start deletes compacted segments that are not in place yet
-  bool heal_by_emptying = false;         // a damaged partition is created anew, empty
+  bool heal_by_emptying = false;         // a damaged partition is recreated, empty
   bool serve_uncommitted = false;        // consumers see records beyond the high watermark
   bool serve_open_transactions = false;  // read_committed is handled as read_uncommitted
   bool cut_to_mark = false;              // a follower truncates its log to the high watermark

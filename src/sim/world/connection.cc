@@ -305,7 +305,7 @@ void Connection::send(size_t i, const Payload& payload) {
     const Result<size_t> got = region->file->read_at(region->position, bytes);
     if (!got.ok() || *got < region->length) {
       packet(i, PacketKind::reset);
-      finish(i, got.ok() ? Error(ErrorCode::io_error, "shorter than what is sent of it")
+      finish(i, got.ok() ? Error(ErrorCode::io_error, "the file is shorter than the range to send")
                          : Error(got.error().code, got.error().message));
       return;
     }
@@ -361,7 +361,7 @@ void Connection::close(size_t i, bool flush) {
     e.loop->call_after(kFlushMs, [self = shared_from_this(), i] {
       if (!self->ends_[i].open) return;
       self->packet(i, PacketKind::reset);
-      self->finish(i, Error(ErrorCode::timed_out, "the peer did not take the last bytes"));
+      self->finish(i, Error(ErrorCode::timed_out, "the peer did not read the remaining bytes"));
     });
     return;
   }

@@ -140,7 +140,7 @@ def test_three_combined_nodes(folder):
             )
     gone.start()
     assert poll_until(lambda: health(leader) == {"status": "ok"}, 20), f"it is over when the third is back: {health(leader)}"
-    assert eventually(lambda: "topic strict takes writes again" in leader.log()), "and the log says so"
+    assert eventually(lambda: "topic strict accepts writes again" in leader.log()), "and the log says so"
 
     # A node takes its leave.
     leaving = nodes[next(n for n in (1, 2, 3) if n != one.quorum()[1])]

@@ -594,7 +594,7 @@ def test_dump(broker):
 
 
 def murmur2(data):
-    """Kafka's hash, written anew: what the tool's partitioner is compared with."""
+    """Kafka's hash, reimplemented: what the tool's partitioner is compared with."""
     m, mask = 0x5BD1E995, 0xFFFFFFFF
     h = (0x9747B28C ^ len(data)) & mask
     for i in range(0, len(data) // 4 * 4, 4):

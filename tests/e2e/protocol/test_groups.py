@@ -39,7 +39,7 @@ def test_offsets_go_with_their_topic(broker):
         groups = [f"g{i}" for i in range(len(versions))]
         assert [c.committed(g, "t") for g in groups] == [100] * len(groups), "all can be read"
         assert c.delete_topic("t") == 0, "deleted"
-        assert c.create_topic("t", 3) == 0, "made anew"
+        assert c.create_topic("t", 3) == 0, "recreated"
         assert [c.committed(g, "t") for g in groups] == [-1] * len(groups), "it is read from its beginning"
         assert [c.all_committed(g) for g in groups] == [{"kept": 100}] * len(groups), "also by who does not name it"
 

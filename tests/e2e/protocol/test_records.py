@@ -77,7 +77,7 @@ def after_restarts(broker):
     for path in indexes:
         path.unlink()
     broker.start()
-    look_ups(broker, "with indexes made anew")
+    look_ups(broker, "with indexes rebuilt")
 
 
 def test_bounds_on_timestamps(broker):

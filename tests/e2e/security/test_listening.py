@@ -109,7 +109,7 @@ def test_taken_ports(folder):
                     f"{broker.log_path.stem}: so do its settings"
                 )
         assert at[0] != at[1], f"a second broker of this machine takes another port for them: {at}"
-        assert f"is taken: metrics and health are at localhost:{at[1]}" in second.log(), "and says so"
+        assert f"is in use: metrics and health are at localhost:{at[1]}" in second.log(), "and says so"
         code, said = Broker(folder, "third", settings=[f"admin.listener=127.0.0.1:{at[0]}"]).run_to_end()
         assert code == 4 and "admin.listener" in said, f"a port that was configured is not replaced: {(code, said)}"
 

@@ -165,7 +165,7 @@ def test_kills(folder, image):
             topic.check(f"kill {n + 1}")
             broker.kill()
             broker.start()
-        said = "no tail buffer" if NO_BUFFER else "put back from the tail buffer"
+        said = "no tail buffer" if NO_BUFFER else "restored from the tail buffer"
         assert said in broker.log(), f"the log says '{said}'"
         with busy(topic):
             pass
@@ -212,7 +212,7 @@ def test_zeros(folder, image):
         assert "torn" not in verify("zeros", broker.directory), "... and are no torn tail"
         broker.start()
         topic.check("zeros")
-        assert "bytes cut" not in broker.log(), "... the start cuts them without a warning"
+        assert "bytes truncated" not in broker.log(), "... the start cuts them without a warning"
         with topic.written():
             eventually(lambda: min(topic.acked) > 600, 60)
         stop_cleanly("zeros", broker)

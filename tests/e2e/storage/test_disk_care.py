@@ -90,7 +90,7 @@ def test_scrub(folder):
         assert before, "a closed segment has its index"
         flip(index, 7)
         assert eventually(lambda: metric(broker, "millrace_scrub_rebuilt_indexes_total") >= 1), (
-            "the scrub makes a damaged index anew"
+            "the scrub rebuilds a damaged index"
         )
         assert eventually(lambda: index.read_bytes() == before), "as it was"
         assert broker.stop() == 0, "it stops cleanly"

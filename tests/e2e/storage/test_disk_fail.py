@@ -10,7 +10,7 @@ write, on fsync, on a rename, on a directory's sync, at the n-th operation for r
 - after a restart everything acknowledged is there.
 
 And: ENOSPC and short writes fence nothing, a slow disk does not stop what does not wait for it, a broker whose only directory
-fails ends with exit code 5, one that cannot read a directory at its start serves the others and makes no partition anew.
+fails ends with exit code 5, one that cannot read a directory at its start serves the others and recreates no partition.
 """
 
 import random
@@ -246,7 +246,7 @@ def test_unreadable_at_start(folder, shim):
                 assert acked.produce("t", p)[0] == STORAGE_ERROR, f"{what}: partition {p}"
             for p in sorted(others):
                 assert acked.produce("t", p)[0] == 0, f"{what}: partition {p}"
-            assert partitions_in(first, "t") == others, f"{what}: no partition was made anew"
+            assert partitions_in(first, "t") == others, f"{what}: no partition was recreated"
             assert log_dirs(c).get(str(second)) == code, f"{what}: DescribeLogDirs"
 
     broker.rule(f"open {second}/meta.properties 1 1000 error {EIO}")

@@ -115,7 +115,7 @@ def test_damage_below(broker, mode):
     is_offline(broker, f"{mode}-short", f"{mode}, {cases['short']}", short.name, "position")
     is_offline(broker, f"{mode}-segment", f"{mode}, {cases['segment']}", f"{mode}-segment-0")
     is_offline(broker, f"{mode}-folder", f"{mode}, {cases['folder']}", f"{mode}-folder-0")
-    assert not (broker.directory / f"{mode}-folder-0").exists(), "... the directory is not made anew"
+    assert not (broker.directory / f"{mode}-folder-0").exists(), "... the directory is not recreated"
     assert values(broker, f"{mode}-healthy") == 5, "other partitions serve"
     # A clean stop and start changes nothing about it.
     broker.stop()

@@ -117,14 +117,14 @@ def test_many_partitions_in_few_descriptors(folder):
     topic = names[0][0]
     with Connection(broker.port) as c:
         c.request(DELETE_TOPICS, 1, array([text(topic)]) + i32(10000))
-        assert c.create_topic(topic, EACH) == 0, "a topic is created anew under its old name"
+        assert c.create_topic(topic, EACH) == 0, "a topic is recreated under its old name"
         old = next(n for n in names if n[0] == topic)
         assert c.read_values(topic, 0, old[1]) == [], "... and holds nothing of the old one"
-        assert c.produce(topic, batch([b"anew"]), old[1])[:2] == (0, 0), "... and takes records"
+        assert c.produce(topic, batch([b"fresh"]), old[1])[:2] == (0, 0), "... and takes records"
     broker.kill()
     broker.start(prefix=LIMITED)
     with Connection(broker.port) as c:
-        assert c.read_values(topic, 0, old[1]) == [(0, b"anew")], "... which a kill keeps"
+        assert c.read_values(topic, 0, old[1]) == [(0, b"fresh")], "... which a kill keeps"
 
     # A manifest that says more than the disk holds.
     assert broker.stop(60) == 0, "a clean stop: exit code 0"

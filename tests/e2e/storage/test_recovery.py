@@ -172,7 +172,7 @@ def test_torn_tail(broker):
     os.truncate(active, active.stat().st_size - 7)
     broker.start()
     assert values(broker, "torn") == sent[:-1], "the last batch cut short: served up to the one before"
-    assert produce(broker, "torn", [b"again"]) == [len(sent) - 1], "... and its offset is given anew"
+    assert produce(broker, "torn", [b"again"]) == [len(sent) - 1], "... and its offset is given again"
     assert broker.stop() == 0, "a clean stop after that: exit code 0"
     broker.start()
     assert values(broker, "torn") == sent[:-1] + [b"again"], "... and all is there"

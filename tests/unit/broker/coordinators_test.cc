@@ -38,9 +38,9 @@ TEST_CASE("coordinators are told of topics that come and go, and of settings", "
   CHECK(change({meta::PartitionRecord{first, PartitionId(0), {}}}).any);
   CHECK(change({meta::TopicRecord{"u", second}}).any);
   CHECK(change({meta::TopicRecord{"u", second}}).removed.empty());
-  const auto anew = change({meta::RemoveTopicRecord{first}, meta::TopicRecord{"t", second}});
-  CHECK(anew.any);
-  CHECK(anew.removed == std::vector<std::string>{"t"});
+  const auto recreated = change({meta::RemoveTopicRecord{first}, meta::TopicRecord{"t", second}});
+  CHECK(recreated.any);
+  CHECK(recreated.removed == std::vector<std::string>{"t"});
   CHECK(change({meta::ConfigRecord{{meta::ResourceType::topic, "t"}, "max.message.bytes", "5"}}).any);
 }
 

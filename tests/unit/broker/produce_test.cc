@@ -188,7 +188,7 @@ TEST_CASE("a gap that nobody here made is told as one") {
   CHECK(ProduceRig::error_of(rig.produce({{0, sent_by(1, 5)}}, -1)) == ErrorCode::not_leader_or_follower);
   CHECK(ProduceRig::error_of(rig.produce({{0, sent_by(1, 5)}}, -1)) ==
         ErrorCode::out_of_order_sequence_number);
-  // A new epoch begins anew, another connection has nothing on its way.
+  // A new epoch starts over, another connection has nothing on its way.
   rig.serve(false, 4);
   CHECK(ProduceRig::error_of(rig.produce({{0, sent_by(1, 1)}}, -1)) == ErrorCode::not_leader_or_follower);
   rig.serve(true, 5);

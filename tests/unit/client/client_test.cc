@@ -150,7 +150,7 @@ TEST_CASE("offsets are asked of each leader, and again when a leader has moved")
   CHECK(out.at({"t", 9}).error == ErrorCode::unknown_topic_or_partition);
 }
 
-TEST_CASE("a coordinator that moved is looked up anew") {
+TEST_CASE("a coordinator that moved is looked up again") {
   ClientRig rig(2);
   int lookups = 0;
   rig.cluster.on<wire::FindCoordinatorRequest>([&](int, const wire::FindCoordinatorRequest&) {

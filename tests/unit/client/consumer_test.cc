@@ -466,7 +466,7 @@ TEST_CASE("a member is given partitions that it has not heard of") {
   CHECK(rig.error == ErrorCode::none);
 }
 
-TEST_CASE("what was committed beyond the end of a shortened log is committed anew") {
+TEST_CASE("what was committed beyond the end of a shortened log is committed again") {
   ConsumerOptions o;
   o.start = StartAt::beginning;
   GroupRig rig(o);
@@ -479,7 +479,7 @@ TEST_CASE("what was committed beyond the end of a shortened log is committed ane
   CHECK(rig.committed[0] == 2);
 }
 
-TEST_CASE("a member that was thrown out joins anew, and commits nothing in its old name") {
+TEST_CASE("a member that was thrown out joins again, and commits nothing in its old name") {
   ConsumerOptions o;
   o.start = StartAt::beginning;
   GroupRig rig(o);

@@ -26,7 +26,7 @@ TEST_CASE("an S3 plan fits into the metadata of an offset, with its first starts
     CHECK(!Plan::parse(other));
 }
 
-TEST_CASE("the S3 schedule begins anew at each local midnight") {
+TEST_CASE("the S3 schedule starts over at each local midnight") {
   const service::Settings settings({{"s3.bucket.name", "b"},
                                     {"format.class", "json"},
                                     {"flush.size", "1"},

@@ -70,7 +70,7 @@ TEST_CASE("a damaged follower leaves the ISR and the leader begins a new epoch")
   // Told again, in the epoch that is over: nothing.
   REQUIRE(c.run(damaged_beat(c, 3, LeaderEpoch(0))).outcome.ok());
   CHECK(c.last().empty());
-  // It has heard of the new epoch and says so before it was begun anew: once more an epoch of its own.
+  // It has heard of the new epoch and says so before it was recreated: once more an epoch of its own.
   REQUIRE(c.run(damaged_beat(c, 3, LeaderEpoch(1))).outcome.ok());
   CHECK(c.partition("t").leader_epoch == LeaderEpoch(2));
   CHECK(c.partition("t").isr == ids({1, 2}));

@@ -96,7 +96,7 @@ class Watch {
     }
   }
 
-  // The index followed every record; one made anew says the same.
+  // The index followed every record; a rebuilt one says the same.
   static void check_index(const Cluster& c) {
     const PartitionIndex& index = const_cast<Cluster&>(c).controller().index();
     const PartitionIndex fresh(c.image());
@@ -135,7 +135,7 @@ class Life {
  public:
   explicit Life(uint32_t seed) : random_(seed) {}
 
-  // A leader that was elected cleanly has all that was acknowledged; one that was not begins anew.
+  // A leader that was elected cleanly has all that was acknowledged; one that was not starts over.
   void check_data() {
     std::set<PartitionKey> there;
     cluster_.image().topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {

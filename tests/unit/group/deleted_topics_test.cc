@@ -1,4 +1,4 @@
-// What becomes of committed offsets when their topic is deleted, and when one of the same name is made anew.
+// What becomes of committed offsets when their topic is deleted, and when one of the same name is recreated.
 #include "shard_host.h"
 
 namespace millrace::group::testing {
@@ -73,7 +73,7 @@ TEST_CASE("the offsets of a deleted topic get tombstones, whoever committed them
   host.check_replay();
 }
 
-TEST_CASE("a topic that was made anew is read from its beginning", "[group]") {
+TEST_CASE("a topic that was recreated is read from its beginning", "[group]") {
   const int64_t retention_ms = GENERATE(-1, 3'600'000);
   ShardHost host({});
   host.set_topics({{"t", kFirst}}, {});

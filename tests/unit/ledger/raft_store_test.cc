@@ -223,7 +223,7 @@ TEST_CASE("who votes alone does without a hard state that is damaged", "[ledger]
   CHECK(r.store->hard_state().term > Term(4));
   CHECK(r.store->hard_state().vote == kNoBroker);
   r.alone = false;
-  CHECK(r.try_open().ok());  // as it was made anew
+  CHECK(r.try_open().ok());  // as it was recreated
 }
 
 TEST_CASE("no bit of a hard state can flip unnoticed", "[ledger]") {

@@ -386,7 +386,7 @@ TEST_CASE("a producer's last batch leaves its number behind") {
   f.settle();
   f.compact();
   CHECK(f.offsets() == std::vector<int64_t>{2});
-  // A restart that reads the log anew knows it still.
+  // A restart that reads the log again knows it still.
   for (const std::string& p : f.disk.paths()) {
     if (p.ends_with(".snapshot")) f.disk.erase(p);
   }

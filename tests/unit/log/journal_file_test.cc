@@ -124,7 +124,7 @@ TEST_CASE("journal: frames of an earlier life do not come back") {
   CHECK(r.content("a-1") == "dddd");
 }
 
-TEST_CASE("journal: power may fail while a file begins anew") {
+TEST_CASE("journal: power may fail while a file starts over") {
   for (uint64_t seed = 0; seed < 64; ++seed) {
     JournalRig r;
     r.begin();

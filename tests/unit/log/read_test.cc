@@ -147,7 +147,7 @@ TEST_CASE("a reader goes on from where it stopped without looking for the place"
   };
   in_vain();
   CHECK(reads_of(in_vain) == 0);
-  // What was cut and written anew lies elsewhere.
+  // What was cut and rewritten lies elsewhere.
   REQUIRE(f.log->truncate_to(Offset(1), at_ms(0)).ok());
   for (int i = 0; i < 40; ++i) f.append(BatchSpec{.count = 3});
   const ReadResult again = f.read(Offset(4), 1'000);
@@ -353,7 +353,7 @@ TEST_CASE("closed segments keep few indexes in memory") {
   const size_t last = f.log->segment_count() - 1;
   REQUIRE(last > 20);
   for (int from = 0; from < 200; ++from) REQUIRE(f.read(Offset(from), 10).base_offset == Offset(from));
-  // The same again needs index files, and gives the same: garbled ones are made anew on the way.
+  // The same again needs index files, and gives the same: garbled ones are rebuilt on the way.
   for (const SegmentInfo& s : f.log->segments()) {
     if (s.active) continue;
     const std::string path = f.path(s.base_offset, FileKind::offset_index);

@@ -803,7 +803,7 @@ TEST_CASE("what a truncation cut does not come back after a power cut") {
   SECTION("truncated") {
     REQUIRE(f.log->truncate_to(cut, at_ms(0)).ok());
   }
-  SECTION("begun anew") {
+  SECTION("recreated") {
     REQUIRE(f.log->truncate_fully_and_start_at(cut, at_ms(0)).ok());
   }
   f.log.reset();
@@ -815,7 +815,7 @@ TEST_CASE("what a truncation cut does not come back after a power cut") {
   CHECK(f.log->log_end_offset() == cut);
 }
 
-TEST_CASE("a log start beyond what survived begins the log anew there") {
+TEST_CASE("a log start beyond what survived restarts the log there") {
   Fixture f;
   f.open();
   for (int i = 0; i < 10; ++i) f.append(BatchSpec{});

@@ -283,7 +283,7 @@ TEST_CASE("truncation lowers what counts as durable, and survives a power cut") 
         std::vector<EpochStart>{{LeaderEpoch(1), Offset(0)}, {LeaderEpoch(2), Offset(7)}});
 }
 
-TEST_CASE("truncation below the first segment, and starting anew") {
+TEST_CASE("truncation below the first segment, and starting over") {
   Fixture f;
   f.config.retention_ms = 0;
   fill(f, 25);
@@ -293,11 +293,11 @@ TEST_CASE("truncation below the first segment, and starting anew") {
     CHECK(f.log->log_start_offset() == Offset(3));
     CHECK(f.log->log_end_offset() == Offset(3));
   }
-  SECTION("start anew ahead") {
+  SECTION("start over ahead") {
     REQUIRE(f.log->truncate_fully_and_start_at(Offset(500), at_ms(0)).ok());
     CHECK(f.log->log_start_offset() == Offset(500));
   }
-  SECTION("start anew at the same place") {
+  SECTION("start over at the same place") {
     REQUIRE(f.log->truncate_fully_and_start_at(Offset(20), at_ms(0)).ok());
     CHECK(f.log->log_start_offset() == Offset(20));
   }

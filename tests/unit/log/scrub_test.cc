@@ -89,7 +89,7 @@ TEST_CASE("a flipped bit anywhere in a closed segment is found, told once and no
   CHECK_FALSE(f.read(hurt.next_offset).empty());
 }
 
-TEST_CASE("an index that does not fit is made anew") {
+TEST_CASE("an index that does not fit is rebuilt") {
   Scrubbed f;
   const SegmentInfo hurt = f.segments[1];
   const FileKind kind = GENERATE(FileKind::offset_index, FileKind::time_index);

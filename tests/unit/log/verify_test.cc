@@ -185,7 +185,7 @@ TEST_CASE("what the next start mends is a note") {
   std::string expected;
   SECTION("an absent index") {
     f.disk.erase(f.path(Offset(0), FileKind::offset_index));
-    expected = "is absent; made anew";
+    expected = "is absent; rebuilt";
   }
   SECTION("leftovers") {
     f.disk.put(f.path(Offset(0), FileKind::log) + ".deleted", {1});
@@ -197,7 +197,7 @@ TEST_CASE("what the next start mends is a note") {
     Bytes bytes = f.disk.content(path);
     bytes.resize(bytes.size() + 1200);
     f.disk.put(path, bytes);
-    expected = "bytes of room";
+    expected = "unused bytes";
   }
   SECTION("a torn tail above the durable end") {
     check.clean = false;

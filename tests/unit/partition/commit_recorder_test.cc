@@ -122,7 +122,7 @@ TEST_CASE("a log start that found no room is not taken for recorded", "[recorder
   CHECK(r.recorder->known(RecorderRig::key(0))->log_start == Offset(5));
 }
 
-TEST_CASE("a log that cannot be begun anew for want of room begins where it did", "[recorder]") {
+TEST_CASE("a log that cannot be recreated for want of room begins where it did", "[recorder]") {
   for (int failing = 0;; ++failing) {
     CAPTURE(failing);
     REQUIRE(failing < 10);

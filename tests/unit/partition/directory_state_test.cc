@@ -45,7 +45,7 @@ TEST_CASE("a directory below its floor refuses clients with the figures, and nob
   const Status refused = state.may_append(Origin::client);
   CHECK(refused.code() == ErrorCode::kafka_storage_error);
   CHECK(refused.error().message.find("log dir /data has 499 bytes free") != std::string::npos);
-  CHECK(refused.error().message.find("floor of 500") != std::string::npos);
+  CHECK(refused.error().message.find("minimum of 500") != std::string::npos);
   CHECK(state.may_append(Origin::broker).ok());
   CHECK(state.usable().ok());
 }

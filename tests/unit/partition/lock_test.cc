@@ -82,7 +82,7 @@ TEST_CASE("look-ups and reads of a cold log hold up nobody", "[lock]") {
     REQUIRE(read.ok());
     CHECK(read->bytes > 0);
   }
-  SECTION("of indexes that are made anew") {
+  SECTION("of indexes that are rebuilt") {
     REQUIRE(r.partition->scrub().rebuild_indexes_of(Offset(0)).ok());
   }
   CHECK(r.held == "");
@@ -149,7 +149,7 @@ TEST_CASE("a log that is cut, closed or removed holds up nobody", "[lock]") {
     REQUIRE(r.partition->truncation().truncate_to(Offset(7), r.clock.now()).ok());
     CHECK(r.partition->usage().offsets.log_end == Offset(7));
   }
-  SECTION("begun anew") {
+  SECTION("recreated") {
     REQUIRE(r.restart_at(Offset(50)));
     CHECK(r.partition->usage().offsets.log_end == Offset(50));
   }

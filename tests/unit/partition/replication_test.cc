@@ -682,7 +682,7 @@ TEST_CASE("the fetcher of the leader before does not take the question away", "[
   CHECK(asked->leader_epoch == LeaderEpoch(2));
 }
 
-TEST_CASE("a fetcher that begins anew in the same epoch asks again, and a late answer does nothing",
+TEST_CASE("a fetcher that starts over in the same epoch asks again, and a late answer does nothing",
           "[replication]") {
   Cluster c;
   REQUIRE(c.lead(1, 1, {1, 2}).ok());

@@ -182,7 +182,7 @@ TEST_CASE("shared sync: a file that finds no room for its new life tries again",
     return op == test::DiskOp::write && path.ends_with("record-journal-0") ? ErrorCode::no_space
                                                                            : ErrorCode::none;
   };
-  r.write("a-1", text);  // into the other file; this one is to begin anew
+  r.write("a-1", text);  // into the other file; this one is to start over
   r.run_all();
   CHECK(r.shared->holds("a-0"));
   r.files.fault = nullptr;

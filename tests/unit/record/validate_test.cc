@@ -311,13 +311,13 @@ TEST_CASE("a max timestamp that is not that of the records is put right") {
       CHECK(valid->rebuilt.empty());
       CHECK(batch == lying_batch(codec, {1000, 3000, 2000}, 3000));
       CHECK(parsed(batch).crc_matches());
-      // Also where the batch is written anew.
+      // Also where the batch is rewritten.
       const Codec other = codec == Codec::zstd ? Codec::none : Codec::zstd;
       Bytes converted = lying_batch(codec, {1000, 3000, 2000}, told);
-      const Result<ValidatedBatch> anew = validate(converted, {.compression = other}, kNow, codecs);
-      REQUIRE(anew.ok());
-      CHECK(parsed(anew->bytes).max_timestamp() == 3000);
-      CHECK(parsed(anew->bytes).crc_matches());
+      const Result<ValidatedBatch> rewritten = validate(converted, {.compression = other}, kNow, codecs);
+      REQUIRE(rewritten.ok());
+      CHECK(parsed(rewritten->bytes).max_timestamp() == 3000);
+      CHECK(parsed(rewritten->bytes).crc_matches());
     }
     Bytes without = lying_batch(codec, {kNoTimestamp, kNoTimestamp}, 3000);
     REQUIRE(validate(without, {}, kNow, codecs).ok());
@@ -405,7 +405,7 @@ TEST_CASE("a bad compression level is an error of ours, not of the client") {
         ErrorCode::invalid_argument);
 }
 
-TEST_CASE("deltas that are not 0, 1, 2, ... are numbered anew where records are read") {
+TEST_CASE("deltas that are not 0, 1, 2, ... are renumbered where records are read") {
   // Two records, both with delta 0; the second has a header and a timestamp delta of 3.
   const Bytes records = {14, 0, 0, 0, 2, 'a', 1, 0, 20, 0, 6, 0, 2, 'b', 1, 2, 2, 'h', 1};
   Codecs codecs;

@@ -117,7 +117,7 @@ TEST_CASE("a follower whose log begins earlier does not join: it would serve del
   }
   SECTION("also at a tick, which needs no further fetch") {
     f.log_start = Offset(5);
-    f.broker_epoch = BrokerEpoch(14);  // registered anew, which the image does not say yet
+    f.broker_epoch = BrokerEpoch(14);  // registered again, which the image does not say yet
     CHECK(ask(5));
     CHECK_FALSE(l.take_proposal());
     Assignment now = three({1, 2});

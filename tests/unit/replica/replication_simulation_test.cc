@@ -364,7 +364,7 @@ class Simulation {
     if (b.up) return;
     b.up = true;
     b.epoch = BrokerEpoch(next_broker_epoch_++);
-    fence(b.id, true);  // registration: what it led or belonged to is decided anew
+    fence(b.id, true);  // registration: what it led or belonged to is decided again
     b.seen = images_.size() - 1;
     apply_image(b, b.seen);
   }

@@ -130,11 +130,11 @@ TEST_CASE("lines of nodes are read for what they speak of, and told only if aske
   w.world.narrate = [&told](const std::string& line) { told += line; };
   NodeLines silent(w.world, "n1", false);
   silent.write(TraceLevel::info, "partition",
-               "t-0: cut from 9, in epoch 3, to 5, as the leader of epoch 4 has it");
+               "t-0: truncated from 9, in epoch 3, to 5, to match the leader of epoch 4");
   CHECK(w.met(rare("follower-cut")) == 1);
   CHECK(w.met(rare("follower-cut-epochs")) == 0);
   silent.write(TraceLevel::info, "partition",
-               "t-0: cut from 9, in epoch 9, to 5, as the leader of epoch 11 has it");
+               "t-0: truncated from 9, in epoch 9, to 5, to match the leader of epoch 11");
   CHECK(w.met(rare("follower-cut-epochs")) == 1);
   silent.write(TraceLevel::info, "broker", "node 2 leads the metadata log");
   CHECK(w.met_at_all() == 3);
