@@ -14,12 +14,6 @@
 namespace millrace::cli {
 namespace {
 
-/// Null for anything that is missing, since the answer may not be a worker's.
-Json connect_member(const Json& object, std::string_view key) {
-  const Json* found = serde::find_member(object, key);
-  return found == nullptr ? Json() : *found;
-}
-
 std::string connect_text(const Json& object, std::string_view key) {
   return serde::string_member(object, key).value_or("");
 }
@@ -56,13 +50,13 @@ std::string progress_text(const Json& progress) {
 }
 
 std::string verification_text(const Json& report) {
-  const auto count = [keys = connect_member(report, "keys")](std::string_view name) {
+  const auto count = [keys = serde::member(report, "keys")](std::string_view name) {
     return serde::integer_member(keys, name).value_or(0);
   };
   Table table({{"table", "TABLE"}, {"key", "KEY"}, {"problem", "PROBLEM"}, {"columns", "COLUMNS"}});
-  for (const Json& difference : connect_member(report, "differences")) {
+  for (const Json& difference : serde::member(report, "differences")) {
     std::string columns;
-    for (const Json& column : connect_member(difference, "columns"))
+    for (const Json& column : serde::member(difference, "columns"))
       columns += (columns.empty() ? "" : ", ") + (column.is_string() ? column.get<std::string>() : "");
     table.add({connect_text(difference, "table"), connect_text(difference, "key"),
                connect_text(difference, "problem"), columns});
@@ -79,7 +73,7 @@ std::string verification_text(const Json& report) {
   for (const auto& [name, title] : kFurtherCounts) {
     if (count(name) > 0) text += fmt::format("{}: {}\n", title, count(name));
   }
-  for (const Json& note : connect_member(report, "notes"))
+  for (const Json& note : serde::member(report, "notes"))
     text += printable(note.is_string() ? note.get<std::string>() : "") + "\n";
   return text;
 }
@@ -176,8 +170,8 @@ class ConnectTool {
                  {"tasks", "TASKS"},
                  {"lag", "LAG"}});
     for (const auto& entry : all.items()) {
-      const Json status = connect_member(entry.value(), "status");
-      const Json tasks = connect_member(status, "tasks");
+      const Json status = serde::member(entry.value(), "status");
+      const Json tasks = serde::member(status, "tasks");
       int64_t running = 0;
       std::optional<int64_t> lag;
       for (const Json& task : tasks) {
@@ -185,12 +179,12 @@ class ConnectTool {
         if (const auto behind = serde::integer_member(task, "lag")) lag = lag.value_or(0) + *behind;
       }
       const std::string name =
-          connect_text(connect_member(connect_member(entry.value(), "info"), "config"), "connector.class");
+          connect_text(serde::member(serde::member(entry.value(), "info"), "config"), "connector.class");
       table.add({entry.key(), connect_text(status, "type"), name.substr(name.rfind('.') + 1),
                  std::any_of(tasks.begin(), tasks.end(), has_failed) ? "FAILED"
                  : std::any_of(tasks.begin(), tasks.end(), is_waiting)
                      ? "WAITING"
-                     : connect_text(connect_member(status, "connector"), "state"),
+                     : connect_text(serde::member(status, "connector"), "state"),
                  running, std::ssize(tasks), lag ? Cell(*lag) : Cell()});
     }
     return print(table.render(output_));
@@ -198,13 +192,13 @@ class ConnectTool {
 
   Status status() const {
     TRY_ASSIGN(const Json answer, ask("GET", path_of(command_.name) + "/status"));
-    const Json connector = connect_member(answer, "connector");
+    const Json connector = serde::member(answer, "connector");
     std::string failures = has_failed(connector) ? "\nThe connector has failed:\n" +
                                                        indented_lines(connect_text(connector, "trace"))
                                                  : "";
     Table table(
         {{"id", "TASK"}, {"state", "STATE"}, {"worker", "WORKER"}, {"lag", "LAG"}, {"activity", "ACTIVITY"}});
-    for (const Json& task : connect_member(answer, "tasks")) {
+    for (const Json& task : serde::member(answer, "tasks")) {
       table.add({number_cell(task, "id"), connect_text(task, "state"), connect_text(task, "worker_id"),
                  number_cell(task, "lag"), connect_text(task, "activity")});
       if (has_failed(task))
@@ -280,9 +274,9 @@ class ConnectTool {
                                http::percent_encode(given.properties.at("connector.class"))),
                    serde::dump_json(given.properties)));
     Table table({{"key", "KEY"}, {"problem", "PROBLEM"}});
-    for (const Json& entry : connect_member(answer, "configs")) {
-      const Json value = connect_member(entry, "value");
-      for (const Json& error : connect_member(value, "errors")) {
+    for (const Json& entry : serde::member(answer, "configs")) {
+      const Json value = serde::member(entry, "value");
+      for (const Json& error : serde::member(value, "errors")) {
         const std::string problem = error.is_string() ? error.get<std::string>() : "";
         std::string_view lines = problem;  // a row for each, because a cell shows a line end as \x0a
         do {
@@ -290,7 +284,7 @@ class ConnectTool {
         } while (!lines.empty());
       }
     }
-    for (const Json& key : connect_member(answer, "ignored_keys"))
+    for (const Json& key : serde::member(answer, "ignored_keys"))
       complain(fmt::format("warning: the key {} has no effect", serde::dump_json(key)));
     TRY(show(json_of(table), table.size() == 0 ? "the settings are valid\n" : table.text()));
     return table.size() == 0 ? Status() : Error(ErrorCode::policy_violation, "the settings are not valid");
@@ -307,9 +301,9 @@ class ConnectTool {
     }
     TRY_ASSIGN(const Json answer, ask("GET", path));
     Table table({{"partition", "PARTITION"}, {"offset", "OFFSET"}});
-    for (const Json& entry : connect_member(answer, "offsets"))
-      table.add({serde::dump_json(connect_member(entry, "partition")),
-                 serde::dump_json(connect_member(entry, "offset"))});
+    for (const Json& entry : serde::member(answer, "offsets"))
+      table.add({serde::dump_json(serde::member(entry, "partition")),
+                 serde::dump_json(serde::member(entry, "offset"))});
     return show(answer, table.text());
   }
 
@@ -344,7 +338,7 @@ class ConnectTool {
     std::mutex mutex;  // guards the report
     const ProgressLine line([&](int64_t) {
       const std::lock_guard lock(mutex);
-      return progress_text(connect_member(report, "progress"));
+      return progress_text(serde::member(report, "progress"));
     });
     const std::string id = connect_text(report, "id");
     while (connect_text(report, "state") == "RUNNING") {
@@ -412,7 +406,7 @@ class ConnectTool {
       if (serde::boolean_member(option, "required") == true) text += " (required)";
       if (!usual.empty()) text += fmt::format(" (default: {})", printable(usual));
       text += "\n" + indented_lines(connect_text(option, "documentation"));
-      if (const Json allowed = connect_member(option, "allowed_values"); allowed.is_array())
+      if (const Json allowed = serde::member(option, "allowed_values"); allowed.is_array())
         text += indented_lines("One of " + serde::dump_json(allowed));
     }
     return show(options, text);

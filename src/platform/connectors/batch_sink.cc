@@ -55,6 +55,7 @@ Status BatchSink::put_in_batches(std::span<const connect::Record> records) {
 }
 
 Status BatchSink::deliver(std::span<const Item> batch) {
+  ASSERT(!batch.empty() && batch[0].record >= undelivered_);
   if (context_.stopping()) return connect::unavailable("the task ends");
   Status sent = send(batch);
   if (sent.code() == ErrorCode::invalid_record && !rejection_failed_) {
@@ -77,6 +78,7 @@ Status BatchSink::reject(const connect::Record& record, const Error& why) {
 }
 
 Status BatchSink::commit_progress() {
+  ASSERT(uncommitted_ <= undelivered_);
   std::map<client::TopicPartition, int64_t> next;
   for (; uncommitted_ != undelivered_; ++uncommitted_)
     next[*uncommitted_->origin.where] = uncommitted_->origin.fetched->offset + 1;

@@ -1,10 +1,9 @@
 #include "platform/search/record_text.h"
 
-#include <algorithm>
-
 #include "base/strings/text.h"
-#include "base/strings/utf8.h"
 #include "platform/serde/json/codec.h"
+#include "platform/serde/scalar_text.h"
+#include "platform/sql/formats/row_codec.h"
 
 namespace millrace::search {
 namespace {
@@ -49,7 +48,8 @@ PartText RecordText::decode_and_mask(const client::FetchedRecord& record, serde:
     return {out.kind, buffers.masked, out.schema};
   }
   // Broken JSON could show the very fields that are to be hidden.
-  const bool plain_key = is_key && is_readable(out.text) && out.text.find_first_of("{[") == out.text.npos;
+  const bool plain_key =
+      is_key && serde::is_readable(out.text) && out.text.find_first_of("{[") == out.text.npos;
   return plain_key ? PartText{out.kind, out.text, out.schema} : PartText{PartText::Kind::hidden};
 }
 
@@ -103,7 +103,7 @@ std::string_view RecordText::format_of(const PartText& part) {
       return "hidden";
     case PartText::Kind::plain:
     case PartText::Kind::redacted:
-      return is_json_document(part.text) ? "json" : is_readable(part.text) ? "text" : "binary";
+      return is_json_document(part.text) ? "json" : serde::is_readable(part.text) ? "text" : "binary";
     case PartText::Kind::decoded:
       break;
   }
@@ -114,17 +114,7 @@ std::string_view RecordText::format_of(const PartText& part) {
 }
 
 record::OptionalBytes schema_header(record::HeaderRange headers, serde::RecordPart part) {
-  record::OptionalBytes last;
-  for (const record::Header& header : headers) {
-    if (as_text(header.key) == serde::schema_header_name(part)) last = header.value;
-  }
-  return last;
-}
-
-bool is_readable(std::string_view text) {
-  return is_utf8(as_bytes(text)) && std::ranges::all_of(text, [](unsigned char c) {
-           return (c >= ' ' && c != 0x7f) || c == '\t' || c == '\n' || c == '\r';
-         });
+  return sql::last_header(headers, serde::schema_header_name(part));
 }
 
 }  // namespace millrace::search

@@ -92,7 +92,5 @@ inline bool may_name_schema(const client::FetchedRecord& record) {
          (!record.headers.empty() && (schema_header(record.headers, serde::RecordPart::key) ||
                                       schema_header(record.headers, serde::RecordPart::value)));
 }
-/// UTF-8 without control characters other than tabs and line ends.
-bool is_readable(std::string_view text);
 
 }  // namespace millrace::search

@@ -8,7 +8,6 @@
 
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
-#include "platform/sql/expression/unicode.h"
 
 namespace millrace::search {
 namespace {

@@ -1,5 +1,6 @@
 #include "platform/serde/scalar_text.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 
@@ -136,6 +137,12 @@ std::string_view valid_utf8(std::string_view bytes, Arena& arena) {
   std::string repaired;
   while (!bytes.empty()) append_code_point(take_code_point(bytes), repaired);
   return arena.string(repaired).as_string();
+}
+
+bool is_readable(std::string_view text) {
+  return is_utf8(as_bytes(text)) && std::ranges::all_of(text, [](unsigned char c) {
+           return (c >= ' ' && c != 0x7f) || c == '\t' || c == '\n' || c == '\r';
+         });
 }
 
 }  // namespace millrace::serde

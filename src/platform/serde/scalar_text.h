@@ -15,5 +15,7 @@ void append_scalar(const Schema& schema, Value value, std::string& out);
 void append_real(double number, Type type, std::string& out);
 /// `bytes` itself if it is valid UTF-8; otherwise a copy in the arena, with U+FFFD for each byte that is not.
 std::string_view valid_utf8(std::string_view bytes, Arena& arena);
+/// UTF-8 without control characters other than tabs and line ends.
+bool is_readable(std::string_view text);
 
 }  // namespace millrace::serde

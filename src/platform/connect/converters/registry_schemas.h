@@ -37,11 +37,6 @@ inline constexpr std::string_view kJsonEnumParameter = "io.confluent.connect.jso
 inline constexpr std::string_view kProtobufEnumParameter = "io.confluent.connect.protobuf.Enum";
 inline constexpr std::string_view kProtobufTagParameter = "io.confluent.connect.protobuf.Tag";
 
-/// What follows the last dot.
-inline std::string_view simple_name(std::string_view name) {
-  return name.substr(name.rfind('.') + 1);
-}
-
 /// The text to register. It has not been parsed, so it may have names that the format forbids.
 Result<std::string> export_schema(serde::Format format, const Schema& schema, const SchemaStyle& style);
 

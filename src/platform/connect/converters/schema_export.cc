@@ -14,6 +14,8 @@
 namespace millrace::connect::converters {
 namespace {
 
+using serde::avro::simple_name;
+
 void add_member(std::string_view name, std::string_view json, std::string& object) {
   object.append(object.ends_with('{') ? "\"" : ",\"").append(name).append("\":").append(json);
 }

@@ -11,6 +11,7 @@ namespace millrace::connect::converters {
 namespace {
 
 using serde::Format;
+using serde::avro::simple_name;
 
 std::optional<std::string> text_property(const std::vector<serde::Property>& properties,
                                          std::string_view name) {

@@ -108,6 +108,7 @@ Result<LogWriter::Topic*> LogWriter::topic_named(std::string_view name) {
 Status LogWriter::add(const client::RecordView& record) {
   if (round_ms_ == 0) round_ms_ = context_.wall_ms();
   TRY_ASSIGN(Topic* const topic, topic_named(record.topic));
+  ASSERT(topic->partitions > 0);
   const size_t size = record::BatchBuilder::record_size_max(record.key, record.value, record.headers);
   if (size + kEmptyBatchBytes > topic->record_bytes_max &&
       !fits_compressed(record, codec_, topic->record_bytes_max))

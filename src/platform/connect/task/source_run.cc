@@ -171,6 +171,7 @@ class SourceRun final : public Run {
     in_transaction_ = in_transaction_ || !batch_.records.empty() || !changes.empty();
     if (!batch_.records.empty() || !changes.empty()) {
       TRY_ASSIGN(const uint64_t round, writer_.send());
+      ASSERT(sent_.empty() || sent_.back().first < round);
       sent_.emplace_back(round, std::move(changes));
     }
     TRY(writer_.check());
@@ -285,6 +286,7 @@ class SourceRun final : public Run {
   }
 
   Status store_offsets() {
+    ASSERT(!transactional_);
     (void)writer_.check();  // move_batch() reports a failure
     collect(writer_.last_done());
     TRY(offsets_.write(unstored_));
@@ -292,6 +294,7 @@ class SourceRun final : public Run {
   }
 
   Status commit_with(const ConnectorOffsets::Changes& changes) {
+    ASSERT(transactional_);
     const std::string own_topic = config_.kind_options().text("offsets.storage.topic");
     const std::string& topic = own_topic.empty() ? worker_.config.offset_topic.name : own_topic;
     for (const auto& [partition, offset] : changes) {
@@ -315,6 +318,7 @@ class SourceRun final : public Run {
     stored_ms_ = context_.mono_ms();
     std::vector<SourceOffset> stored;
     for (auto& [partition, offset] : std::exchange(unstored_, {})) {
+      ASSERT(offset.has_value());
       context_.offsets[partition] = *offset;
       stored.push_back({partition, std::move(*offset)});
     }

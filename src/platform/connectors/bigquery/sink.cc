@@ -63,6 +63,7 @@ class Sink final : public BatchSink {
 
   /// Leaves in `rows` those that must be sent again, and returns why.
   Result<std::string> judge(std::vector<Item>& rows, const serde::Json& answer) {
+    ASSERT(!rows.empty());
     std::vector<Item> sent = std::exchange(rows, {});
     std::string delay;
     const serde::Json* failures = serde::find_member(answer, "insertErrors");

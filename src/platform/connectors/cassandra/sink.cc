@@ -73,6 +73,7 @@ class Sink final : public connect::SinkTask {
       TRY(take_answer());
     const size_t stream = free_streams_.back();
     free_streams_.pop_back();
+    ASSERT(in_flight_[stream] == nullptr);
     in_flight_[stream] = &record;
     time_us_ = std::max(time_us_ + 1, 1000 * context_.wall_ms());
     target_.connection->execute(stream, *write.statement, write.values, write.consistency,

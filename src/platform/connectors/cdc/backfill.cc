@@ -328,6 +328,7 @@ Status Backfill::step() {
   TRY(look_for_new_tables());
   if (chunk_ && chunk_->is_stale()) chunk_.reset();
   if (chunk_ && log_.has_reached_mark()) {
+    ASSERT(!queue_.empty());
     TRY(chunk_->emit(log_, recorder_, queue_.front()));
     if (chunk_->ends_table()) finish_table();
     emitted_ = std::move(chunk_);
@@ -351,6 +352,7 @@ Status Backfill::unless_filter_is_wrong(Status read) {
 }
 
 Status Backfill::read_chunk() {
+  ASSERT(!queue_.empty() && !chunk_ && !blocking_);
   TableRead& read = queue_.front();
   TRY_ASSIGN(database::Connection* const connection, reader());
   TRY_ASSIGN(const bool has_begun, log_.begin_after_emitted(*connection));
@@ -376,6 +378,7 @@ Status Backfill::read_chunk() {
 }
 
 Status Backfill::continue_blocking() {
+  ASSERT(!queue_.empty() && !chunk_ && blocking_);
   TRY(log_.keep_alive());
   TRY(blocking_->fill());
   if (blocking_->is_done()) {
@@ -388,6 +391,7 @@ Status Backfill::continue_blocking() {
 }
 
 void Backfill::finish_table() {
+  ASSERT(!queue_.empty());
   const TableRead read = std::move(queue_.front());
   queue_.pop_front();
   context_.trace().info("has finished the snapshot of {}", read.name.text());

@@ -52,6 +52,7 @@ bool is_same_column(const ColumnShape& a, const ColumnShape& b) {
 
 Result<std::unique_ptr<Chunk>> Chunk::read(database::Connection& reader, TableScan& scan,
                                            const TableRead& read, int64_t rows_max) {
+  ASSERT(!scan.cursor.empty() && !scan.table->shape.key.empty());
   auto chunk = std::make_unique<Chunk>();
   chunk->table_ = scan.table;
   chunk->after_ = read;

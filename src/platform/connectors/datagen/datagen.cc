@@ -3,7 +3,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/strings/text.h"
 #include "io/local_file.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/connectors/datagen/generator.h"

@@ -24,11 +24,6 @@ std::optional<double> real_member(const Json& object, std::string_view key) {
   return found != nullptr && found->is_number() ? std::optional(found->get<double>()) : std::nullopt;
 }
 
-Json object_member(const Json& object, std::string_view key) {
-  const Json* found = serde::find_member(object, key);
-  return found == nullptr ? Json() : *found;
-}
-
 /// Both ends are included.
 struct Bounds {
   int64_t least = 0;
@@ -65,12 +60,12 @@ class GeneratorCompiler {
     }
     if (properties.contains("options")) return one_of(schema, properties["options"], times);
     if (schema.logical == serde::Logical::decimal)
-      return decimals(schema, object_member(properties, "range"));
+      return decimals(schema, serde::member(properties, "range"));
     switch (schema.kind()) {
       case serde::Kind::boolean: {
         const bool alternates = properties.contains("iteration");
         const bool first =
-            serde::boolean_member(object_member(properties, "iteration"), "start").value_or(false);
+            serde::boolean_member(serde::member(properties, "iteration"), "start").value_or(false);
         const double odds = std::clamp(real_member(properties, "odds").value_or(0.5), 0.0, 1.0);
         return Generator([=](int64_t number, Random& random, Arena&) {
           return Value::boolean(alternates ? first == (number % 2 == 0)
@@ -118,7 +113,7 @@ class GeneratorCompiler {
       return std::clamp(serde::integer_member(object, key).value_or(otherwise), lowest, highest);
     };
     if (!properties.contains("iteration")) {
-      const Json range = object_member(properties, "range");
+      const Json range = serde::member(properties, "range");
       const int64_t least = number_in(range, "min", lowest);
       const int64_t limit = number_in(range, "max", highest);
       if (least >= limit) return bad_property("the min of a range must be less than its max");
@@ -153,8 +148,8 @@ class GeneratorCompiler {
         return Value::real(start + std::fmod(shift + static_cast<double>(number) * step, cycle));
       });
     }
-    const double least = real_member(object_member(properties, "range"), "min").value_or(0);
-    const double limit = real_member(object_member(properties, "range"), "max").value_or(least + 1);
+    const double least = real_member(serde::member(properties, "range"), "min").value_or(0);
+    const double limit = real_member(serde::member(properties, "range"), "max").value_or(least + 1);
     if (least >= limit) return bad_property("the min of a range must be less than its max");
     return Generator([=](int64_t, Random& random, Arena&) {
       return Value::real(std::lerp(least, limit, std::uniform_real_distribution<double>()(random)));
@@ -176,7 +171,7 @@ class GeneratorCompiler {
   }
 
   static Result<Bounds> length_in(const Json& properties) {
-    const Json length = object_member(properties, "length");
+    const Json length = serde::member(properties, "length");
     const std::optional<int64_t> exact = serde::integer_member(properties, "length");
     const int64_t least =
         exact.value_or(serde::integer_member(length, "min").value_or(length.is_null() ? 8 : 0));
@@ -226,7 +221,7 @@ class GeneratorCompiler {
     TRY_ASSIGN(const Generator element, compile(*schema.element, inner_times, depth + 1));
     Generator key;
     if (schema.type == Type::map) {
-      TRY_ASSIGN(key, compile(*schema.key, object_member(properties, "keys"), inner_times, depth + 1));
+      TRY_ASSIGN(key, compile(*schema.key, serde::member(properties, "keys"), inner_times, depth + 1));
     }
     return Generator([=](int64_t number, Random& random, Arena& arena) {
       std::vector<Value> items;

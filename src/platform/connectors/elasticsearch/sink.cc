@@ -244,6 +244,7 @@ class Sink final : public connect::SinkTask {
 
   /// The server has refused the whole request. If one record is the cause, halving finds it.
   Status divide(std::vector<Action> actions, const Refusal& refusal) {
+    ASSERT(!actions.empty());
     if (refusal.status != 400 && refusal.status != 413) return refusal.to_error("the bulk request");
     if (actions.size() == 1) return refused(actions[0], refusal);
     const auto middle = actions.begin() + std::ssize(actions) / 2;

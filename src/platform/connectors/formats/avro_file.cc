@@ -72,6 +72,7 @@ Status AvroFileWriter::add(std::string_view record, std::string& out) {
 }
 
 Status AvroFileWriter::end_block(std::string& out) {
+  ASSERT(count_ > 0 || block_.empty());
   if (count_ == 0) return {};
   std::string block, compressed;
   block.swap(block_);

@@ -63,6 +63,7 @@ Result<DataFile> FileWriter::finish() {
   ASSERT(file_.rows > 0);
   TRY(drain());
   TRY(writer_.finish(ready_));
+  ASSERT(writer_.statistics().size() == layout_.columns().size());
   TRY(storage_.append(output_, std::move(ready_), true));
   file_.bytes = std::exchange(output_, {}).bytes;
   for (size_t i = 0; i < layout_.columns().size() && file_.columns.size() < kMeasuredColumnsMax; ++i) {

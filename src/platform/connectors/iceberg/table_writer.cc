@@ -109,6 +109,7 @@ Result<RowPlace> TableWriter::add(const ShapedRow& row) {
 }
 
 void TableWriter::replace(const std::string& key, std::optional<RowPlace> place) {
+  ASSERT(!place || place->file < round_.files.size());
   const auto [entry, is_new] = round_.keys.try_emplace(key);
   round_bytes_ += is_new ? kKeyOverheadBytes + key.size() : 2 * sizeof(int64_t);
   if (const std::optional<RowPlace> old = std::exchange(entry->second, place))
@@ -117,6 +118,7 @@ void TableWriter::replace(const std::string& key, std::optional<RowPlace> place)
 
 Status TableWriter::close(std::string partition) {
   const OpenFile file = std::move(open_.extract(partition).mapped());
+  ASSERT(file.writer && file.index < round_.files.size());
   file_bytes_ -= file.writer->held_bytes();
   TRY_ASSIGN(round_.files[file.index], file.writer->finish());
   round_bytes_ += round_.files[file.index].columns.size() * kColumnMetricsBytes;

@@ -36,6 +36,7 @@ Status RowBatch::attempt(Rows rows, Scope scope) {
 }
 
 Status RowBatch::isolate(Rows rows, Scope scope) {
+  ASSERT(!rows.empty());
   Status status = attempt(rows, scope);
   if (status.code() != ErrorCode::invalid_record) return status;
   if (rows.size() == 1) {
@@ -70,8 +71,8 @@ Status RowBatch::write(Rows rows) {
   return {};
 }
 
-/// The rows have one layout.
 Status RowBatch::write_run(Rows rows) {
+  ASSERT(!rows.empty() && rows.front().layout == rows.back().layout);
   const Layout& layout = *rows[0].layout;
   if (layout.fields.empty()) {  // only a truncate has none
     const bool is_wanted = std::ranges::count(rows, Change::Kind::truncate, &Row::kind) > 0;
@@ -104,6 +105,7 @@ bool RowBatch::has_unusual_uuid(Rows rows) {
 }
 
 Status RowBatch::delete_then_write(Rows rows) {
+  ASSERT(!rows.empty());
   using database::Operation;
   const Layout& layout = *rows[0].layout;
   const Operation operation = layout.must_update ? Operation::update : operation_;

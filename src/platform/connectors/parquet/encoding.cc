@@ -38,6 +38,7 @@ void append_packed(std::span<const Number> numbers, size_t width, std::string& o
 /// The hybrid of run lengths and packed bits.
 template <class Number>
 void append_hybrid(std::span<const Number> numbers, size_t width, std::string& out) {
+  ASSERT(width > 0 && width <= 8 * sizeof(Number));
   size_t done = 0;
   const auto pack_up_to = [&](size_t end) {
     if (end == done) return;
@@ -183,6 +184,7 @@ bool Dictionary::append_indices(const Column& column, std::string_view values, b
   const size_t bytes_before = values_.size();
   std::vector<uint32_t> indices;
   indices.reserve(values.size() / std::max<size_t>(width, 4));
+  ASSERT(size_ <= slots_.size() / 2);
   if (slots_.empty()) grow();
   bool useful = width == 4   ? find_all<uint32_t>(width, values, indices)
                 : width == 8 ? find_all<uint64_t>(width, values, indices)
@@ -202,6 +204,7 @@ bool Dictionary::append_indices(const Column& column, std::string_view values, b
     values_.resize(bytes_before);
     values_.shrink_to_fit();
   }
+  ASSERT(width == 0 || values_.size() == size_ * width);
   closed_ = !useful || values_.size() >= kDictionaryBytesMax;
   if (closed_) slots_ = std::vector<Slot>();
   return useful;

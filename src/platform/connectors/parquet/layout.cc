@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/binary/endian.h"
+#include "base/binary/short_bytes.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/api/schemas.h"
 #include "platform/connectors/parquet/thrift.h"
@@ -188,18 +189,6 @@ bool is_time_of_day(Logical logical) {
   return logical == Logical::time_millis || logical == Logical::time_micros;
 }
 
-bool is_ascii(ByteView text) {
-  uint64_t bits = 0;
-  if (text.size() < sizeof(bits)) {
-    for (const uint8_t byte : text) bits |= byte;
-  } else {
-    const uint8_t* last = text.data() + text.size() - sizeof(bits);
-    for (const uint8_t* at = text.data(); at < last; at += sizeof(bits)) bits |= load_be<uint64_t>(at);
-    bits |= load_be<uint64_t>(last);
-  }
-  return (bits & 0x8080'8080'8080'8080) == 0;
-}
-
 }  // namespace
 
 Status check_time_of_day(Logical logical, int64_t number) {
@@ -246,6 +235,7 @@ Result<Layout::Node> Layout::add(const serde::Schema& schema, bool optional, int
     columns_.push_back(std::move(place));
   }
   node.end_column = static_cast<uint32_t>(columns_.size());
+  ASSERT(node.first_column < node.end_column);
   return node;
 }
 
@@ -308,7 +298,7 @@ bool Layout::store_directly(const Node& node, Value& value, serde::Arena& arena)
   if (kind != node.kind) return false;
   if (kind == serde::Kind::integer)
     return value.as_integer() <= node.most && value.as_integer() >= -node.most;
-  if (kind == serde::Kind::string) return is_ascii(value.as_bytes()) || is_utf8(value.as_bytes());
+  if (kind == serde::Kind::string) return is_ascii(value.as_string()) || is_utf8(value.as_bytes());
   if (kind != serde::Kind::decimal) return true;
   const Column& column = columns_[node.first_column];
   if (value.is_wide_decimal() || value.scale() != column.type.scale) return false;

@@ -149,8 +149,10 @@ Status Writer::make_room(const Column& column, Chunk& chunk, const Cell& cell, s
 }
 
 Status Writer::end_page(const Column& column, Chunk& chunk, bool last) {
+  ASSERT(chunk.value_bytes <= chunk.values.size());
   const std::string_view values(chunk.values.data(), std::exchange(chunk.value_bytes, 0));
   const size_t entries = std::exchange(chunk.entries, 0);
+  ASSERT(!chunk.has_levels || entries <= chunk.definitions.size());
   chunk.statistics.entries += static_cast<int64_t>(entries);
   std::string page;
   if (column.repetition_max > 0)
@@ -225,6 +227,7 @@ void Writer::emit(std::string_view bytes, std::string& out) {
 Status Writer::end_row_group(std::string& out) {
   if (position_ == 0) emit(kMagic, out);
   if (group_rows_ == 0) return {};
+  ASSERT(chunks_.size() == layout_.columns().size());
   ThriftStruct group(row_groups_);
   group.list(1, ThriftStruct::kStruct, chunks_.size());
   statistics_.resize(chunks_.size());
@@ -248,6 +251,7 @@ Status Writer::end_row_group(std::string& out) {
     for (const std::string& page : chunk.pages) emit(page, out);
     inflated_bytes += chunk.inflated_bytes;
   }
+  ASSERT(out.size() + chunks_.size() * kColumnFooterBytes == bytes);
   group.i64(2, inflated_bytes);
   group.i64(3, group_rows_);
   ++row_group_count_;
@@ -259,6 +263,7 @@ Status Writer::end_row_group(std::string& out) {
 
 Status Writer::finish(std::string& out) {
   TRY(end_row_group(out));
+  ASSERT(group_rows_ == 0 && (row_group_count_ == 0) == (file_rows_ == 0));
   const size_t start = out.size();
   {
     ThriftStruct footer(out);

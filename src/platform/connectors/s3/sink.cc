@@ -319,6 +319,7 @@ class Sink final : public connect::SinkTask {
           fmt::format("{}{}{}", group.name, kRoleInfix[role], config_.formats[role]->extension());
       config_.store->begin(object.upload);
     }
+    ASSERT(object.schema == schema || !config_.formats[role]->has_schema());
     TRY(object.file->add_staged());
     // Parts of one size, which Cloudflare's R2 demands.
     while (object.file->ready.size() >= config_.part_bytes)
@@ -328,6 +329,7 @@ class Sink final : public connect::SinkTask {
   }
 
   Status upload_part(Round& round, Object& object, size_t bytes) {
+    ASSERT(object.file && bytes <= object.file->ready.size());
     std::string part;
     part.swap(object.file->ready);
     object.file->ready = part.substr(bytes);
@@ -420,6 +422,7 @@ class Sink final : public connect::SinkTask {
   Status store(Partition& partition, std::string_view reason) {
     Round& round = partition.round;
     if (round.records > 0) {
+      ASSERT(!round.groups.empty());
       name_objects(partition);
       if (!partition.repeated && !std::exchange(partition.may_replace, true))
         TRY(check_names_are_free(partition));
@@ -445,6 +448,7 @@ class Sink final : public connect::SinkTask {
   }
 
   Status store(const Group& group, Object& object) {
+    ASSERT(object.file);
     TRY(object.file->finish());
     TRY(config_.store->complete(object.upload, std::move(object.file->ready)));
     object.file.reset();

@@ -188,12 +188,6 @@ Error bad_request(std::string message) {
   return {ErrorCode::invalid_argument, std::move(message)};
 }
 
-const Json& member(const Json& object, std::string_view key) {
-  static const Json kNull;
-  const Json* found = serde::find_member(object, key);
-  return found != nullptr ? *found : kNull;
-}
-
 Json json_of(const History::Series& series) {
   return {{"times", series.wall_ms}, {"values", series.values}};
 }

@@ -8,6 +8,7 @@
 namespace millrace::console {
 
 using serde::Json;
+using serde::member;
 using Answer = Result<http::Response>;
 
 /// The accessors return an empty value for what is missing or has another type. The brokers refuse that.
@@ -107,8 +108,6 @@ http::Response json_answer(const Json& json = Json::object());
 /// Says what is wrong in a sentence, also for a broker's error that has only a code.
 std::string message_of(const Error& error);
 Error bad_request(std::string message);
-/// Null if there is no such member.
-const Json& member(const Json& object, std::string_view key);
 Json json_of(const History::Series& series);
 template <class T>
 Json or_null(const std::optional<T>& value) {

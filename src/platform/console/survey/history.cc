@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/assert.h"
+
 namespace millrace::console {
 namespace {
 
@@ -46,6 +48,7 @@ void History::add(Survey survey) {
 }
 
 void History::sample(int64_t now_ms) {
+  ASSERT(times_.empty() || times_.back() < now_ms);
   times_.push_back(now_ms);
   size_t points = 0;
   for (auto& [key, line] : lines_) {
@@ -88,6 +91,7 @@ std::optional<int64_t> History::Line::at(int64_t wall_ms) const {
 }
 
 std::optional<double> History::rate_at(const Line& line, size_t index) const {
+  ASSERT(index < times_.size());
   const int64_t to_ms = times_[index];
   if (line.changes.empty() || line.changes.front().wall_ms >= to_ms) return std::nullopt;
   const auto after = std::ranges::upper_bound(times_, to_ms - kRateWindowMs);

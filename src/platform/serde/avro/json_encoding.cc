@@ -15,7 +15,7 @@ namespace {
 
 class AvroJsonWriter final : public JsonWriter {
  public:
-  AvroJsonWriter(std::string& out, bool is_default) : JsonWriter(out), is_default_(is_default) {}
+  explicit AvroJsonWriter(std::string& out) : JsonWriter(out) {}
 
  private:
   Status write_binary(const Schema& schema, Value value) override {
@@ -31,8 +31,8 @@ class AvroJsonWriter final : public JsonWriter {
   }
 
   Status write_branch(const Schema& branch, Value content, int depth) override {
-    // A value of a union is wrapped in an object that names its branch. Null and default values are not.
-    if (is_default_ || branch.type == Type::null) return write(branch, content, depth);
+    // A value of a union is wrapped in an object that names its branch. Null is not.
+    if (branch.type == Type::null) return write(branch, content, depth);
     out_ += '{';
     append_json_string(label_of(branch), out_);
     out_ += ':';
@@ -41,7 +41,6 @@ class AvroJsonWriter final : public JsonWriter {
     return {};
   }
 
-  const bool is_default_;
   Arena scratch_;
 };
 
@@ -195,11 +194,7 @@ class AvroJsonReader {
 }  // namespace
 
 Status write_json(const Schema& schema, Value value, std::string& out) {
-  return AvroJsonWriter(out, false).write(schema, value);
-}
-
-Status write_default(const Schema& schema, Value value, std::string& out) {
-  return AvroJsonWriter(out, true).write(schema, value);
+  return AvroJsonWriter(out).write(schema, value);
 }
 
 Result<Value> read_json(const Schema& schema, Value json, Arena& arena, ValueBudget& budget) {

@@ -8,8 +8,6 @@
 namespace millrace::serde::avro {
 
 Status write_json(const Schema& schema, Value value, std::string& out);
-/// The default of a field, in which a union has no wrapper.
-Status write_default(const Schema& schema, Value value, std::string& out);
 
 /// `json` is a value of Type::any; the result can refer to it. Absent fields get their defaults. Unknown
 /// members are ignored, as in Java, unless a field of their record is absent.

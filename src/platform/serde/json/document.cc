@@ -128,6 +128,12 @@ const Json* find_member(const Json& object, std::string_view key) {
   return nullptr;
 }
 
+const Json& member(const Json& object, std::string_view key) {
+  static const Json kNull;
+  const Json* found = find_member(object, key);
+  return found != nullptr ? *found : kNull;
+}
+
 std::optional<std::string> string_member(const Json& object, std::string_view key) {
   const Json* member = find_member(object, key);
   if (member == nullptr || !member->is_string()) return std::nullopt;

@@ -31,5 +31,7 @@ const Json* find_member(const Json& object, std::string_view key);
 std::optional<std::string> string_member(const Json& object, std::string_view key);
 std::optional<int64_t> integer_member(const Json& object, std::string_view key);
 std::optional<bool> boolean_member(const Json& object, std::string_view key);
+/// Null if `object` is not an object, or the member is absent.
+const Json& member(const Json& object, std::string_view key);
 
 }  // namespace millrace::serde

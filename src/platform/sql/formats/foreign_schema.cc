@@ -14,7 +14,6 @@
 #include "platform/serde/json/codec.h"
 #include "platform/serde/protobuf/protobuf.h"
 #include "platform/serde/scalar_text.h"
-#include "platform/sql/expression/unicode.h"
 
 namespace millrace::sql {
 namespace {

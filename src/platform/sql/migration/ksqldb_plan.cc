@@ -23,7 +23,7 @@ Error plan_error(std::string message) {
 
 std::vector<std::string> plan_texts(const Json& object, std::string_view key) {
   std::vector<std::string> texts;
-  for (const Json& item : plan_member(object, key))
+  for (const Json& item : serde::member(object, key))
     texts.push_back(item.is_string() ? item.get<std::string>() : "");
   return texts;
 }
@@ -40,8 +40,8 @@ Result<std::vector<ast::Column>> read_plan_schema(const std::string& schema) {
 /// Without columns. `wrapped` is false if a single column has no record around it.
 Result<Encoding> read_plan_format(const Json& formats, serde::RecordPart part) {
   const std::string side(serde::part_name(part));
-  const Json& format = plan_member(formats, side + "Format");
-  const Json& options = plan_member(format, "properties");
+  const Json& format = serde::member(formats, side + "Format");
+  const Json& options = serde::member(format, "properties");
   const std::optional<DataFormat> known = data_format_from_name(plan_text(format, "format"));
   if (!known)
     return plan_error(
@@ -99,7 +99,7 @@ Status add_format_properties(const Json& formats, serde::RecordPart part, ast::S
 
 /// The name of a store or an internal topic: the path of its step, and `suffix`.
 std::string step_name(const Json& step, std::string_view suffix) {
-  std::string name = plan_text(plan_member(step, "properties"), "queryContext");
+  std::string name = plan_text(serde::member(step, "properties"), "queryContext");
   std::ranges::replace(name, '/', '-');
   return name.append(suffix);
 }
@@ -114,13 +114,13 @@ Result<ast::Expression> read_plan_expression(const std::string& text) {
 Result<std::vector<std::string>> grouping_key_names(const Json& group_by,
                                                     const std::vector<ast::SelectItem>& input) {
   const std::vector<std::string> expressions = plan_texts(group_by, "groupByExpressions");
-  if (expressions.empty()) return plan_texts(plan_member(group_by, "source"), "keyColumnNames");
+  if (expressions.empty()) return plan_texts(serde::member(group_by, "source"), "keyColumnNames");
   constexpr size_t kGroupingKeysMax = 1000;  // finding free names takes quadratic time
   if (expressions.size() > kGroupingKeysMax)
     return Error(ErrorCode::invalid_argument, "its GROUP BY has too many expressions");
   std::set<std::string> taken;
   for (const ast::SelectItem& item : input) taken.insert(item.alias);
-  for (const std::string& name : plan_texts(plan_member(group_by, "source"), "keyColumnNames"))
+  for (const std::string& name : plan_texts(serde::member(group_by, "source"), "keyColumnNames"))
     taken.insert(name);
   std::vector<std::string> names;
   for (const std::string& text : expressions) {
@@ -137,16 +137,16 @@ Result<std::vector<std::string>> grouping_key_names(const Json& group_by,
 }
 
 Result<KsqldbAggregation> read_aggregation(const Json& step) {
-  const Json& group_by = plan_member(step, "source");
+  const Json& group_by = serde::member(step, "source");
   KsqldbAggregation aggregation{.store = step_name(step, "-Materialize"),
                                 .repartition = step_name(group_by, "-repartition"),
                                 .kept_columns = plan_texts(step, "nonAggregateColumns")};
   TRY_ASSIGN(aggregation.key,
-             read_internal_format(plan_member(step, "internalFormats"), serde::RecordPart::key));
+             read_internal_format(serde::member(step, "internalFormats"), serde::RecordPart::key));
   TRY_ASSIGN(aggregation.value,
-             read_internal_format(plan_member(step, "internalFormats"), serde::RecordPart::value));
+             read_internal_format(serde::member(step, "internalFormats"), serde::RecordPart::value));
   Result<ast::Statement> select = parse_statement(fmt::format(
-      "SELECT {} FROM S", comma_list(plan_texts(plan_member(group_by, "source"), "selectExpressions"))));
+      "SELECT {} FROM S", comma_list(plan_texts(serde::member(group_by, "source"), "selectExpressions"))));
   if (!select) return plan_error("an expression of its plan cannot be read: " + select.error().message);
   aggregation.input = std::move(select->query.items);
   TRY_ASSIGN(aggregation.key_names, grouping_key_names(group_by, aggregation.input));
@@ -165,9 +165,9 @@ Result<KsqldbInput> read_input(const Json& step) {
   KsqldbInput input{.topic = plan_text(step, "topicName"), .store = step_name(step, "")};
   TRY_ASSIGN(input.columns, read_plan_schema(plan_text(step, "sourceSchema")));
   input.store = input.store.substr(0, input.store.rfind('-')) + "-Reduce";
-  const bool own_formats = plan_member(step, "stateStoreFormats").is_object();
+  const bool own_formats = serde::member(step, "stateStoreFormats").is_object();
   TRY_ASSIGN(input.store_value,
-             read_internal_format(plan_member(step, own_formats ? "stateStoreFormats" : "formats"),
+             read_internal_format(serde::member(step, own_formats ? "stateStoreFormats" : "formats"),
                                   serde::RecordPart::value));
   input.stores_offsets = own_formats && serde::integer_member(step, "pseudoColumnVersion").value_or(0) > 0;
   return input;
@@ -177,7 +177,7 @@ Result<KsqldbInput> read_input(const Json& step) {
 Status read_step(const Json& step, KsqldbQuery& query) {
   if (!step.is_object()) return {};
   for (const std::string_view side : {"source", "leftSource", "rightSource"})
-    TRY(read_step(plan_member(step, side), query));
+    TRY(read_step(serde::member(step, side), query));
   const std::string kind = plan_text(step, "@type");
   if (kind == "tableSuppressV1")
     return plan_error(
@@ -192,12 +192,6 @@ Status read_step(const Json& step, KsqldbQuery& query) {
 
 }  // namespace
 
-const Json& plan_member(const Json& object, std::string_view key) {
-  static const Json kNull;
-  const Json* found = serde::find_member(object, key);
-  return found != nullptr ? *found : kNull;
-}
-
 std::string plan_text(const Json& object, std::string_view key) {
   return serde::string_member(object, key).value_or("");
 }
@@ -210,16 +204,16 @@ Result<ast::Statement> read_declaration(const Json& command) {
   TRY_ASSIGN(statement.columns, read_plan_schema(plan_text(command, "schema")));
   add_property(statement, "KAFKA_TOPIC", plan_text(command, "topicName"));
   for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value})
-    TRY(add_format_properties(plan_member(command, "formats"), part, statement));
+    TRY(add_format_properties(serde::member(command, "formats"), part, statement));
   for (ast::Column& column : statement.columns) {
     if (statement.table && column.role == ast::ColumnRole::key) column.role = ast::ColumnRole::primary_key;
   }
-  const Json& time = plan_member(command, "timestampColumn");
+  const Json& time = serde::member(command, "timestampColumn");
   add_property(statement, "TIMESTAMP", plan_text(time, "column"));
   add_property(statement, "TIMESTAMP_FORMAT", plan_text(time, "format"));
-  const Json& window = plan_member(command, "windowInfo");
+  const Json& window = serde::member(command, "windowInfo");
   add_property(statement, "WINDOW_TYPE", plan_text(window, "type"));
-  if (const Json& seconds = plan_member(window, "size"); seconds.is_number())
+  if (const Json& seconds = serde::member(window, "size"); seconds.is_number())
     add_property(statement, "WINDOW_SIZE", fmt::format("{:.0f} MILLISECONDS", seconds.get<double>() * 1000));
   return statement;
 }
@@ -228,7 +222,7 @@ Status read_query_plan(const Json& plan, KsqldbQuery& query) {
   if (!plan_text(plan, "runtimeId").empty())
     return plan_error(
         "it shares its group with other queries (ksql.runtime.feature.shared.enabled). Create it again");
-  return read_step(plan_member(plan, "physicalPlan"), query);
+  return read_step(serde::member(plan, "physicalPlan"), query);
 }
 
 }  // namespace millrace::sql

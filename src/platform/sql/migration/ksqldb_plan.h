@@ -6,8 +6,6 @@
 
 namespace millrace::sql {
 
-/// Null if it is absent.
-const serde::Json& plan_member(const serde::Json& object, std::string_view key);
 /// Empty unless it is a string.
 std::string plan_text(const serde::Json& object, std::string_view key);
 

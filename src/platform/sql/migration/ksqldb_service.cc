@@ -26,10 +26,10 @@ class CommandFold {
         timestamp_ms_(timestamp_ms) {}
 
   Status run() {
-    const serde::Json& plan = plan_member(command_, "plan");
+    const serde::Json& plan = serde::member(command_, "plan");
     if (!plan.is_object()) return fold_statement();
-    const serde::Json& ddl = plan_member(plan, "ddlCommand");
-    const serde::Json& query = plan_member(plan, "queryPlan");
+    const serde::Json& ddl = serde::member(plan, "ddlCommand");
+    const serde::Json& query = serde::member(plan, "queryPlan");
     const std::string name = plan_text(ddl, "sourceName");
     // Some releases store a plan for CREATE ... IF NOT EXISTS although the name exists, and do not run it.
     const std::string start = upper_case(text_.substr(0, 30));
@@ -144,7 +144,7 @@ class CommandFold {
 
   /// A replaced query keeps its id, its place and its offsets.
   KsqldbQuery& put_query(const std::string& id, const std::string& sink) {
-    const serde::Json& server = plan_member(command_, "originalProperties");
+    const serde::Json& server = serde::member(command_, "originalProperties");
     KsqldbQuery query{
         .id = id,
         .group_prefix =
@@ -157,7 +157,7 @@ class CommandFold {
     for (const std::string_view key : kKeptServerKeys) {
       if (const auto value = serde::string_member(server, key)) query.properties[std::string(key)] = *value;
     }
-    for (const auto& item : plan_member(command_, "streamsProperties").items()) {
+    for (const auto& item : serde::member(command_, "streamsProperties").items()) {
       const std::string value =
           item.value().is_string() ? item.value().get<std::string>() : serde::dump_json(item.value());
       query.properties.erase("ksql.streams." + item.key());

@@ -5,7 +5,6 @@
 #include <queue>
 
 #include "base/binary/endian.h"
-#include "base/strings/text.h"
 #include "client/partitioner.h"
 #include "platform/blocking/producer.h"
 #include "platform/sql/expression/cast.h"

@@ -201,7 +201,8 @@ Result<Offsets> end_offsets(client::Session& session, const client::Partitions& 
 Error lasting_error(ErrorCode code, std::string_view what) {
   return Error(
       code,
-      fmt::format("{}. Drop the query's stream or table with DELETE TOPIC, and create it again with "
+      fmt::format("{}. Drop the query's stream or table with DELETE TOPIC (for INSERT INTO, only TERMINATE "
+                  "the query, because its target can have other writers), and create it again with "
                   "auto.offset.reset=earliest (docs/operating/sql-scaling.md, \"Creating a query again\")",
                   what));
 }

@@ -1,9 +1,9 @@
 // PRINT shows the records of any topic, and guesses their formats.
 #include <nlohmann/json.hpp>
 #include "base/binary/endian.h"
-#include "base/strings/utf8.h"
 #include "platform/blocking/consumer.h"
 #include "platform/registry/client/record_codec.h"
+#include "platform/serde/scalar_text.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/service/queries/query_kinds.h"
 #include "platform/sql/service/topics.h"
@@ -16,15 +16,9 @@ struct PrintedData {
   std::string text;
 };
 
-/// Text with control characters could be a number, and would disturb the terminal.
-bool is_printable(ByteView data) {
-  return is_utf8(data) && std::ranges::all_of(data, [](uint8_t c) {
-           return (c >= ' ' && c != 0x7f) || c == '\t' || c == '\n' || c == '\r';
-         });
-}
-
 std::optional<PrintedData> print_primitive(ByteView data) {
-  if (is_printable(data)) {
+  // Text with control characters could be a number, and would disturb the terminal.
+  if (serde::is_readable(as_text(data))) {
     std::string text(as_text(data));
     const bool json = (text.starts_with('{') || text.starts_with('[')) && serde::parse_json(text).ok();
     return PrintedData{json ? "JSON or KAFKA_STRING" : "KAFKA_STRING", std::move(text)};
