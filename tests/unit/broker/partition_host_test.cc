@@ -620,6 +620,7 @@ TEST_CASE("two directories of one name do not keep the broker from starting", "[
     CHECK(plan->stale == std::vector<std::string>{"/b/t-0"});
   }
   SECTION("one does not say whose it is, the other is an older topic's") {
+    r.host->data_directories().flush_commit_files();
     REQUIRE(r.files.remove("/a/t-0/partition.metadata").ok());
     copy_to_b(older);
     // Or a newer one's: the newest metadata will tell.
