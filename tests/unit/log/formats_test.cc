@@ -228,7 +228,7 @@ TEST_CASE("commit file frames: bytes, torn tails, later entries win") {
   const std::vector<std::pair<CommitKey, Offset>> lower{{key, Offset(70)}};
   const Bytes two = joined({frame, CommitFile::encode(lower)});
   for (size_t size = 0; size <= two.size(); ++size) {
-    const auto [ends, caps, starts, valid, broken] = CommitFile::replay(ByteView(two).first(size));
+    const auto [ends, caps, starts, served, valid, broken] = CommitFile::replay(ByteView(two).first(size));
     CHECK(caps.empty());
     CHECK(starts.empty());
     CHECK_FALSE(broken);  // a torn tail is no damage

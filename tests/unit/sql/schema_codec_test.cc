@@ -3,6 +3,43 @@
 
 namespace millrace::sql {
 
+// Another text would get another schema id, and keys would move to other partitions.
+TEST_CASE("the schemas that are made from columns keep their text") {
+  Encoding encoding{.format = DataFormat::json_sr,
+                    .columns = {{"B", SqlType::decimal(4, 2)}, {"A", TypeId::timestamp}}};
+  CHECK(encoding.generate_schema().value().text ==
+        R"({"type":"object","properties":{"A":{"connect.index":1,"oneOf":[{"type":"null"},{"type":"integer",)"
+        R"("title":"org.apache.kafka.connect.data.Timestamp","connect.version":1,"connect.type":"int64"}]},)"
+        R"("B":{"connect.index":0,"oneOf":[{"type":"null"},{"type":"number",)"
+        R"("title":"org.apache.kafka.connect.data.Decimal","connect.version":1,"connect.type":"bytes",)"
+        R"("connect.parameters":{"scale":"2","connect.decimal.precision":"4"}}]}}})");
+
+  encoding = {.format = DataFormat::protobuf,
+              .columns = {{"A", SqlType::array(TypeId::bigint)}, {"B", SqlType::decimal(4, 2)}},
+              .nulls = ProtobufNulls::wrapper};
+  CHECK(encoding.generate_schema().value().text == R"(syntax = "proto3";
+
+import "google/protobuf/wrappers.proto";
+import "confluent/type/decimal.proto";
+
+message ConnectDefault1 {
+  repeated google.protobuf.Int64Value A = 1;
+  confluent.type.Decimal B = 2 [(confluent.field_meta) = {
+    params: [
+      {
+        value: "4",
+        key: "precision"
+      },
+      {
+        value: "2",
+        key: "scale"
+      }
+    ]
+  }];
+}
+)");
+}
+
 TEST_CASE("a running query notices that a schema id has got another meaning") {
   const auto order = [](const std::string& first, const std::string& second) {
     return NewSchema{.subject = "other",
