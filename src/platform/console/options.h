@@ -90,9 +90,8 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "180000",
      .min = 1,
      .max = 3'000'000,
-     .doc =
-         "A lag that has only grown for this long is reported as a problem. Use at least three times the "
-         "longest interval between the commits of a consumer."},
+     .doc = "A lag that has only grown for this long is reported as a problem. Use at least three times the "
+            "longest interval between the commits of a consumer."},
     {.name = "session.idle.ms",
      .type = service::OptionType::number,
      .default_value = "3600000",

@@ -68,9 +68,8 @@ inline constexpr service::Option kOptions[] = {
     {.name = "bigQueryRetry",
      .type = service::OptionType::number,
      .default_value = "10",
-     .doc =
-         "How many times a request is retried immediately. After that the task waits, and reads its "
-         "records again."},
+     .doc = "How many times a request is retried immediately. After that the task waits, and reads its "
+            "records again."},
     {.name = "bigQueryRetryWait",
      .type = service::OptionType::number,
      .default_value = "1000",

@@ -117,9 +117,8 @@ inline constexpr service::Option kOptions[] = {
      .type = service::OptionType::number,
      .default_value = "5",
      .max = INT32_MAX,
-     .doc =
-         "How many times a request is retried immediately. After that the task waits, and reads its "
-         "records again."},
+     .doc = "How many times a request is retried immediately. After that the task waits, and reads its "
+            "records again."},
     {.name = "retry.backoff.ms",
      .type = service::OptionType::number,
      .default_value = "100",

@@ -77,9 +77,8 @@ inline constexpr service::Option kBucketOptions[] = {
      .type = service::OptionType::number,
      .default_value = "3",
      .max = 1000,
-     .doc =
-         "How many times a request is retried immediately. After that the task waits, and reads its "
-         "records again."},
+     .doc = "How many times a request is retried immediately. After that the task waits, and reads its "
+            "records again."},
     {.name = "s3.retry.backoff.ms",
      .type = service::OptionType::number,
      .default_value = "200",
