@@ -91,7 +91,10 @@ void FoundPartitions::recognise(const log::TopicPartition& key, const Uuid& topi
 
 bool FoundPartitions::holds_another(const log::TopicPartition& key, const Uuid& topic_id) const {
   const auto of_another = [&](const auto& entry) {
-    return entry.second.topic_id && *entry.second.topic_id != topic_id;
+    Found f = entry.second;
+    if (f.topic_id) return *f.topic_id != topic_id;
+    f.topic_at_start = topic_id;
+    return f.metadata_error == ErrorCode::none && owner_of(f, key, topic_id) == Owner::other;
   };
   const auto found = found_.find(key);
   const auto [rival, end] = rivals_.equal_range(key);
@@ -120,16 +123,18 @@ FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::Topi
   // Without the file, the directory is this topic's only if another file says so (decision 156).
   const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
   const partition::CommitRecorder& recorder = *directories_.recorder(f.directory);
+  const std::optional<Offset> served = recorder.served({topic_id, key.partition});
   const bool listed = recorded.topic_ids && recorded.topic_ids->contains(key);
-  if (listed && recorded.is_of(key, topic_id)) {
+  // The checkpoints can be a minute older than the commit file.
+  if (listed && recorded.is_of(key, topic_id) && served != log::kReplicaLeft) {
     const bool synced = directories_.files(f.directory)->was_clean() || recorded.reached_disk(key, topic_id);
     return synced ? Owner::this_topic : Owner::unsynced;
   }
-  // A checkpoint that lists another topic can be older than this topic.
-  if (recorder.was_served({topic_id, key.partition})) return Owner::unsynced;
-  if (listed || recorded.topic_ids_damaged) return Owner::other;
+  if (served == log::kReplicaServed) return Owner::unsynced;
+  if (recorded.topic_ids_damaged) return Owner::other;
+  const bool entry_may_be_lost = !served && recorder.was_incomplete() && f.topic_at_start == topic_id;
+  if (listed) return entry_may_be_lost ? Owner::unknown : Owner::other;
   const bool was_moved_here = recorded_.lost({topic_id, key.partition}).has_value();
-  const bool entry_may_be_lost = recorder.was_incomplete() && f.topic_at_start == topic_id;
   return was_moved_here || entry_may_be_lost ? Owner::unsynced : Owner::other;
 }
 
@@ -159,9 +164,10 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   std::for_each(rival, end, [&](auto& r) { sort(r.second); });
   if (unknown != nullptr && mine.size() == unowned && !spec.expendable) {
     TRY(directories_.state(unknown->directory).usable());
-    return Error(ErrorCode::corrupt, unknown->path +
-                                         ": partition.metadata cannot be read; if the directory belongs to "
-                                         "this topic, run `millrace disk adopt`");
+    return Error(ErrorCode::corrupt,
+                 unknown->path +
+                     ": partition.metadata is missing or cannot be read; if the directory belongs to "
+                     "this topic, run `millrace disk adopt`");
   }
   if (unowned > 1 && unowned == mine.size()) {  // they cannot be told apart
     for (const Found& f : std::exchange(mine, {})) stale.push_back(f.path);

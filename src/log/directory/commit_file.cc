@@ -178,16 +178,18 @@ Status CommitFile::record_starts(std::span<const std::pair<CommitKey, Offset>> c
   return written;
 }
 
-Status CommitFile::record_served(const std::set<CommitKey>& keys) {
-  std::vector<std::pair<CommitKey, Offset>> added;
-  for (const CommitKey& key : keys) {
-    if (served_.emplace(key, Offset(0)).second) added.emplace_back(key, Offset(0));
+Status CommitFile::record_served(const DurableEnds& changes) {
+  DurableEnds before = served_;
+  std::vector<std::pair<CommitKey, Offset>> entries;
+  for (const auto& [key, state] : changes) {
+    const auto known = served_.extract(key);
+    const Offset previous = known ? known.mapped() : kReplicaLeft;
+    if (state != previous) entries.emplace_back(key, state);
+    if (state == kReplicaServed) served_[key] = state;
   }
-  if (added.empty()) return {};
-  Status written = append(encode_entries(kKindServed, added), true);
-  for (const auto& entry : added) {
-    if (!written) served_.erase(entry.first);
-  }
+  if (entries.empty()) return {};
+  Status written = append(encode_entries(kKindServed, entries), true);
+  if (!written) served_ = std::move(before);
   return written;
 }
 

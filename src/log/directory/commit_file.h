@@ -9,7 +9,7 @@
 //   kind 2, caps: the same entries; the recovery point in the checkpoint file is valid at most up to `end`
 //           (written before a truncation; -1 removes the cap after the checkpoint file was written again)
 //   kind 3, log starts: the same entries; synced before the records below the log start are removed
-//   kind 4, served: the same entries, with the offset 0; the partition was opened in this data directory
+//   kind 4, served: the same entries; 0 if the partition was opened in this data directory, -1 if it has left
 // A later entry replaces an earlier one, also when it is lower (truncation). Bytes at the end that do not
 // verify are a torn tail and are cut off. Bytes in the middle that do not verify are damage. No entry depends
 // on an earlier one, so reading continues at the next frame that verifies, and the file is rewritten.
@@ -18,7 +18,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -39,6 +38,7 @@ struct CommitKey {
 using DurableEnds = std::map<CommitKey, Offset>;
 
 inline constexpr std::string_view kCommitFileName = "commit-file";
+inline constexpr Offset kReplicaServed{0}, kReplicaLeft{-1};
 inline constexpr size_t kCommitFileMaxBytes = 64u << 20;
 
 /// Each CommitFile has a single owner, which serialises the calls. Calls may block.
@@ -54,14 +54,13 @@ class CommitFile {
   Status record_caps(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
   /// Like record(), for log start offsets.
   Status record_starts(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
-  /// Records that the partitions were opened here, and syncs. Errors: as record().
-  Status record_served(const std::set<CommitKey>& keys);
-  /// Removes the entries of a deleted partition. They leave the file at the next rewrite.
+  /// Records kReplicaServed or kReplicaLeft for each partition, and syncs. served() does not keep a new kReplicaLeft. Errors: as record().
+  Status record_served(const DurableEnds& changes);
+  /// Removes the offsets of a deleted partition. They leave the file at the next rewrite.
   void forget(const CommitKey& key) {
     ends_.erase(key);
     caps_.erase(key);
     starts_.erase(key);
-    served_.erase(key);
   }
   const DurableEnds& ends() const { return ends_; }
   const DurableEnds& caps() const { return caps_; }

@@ -34,7 +34,7 @@ Result<std::shared_ptr<CommitRecorder>> CommitRecorder::open(Environment environ
   out->known_caps_ = out->file_->caps();
   out->known_starts_ = out->file_->starts();
   out->known_served_ = out->file_->served();
-  out->was_incomplete_ = out->file_->was_damaged() || out->file_->size_bytes() == 0;
+  out->was_incomplete_ = out->file_->was_damaged() || out->known_served_.empty();
   for (const auto& [key, cap] : out->known_caps_) out->capped_[key] = 0;
   out->size_bytes_ = out->file_->size_bytes();
   return out;
@@ -74,8 +74,8 @@ void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_star
 
 void CommitRecorder::note_served(const log::CommitKey& key) {
   const std::lock_guard lock(mutex_);
-  if (closed_ || known_served_.contains(key)) return;
-  noted_served_.insert(key);
+  if (closed_) return;
+  noted_served_[key] = log::kReplicaServed;
   arm_locked(kWriteDelayMs);
 }
 
@@ -117,16 +117,16 @@ Status CommitRecorder::flush() {
 
 // No response and no other entry depends on these entries, so a full disk only delays them.
 Status CommitRecorder::write_served() {
-  std::set<log::CommitKey> keys;
+  Changes changes;
   {
     const std::lock_guard lock(mutex_);
-    keys.swap(noted_served_);
+    changes.swap(noted_served_);
   }
-  if (keys.empty()) return {};
-  Status written = judge(file_->record_served(keys));
+  if (changes.empty()) return {};
+  Status written = judge(file_->record_served(changes));
   if (written.code() != ErrorCode::no_space) return written;
   const std::lock_guard lock(mutex_);
-  noted_served_.merge(keys);
+  noted_served_.merge(changes);  // those reported meanwhile are newer and are kept
   if (!closed_) arm_locked(kFullRetryMs);
   return {};
 }
@@ -256,13 +256,14 @@ void CommitRecorder::forget(const log::CommitKey& key) {
   known_caps_.erase(key);
   known_starts_.erase(key);
   known_served_.erase(key);
-  noted_served_.erase(key);
+  noted_served_[key] = log::kReplicaLeft;
   forgotten_.push_back(key);
 }
 
-bool CommitRecorder::was_served(const log::CommitKey& key) const {
+std::optional<Offset> CommitRecorder::served(const log::CommitKey& key) const {
   const std::lock_guard lock(mutex_);
-  return known_served_.contains(key);
+  const auto known = known_served_.find(key);
+  return known == known_served_.end() ? std::nullopt : std::optional(known->second);
 }
 
 void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>& wanted) {
@@ -272,6 +273,7 @@ void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>&
       if (wanted(key)) continue;
       forgotten_.push_back(key);
       noted_[key] = kGone;
+      noted_served_[key] = log::kReplicaLeft;
     }
   }
   const auto unwanted = [&](const auto& entry) { return !wanted(entry.first); };

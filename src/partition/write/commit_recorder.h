@@ -19,7 +19,6 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,9 +53,9 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
     std::optional<Offset> log_start;     // recorded before records below it were removed
   };
   std::optional<Known> known(const log::CommitKey& key) const;
-  /// Whether the file had an entry of note_served() when it was opened.
-  bool was_served(const log::CommitKey& key) const;
-  /// Whether the file was missing, empty or damaged when it was opened, so that a missing entry proves nothing.
+  /// What the file had when it was opened: log::kReplicaServed after note_served(), log::kReplicaLeft after forget().
+  std::optional<Offset> served(const log::CommitKey& key) const;
+  /// Whether the file was missing, damaged or written by an earlier release, so that an absent served() proves nothing.
   bool was_incomplete() const { return was_incomplete_; }
 
   /// Records the offsets of a partition that was moved here while the broker was down; known() then returns
@@ -126,7 +125,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   mutable std::mutex mutex_;  // never held across a write
   Changes noted_;             // durable ends that are not yet written
   Changes noted_starts_;      // log starts that are not yet written
-  std::set<log::CommitKey> noted_served_;
+  Changes noted_served_;
   std::vector<log::CommitKey> forgotten_;
   std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last lower()
   log::DurableEnds known_ends_;

@@ -370,11 +370,40 @@ TEST_CASE(
   REQUIRE(r.files.remove(path + "/partition.metadata").ok());
   REQUIRE(r.open().ok());
   const bool is_recreated = GENERATE(false, true);
-  if (is_recreated) r.topic = r.random.uuid();
-  const Result<OpenPlan> plan = r.host->plan(r.spec(0, GENERATE(false, true)));
+  if (is_recreated) {
+    r.topic = r.random.uuid();
+    CHECK(r.host->plan(r.spec(0, true)).code() == ErrorCode::unknown_topic_id);  // until the newest metadata
+  }
+  const Result<OpenPlan> plan = r.host->plan(r.spec(0, false));
   REQUIRE(plan.ok());
   CHECK(plan->create == is_recreated);
   CHECK(plan->stale == (is_recreated ? std::vector{path} : std::vector<std::string>()));
+}
+
+TEST_CASE("old metadata do not claim a directory without a topic id for a topic that was deleted",
+          "[broker]") {
+  HostRig r;
+  REQUIRE(r.open({"/a"}).ok());
+  const Uuid deleted = r.topic;
+  const bool is_listed = GENERATE(false, true);
+  for (const Uuid& topic : {deleted, r.random.uuid()}) {
+    r.topic = topic;
+    const PartitionRef p = r.place(0).value();
+    REQUIRE(p->open().ok());
+    r.host->data_directories().flush_commit_files();
+    if (topic == deleted && is_listed)
+      REQUIRE(r.host->recorded().write_checkpoints({p}, r.host->recorded().checkpoints()).ok());
+    p->stop(ErrorCode::unknown_topic_id);
+    REQUIRE((topic == deleted ? p->remove(r.host->tombstone(*p)) : p->close()).ok());
+  }
+  REQUIRE(r.files.remove("/a/t-0/partition.metadata").ok());
+  REQUIRE(r.open({"/a"}).ok());
+  PartitionSpec old = r.spec(0, true);
+  old.topic_id = deleted;
+  CHECK(r.host->plan(old).code() == ErrorCode::unknown_topic_id);
+  const OpenPlan plan = r.host->plan(r.spec(0, false)).value();
+  CHECK_FALSE(plan.create);
+  CHECK(plan.stale.empty());
 }
 
 TEST_CASE("a damaged partition is rebuilt once others have it, and what was there is kept", "[broker]") {
