@@ -458,9 +458,10 @@ void StorageFaults::move_by_hand(Slot& slot) {
     return;
   const std::string from_root = io::parent_path(slot.path), to_root = io::parent_path(to);
   if (!disk_.exists(io::join_path(to_root, "meta.properties"))) return;
-  // A log that was never synced leaves no trace behind, and a broker misses no directory that it could not register
-  // (docs/operating/known-limits.md).
-  if (slot.model.promised == 0 && may_fail(to_root)) return;
+  // A log leaves no trace behind until the commit file has its first sync, up to 50 ms later, and a broker misses no
+  // directory that it could not register (docs/operating/known-limits.md).
+  const bool sync_is_unrecorded = recorded_end(slot, from_root) == 0 && !slot.allowed.forgotten_end;
+  if ((slot.model.promised == 0 || sync_is_unrecorded) && may_fail(to_root)) return;
   slot.moved_from =
       log::parse_meta_properties(as_text(*disk_.content(io::join_path(from_root, "meta.properties"))))
           ->directory_id;

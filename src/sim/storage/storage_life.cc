@@ -418,8 +418,10 @@ void StorageSim::open_slot(Slot& slot) {
   slot.ref = std::move(*opened);
   slot.moved_from = {};
   if (const auto log = slot.ref->as_follower().local_log(); !slot.follows && log && log->incomplete()) {
-    // Damage has cut the log below its compaction horizon. It leads only after an unclean election.
-    if (!slot.model.damaged) report_.fail("{}: is incomplete without any damage", slot.name());
+    // Damage to the log or to its recorded start has cut it below its compaction horizon. It leads only after an unclean election.
+    const bool start_was_lost = slot.allowed.other_start && plan->log_start.v < slot.model.log_start;
+    if (!slot.model.damaged && !start_was_lost)
+      report_.fail("{}: is incomplete without any damage", slot.name());
     const Status led = slot.ref->lead({LeaderEpoch(++slot.leader_epoch), {BrokerId(1)}, 1});
     if (!led.ok()) (void)faults_.judge_error(slot, led.error(), "leading");
   }
