@@ -131,9 +131,8 @@ FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::Topi
     return synced ? Owner::this_topic : Owner::unsynced;
   }
   if (served == log::kReplicaServed) return Owner::unsynced;
-  if (recorded.topic_ids_damaged) return Owner::other;
+  if (listed || recorded.topic_ids_damaged) return Owner::other;
   const bool entry_may_be_lost = !served && recorder.was_incomplete() && f.topic_at_start == topic_id;
-  if (listed) return entry_may_be_lost ? Owner::unknown : Owner::other;
   const bool was_moved_here = recorded_.lost({topic_id, key.partition}).has_value();
   return was_moved_here || entry_may_be_lost ? Owner::unsynced : Owner::other;
 }
@@ -164,10 +163,9 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   std::for_each(rival, end, [&](auto& r) { sort(r.second); });
   if (unknown != nullptr && mine.size() == unowned && !spec.expendable) {
     TRY(directories_.state(unknown->directory).usable());
-    return Error(ErrorCode::corrupt,
-                 unknown->path +
-                     ": partition.metadata is missing or cannot be read; if the directory belongs to "
-                     "this topic, run `millrace disk adopt`");
+    return Error(ErrorCode::corrupt, unknown->path +
+                                         ": partition.metadata cannot be read; if the directory belongs to "
+                                         "this topic, run `millrace disk adopt`");
   }
   if (unowned > 1 && unowned == mine.size()) {  // they cannot be told apart
     for (const Found& f : std::exchange(mine, {})) stale.push_back(f.path);
