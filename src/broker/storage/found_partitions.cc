@@ -91,10 +91,9 @@ void FoundPartitions::recognise(const log::TopicPartition& key, const Uuid& topi
 
 bool FoundPartitions::holds_another(const log::TopicPartition& key, const Uuid& topic_id) const {
   const auto of_another = [&](const auto& entry) {
-    Found f = entry.second;
+    const Found& f = entry.second;
     if (f.topic_id) return *f.topic_id != topic_id;
-    f.topic_at_start = topic_id;
-    return f.metadata_error == ErrorCode::none && owner_of(f, key, topic_id) == Owner::other;
+    return f.metadata_error == ErrorCode::none && owner_of(f, key, topic_id, true) == Owner::other;
   };
   const auto found = found_.find(key);
   const auto [rival, end] = rivals_.equal_range(key);
@@ -111,28 +110,28 @@ bool FoundPartitions::has_synced_records(const Found& f, const log::TopicPartiti
 
 // The evidence is weighed from the strongest to the weakest.
 FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::TopicPartition& key,
-                                                 const Uuid& topic_id) const {
+                                                 const Uuid& topic_id, bool existed_at_start) const {
   // If partition.metadata disagrees, the partition is damaged. Opening it reports that, and nothing is moved away.
   if (has_synced_records(f, key, topic_id)) return Owner::this_topic;
   if (f.topic_id) return *f.topic_id == topic_id ? Owner::this_topic : Owner::other;
   // A file that cannot be read may be intact, and the records may have been acknowledged.
-  if (f.metadata_error == ErrorCode::corrupt && f.topic_at_start == topic_id) return Owner::unknown;
+  if (f.metadata_error == ErrorCode::corrupt && existed_at_start) return Owner::unknown;
   // The first sync writes partition.metadata, so no record was acknowledged as synced if that file is torn.
   if (f.metadata_error != ErrorCode::none) return Owner::other;
 
   // Without the file, the directory is this topic's only if another file says so (decision 156).
   const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
   const partition::CommitRecorder& recorder = *directories_.recorder(f.directory);
-  const std::optional<Offset> served = recorder.served({topic_id, key.partition});
+  const std::optional<log::Presence> presence = recorder.presence({topic_id, key.partition});
   const bool listed = recorded.topic_ids && recorded.topic_ids->contains(key);
   // The checkpoints can be a minute older than the commit file.
-  if (listed && recorded.is_of(key, topic_id) && served != log::kReplicaLeft) {
+  if (listed && recorded.is_of(key, topic_id) && presence != log::Presence::left) {
     const bool synced = directories_.files(f.directory)->was_clean() || recorded.reached_disk(key, topic_id);
     return synced ? Owner::this_topic : Owner::unsynced;
   }
-  if (served == log::kReplicaServed) return Owner::unsynced;
+  if (presence == log::Presence::served) return Owner::unsynced;
   if (listed || recorded.topic_ids_damaged) return Owner::other;
-  const bool entry_may_be_lost = !served && recorder.was_incomplete() && f.topic_at_start == topic_id;
+  const bool entry_may_be_lost = !presence && recorder.was_incomplete() && existed_at_start;
   const bool was_moved_here = recorded_.lost({topic_id, key.partition}).has_value();
   return was_moved_here || entry_may_be_lost ? Owner::unsynced : Owner::other;
 }
@@ -146,12 +145,12 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   std::vector<Found> mine;
   std::vector<std::string> stale;
   const Found* unknown = nullptr;
-  size_t unowned = 0;
+  size_t unsynced = 0;
   const auto sort = [&](Found& f) {
     if (spec.existing && !spec.expendable) f.topic_at_start = topic_id;
-    const Owner owner = owner_of(f, key, topic_id);
+    const Owner owner = owner_of(f, key, topic_id, f.topic_at_start == topic_id);
     if (owner == Owner::unknown) unknown = &f;
-    if (owner == Owner::unsynced) ++unowned;
+    if (owner == Owner::unsynced) ++unsynced;
     if (owner == Owner::this_topic || owner == Owner::unsynced) {
       mine.push_back(f);
     } else {
@@ -161,13 +160,13 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   sort(first->second);
   const auto [rival, end] = rivals_.equal_range(key);
   std::for_each(rival, end, [&](auto& r) { sort(r.second); });
-  if (unknown != nullptr && mine.size() == unowned && !spec.expendable) {
+  if (unknown != nullptr && mine.size() == unsynced && !spec.expendable) {
     TRY(directories_.state(unknown->directory).usable());
     return Error(ErrorCode::corrupt, unknown->path +
                                          ": partition.metadata cannot be read; if the directory belongs to "
                                          "this topic, run `millrace disk adopt`");
   }
-  if (unowned > 1 && unowned == mine.size()) {  // they cannot be told apart
+  if (unsynced > 1 && unsynced == mine.size()) {  // they cannot be told apart
     for (const Found& f : std::exchange(mine, {})) stale.push_back(f.path);
   }
   if (mine.size() > 1) {

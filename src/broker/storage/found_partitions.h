@@ -111,7 +111,9 @@ class FoundPartitions {
     unknown,   // only an operator can tell
   };
 
-  Owner owner_of(const Found& f, const log::TopicPartition& key, const Uuid& topic_id) const;
+  /// `existed_at_start`: the topic had this name when the broker started.
+  Owner owner_of(const Found& f, const log::TopicPartition& key, const Uuid& topic_id,
+                 bool existed_at_start) const;
   bool has_synced_records(const Found& f, const log::TopicPartition& key, const Uuid& topic_id) const;
   bool has_no_record(const std::string& path) const;
 

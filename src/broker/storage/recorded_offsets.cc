@@ -127,7 +127,9 @@ Status RecordedOffsets::write_checkpoints(const std::vector<PartitionRef>& parti
       TRY(directories_.files(i)->write_checkpoint(log::kCleanerCheckpoint, sheets[i].cleaned_ends));
       // Last: until then the other files may have entries of an older topic of the same name.
       TRY(directories_.files(i)->write_topic_ids(*sheets[i].topic_ids));
-      return directories_.recorder(i)->checkpointed(serials[i]);
+      std::set<log::CommitKey> listed;
+      for (const auto& [key, topic_id] : *sheets[i].topic_ids) listed.insert({topic_id, key.partition});
+      return directories_.recorder(i)->checkpointed(serials[i], listed);
     };
     if (Status written = write(); !written.ok()) outcome = std::move(written);
   }

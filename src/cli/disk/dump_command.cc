@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "cli/disk/internal_records.h"
 #include "cli/disk/metadata_records.h"
@@ -313,11 +314,20 @@ Status dump_small(const DumpJob& job, const std::string& name, bool& known) {
     Table table({{"topic_id", "TOPIC ID"},
                  {"partition", "PARTITION"},
                  {"log_start", "LOG START"},
-                 {"durable_end", "DURABLE END"}});
-    for (const auto& [key, end] : recorded.ends) {
-      const auto start = recorded.starts.find(key);
-      table.add({key.topic_id.to_string(), int64_t{key.partition.v},
-                 start == recorded.starts.end() ? Cell() : Cell(start->second.v), end.v});
+                 {"durable_end", "DURABLE END"},
+                 {"presence", "PRESENCE"}});
+    std::set<log::CommitKey> keys;
+    for (const auto& [key, end] : recorded.ends) keys.insert(key);
+    for (const auto& [key, presence] : recorded.presences) keys.insert(key);
+    for (const log::CommitKey& key : keys) {
+      const auto offset_in = [&](const log::DurableEnds& offsets) {
+        return offsets.contains(key) ? Cell(offsets.at(key).v) : Cell();
+      };
+      Cell presence;
+      if (const auto known = recorded.presences.find(key); known != recorded.presences.end())
+        presence = std::string(known->second == log::Presence::served ? "served" : "left");
+      table.add({key.topic_id.to_string(), int64_t{key.partition.v}, offset_in(recorded.starts),
+                 offset_in(recorded.ends), presence});
     }
     put_table(job, "commit_file", table);
   } else {

@@ -1,7 +1,6 @@
 #include "log/directory/commit_file.h"
 
 #include <algorithm>
-#include <optional>
 #include <vector>
 
 #include "base/binary/crc32c.h"
@@ -15,12 +14,13 @@ constexpr size_t kFrameHead = 9;
 constexpr uint8_t kKindDurableEnds = 1;
 constexpr uint8_t kKindCaps = 2;
 constexpr uint8_t kKindStarts = 3;
-constexpr uint8_t kKindServed = 4;
+constexpr uint8_t kKindPresences = 4;
 // Blocks are reserved ahead of the end: on a full disk a log start must still be recorded, or nothing could
 // be removed.
 constexpr uint64_t kCommitReserveBytes = 64 * 1024;
 constexpr size_t kEntrySize = 28;
 constexpr Offset kNoCap{-1};
+constexpr Offset kServedCode{0}, kLeftCode{-1};
 
 Bytes encode_entries(uint8_t kind, std::span<const std::pair<CommitKey, Offset>> changes) {
   const size_t payload = 4 + changes.size() * kEntrySize;
@@ -37,6 +37,13 @@ Bytes encode_entries(uint8_t kind, std::span<const std::pair<CommitKey, Offset>>
   }
   store_be(&out[4], crc32c(ByteView(out).subspan(8)));
   return out;
+}
+
+Bytes encode_presences(const Presences& presences) {
+  std::vector<std::pair<CommitKey, Offset>> entries;
+  for (const auto& [key, presence] : presences)
+    entries.emplace_back(key, presence == Presence::served ? kServedCode : kLeftCode);
+  return encode_entries(kKindPresences, entries);
 }
 
 bool has_entries(ByteView payload) {
@@ -62,7 +69,7 @@ size_t frame_at(ByteView file, size_t at, bool known_kinds) {
   const auto payload = load_be<uint32_t>(&file[at]);
   if (payload > file.size() - at - kFrameHead) return 0;
   const uint8_t kind = file[at + 8];
-  const bool known = kind >= kKindDurableEnds && kind <= kKindServed;
+  const bool known = kind >= kKindDurableEnds && kind <= kKindPresences;
   if (known && !has_entries(file.subspan(at + kFrameHead, payload))) return 0;
   if (known_kinds && !known) return 0;
   if (load_be<uint32_t>(&file[at + 4]) != crc32c(file.subspan(at + 8, 1 + size_t{payload}))) return 0;
@@ -85,6 +92,7 @@ Bytes CommitFile::encode_starts(std::span<const std::pair<CommitKey, Offset>> ch
 
 CommitFile::Replayed CommitFile::replay(ByteView file) {
   Replayed out;
+  DurableEnds presence_codes;
   bool in_step = true;
   for (size_t at = 0; at < file.size();) {
     const size_t frame = frame_at(file, at, !in_step);
@@ -100,11 +108,13 @@ CommitFile::Replayed CommitFile::replay(ByteView file) {
     if (file[at + 8] == kKindDurableEnds) fold_entries(payload, out.ends);
     if (file[at + 8] == kKindCaps) fold_entries(payload, out.caps);
     if (file[at + 8] == kKindStarts) fold_entries(payload, out.starts);
-    if (file[at + 8] == kKindServed) fold_entries(payload, out.served);
+    if (file[at + 8] == kKindPresences) fold_entries(payload, presence_codes);
     at += frame;
     out.bytes = at;
   }
   std::erase_if(out.caps, [](const auto& cap) { return cap.second == kNoCap; });
+  for (const auto& [key, code] : presence_codes)
+    out.presences[key] = code == kServedCode ? Presence::served : Presence::left;
   return out;
 }
 
@@ -119,7 +129,7 @@ Result<std::unique_ptr<CommitFile>> CommitFile::open(io::Disk& disk, const std::
   out->ends_ = std::move(replayed.ends);
   out->caps_ = std::move(replayed.caps);
   out->starts_ = std::move(replayed.starts);
-  out->served_ = std::move(replayed.served);
+  out->presences_ = std::move(replayed.presences);
   out->size_ = replayed.bytes;
   out->was_damaged_ = replayed.damaged;
   if (replayed.damaged) {
@@ -139,7 +149,7 @@ uint64_t CommitFile::rewrite_at() const {
   // rewritten all the time.
   return std::max<uint64_t>(
       rewrite_bytes_,
-      uint64_t{4} * (ends_.size() + caps_.size() + starts_.size() + served_.size()) * kEntrySize);
+      uint64_t{4} * (ends_.size() + caps_.size() + starts_.size() + presences_.size()) * kEntrySize);
 }
 
 Status CommitFile::record(std::span<const std::pair<CommitKey, Offset>> changes, bool sync) {
@@ -159,42 +169,33 @@ Status CommitFile::record_caps(std::span<const std::pair<CommitKey, Offset>> cha
 }
 
 Status CommitFile::record_starts(std::span<const std::pair<CommitKey, Offset>> changes, bool sync) {
-  std::vector<std::pair<CommitKey, std::optional<Offset>>> before;
-  for (const auto& [key, start] : changes) {
-    const auto it = starts_.find(key);
-    before.emplace_back(key, it == starts_.end() ? std::nullopt : std::optional(it->second));
-    starts_[key] = start;
-  }
-  Status written = append(encode_starts(changes), sync);
-  if (written) return written;
-  // starts() must not contain a start that is not in the file.
-  for (const auto& [key, start] : before) {
-    if (start) {
-      starts_[key] = *start;
-    } else {
-      starts_.erase(key);
-    }
-  }
-  return written;
+  TRY(append(encode_starts(changes), sync));
+  // Only now, because starts() must not contain a start that is not in the file.
+  for (const auto& [key, start] : changes) starts_[key] = start;
+  return {};
 }
 
-Status CommitFile::record_served(const DurableEnds& changes) {
-  DurableEnds before = served_;
-  std::vector<std::pair<CommitKey, Offset>> entries;
-  for (const auto& [key, state] : changes) {
-    const auto known = served_.extract(key);
-    const Offset previous = known ? known.mapped() : kReplicaLeft;
-    if (state != previous) entries.emplace_back(key, state);
-    if (state == kReplicaServed) served_[key] = state;
+Status CommitFile::record_presences(const Presences& changes) {
+  Presences fresh;
+  for (const auto& [key, presence] : changes) {
+    const auto known = presences_.find(key);
+    const Presence previous = known == presences_.end() ? Presence::left : known->second;
+    if (presence != previous) fresh[key] = presence;
   }
-  if (entries.empty()) return {};
-  Status written = append(encode_entries(kKindServed, entries), true);
-  if (!written) served_ = std::move(before);
-  return written;
+  if (fresh.empty()) return {};
+  TRY(append(encode_presences(fresh), true));
+  for (const auto& [key, presence] : fresh) presences_[key] = presence;
+  return {};
+}
+
+void CommitFile::forget_left_except(const std::set<CommitKey>& listed) {
+  std::erase_if(presences_, [&](const auto& entry) {
+    return entry.second == Presence::left && !listed.contains(entry.first);
+  });
 }
 
 Status CommitFile::append(ByteView frame, bool sync) {
-  if (size_ >= rewrite_at()) return rewrite();
+  if (size_ >= rewrite_at()) TRY(rewrite());
   if (size_ + frame.size() + kCommitReserveBytes / 2 > reserved_until_) {
     reserved_until_ = size_ + frame.size() + kCommitReserveBytes;
     (void)file_->reserve(reserved_until_);  // without space, a later write fails instead
@@ -213,17 +214,21 @@ Bytes CommitFile::encode_all(const Replayed& known) {
   Bytes out;
   for (const auto& [kind, entries] :
        {std::pair(kKindDurableEnds, &known.ends), std::pair(kKindCaps, &known.caps),
-        std::pair(kKindStarts, &known.starts), std::pair(kKindServed, &known.served)}) {
+        std::pair(kKindStarts, &known.starts)}) {
     if (entries->empty() && kind != kKindDurableEnds) continue;
     const std::vector<std::pair<CommitKey, Offset>> list(entries->begin(), entries->end());
     const Bytes frame = encode_entries(kind, list);
+    out.insert(out.end(), frame.begin(), frame.end());
+  }
+  if (!known.presences.empty()) {
+    const Bytes frame = encode_presences(known.presences);
     out.insert(out.end(), frame.begin(), frame.end());
   }
   return out;
 }
 
 Status CommitFile::rewrite() {
-  const Bytes content = encode_all({ends_, caps_, starts_, served_});
+  const Bytes content = encode_all({ends_, caps_, starts_, presences_});
   TRY(disk_.replace_file(path_, content));
   TRY_ASSIGN(file_, disk_.open(path_, io::OpenMode::write));
   size_ = content.size();

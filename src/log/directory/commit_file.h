@@ -9,7 +9,7 @@
 //   kind 2, caps: the same entries; the recovery point in the checkpoint file is valid at most up to `end`
 //           (written before a truncation; -1 removes the cap after the checkpoint file was written again)
 //   kind 3, log starts: the same entries; synced before the records below the log start are removed
-//   kind 4, served: the same entries; 0 if the partition was opened in this data directory, -1 if it has left
+//   kind 4, presences: the same entries; 0 if the partition was opened in this data directory, -1 if it has left
 // A later entry replaces an earlier one, also when it is lower (truncation). Bytes at the end that do not
 // verify are a torn tail and are cut off. Bytes in the middle that do not verify are damage. No entry depends
 // on an earlier one, so reading continues at the next frame that verifies, and the file is rewritten.
@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -37,8 +38,11 @@ struct CommitKey {
 };
 using DurableEnds = std::map<CommitKey, Offset>;
 
+/// Whether a partition was opened in a data directory, or has left it since (deleted or moved).
+enum class Presence : uint8_t { served, left };
+using Presences = std::map<CommitKey, Presence>;
+
 inline constexpr std::string_view kCommitFileName = "commit-file";
-inline constexpr Offset kReplicaServed{0}, kReplicaLeft{-1};
 inline constexpr size_t kCommitFileMaxBytes = 64u << 20;
 
 /// Each CommitFile has a single owner, which serialises the calls. Calls may block.
@@ -54,8 +58,10 @@ class CommitFile {
   Status record_caps(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
   /// Like record(), for log start offsets.
   Status record_starts(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
-  /// Records kReplicaServed or kReplicaLeft for each partition, and syncs. served() does not keep a new kReplicaLeft. Errors: as record().
-  Status record_served(const DurableEnds& changes);
+  /// Like record(), and always syncs. Writes only what changes: `left` is recorded only after `served`.
+  Status record_presences(const Presences& changes);
+  /// Removes the `left` entries, except those of `listed`. They leave the file at the next rewrite.
+  void forget_left_except(const std::set<CommitKey>& listed);
   /// Removes the offsets of a deleted partition. They leave the file at the next rewrite.
   void forget(const CommitKey& key) {
     ends_.erase(key);
@@ -65,7 +71,7 @@ class CommitFile {
   const DurableEnds& ends() const { return ends_; }
   const DurableEnds& caps() const { return caps_; }
   const DurableEnds& starts() const { return starts_; }
-  const DurableEnds& served() const { return served_; }
+  const Presences& presences() const { return presences_; }
   /// True if open() found invalid bytes in the middle of the file.
   bool was_damaged() const { return was_damaged_; }
   uint64_t size_bytes() const { return size_; }
@@ -78,7 +84,7 @@ class CommitFile {
     DurableEnds ends;
     DurableEnds caps;
     DurableEnds starts;
-    DurableEnds served;
+    Presences presences;
     size_t bytes = 0;      // up to the end of the last frame that verifies
     bool damaged = false;  // the file has invalid bytes before position `bytes`
   };
@@ -100,7 +106,7 @@ class CommitFile {
   DurableEnds ends_;
   DurableEnds caps_;
   DurableEnds starts_;
-  DurableEnds served_;
+  Presences presences_;
   uint64_t reserved_until_ = 0;
   bool was_damaged_ = false;
 };

@@ -33,8 +33,8 @@ Result<std::shared_ptr<CommitRecorder>> CommitRecorder::open(Environment environ
   out->known_ends_ = out->file_->ends();
   out->known_caps_ = out->file_->caps();
   out->known_starts_ = out->file_->starts();
-  out->known_served_ = out->file_->served();
-  out->was_incomplete_ = out->file_->was_damaged() || out->known_served_.empty();
+  out->known_presences_ = out->file_->presences();
+  out->was_incomplete_ = out->file_->was_damaged() || out->known_presences_.empty();
   for (const auto& [key, cap] : out->known_caps_) out->capped_[key] = 0;
   out->size_bytes_ = out->file_->size_bytes();
   return out;
@@ -74,8 +74,9 @@ void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_star
 
 void CommitRecorder::note_served(const log::CommitKey& key) {
   const std::lock_guard lock(mutex_);
-  if (closed_) return;
-  noted_served_[key] = log::kReplicaServed;
+  const auto known = known_presences_.find(key);
+  if (closed_ || (known != known_presences_.end() && known->second == log::Presence::served)) return;
+  noted_presences_[key] = log::Presence::served;
   arm_locked(kWriteDelayMs);
 }
 
@@ -112,21 +113,21 @@ Status CommitRecorder::flush() {
     changes = std::exchange(noted_, {});
   }
   TRY(write(std::move(changes)));
-  return write_served();
+  return write_presences();
 }
 
 // No response and no other entry depends on these entries, so a full disk only delays them.
-Status CommitRecorder::write_served() {
-  Changes changes;
+Status CommitRecorder::write_presences() {
+  log::Presences changes;
   {
     const std::lock_guard lock(mutex_);
-    changes.swap(noted_served_);
+    changes.swap(noted_presences_);
   }
   if (changes.empty()) return {};
-  Status written = judge(file_->record_served(changes));
+  Status written = judge(file_->record_presences(changes));
   if (written.code() != ErrorCode::no_space) return written;
   const std::lock_guard lock(mutex_);
-  noted_served_.merge(changes);  // those reported meanwhile are newer and are kept
+  noted_presences_.merge(changes);  // those reported meanwhile are newer and are kept
   if (!closed_) arm_locked(kFullRetryMs);
   return {};
 }
@@ -255,33 +256,33 @@ void CommitRecorder::forget(const log::CommitKey& key) {
   known_ends_.erase(key);
   known_caps_.erase(key);
   known_starts_.erase(key);
-  known_served_.erase(key);
-  noted_served_[key] = log::kReplicaLeft;
+  known_presences_.erase(key);
+  noted_presences_[key] = log::Presence::left;
   forgotten_.push_back(key);
 }
 
-std::optional<Offset> CommitRecorder::served(const log::CommitKey& key) const {
+std::optional<log::Presence> CommitRecorder::presence(const log::CommitKey& key) const {
   const std::lock_guard lock(mutex_);
-  const auto known = known_served_.find(key);
-  return known == known_served_.end() ? std::nullopt : std::optional(known->second);
+  const auto known = known_presences_.find(key);
+  return known == known_presences_.end() ? std::nullopt : std::optional(known->second);
 }
 
 void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>& wanted) {
   const std::lock_guard lock(mutex_);
-  for (const log::DurableEnds* ends : {&known_ends_, &known_caps_, &known_starts_, &known_served_}) {
-    for (const auto& [key, end] : *ends) {
-      if (wanted(key)) continue;
-      forgotten_.push_back(key);
-      noted_[key] = kGone;
-      noted_served_[key] = log::kReplicaLeft;
-    }
-  }
-  const auto unwanted = [&](const auto& entry) { return !wanted(entry.first); };
-  std::erase_if(known_ends_, unwanted);
-  std::erase_if(known_caps_, unwanted);
-  std::erase_if(known_starts_, unwanted);
-  std::erase_if(known_served_, unwanted);
-  std::erase_if(capped_, unwanted);
+  const auto drop_unwanted = [&](auto& known) {
+    std::erase_if(known, [&](const auto& entry) {
+      if (wanted(entry.first)) return false;
+      forgotten_.push_back(entry.first);
+      noted_[entry.first] = kGone;
+      noted_presences_[entry.first] = log::Presence::left;
+      return true;
+    });
+  };
+  drop_unwanted(known_ends_);
+  drop_unwanted(known_caps_);
+  drop_unwanted(known_starts_);
+  drop_unwanted(known_presences_);
+  std::erase_if(capped_, [&](const auto& entry) { return !wanted(entry.first); });
 }
 
 uint64_t CommitRecorder::serial() const {
@@ -289,8 +290,9 @@ uint64_t CommitRecorder::serial() const {
   return serial_;
 }
 
-Status CommitRecorder::checkpointed(uint64_t serial) {
+Status CommitRecorder::checkpointed(uint64_t serial, const std::set<log::CommitKey>& listed) {
   const std::lock_guard file_lock(file_mutex_);
+  file_->forget_left_except(listed);
   std::vector<std::pair<log::CommitKey, Offset>> lifted;
   {
     const std::lock_guard lock(mutex_);

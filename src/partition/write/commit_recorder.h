@@ -19,6 +19,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,9 +54,10 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
     std::optional<Offset> log_start;     // recorded before records below it were removed
   };
   std::optional<Known> known(const log::CommitKey& key) const;
-  /// What the file had when it was opened: log::kReplicaServed after note_served(), log::kReplicaLeft after forget().
-  std::optional<Offset> served(const log::CommitKey& key) const;
-  /// Whether the file was missing, damaged or written by an earlier release, so that an absent served() proves nothing.
+  /// What the file had when it was opened: `served` after note_served(), `left` after forget().
+  std::optional<log::Presence> presence(const log::CommitKey& key) const;
+  /// Whether the file was missing, damaged or written by an earlier release. An absent presence() then proves
+  /// nothing.
   bool was_incomplete() const { return was_incomplete_; }
 
   /// Records the offsets of a partition that was moved here while the broker was down; known() then returns
@@ -83,8 +85,9 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   /// file, and pass it to checkpointed() afterwards.
   uint64_t serial() const;
   /// Call it after the checkpoint file was written. Removes the caps of all lower() calls up to `serial`.
-  /// Blocks.
-  Status checkpointed(uint64_t serial);
+  /// `listed` are the partitions in the new topic id checkpoint: if one of them has left, this file must
+  /// continue to say so. Blocks.
+  Status checkpointed(uint64_t serial, const std::set<log::CommitKey>& listed);
 
   /// Writes all reported ends now; blocks. Errors: as lower().
   Status flush();
@@ -99,7 +102,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   /// Writes the reported log starts that are higher than the recorded ones. The caller holds file_mutex_.
   Status write_starts();
   /// The caller holds file_mutex_.
-  Status write_served();
+  Status write_presences();
   /// Writes a log start that may be lower than the recorded one. The caller holds file_mutex_.
   Status replace_start(const log::CommitKey& key, Offset log_start);
 
@@ -125,13 +128,13 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   mutable std::mutex mutex_;  // never held across a write
   Changes noted_;             // durable ends that are not yet written
   Changes noted_starts_;      // log starts that are not yet written
-  Changes noted_served_;
+  log::Presences noted_presences_;
   std::vector<log::CommitKey> forgotten_;
   std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last lower()
   log::DurableEnds known_ends_;
   log::DurableEnds known_caps_;
   log::DurableEnds known_starts_;
-  log::DurableEnds known_served_;
+  log::Presences known_presences_;
   uint64_t serial_ = 0;
   bool armed_ = false;
   bool closed_ = false;

@@ -151,13 +151,13 @@ TEST_CASE("a cap of the recovery point goes when the checkpoint file was written
   REQUIRE(r.recorder->lower(RecorderRig::key(0), Offset(5)).ok());
   const uint64_t gathered = r.recorder->serial();
   REQUIRE(r.recorder->lower(RecorderRig::key(1), Offset(7)).ok());  // while the checkpoint is being written
-  REQUIRE(r.recorder->checkpointed(gathered).ok());
+  REQUIRE(r.recorder->checkpointed(gathered, {}).ok());
   r.files.crash();
   r.open();
   CHECK_FALSE(r.recorder->known(RecorderRig::key(0))->recovery_cap);
   CHECK(r.recorder->known(RecorderRig::key(1))->recovery_cap == Offset(7));
   // Those found at the start go with the first checkpoint.
-  REQUIRE(r.recorder->checkpointed(r.recorder->serial()).ok());
+  REQUIRE(r.recorder->checkpointed(r.recorder->serial(), {}).ok());
   r.files.crash();
   r.open();
   CHECK_FALSE(r.recorder->known(RecorderRig::key(1))->recovery_cap);
@@ -225,6 +225,25 @@ TEST_CASE("deleted topics are forgotten; the file does not grow without end", "[
   CHECK(r.recorder->size_bytes() < largest);  // was rewritten
   CHECK_FALSE(r.on_disk(1));
   CHECK(r.on_disk(2) == Offset(1));
+}
+
+TEST_CASE("the file says that a partition has left for as long as a checkpoint lists it", "[recorder]") {
+  RecorderRig r;
+  for (int i = 0; i < 3; ++i) r.recorder->note_served(RecorderRig::key(i));
+  REQUIRE(r.recorder->flush().ok());
+  r.recorder->forget(RecorderRig::key(1));
+  r.recorder->forget(RecorderRig::key(2));
+  REQUIRE(r.recorder->flush().ok());
+  REQUIRE(r.recorder->checkpointed(r.recorder->serial(), {RecorderRig::key(1)}).ok());
+  for (uint64_t before = 0; r.recorder->size_bytes() >= before;) {  // until the file is rewritten
+    before = r.recorder->size_bytes();
+    for (int i = 10; i < 10'000; ++i) r.recorder->note(RecorderRig::key(i), Offset(1));
+    REQUIRE(r.recorder->flush().ok());
+  }
+  r.open();
+  CHECK(r.recorder->presence(RecorderRig::key(0)) == log::Presence::served);
+  CHECK(r.recorder->presence(RecorderRig::key(1)) == log::Presence::left);
+  CHECK_FALSE(r.recorder->presence(RecorderRig::key(2)));
 }
 
 TEST_CASE("what is forgotten, also twice, is not missed after a crash", "[recorder]") {
