@@ -174,9 +174,10 @@ Status PartitionHost::complete(OpenPlan& plan) {
 
 // Kept, under a name that no partition has: an operator may have moved it here and forgotten the topic id.
 Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
-  trace_.warn("{} {}; renamed to {}.<id>.stray", path,
-              damaged ? "is damaged" : "is an older copy, or belongs to another topic with that name", path);
-  const Status renamed = disk_.rename(path, log::stray_path(path, random_.uuid()));
+  const std::string stray = log::stray_path(path, random_.uuid());
+  trace_.warn("{} {}; renamed to {}", path,
+              damaged ? "is damaged" : "is an older copy, or belongs to another topic with that name", stray);
+  const Status renamed = disk_.rename(path, stray);
   // A partition that was never written to has no directory yet.
   if (!renamed && renamed.code() != ErrorCode::not_found) return renamed.error();
   // The new log may be in another directory: a crash must not leave both.
