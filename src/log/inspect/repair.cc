@@ -29,6 +29,7 @@ struct Names {
   std::vector<Offset> snapshots;
   std::vector<Offset> txn_indexes;
   std::vector<LostRange> lost;
+  std::string nested_partition;  // a directory in this one that is named like a partition, if there is one
 };
 
 Result<Names> names_in(io::Disk& disk, const std::string& directory) {
@@ -36,6 +37,8 @@ Result<Names> names_in(io::Disk& disk, const std::string& directory) {
   Names out;
   for (const io::DirectoryEntry& entry : entries) {
     if (const std::optional<LostRange> lost = parse_lost_name(entry.name)) out.lost.push_back(*lost);
+    if (entry.is_directory && (parse_partition_directory(entry.name) || entry.name.ends_with(kStraySuffix)))
+      out.nested_partition = entry.name;
     const std::optional<FileName> name = parse_file_name(entry.name);
     if (!name || name->stage != FileStage::live) continue;
     if (name->kind == FileKind::log) out.segments.push_back(name->offset);
@@ -396,6 +399,14 @@ Status vouch(io::Disk& disk, const std::string& data_directory, const CommitKey&
 
 Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adoption& adoption) {
   TRY_ASSIGN(const Names names, names_in(disk, directory));
+  // `mv` and `cp -r` put a directory into their target if that exists.
+  if (!names.nested_partition.empty()) {
+    return Error(
+        ErrorCode::invalid_argument,
+        fmt::format("{} contains the partition directory {}, whose records would not be served. Move "
+                    "the outer directory away, and put the inner one in its place",
+                    directory, names.nested_partition));
+  }
   Adopted out;
   if (!names.segments.empty()) out.start = out.end = names.segments.front();
   // Everything is read before anything is changed.

@@ -246,6 +246,14 @@ TEST_CASE("a damaged directory is not adopted, and nothing is changed") {
   CHECK_FALSE(f.disk.has(kDirectory + "/partition.metadata"));
 }
 
+TEST_CASE("a directory into which another partition directory was moved is not adopted") {
+  Repair f;
+  const std::string inner = GENERATE("/orders-0", "/orders-0.0123456789abcdef0123456789abcdef.stray");
+  REQUIRE(f.disk.make_directories(kDirectory + inner).ok());
+  CHECK(adopt(f.disk, kDirectory, {kRepairedTopic, LeaderEpoch(0)}).code() == ErrorCode::invalid_argument);
+  CHECK_FALSE(f.disk.has(kDirectory + "/partition.metadata"));
+}
+
 TEST_CASE("an interrupted repair can be run again") {
   for (int fail_at = 0; fail_at < 40; ++fail_at) {
     Repair f;
