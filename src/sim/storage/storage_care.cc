@@ -179,7 +179,6 @@ void StorageSim::recreate_topic(Slot& chosen) {
       continue;
     }
     slot.ref = std::move(*opened);
-    slot.model.promise(0);
   }
 }
 

@@ -93,6 +93,12 @@ bool StorageFaults::may_fail(const std::string& path) const {
   return failing_.contains(device_of(path).root);
 }
 
+bool StorageFaults::commit_file_may_lag(const Slot& slot, int64_t age_us) const {
+  constexpr int64_t kPromisedLagUs = 50'000;
+  const int64_t slow_write_us = disk_.counters.slow_syncs > 0 ? disk_.timing.slow_us_max : 0;
+  return faulty(slot) || age_us <= kPromisedLagUs + slow_write_us;
+}
+
 // Whether a call may have failed with this code.
 bool StorageFaults::judge_error(const Slot& slot, const Error& error, std::string_view what) {
   const ErrorCode code = error.code;
@@ -460,7 +466,8 @@ void StorageFaults::move_by_hand(Slot& slot) {
   if (!disk_.exists(io::join_path(to_root, "meta.properties"))) return;
   // A log leaves no trace behind until the commit file has its first sync, up to 50 ms later, and a broker misses no
   // directory that it could not register (docs/operating/known-limits.md).
-  const bool sync_is_unrecorded = recorded_end(slot, from_root) == 0 && !slot.allowed.forgotten_end;
+  const bool sync_is_unrecorded =
+      slot.first_sync_may_be_unrecorded && recorded_end(slot, from_root) == 0 && !slot.allowed.forgotten_end;
   if ((slot.model.promised == 0 || sync_is_unrecorded) && may_fail(to_root)) return;
   slot.moved_from =
       log::parse_meta_properties(as_text(*disk_.content(io::join_path(from_root, "meta.properties"))))

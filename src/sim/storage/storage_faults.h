@@ -47,6 +47,8 @@ class StorageFaults {
   bool faulty(const Slot& slot) const;
   /// Whether the data directory that holds `path` may go offline.
   bool may_fail(const std::string& path) const;
+  /// Whether the commit file may lack a sync of the partition that is `age_us` old.
+  bool commit_file_may_lag(const Slot& slot, int64_t age_us) const;
   bool was_damaged(const std::string& file) const { return damaged_files_.contains(file); }
   /// The device that holds the path.
   SimDisk::Device& device_of(const std::string& path) const;

@@ -37,13 +37,20 @@ void StorageSim::on_storage_failure(const std::string& path, const Error& why) {
   });
 }
 
+void StorageSim::promise(Slot& slot, int64_t end) {
+  if (slot.model.promised == 0) slot.synced_since_us = scheduler_.now_us();
+  slot.model.promise(end);
+}
+
 // What the partitions report as durable when they end must survive a power cut.
 void StorageSim::probe() {
   for (const auto& slot : slots_) {
     if (!slot->ref) continue;
     const Partition::Usage usage = slot->ref->usage();
-    slot->model.promise(std::min(usage.durable_end.v, slot->cutting_to));
-    if (slot->config->fsync && !slot->follows) slot->model.promise(slot->high_watermark);
+    promise(*slot, std::min(usage.durable_end.v, slot->cutting_to));
+    if (slot->config->fsync && !slot->follows) promise(*slot, slot->high_watermark);
+    slot->first_sync_may_be_unrecorded =
+        faults_.commit_file_may_lag(*slot, scheduler_.now_us() - slot->synced_since_us);
   }
 }
 
@@ -272,7 +279,7 @@ void StorageSim::start(Stop after) {
       report_.saw("recovered twice");
       probe();
       for (const auto& slot : slots_) {
-        if (slot->ref && !slot->follows) slot->model.promise(slot->model.end());  // leading synced it
+        if (slot->ref && !slot->follows) promise(*slot, slot->model.end());  // leading synced it
       }
       crash(dice_.percent(50) ? Stop::power_cut : Stop::process_kill);
       after = Stop::power_cut;
@@ -511,6 +518,7 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   if (!report_.ok()) return;
   model.recovered(start, end);
   slot.cut_unseen = false;
+  slot.synced_since_us = scheduler_.now_us();
   if (slot.follows) return;
   model.settled();  // becoming the leader began with a sync
   model.promise(end);

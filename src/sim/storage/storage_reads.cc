@@ -123,7 +123,7 @@ void StorageSim::fetch(Slot& slot) {
     if (!fetched->aborted.empty()) report_.saw("aborted transactions told");
   }
   report_.say("{}: fetch from {} of {} bytes: up to {} of {}", slot.name(), from, bytes_max, next, bound);
-  if (next >= 0 && slot.config->fsync && !slot.follows) slot.model.promise(next);
+  if (next >= 0 && slot.config->fsync && !slot.follows) promise(slot, next);
 }
 
 // Reads and checks the whole log. False: not all of it could be read.

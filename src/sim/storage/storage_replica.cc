@@ -69,7 +69,7 @@ void StorageSim::lead(Slot& slot) {
   slot.follows = false;
   slot.high_watermark = 0;
   slot.model.settled();  // becoming the leader began with a sync
-  slot.model.promise(slot.model.end());
+  promise(slot, slot.model.end());
 }
 
 // The leader appends one batch.
@@ -157,7 +157,7 @@ void StorageSim::replicate(Slot& slot) {
     return;
   }
   // The leader relies on it.
-  if (slot.config->fsync) model.promise(position->durable_end.v);
+  if (slot.config->fsync) promise(slot, position->durable_end.v);
   const bool empty = model.batches().empty() || model.batches().back().last < model.log_start;
   if (!empty && !slot.allowed.epochs && !model.damaged &&
       position->last_fetched_epoch.v != model.batches().back().epoch) {
@@ -310,7 +310,6 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
     model.promised = 0;
     slot.leader.log_start = std::max(slot.leader.log_start, start);
     slot.leader.parts_at = std::max(slot.leader.parts_at, start);
-    if (slot.config->fsync) model.promise(0);
     return;
   }
   // Committed records that cannot be read cannot be set aside, so they stay until the damaged log is renamed.

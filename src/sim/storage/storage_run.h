@@ -82,6 +82,7 @@ class StorageSim {
   void verify(Slot& slot, int64_t planned_start, const std::optional<FoundLog>& found);
   void crash(Stop how);
   void clean_stop();
+  void promise(Slot& slot, int64_t end);
   void probe();
   void step();
   void damage(Slot& slot);

@@ -87,7 +87,7 @@ void Acks::on_commit(uint64_t tag, ErrorCode outcome) {
   }
   if (sim.disk_.power_is_out()) return;
   sim.report_.saw("acks=all acknowledged");
-  if (slot.config->fsync) slot.model.promise(wait.end);
+  if (slot.config->fsync) sim.promise(slot, wait.end);
 }
 
 // --- knobs ---

@@ -64,6 +64,9 @@ struct Slot {
   // The log was recovered on a full disk, so half-written index files may remain. The log rebuilds them when
   // needed.
   bool torn_indexes = false;
+  int64_t synced_since_us = 0;  // the log's first sync, or its last recovery if that is later
+  // The last process that had the log open ended before the commit file had to have that sync.
+  bool first_sync_may_be_unrecorded = false;
   int64_t high_watermark = 0;
   bool follows = false;
   bool told_leader = false;           // follow() was called since the start

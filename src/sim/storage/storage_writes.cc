@@ -194,7 +194,7 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
   }
   if (at_once || (options_.bugs.ack_early && sent.all)) {
     report_.saw("acks=all acknowledged");
-    if (slot.config->fsync) slot.model.promise(result->last_offset.v + 1);
+    if (slot.config->fsync) promise(slot, result->last_offset.v + 1);
   }
 }
 
