@@ -1,5 +1,7 @@
 #include "base/strings/utf8.h"
 
+#include <algorithm>
+
 #include "base/binary/short_bytes.h"
 
 namespace millrace {
@@ -40,6 +42,12 @@ bool is_utf8(ByteView bytes) {
     i += size;
   }
   return true;
+}
+
+bool is_readable(std::string_view text) {
+  return is_utf8(as_bytes(text)) && std::ranges::all_of(text, [](unsigned char c) {
+           return (c >= ' ' && c != 0x7f) || c == '\t' || c == '\n' || c == '\r';
+         });
 }
 
 void append_code_point(char32_t code, std::string& out) {

@@ -9,6 +9,8 @@ namespace millrace {
 
 /// Whether `bytes` are valid UTF-8 (RFC 3629): no overlong forms, no surrogates, nothing beyond U+10FFFF.
 bool is_utf8(ByteView bytes);
+/// Whether `text` is UTF-8 without control characters other than tabs and line ends.
+bool is_readable(std::string_view text);
 
 /// Writes the 1 to 4 bytes of `code`, which is at most U+10FFFF, and returns their end.
 inline char* put_code_point(char32_t code, char* out) {

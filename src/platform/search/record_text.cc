@@ -1,8 +1,8 @@
 #include "platform/search/record_text.h"
 
 #include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/serde/json/codec.h"
-#include "platform/serde/scalar_text.h"
 #include "platform/sql/formats/row_codec.h"
 
 namespace millrace::search {
@@ -48,8 +48,7 @@ PartText RecordText::decode_and_mask(const client::FetchedRecord& record, serde:
     return {out.kind, buffers.masked, out.schema};
   }
   // Broken JSON could show the very fields that are to be hidden.
-  const bool plain_key =
-      is_key && serde::is_readable(out.text) && out.text.find_first_of("{[") == out.text.npos;
+  const bool plain_key = is_key && is_readable(out.text) && out.text.find_first_of("{[") == out.text.npos;
   return plain_key ? PartText{out.kind, out.text, out.schema} : PartText{PartText::Kind::hidden};
 }
 
@@ -103,7 +102,7 @@ std::string_view RecordText::format_of(const PartText& part) {
       return "hidden";
     case PartText::Kind::plain:
     case PartText::Kind::redacted:
-      return is_json_document(part.text) ? "json" : serde::is_readable(part.text) ? "text" : "binary";
+      return is_json_document(part.text) ? "json" : is_readable(part.text) ? "text" : "binary";
     case PartText::Kind::decoded:
       break;
   }

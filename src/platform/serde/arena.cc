@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/strings/utf8.h"
+
 namespace millrace::serde {
 
 Arena& Arena::operator=(Arena&& other) noexcept {
@@ -53,6 +55,13 @@ void Arena::grow(size_t size) {
   if (block_) full_blocks_.push_back(std::move(block_));
   block_ = std::make_unique_for_overwrite<uint8_t[]>(block_bytes_);
   used_bytes_ = 0;
+}
+
+std::string_view valid_utf8(std::string_view bytes, Arena& arena) {
+  if (is_utf8(as_bytes(bytes))) return bytes;
+  std::string repaired;
+  while (!bytes.empty()) append_code_point(take_code_point(bytes), repaired);
+  return arena.string(repaired).as_string();
 }
 
 }  // namespace millrace::serde

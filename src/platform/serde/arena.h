@@ -66,4 +66,7 @@ class Arena {
   size_t used_bytes_ = 0;
 };
 
+/// `bytes` itself if it is valid UTF-8; otherwise a copy in the arena, with U+FFFD for each byte that is not.
+std::string_view valid_utf8(std::string_view bytes, Arena& arena);
+
 }  // namespace millrace::serde

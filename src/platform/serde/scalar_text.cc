@@ -5,7 +5,6 @@
 #include <cmath>
 
 #include "base/strings/text.h"
-#include "base/strings/utf8.h"
 #include "platform/serde/decimal.h"
 #include "security/crypto.h"
 
@@ -130,19 +129,6 @@ void append_real(double number, Type type, std::string& out) {
   out += take_prefix(rest, "-") ? "E-" : "E";
   take_prefix(rest, "0");
   out += rest;
-}
-
-std::string_view valid_utf8(std::string_view bytes, Arena& arena) {
-  if (is_utf8(as_bytes(bytes))) return bytes;
-  std::string repaired;
-  while (!bytes.empty()) append_code_point(take_code_point(bytes), repaired);
-  return arena.string(repaired).as_string();
-}
-
-bool is_readable(std::string_view text) {
-  return is_utf8(as_bytes(text)) && std::ranges::all_of(text, [](unsigned char c) {
-           return (c >= ' ' && c != 0x7f) || c == '\t' || c == '\n' || c == '\r';
-         });
 }
 
 }  // namespace millrace::serde

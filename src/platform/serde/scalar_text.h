@@ -13,9 +13,5 @@ Result<Value> scalar_from_text(const Schema& schema, std::string_view text, Aren
 void append_scalar(const Schema& schema, Value value, std::string& out);
 /// Like Java's Double.toString(), or Float.toString() for Type::float32.
 void append_real(double number, Type type, std::string& out);
-/// `bytes` itself if it is valid UTF-8; otherwise a copy in the arena, with U+FFFD for each byte that is not.
-std::string_view valid_utf8(std::string_view bytes, Arena& arena);
-/// UTF-8 without control characters other than tabs and line ends.
-bool is_readable(std::string_view text);
 
 }  // namespace millrace::serde

@@ -6,7 +6,6 @@
 #include "platform/console/api/record_search.h"
 #include "platform/registry/client/editable_json.h"
 #include "platform/registry/client/json_lines.h"
-#include "platform/serde/scalar_text.h"
 #include "platform/serde/time/iso_time.h"
 #include "security/crypto.h"
 
@@ -167,7 +166,7 @@ std::string exported_line(RecordText& text, const std::string& topic, const Foun
 std::string csv_cell(const PartText& part) {
   if (part.kind == PartText::Kind::null) return "";
   std::string text(part.kind == PartText::Kind::hidden ? "***" : part.text);
-  if (!serde::is_readable(text)) text = "base64:" + security::to_base64(as_bytes(text));
+  if (!is_readable(text)) text = "base64:" + security::to_base64(as_bytes(text));
   const std::string_view visible = trim(text);
   const bool formula = !text.empty() && (visible.empty() || visible.data() != text.data() ||
                                          std::string_view("=+-@").find(visible[0]) != text.npos);

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/strings/utf8.h"
-#include "platform/serde/scalar_text.h"
+#include "platform/serde/arena.h"
 
 namespace millrace::sql {
 

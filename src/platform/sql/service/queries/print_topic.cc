@@ -1,9 +1,9 @@
 // PRINT shows the records of any topic, and guesses their formats.
 #include <nlohmann/json.hpp>
 #include "base/binary/endian.h"
+#include "base/strings/utf8.h"
 #include "platform/blocking/consumer.h"
 #include "platform/registry/client/record_codec.h"
-#include "platform/serde/scalar_text.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/service/queries/query_kinds.h"
 #include "platform/sql/service/topics.h"
@@ -18,7 +18,7 @@ struct PrintedData {
 
 std::optional<PrintedData> print_primitive(ByteView data) {
   // Text with control characters could be a number, and would disturb the terminal.
-  if (serde::is_readable(as_text(data))) {
+  if (is_readable(as_text(data))) {
     std::string text(as_text(data));
     const bool json = (text.starts_with('{') || text.starts_with('[')) && serde::parse_json(text).ok();
     return PrintedData{json ? "JSON or KAFKA_STRING" : "KAFKA_STRING", std::move(text)};

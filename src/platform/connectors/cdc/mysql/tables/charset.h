@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "base/result.h"
-#include "platform/serde/scalar_text.h"
+#include "platform/serde/arena.h"
 
 namespace millrace::connectors::cdc::mysql {
 
