@@ -176,7 +176,9 @@ Status PartitionHost::complete(OpenPlan& plan) {
 Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
   const std::string stray = log::stray_path(path, random_.uuid());
   trace_.warn("{} {}; renamed to {}", path,
-              damaged ? "is damaged" : "is an older copy, or belongs to another topic with that name", stray);
+              damaged ? "is damaged"
+                      : "is an older copy, has lost its topic id, or belongs to another topic with that name",
+              stray);
   const Status renamed = disk_.rename(path, stray);
   // A partition that was never written to has no directory yet.
   if (!renamed && renamed.code() != ErrorCode::not_found) return renamed.error();

@@ -325,7 +325,7 @@ Status dump_small(const DumpJob& job, const std::string& name, bool& known) {
       };
       Cell presence;
       if (const auto known = recorded.presences.find(key); known != recorded.presences.end())
-        presence = std::string(known->second == log::Presence::served ? "served" : "left");
+        presence = std::string(known->second == log::Presence::served ? "opened" : "removed");
       table.add({key.topic_id.to_string(), int64_t{key.partition.v}, offset_in(recorded.starts),
                  offset_in(recorded.ends), presence});
     }
