@@ -146,10 +146,9 @@ Result<std::unique_ptr<CommitFile>> CommitFile::open(io::Disk& disk, const std::
 
 uint64_t CommitFile::rewrite_at() const {
   // The limit is several times the size after a rewrite: otherwise a directory with many partitions would be
-  // rewritten all the time.
-  return std::max<uint64_t>(
-      rewrite_bytes_,
-      uint64_t{4} * (ends_.size() + caps_.size() + starts_.size() + presences_.size()) * kEntrySize);
+  // rewritten all the time. It stays well below the size that open() refuses.
+  const uint64_t entries = ends_.size() + caps_.size() + starts_.size() + presences_.size();
+  return std::clamp<uint64_t>(4 * entries * kEntrySize, rewrite_bytes_, kCommitFileMaxBytes / 2);
 }
 
 Status CommitFile::record(std::span<const std::pair<CommitKey, Offset>> changes, bool sync) {
@@ -195,7 +194,15 @@ void CommitFile::forget_left_except(const std::set<CommitKey>& listed) {
 }
 
 Status CommitFile::append(ByteView frame, bool sync) {
-  if (size_ >= rewrite_at()) TRY(rewrite());
+  if (const Status rewritten = size_ >= rewrite_at() ? rewrite() : Status(); !rewritten) {
+    // On a full disk the old file continues in its reserved blocks.
+    if (rewritten.code() != ErrorCode::no_space) return rewritten;
+    // It must still be the file at this path: the rewrite may have failed after its rename.
+    TRY_ASSIGN(const std::shared_ptr<io::File> at_path, disk_.open(path_, io::OpenMode::read));
+    TRY_ASSIGN(const uint64_t size_at_path, at_path->size());
+    if (size_at_path != size_) return Error(ErrorCode::io_error, rewritten.error().message);
+    if (size_ + frame.size() > kCommitFileMaxBytes) return rewritten;
+  }
   if (size_ + frame.size() + kCommitReserveBytes / 2 > reserved_until_) {
     reserved_until_ = size_ + frame.size() + kCommitReserveBytes;
     (void)file_->reserve(reserved_until_);  // without space, a later write fails instead

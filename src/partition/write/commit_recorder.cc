@@ -8,8 +8,9 @@ namespace {
 
 // The file is at most 50 ms behind: this delay, then the write and its sync.
 constexpr int64_t kWriteDelayMs = 25;
-// Pause before the next attempt when the disk is full.
-constexpr int64_t kFullRetryMs = 1'000;
+// Pause before the next attempt when the disk is full. Ends that are reported meanwhile wait for that attempt,
+// so it is within the 50 ms, too.
+constexpr int64_t kFullRetryMs = 40;
 // The durable end recorded for a deleted partition: if the next start still finds an entry for it, no records
 // are reported as missing.
 constexpr Offset kGone{0};

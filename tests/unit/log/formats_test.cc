@@ -287,6 +287,34 @@ TEST_CASE("commit file: caps of recovery points come, go and survive a rewrite")
   CHECK_FALSE((*file)->was_damaged());
 }
 
+TEST_CASE("commit file: a log start is recorded although the disk has no space for a rewrite") {
+  test::MemoryDisk disk;
+  REQUIRE(disk.make_directories("/data").ok());
+  const CommitKey key{Uuid{}, PartitionId(0)};
+  const std::vector<std::pair<CommitKey, Offset>> end{{key, Offset(9)}}, start{{key, Offset(5)}};
+  const auto file = CommitFile::open(disk, "/data", nullptr).value();
+  while (file->size_bytes() < 500) REQUIRE(file->record(end, true).ok());
+  file->set_rewrite_bytes(500);
+  const auto fill_disk_for = [&](test::DiskOp failing, const std::string& failing_path) {
+    disk.fault = [=](test::DiskOp op, const std::string& path) {
+      return op == failing && path == failing_path ? ErrorCode::no_space : ErrorCode::none;
+    };
+  };
+  SECTION("the old file continues") {
+    fill_disk_for(test::DiskOp::write, "/data/commit-file.tmp");
+    REQUIRE(file->record_starts(start, true).ok());
+    CHECK(CommitFile::replay(disk.content("/data/commit-file")).starts.at(key) == Offset(5));
+    disk.fault = nullptr;
+    REQUIRE(file->record(end, true).ok());
+    CHECK(file->size_bytes() < 500);
+  }
+  SECTION("unless the new one has already replaced it") {
+    fill_disk_for(test::DiskOp::sync_directory, "/data");
+    CHECK(file->record_starts(start, true).code() == ErrorCode::io_error);
+    CHECK(file->starts().empty());
+  }
+}
+
 TEST_CASE("commit file: damage in the middle is said and written away") {
   test::MemoryDisk disk;
   REQUIRE(disk.make_directories("/data").ok());

@@ -203,7 +203,7 @@ TEST_CASE("a full disk fences nothing: the newest ends are written when there is
   r.recorder->note(RecorderRig::key(0), Offset(2));
   r.pass(50);
   r.files.capacity = UINT64_MAX;
-  r.pass(5'000);
+  r.pass(50);
   CHECK(r.on_disk(0) == Offset(2));
   CHECK(r.on_disk(1) == Offset(8));
   CHECK(r.failures.empty());
