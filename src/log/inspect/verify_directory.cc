@@ -214,11 +214,14 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
     const auto it = directory.durable_ends.find({*partition.topic_id, partition.partition});
     if (it != directory.durable_ends.end()) check.durable_end = it->second;
     const auto cap = directory.recovery_caps.find({*partition.topic_id, partition.partition});
-    if (cap != directory.recovery_caps.end() && cap->second >= Offset(0))
-      check.recovery_point = std::min(check.recovery_point, cap->second);
+    const bool is_capped = cap != directory.recovery_caps.end();
+    if (is_capped) check.recovery_point = std::min(check.recovery_point, cap->second);
     const auto start = directory.recorded_starts.find({*partition.topic_id, partition.partition});
     if (start != directory.recorded_starts.end()) {
-      check.log_start = start->second;
+      // As at the broker's start: checkpoints that are ahead of the commit file show that it has lost its end.
+      const bool checkpoint_is_newer =
+          check.log_start && !is_capped && check.recovery_point > check.durable_end;
+      check.log_start = checkpoint_is_newer ? std::max(*check.log_start, start->second) : start->second;
       check.log_start_exact = std::max(check.durable_end, check.recovery_point) > Offset(0);
     }
   }

@@ -357,6 +357,21 @@ TEST_CASE("checkpoints of another topic of the same name say nothing") {
   }
 }
 
+TEST_CASE("the log start is the commit file's, unless that file is older than the checkpoints") {
+  Fixture f;
+  write_verified(f);
+  f.disk.put("/data/recovery-point-offset-checkpoint", to_bytes("0\n1\norders 0 80\n"));
+  f.disk.put("/data/log-start-offset-checkpoint", to_bytes("0\n1\norders 0 30\n"));
+  const bool has_lost_its_end = GENERATE(false, true);
+  const CommitKey key{kVerifiedTopic, PartitionId(0)};
+  CommitFile::Replayed recorded;
+  recorded.starts[key] = Offset(10);
+  recorded.ends[key] = Offset(has_lost_its_end ? 70 : 80);
+  f.disk.put("/data/commit-file", CommitFile::encode_all(recorded));
+  const DirectoryVerdict verdict = verify_directory(f.disk, "/data").value();
+  CHECK(check_of(verdict, verdict.partitions.at(0)).log_start == Offset(has_lost_its_end ? 30 : 10));
+}
+
 TEST_CASE("a partition that no checkpoint knows counts as not closed cleanly") {
   Fixture f;
   write_verified(f);
