@@ -67,7 +67,8 @@ def stored(node, partition="t-0"):
     """The batches in the node's segments. Compaction may rename a segment meanwhile."""
     while True:
         try:
-            return [b for f in sorted((node.directory / partition).glob("*.log")) for b in batches_of(f.read_bytes())]
+            segments = sorted((node.directory / partition).glob("*.log"))
+            return [batch for segment in segments for batch in batches_of(segment.read_bytes(), check_crc=False)]
         except FileNotFoundError:
             continue
 

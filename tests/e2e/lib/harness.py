@@ -363,8 +363,8 @@ def batch(
     return struct.pack(">qiibI", base_offset, len(tail) + 9, -1, magic, crc) + tail
 
 
-def batches_of(data):
-    """Whole batches in a record set: dicts of header fields, and the raw record section."""
+def batches_of(data, check_crc=True):
+    """Whole batches in a record set: dicts of header fields, and the raw record section. Checksums are slow in Python."""
     out, at = [], 0
     while at + 61 <= len(data):
         base, length, epoch, magic, crc = struct.unpack_from(">qiibI", data, at)
@@ -384,7 +384,7 @@ def batches_of(data):
                 "producer": pid,
                 "producer_epoch": pepoch,
                 "records": data[at + 61 : at + 12 + length],
-                "crc_ok": crc == crc32c(data[at + 21 : at + 12 + length]),
+                "crc_ok": crc == crc32c(data[at + 21 : at + 12 + length]) if check_crc else None,
             }
         )
         at += 12 + length
