@@ -335,6 +335,8 @@ void Connection::transmit(size_t i) {
   }
   if (unsent_bytes(i) > 0) {
     ++network_.counters.windows_full;
+    // TCP retransmits. That matters only if the peer's machine lost the data while it was off: it answers with a reset.
+    if (const End& peer = ends_[1 - i]; peer.life != peer.host->life_) packet(i, PacketKind::data);
     return;
   }
   e.unsent.clear();

@@ -149,7 +149,7 @@ TEST_CASE("a dead process refuses and resets, a dead machine is silent until it 
   NetworkWorld v(4);
   StreamPair t(v);
   v.b.off();
-  t.send(numbered(100));
+  t.send(numbered(GENERATE(size_t{100}, size_t{1} << 20)));  // the second fills the window
   v.run(10'000);
   CHECK(t.here_reads.closed == 0);
   CHECK(connect_outcome(v, {"b", 9}, 1000) == ErrorCode::timed_out);
