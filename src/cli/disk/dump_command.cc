@@ -320,14 +320,14 @@ Status dump_small(const DumpJob& job, const std::string& name, bool& known) {
     for (const auto& [key, end] : recorded.ends) keys.insert(key);
     for (const auto& [key, presence] : recorded.presences) keys.insert(key);
     for (const log::CommitKey& key : keys) {
-      const auto offset_in = [&](const log::DurableEnds& offsets) {
+      const auto cell_of = [&](const log::DurableEnds& offsets) {
         return offsets.contains(key) ? Cell(offsets.at(key).v) : Cell();
       };
       Cell presence;
-      if (const auto known = recorded.presences.find(key); known != recorded.presences.end())
-        presence = std::string(known->second == log::Presence::served ? "opened" : "removed");
-      table.add({key.topic_id.to_string(), int64_t{key.partition.v}, offset_in(recorded.starts),
-                 offset_in(recorded.ends), presence});
+      if (const auto entry = recorded.presences.find(key); entry != recorded.presences.end())
+        presence = std::string(entry->second == log::Presence::served ? "opened" : "removed");
+      table.add({key.topic_id.to_string(), int64_t{key.partition.v}, cell_of(recorded.starts),
+                 cell_of(recorded.ends), presence});
     }
     put_table(job, "commit_file", table);
   } else {
