@@ -20,7 +20,9 @@ from runner.groups import GROUPS, ROOT, commit_number, rotated
 BUDGET_MINUTES = 5
 LONG_TURN_EVERY = 6  # one commit in so many gives its time to one group that does not fit into the budget
 LONG_TURN_MINUTES = 18
-LIMIT_MINUTES = 43  # of the whole run, on any machine
+LIMIT_MINUTES = 43  # slow groups run only within this time, counted from the start of the run
+# The build and the default level take about 33 minutes, and up to twice that on a slow machine. That is no failure.
+DEFAULT_LEVEL_LIMIT_MINUTES = 85
 LAST_COMMITS = 20
 
 
@@ -99,19 +101,23 @@ def main():
     options = parser.parse_args()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: sys.exit(1))  # run_tests() then kills the tests
-    deadline = time.time() + 60 * LIMIT_MINUTES
+    start = time.time()
+    deadline = start + 60 * LIMIT_MINUTES
+    last_start = deadline - 120  # of a slow test
     groups, minutes = plan(GROUPS.values(), changed_files(), commit_number(), passes.read())
     names = [group.name for group in groups]
     print(f"== the default level, then for {minutes} minutes: {', '.join(names)}", flush=True)
     if options.plan:
         return 0
 
-    passed, failed, interrupted = run_tests(options.no_build, deadline)
+    passed, failed, interrupted = run_tests(options.no_build, start + 60 * DEFAULT_LEVEL_LIMIT_MINUTES)
     if interrupted:
-        print(f"== the default level has not ended after {LIMIT_MINUTES} minutes")
+        print(f"== the default level has not ended after {DEFAULT_LEVEL_LIMIT_MINUTES} minutes")
         failed += 1
+    elif not failed and time.time() > last_start:
+        print("== no time is left for slow groups on this machine")
     elif not failed:
-        start_before = min(time.time() + 60 * minutes, deadline - 120)
+        start_before = min(time.time() + 60 * minutes, last_start)
         more, failed, interrupted = run_tests([*options.no_build, *names, "--", f"--start-before={start_before}"], deadline)
         passed += more
         if interrupted:
