@@ -22,7 +22,9 @@ Status Disk::replace_file(const std::string& path, ByteView content) {
     TRY(file->sync());
   }
   TRY(rename(temporary, path));
-  return sync_directory(parent_path(path));
+  // Callers take no_space to mean that the old file is still in place, which is not true after the rename.
+  const Status synced = sync_directory(parent_path(path));
+  return synced.code() == ErrorCode::no_space ? Error(ErrorCode::io_error, synced.error().message) : synced;
 }
 
 Status Disk::remove_if_exists(const std::string& path) {

@@ -196,12 +196,9 @@ void CommitFile::forget_left_except(const std::set<CommitKey>& listed) {
 Status CommitFile::append(ByteView frame, bool sync) {
   if (const Status rewritten = size_ >= rewrite_at() ? rewrite() : Status(); !rewritten) {
     // On a full disk the old file continues in its reserved blocks.
-    if (rewritten.code() != ErrorCode::no_space) return rewritten;
-    // It must still be the file at this path: the rewrite may have failed after its rename.
-    TRY_ASSIGN(const std::shared_ptr<io::File> at_path, disk_.open(path_, io::OpenMode::read));
-    TRY_ASSIGN(const uint64_t size_at_path, at_path->size());
-    if (size_at_path != size_) return Error(ErrorCode::io_error, rewritten.error().message);
-    if (size_ + frame.size() > kCommitFileMaxBytes) return rewritten;
+    const bool can_continue =
+        rewritten.code() == ErrorCode::no_space && size_ + frame.size() <= kCommitFileMaxBytes;
+    if (!can_continue) return rewritten;
   }
   if (size_ + frame.size() + kCommitReserveBytes / 2 > reserved_until_) {
     reserved_until_ = size_ + frame.size() + kCommitReserveBytes;
