@@ -209,4 +209,15 @@ struct Rig {
 
 using Told = std::vector<std::pair<uint64_t, ErrorCode>>;
 
+/// Reports durable ends of an unrelated topic until the commit file has been rewritten.
+inline void fill_until_rewritten(CommitRecorder& recorder) {
+  Uuid unrelated;
+  unrelated.bytes.fill(0xEE);
+  for (uint64_t before = 0; recorder.size_bytes() >= before;) {
+    before = recorder.size_bytes();
+    for (int32_t i = 0; i < 10'000; ++i) recorder.note({unrelated, PartitionId(i)}, Offset(1));
+    REQUIRE(recorder.flush().ok());
+  }
+}
+
 }  // namespace millrace::partition::rig

@@ -8,13 +8,10 @@
 namespace millrace::broker {
 namespace {
 
-// Whether the checkpoints are newer than the commit file, which has then lost its end: durable ends are written
-// before recovery points.
-bool is_ahead(const RecordedOffsets::Checkpoints& c, const log::TopicPartition& key, const Uuid& topic_id,
-              const std::optional<partition::CommitRecorder::Known>& known) {
-  if (!c.is_of(key, topic_id) || !c.recovery_points.contains(key) || !c.log_starts.contains(key))
-    return false;
-  return !known || (!known->recovery_cap && c.recovery_points.at(key) > known->durable_end);
+log::CheckpointEntry entry_of(const RecordedOffsets::Checkpoints& checkpoints, const log::TopicPartition& key,
+                              const Uuid& topic_id) {
+  if (!checkpoints.is_of(key, topic_id)) return {};
+  return {log::offset_in(checkpoints.recovery_points, key), log::offset_in(checkpoints.log_starts, key)};
 }
 
 }  // namespace
@@ -181,8 +178,8 @@ std::optional<size_t> RecordedOffsets::recorded_elsewhere(size_t directory, cons
   if (here && here->durable_end > Offset(0)) return std::nullopt;
   if (const auto ended = lost(commit_key)) return ended->first;
   Offset start = here ? here->log_start.value_or(Offset(0)) : Offset(0);
-  if (const Checkpoints& own = checkpoints_[directory]; is_ahead(own, key, topic_id, here))
-    start = std::max(start, own.log_starts.at(key));
+  if (const auto own = entry_of(checkpoints_[directory], key, topic_id); log::is_ahead(own, here))
+    start = std::max(start, *own.log_start);
   for (size_t i = 0; i < directories_.size(); ++i) {
     if (i == directory || directories_.recorder(i) == nullptr) continue;
     // With a durable end of 0 the log was never synced there, or has left: only its log start counts.
@@ -199,7 +196,7 @@ Status RecordedOffsets::copy_offsets(size_t from, size_t to, const log::TopicPar
   const log::CommitKey commit_key{topic_id, key.partition};
   const auto recorded = directories_.recorder(from)->known(commit_key);
   const bool left = recorded && recorded->durable_end == Offset(0);
-  auto known = recorded.value_or(partition::CommitRecorder::Known());
+  auto known = recorded.value_or(log::CommitEntry());
   const Checkpoints& source = checkpoints_[from];
   Checkpoints& target = checkpoints_[to];
   const bool listed = source.is_of(key, topic_id);
@@ -225,36 +222,21 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
   const log::CommitKey commit_key{spec.topic_id, spec.name.partition};
   if (const log::RestingLog* rest = at_rest(plan.directory, spec)) plan.rest = *rest;
   const Checkpoints& c = checkpoints_[plan.directory];
-  plan.clean = false;  // until a checkpoint has it: the directory may come from elsewhere
+  const auto known = directories_.recorder(plan.directory)->known(commit_key);
+  const log::RecoveryOffsets offsets = log::recovery_offsets(entry_of(c, key, spec.topic_id), known,
+                                                             directories_.files(plan.directory)->was_clean());
+  plan.clean = offsets.clean;
+  plan.recovery_point = offsets.recovery_point;
+  plan.durable_end = offsets.durable_end;
+  plan.log_start = offsets.log_start.value_or(plan.log_start);
+  plan.log_start_exact = offsets.log_start_exact;
   if (c.is_of(key, spec.topic_id)) {
-    if (const auto r = c.recovery_points.find(key); r != c.recovery_points.end()) {
-      plan.recovery_point = r->second;
-      plan.clean = directories_.files(plan.directory)->was_clean();
-    }
-    if (const auto s = c.log_starts.find(key); s != c.log_starts.end()) {
-      plan.log_start = s->second;
-      plan.log_start_exact = plan.clean;
-    }
     if (const auto e = c.cleaned_ends.find(key); e != c.cleaned_ends.end()) plan.cleaned_end = e->second;
     if (const auto h = c.high_watermarks.find(key); h != c.high_watermarks.end())
       plan.high_watermark = h->second;
   }
-  if (const auto known = directories_.recorder(plan.directory)->known(commit_key)) {
-    plan.durable_end = known->durable_end;
-    if (known->recovery_cap) {
-      plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
-      // The records above the cap were fetched again, so they are not compacted yet.
-      plan.cleaned_end = std::min(plan.cleaned_end, *known->recovery_cap);
-    }
-    if (known->log_start) {
-      plan.log_start = is_ahead(c, key, spec.topic_id, known) ? std::max(plan.log_start, *known->log_start)
-                                                              : *known->log_start;
-      // A log start alone may be what is left of a commit file that has lost its end. The log may be far
-      // beyond it, and must not go back. A follower that is about to go back has recorded a cap first.
-      plan.log_start_exact =
-          known->recovery_cap || std::max(plan.durable_end, plan.recovery_point) > Offset(0);
-    }
-  }
+  // The records above the cap were fetched again, so they are not compacted yet.
+  if (known && known->recovery_cap) plan.cleaned_end = std::min(plan.cleaned_end, *known->recovery_cap);
 }
 
 std::optional<std::pair<size_t, Offset>> RecordedOffsets::lost(const log::CommitKey& key) const {

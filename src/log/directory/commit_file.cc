@@ -112,7 +112,7 @@ CommitFile::Replayed CommitFile::replay(ByteView file) {
     at += frame;
     out.bytes = at;
   }
-  std::erase_if(out.caps, [](const auto& cap) { return cap.second == kNoCap; });
+  std::erase_if(out.caps, [](const auto& cap) { return cap.second <= kNoCap; });
   for (const auto& [key, code] : presence_codes)
     out.presences[key] = code == kServedCode ? Presence::served : Presence::left;
   return out;

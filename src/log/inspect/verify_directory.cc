@@ -11,6 +11,7 @@
 #include "log/directory/manifest.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"
+#include "log/directory/recovery_offsets.h"
 #include "log/directory/tail_index.h"
 #include "log/inspect/verify.h"
 #include "log/segment/file_names.h"
@@ -195,36 +196,27 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
 }
 
 PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirectory& partition) {
-  PartitionCheck check;
-  check.clean = directory.clean;
   const TopicPartition key{partition.topic, partition.partition};
   const auto id = directory.topic_ids ? directory.topic_ids->find(key) : TopicIdCheckpoint::const_iterator();
   const bool of_another_topic =
       directory.topic_ids && (id == directory.topic_ids->end() || id->second != partition.topic_id);
-  const auto point = directory.recovery_points.find(key);
-  if (!of_another_topic && point != directory.recovery_points.end()) {
-    check.recovery_point = point->second;
-  } else {
-    check.clean = false;  // moved in, or created after the last checkpoint: recovered as a whole
-  }
-  if (const auto it = directory.log_starts.find(key); it != directory.log_starts.end())
-    check.log_start = it->second;
-  check.log_start_exact = check.clean && check.log_start;
+  CheckpointEntry checkpoint;
+  if (!of_another_topic)
+    checkpoint = {offset_in(directory.recovery_points, key), offset_in(directory.log_starts, key)};
+  std::optional<CommitEntry> commit;
   if (partition.topic_id) {
-    const auto it = directory.durable_ends.find({*partition.topic_id, partition.partition});
-    if (it != directory.durable_ends.end()) check.durable_end = it->second;
-    const auto cap = directory.recovery_caps.find({*partition.topic_id, partition.partition});
-    const bool is_capped = cap != directory.recovery_caps.end();
-    if (is_capped) check.recovery_point = std::min(check.recovery_point, cap->second);
-    const auto start = directory.recorded_starts.find({*partition.topic_id, partition.partition});
-    if (start != directory.recorded_starts.end()) {
-      // As at the broker's start: checkpoints that are ahead of the commit file show that it has lost its end.
-      const bool checkpoint_is_newer =
-          check.log_start && !is_capped && check.recovery_point > check.durable_end;
-      check.log_start = checkpoint_is_newer ? std::max(*check.log_start, start->second) : start->second;
-      check.log_start_exact = std::max(check.durable_end, check.recovery_point) > Offset(0);
-    }
+    const CommitKey commit_key{*partition.topic_id, partition.partition};
+    commit = {offset_in(directory.durable_ends, commit_key).value_or(Offset(0)),
+              offset_in(directory.recovery_caps, commit_key),
+              offset_in(directory.recorded_starts, commit_key)};
   }
+  const RecoveryOffsets offsets = recovery_offsets(checkpoint, commit, directory.clean);
+  PartitionCheck check;
+  check.clean = offsets.clean;
+  check.recovery_point = offsets.recovery_point;
+  check.durable_end = offsets.durable_end;
+  check.log_start = offsets.log_start;
+  check.log_start_exact = offsets.log_start_exact;
   const std::string name = partition_directory_name(key.topic, key.partition);
   if (const auto it = directory.buffered.find(name); it != directory.buffered.end())
     check.buffered = it->second;

@@ -6,11 +6,9 @@
 namespace millrace::partition {
 namespace {
 
-// The file is at most 50 ms behind: this delay, then the write and its sync.
+// The file is at most 50 ms behind: this delay, then the write and its sync. A write that failed on a full disk
+// is tried again after the same delay.
 constexpr int64_t kWriteDelayMs = 25;
-// Pause before the next attempt when the disk is full. Ends that are reported meanwhile wait for that attempt,
-// so it is within the 50 ms, too.
-constexpr int64_t kFullRetryMs = 40;
 // The durable end recorded for a deleted partition: if the next start still finds an entry for it, no records
 // are reported as missing.
 constexpr Offset kGone{0};
@@ -41,18 +39,13 @@ Result<std::shared_ptr<CommitRecorder>> CommitRecorder::open(Environment environ
   return out;
 }
 
-std::optional<CommitRecorder::Known> CommitRecorder::known(const log::CommitKey& key) const {
+std::optional<log::CommitEntry> CommitRecorder::known(const log::CommitKey& key) const {
   const std::lock_guard lock(mutex_);
-  const auto end = known_ends_.find(key);
-  const auto cap = known_caps_.find(key);
-  const auto start = known_starts_.find(key);
-  if (end == known_ends_.end() && cap == known_caps_.end() && start == known_starts_.end())
-    return std::nullopt;
-  Known out;
-  if (end != known_ends_.end()) out.durable_end = end->second;
-  if (cap != known_caps_.end()) out.recovery_cap = cap->second;
-  if (start != known_starts_.end()) out.log_start = start->second;
-  return out;
+  const std::optional<Offset> end = log::offset_in(known_ends_, key);
+  const std::optional<Offset> cap = log::offset_in(known_caps_, key);
+  const std::optional<Offset> start = log::offset_in(known_starts_, key);
+  if (!end && !cap && !start) return std::nullopt;
+  return log::CommitEntry{end.value_or(Offset(0)), cap, start};
 }
 
 Status CommitRecorder::adopt(const log::CommitKey& key, Offset end, std::optional<Offset> log_start) {
@@ -70,7 +63,7 @@ void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_star
   if (closed_) return;
   noted_[key] = end;
   noted_starts_[key] = log_start;
-  arm_locked(kWriteDelayMs);
+  arm_locked();
 }
 
 void CommitRecorder::note_served(const log::CommitKey& key) {
@@ -78,15 +71,15 @@ void CommitRecorder::note_served(const log::CommitKey& key) {
   const auto known = known_presences_.find(key);
   if (closed_ || (known != known_presences_.end() && known->second == log::Presence::served)) return;
   noted_presences_[key] = log::Presence::served;
-  arm_locked(kWriteDelayMs);
+  arm_locked();
 }
 
 // A timer can be set only on its own loop, so this posts to the loop first.
-void CommitRecorder::arm_locked(int64_t delay_ms) {
+void CommitRecorder::arm_locked() {
   if (armed_ || env_.loop == nullptr) return;
   armed_ = true;
-  env_.loop->post([self = shared_from_this(), delay_ms] {
-    self->env_.loop->call_after(delay_ms, [self] {
+  env_.loop->post([self = shared_from_this()] {
+    self->env_.loop->call_after(kWriteDelayMs, [self] {
       {
         const std::lock_guard lock(self->mutex_);
         if (self->closed_) return;  // the disk may be stopped already
@@ -129,7 +122,7 @@ Status CommitRecorder::write_presences() {
   if (written.code() != ErrorCode::no_space) return written;
   const std::lock_guard lock(mutex_);
   noted_presences_.merge(changes);  // those reported meanwhile are newer and are kept
-  if (!closed_) arm_locked(kFullRetryMs);
+  if (!closed_) arm_locked();
   return {};
 }
 
@@ -154,7 +147,7 @@ Status CommitRecorder::write(Changes changes) {
   if (!written && written.code() == ErrorCode::no_space) {
     const std::lock_guard lock(mutex_);
     noted_.merge(changes);  // ends reported meanwhile are newer and are kept
-    if (!closed_) arm_locked(kFullRetryMs);
+    if (!closed_) arm_locked();
   }
   return written;
 }
@@ -178,7 +171,7 @@ Status CommitRecorder::write_starts() {
       Offset& noted = noted_starts_.try_emplace(key, start).first->second;
       noted = std::max(noted, start);
     }
-    if (!closed_) arm_locked(kFullRetryMs);
+    if (!closed_) arm_locked();
   }
   return written;
 }

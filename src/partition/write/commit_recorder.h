@@ -30,6 +30,7 @@
 #include "io/disk.h"
 #include "io/loop.h"
 #include "log/directory/commit_file.h"
+#include "log/directory/recovery_offsets.h"
 
 namespace millrace::partition {
 
@@ -48,12 +49,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   static Result<std::shared_ptr<CommitRecorder>> open(Environment environment, std::string data_directory);
 
   /// The contents of the file when it was opened, for log::OpenParams.
-  struct Known {
-    Offset durable_end{0};
-    std::optional<Offset> recovery_cap;  // upper limit for the recovery point from the checkpoint file
-    std::optional<Offset> log_start;     // recorded before records below it were removed
-  };
-  std::optional<Known> known(const log::CommitKey& key) const;
+  std::optional<log::CommitEntry> known(const log::CommitKey& key) const;
   /// What the file had when it was opened: `served` after note_served(), `left` after forget().
   std::optional<log::Presence> presence(const log::CommitKey& key) const;
   /// Whether the file was missing, damaged or written by an earlier release. An absent presence() then proves
@@ -108,7 +104,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
 
   CommitRecorder(Environment environment, std::string directory)
       : env_(std::move(environment)), directory_(std::move(directory)) {}
-  void arm_locked(int64_t delay_ms);
+  void arm_locked();
   void write_noted();
   /// The caller holds file_mutex_.
   Status write(Changes changes);

@@ -68,15 +68,6 @@ struct HostRig {
       REQUIRE(p->close().ok());
     }
   }
-  void fill_commit_file_until_it_is_rewritten() {
-    partition::CommitRecorder& recorder = *host->data_directories().recorder(0);
-    const Uuid busy = random.uuid();
-    for (uint64_t before = 0; recorder.size_bytes() >= before;) {
-      before = recorder.size_bytes();
-      for (int32_t i = 0; i < 10'000; ++i) recorder.note({busy, PartitionId(i)}, Offset(1));
-      REQUIRE(recorder.flush().ok());
-    }
-  }
   void fail_reads_below(const std::string& directory) {
     files.fault = [directory](test::DiskOp op, const std::string& path) {
       return path.starts_with(directory) && op != test::DiskOp::make_directories ? ErrorCode::io_error
@@ -405,7 +396,7 @@ TEST_CASE("old metadata do not claim a directory without a topic id for a topic 
     p->stop(ErrorCode::unknown_topic_id);
     REQUIRE((topic == deleted ? p->remove(r.host->tombstone(*p)) : p->close()).ok());
   }
-  if (GENERATE(false, true)) r.fill_commit_file_until_it_is_rewritten();
+  if (GENERATE(false, true)) partition::rig::fill_until_rewritten(*r.host->data_directories().recorder(0));
   REQUIRE(r.files.remove("/a/t-0/partition.metadata").ok());
   REQUIRE(r.open({"/a"}).ok());
   PartitionSpec old = r.spec(0, true);

@@ -343,6 +343,7 @@ TEST_CASE("checkpoints of another topic of the same name say nothing") {
   write_verified(f);
   f.disk.put("/data/.kafka_cleanshutdown", to_bytes("{\"version\":0,\"brokerEpoch\":7}"));
   f.disk.put("/data/recovery-point-offset-checkpoint", to_bytes("0\n1\norders 0 80\n"));
+  f.disk.put("/data/log-start-offset-checkpoint", to_bytes("0\n1\norders 0 30\n"));
   const std::array<uint8_t, 16> other{1, 2, 3};
   for (const auto& [id, known] : {std::pair(kVerifiedTopic, true), std::pair(Uuid{other}, false)}) {
     TopicIdCheckpoint ids;
@@ -354,6 +355,7 @@ TEST_CASE("checkpoints of another topic of the same name say nothing") {
     const PartitionCheck check = check_of(*verdict, verdict->partitions[0]);
     CHECK(check.clean == known);
     CHECK(check.recovery_point == Offset(known ? 80 : 0));
+    CHECK(check.log_start.has_value() == known);
   }
 }
 
@@ -370,6 +372,22 @@ TEST_CASE("the log start is the commit file's, unless that file is older than th
   f.disk.put("/data/commit-file", CommitFile::encode_all(recorded));
   const DirectoryVerdict verdict = verify_directory(f.disk, "/data").value();
   CHECK(check_of(verdict, verdict.partitions.at(0)).log_start == Offset(has_lost_its_end ? 30 : 10));
+}
+
+TEST_CASE("a cap of the recovery point makes the log start exact, and a negative cap is ignored") {
+  Fixture f;
+  write_verified(f);
+  f.disk.put("/data/recovery-point-offset-checkpoint", to_bytes("0\n1\norders 0 0\n"));
+  const Offset cap(GENERATE(0, -1, -2));
+  const CommitKey key{kVerifiedTopic, PartitionId(0)};
+  CommitFile::Replayed recorded;
+  recorded.starts[key] = Offset(0);
+  recorded.caps[key] = cap;
+  f.disk.put("/data/commit-file", CommitFile::encode_all(recorded));
+  const DirectoryVerdict verdict = verify_directory(f.disk, "/data").value();
+  const PartitionCheck check = check_of(verdict, verdict.partitions.at(0));
+  CHECK(check.recovery_point == Offset(0));
+  CHECK(check.log_start_exact == (cap == Offset(0)));
 }
 
 TEST_CASE("a partition that no checkpoint knows counts as not closed cleanly") {

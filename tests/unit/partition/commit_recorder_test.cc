@@ -235,11 +235,7 @@ TEST_CASE("the file says that a partition has left for as long as a checkpoint l
   r.recorder->forget(RecorderRig::key(2));
   REQUIRE(r.recorder->flush().ok());
   REQUIRE(r.recorder->checkpointed(r.recorder->serial(), {RecorderRig::key(1)}).ok());
-  for (uint64_t before = 0; r.recorder->size_bytes() >= before;) {  // until the file is rewritten
-    before = r.recorder->size_bytes();
-    for (int i = 10; i < 10'000; ++i) r.recorder->note(RecorderRig::key(i), Offset(1));
-    REQUIRE(r.recorder->flush().ok());
-  }
+  rig::fill_until_rewritten(*r.recorder);
   r.open();
   CHECK(r.recorder->presence(RecorderRig::key(0)) == log::Presence::served);
   CHECK(r.recorder->presence(RecorderRig::key(1)) == log::Presence::left);
