@@ -132,6 +132,10 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
   out.cleaned_ends = checkpoint_of(disk, io::join_path(path, kCleanerCheckpoint), out.findings);
   out.topic_ids = parsed_file(disk, io::join_path(path, kTopicIdCheckpoint), out.findings,
                               [](ByteView content) { return parse_topic_ids(as_text(content)); });
+  // If the topic ids are damaged or lost, the next start ignores the checkpoints: see DataDirectory::read_topic_ids().
+  const Result<bool> is_ours = has_checksum(disk, io::join_path(path, kHighWatermarkCheckpoint));
+  if (!out.topic_ids && (disk.exists(io::join_path(path, kTopicIdCheckpoint)) || (is_ours && *is_ours)))
+    out.topic_ids.emplace();
   const std::string commit_path = io::join_path(path, kCommitFileName);
   if (const std::optional<Bytes> content = content_of(disk, commit_path, out.findings)) {
     CommitFile::Replayed known = CommitFile::replay(*content);

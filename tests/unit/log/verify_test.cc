@@ -359,6 +359,15 @@ TEST_CASE("checkpoints of another topic of the same name say nothing") {
   }
 }
 
+TEST_CASE("checkpoints whose topic ids are damaged are ignored, as the broker ignores them") {
+  Fixture f;
+  write_verified(f);
+  f.disk.put("/data/recovery-point-offset-checkpoint", to_bytes("0\n1\norders 0 80\n"));
+  f.disk.put("/data/topic-id-checkpoint", to_bytes("damaged"));
+  const DirectoryVerdict verdict = verify_directory(f.disk, "/data").value();
+  CHECK(check_of(verdict, verdict.partitions.at(0)).recovery_point == Offset(0));
+}
+
 TEST_CASE("the log start is the commit file's, unless that file is older than the checkpoints") {
   Fixture f;
   write_verified(f);
