@@ -123,6 +123,17 @@ Result<Journal> load(io::Disk& disk, const std::string& data_directory) {
   return journal;
 }
 
+PendingRecords pending_of(const std::string& partition, const std::vector<Frame>& frames) {
+  PendingRecords pending{partition, frames.back().topic_id, {}};
+  for (const Frame& f : frames) pending.pieces.push_back({f.segment, f.position, to_bytes(f.records)});
+  return pending;
+}
+
+bool has_topic_id(io::Disk& disk, const std::string& directory) {
+  const auto metadata = read_partition_metadata(disk, directory);
+  return metadata.ok() && *metadata;
+}
+
 /// The directory is about to receive records, so its partition.metadata must name their topic.
 Status name_topic(io::Disk& disk, const std::string& directory, const Uuid& topic_id) {
   const auto metadata = read_partition_metadata(disk, directory);
@@ -294,12 +305,15 @@ Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directo
   TRY_ASSIGN(const Journal journal, load(disk, data_directory));
   Redone done;
   for (const auto& [partition, frames] : journal.partitions) {
-    if (partition == foreign) continue;
     const std::string directory = io::join_path(data_directory, partition);
     if (!disk.exists(directory)) {
-      PendingRecords pending{partition, frames.back().topic_id, {}};
-      for (const Frame& f : frames) pending.pieces.push_back({f.segment, f.position, to_bytes(f.records)});
-      TRY(keep_pending(disk, data_directory, pending));
+      TRY(keep_pending(disk, data_directory, pending_of(partition, frames)));
+      continue;
+    }
+    // Several directories may have been copied in at once. One without a topic id is recognised by its content.
+    if (partition == foreign || (!foreign.empty() && !has_topic_id(disk, directory))) {
+      TRY_ASSIGN(const uint64_t fitting, restore_pending(disk, pending_of(partition, frames), directory));
+      if (partition != foreign && fitting > 0) TRY(name_topic(disk, directory, frames.back().topic_id));
       continue;
     }
     TRY(name_topic(disk, directory, frames.back().topic_id));

@@ -104,8 +104,9 @@ struct Redone {
 };
 /// Writes the records that only the journal or the tail buffer of a data directory has to their segments, and
 /// removes both. The records of a partition directory that is not there are kept (log/directory/pending_records.h).
-/// Call it before anything in the directory is opened; after a crash in the middle, call it again. The journal's records of the partition directory `foreign` are skipped, because it was replaced
-/// since. Blocks. Errors: io_error, no_space, limit_exceeded.
+/// Call it before anything in the directory is opened; after a crash in the middle, call it again.
+/// The partition directory `foreign` may have been replaced since, so its segments are only continued, as by
+/// restore_pending(). Blocks. Errors: io_error, no_space, limit_exceeded.
 Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directory,
                                  std::string_view foreign = {});
 /// The first offset that complete_segments() would write from the journal, by partition directory.

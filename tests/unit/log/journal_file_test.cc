@@ -1,10 +1,12 @@
 // The journal of a data directory: what a power cut takes from segments is put back, and nothing else.
 #include "log/directory/journal_file.h"
 
+#include "base/binary/endian.h"
 #include "log/directory/data_directory.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"
 #include "log/segment/file_names.h"
+#include "record/control_batch.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
 
@@ -166,16 +168,22 @@ TEST_CASE("journal: a removal that is interrupted leaves the younger file") {
   CHECK(r.content("a-0") == "newer");
 }
 
-TEST_CASE("journal: a directory that was moved in is not the one it speaks of") {
+TEST_CASE("journal: a directory that may have been replaced is only continued") {
+  const auto batch_at = [](int64_t offset, int64_t timestamp_ms) {
+    Bytes batch = record::build_marker({}, timestamp_ms);
+    store_be(batch.data(), offset);
+    return std::string(as_text(batch));
+  };
+  const std::string first = batch_at(0, 1), second = batch_at(1, 1), foreign = batch_at(0, 2);
   JournalRig r;
   r.begin();
-  r.add("a-0", "old ");
-  r.add("a-1", "old ");
+  r.add("a-0", first);
+  r.add("a-0", second);
   REQUIRE(r.journal->commit().ok());
-  r.disk.put(JournalRig::segment("a-0"), to_bytes("foreign"));
-  REQUIRE(complete_segments(r.disk, kRoot, "a-0").ok());
-  CHECK(r.content("a-0") == "foreign");
-  CHECK(r.content("a-1") == "old ");
+  const bool is_replaced = GENERATE(false, true);
+  r.disk.put(JournalRig::segment("a-0"), to_bytes(is_replaced ? foreign : first));
+  REQUIRE(complete_segments(r.disk, kRoot, GENERATE("a-0", "a-1")).ok());  // a-0 has no topic id
+  CHECK(r.content("a-0") == (is_replaced ? foreign : first + second));
 }
 
 TEST_CASE("journal: of another topic of that name it does not speak") {
