@@ -49,7 +49,7 @@ std::string refusal_to_found(const BrokerConfig& config, const std::string& data
   return fmt::format(
       "{} holds partitions, but there is no metadata log in {}, the first of log.dirs, and no new cluster is "
       "created over them: mount or restore the directory that has the metadata log, or name nodes that have "
-      "the metadata in {}",
+      "the metadata in {}. Otherwise follow \"The only metadata log is lost\" in docs/operating/recovery.md",
       data, config.log_dirs.front(), quorum_key(config));
 }
 

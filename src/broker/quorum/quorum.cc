@@ -196,8 +196,8 @@ void Quorum::follow_recovery() {
   }
   refusal_ = fmt::format(
       "the metadata quorum was recovered on node {} from entry {} of term {}, but this node has entry {} of "
-      "term {}. To keep the later metadata, stop all nodes and run `millrace disk recover-quorum` on this "
-      "one (\"The quorum was recovered on the wrong node\" in docs/operating/recovery.md). Or, "
+      "term {}. To keep the later metadata, follow \"The quorum was recovered on the wrong node\" in "
+      "docs/operating/recovery.md. Or, "
       "to give up the later metadata with their topics, settings and moves, rename {} in {} and start this "
       "node again",
       survivor.v, from.index.v, from.term.v, log.last_index().v, log.last_term().v,

@@ -103,8 +103,11 @@ ExitCode preview(Session& session, ChosenPartitions& which, wire::ElectionType t
   for (const client::Election& e : *elections) {
     which->push_back(e.partition);
     const bool possible = e.error == ErrorCode::none;
-    const std::string line = fmt::format("{}: {}", client::to_string(e.partition), printable(e.message));
-    if (!is_result && (possible || e.error == ErrorCode::election_not_needed)) complain(line);
+    const bool has_leader = e.error == ErrorCode::election_not_needed;
+    const std::string line =
+        fmt::format("{}: {}", client::to_string(e.partition),
+                    has_leader ? "skipped, because it has a leader" : printable(e.message));
+    if (!is_result && (possible || has_leader)) complain(line);
     text += line + "\n";
     rows.push_back({{"topic", e.partition.topic},
                     {"partition", e.partition.partition},
@@ -130,7 +133,9 @@ ExitCode elect(Session& session, const ChosenPartitions& which, wire::ElectionTy
   std::sort(elections->begin(), elections->end(),
             [](const client::Election& a, const client::Election& b) { return a.partition < b.partition; });
   ExitCode code = ExitCode::ok;
-  Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"leader", "LEADER"}, {"elected", "ELECTED"}});
+  const Column outcome =
+      type == wire::ElectionType::reset ? Column{"reset", "RESET"} : Column{"elected", "ELECTED"};
+  Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"leader", "LEADER"}, outcome});
   for (const client::Election& e : *elections) {
     const bool not_needed = e.error == ErrorCode::election_not_needed;
     if (e.error != ErrorCode::none && !not_needed) {
