@@ -21,6 +21,8 @@
 #include "log/directory/directory_record.h"
 #include "log/directory/journal_file.h"
 #include "log/directory/partition_metadata.h"
+#include "log/directory/pending_records.h"
+#include "log/directory/recovery_offsets.h"
 #include "log/inspect/repair.h"
 #include "log/inspect/verify.h"
 #include "log/segment/file_names.h"
@@ -119,6 +121,11 @@ class DiskVerification {
     const uint64_t told = findings_.list.size();
     if (findings_.damages + findings_.notes > told) {
       out += fmt::format("... and {} more\n", findings_.damages + findings_.notes - told);
+    }
+    if (findings_.damages > 0) {
+      out +=
+          "For a damaged partition, follow \"One replica is damaged\" in docs/operating/recovery.md. If no "
+          "other replica has its records, see `millrace disk repair --help`.\n";
     }
     out += fmt::format(
         "{}, {}, {}, {}, {} read{}: {}, {}\n", counted(jobs_.size(), "partition"),
@@ -343,8 +350,11 @@ struct PartitionPlace {
   std::string path;
   std::string data_directory;
   log::PartitionKey key;
+  log::DirectoryVerdict directory;
   log::PartitionCheck check;
   std::unique_ptr<io::DirectoryLock> lock;
+
+  std::string name() const { return last_name(path); }
 };
 
 /// `changes`: the command will change files, so the records in the directory's journal and tail buffer are first
@@ -363,11 +373,33 @@ Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, b
   const Result<std::optional<log::PartitionMetadata>> metadata =
       log::read_partition_metadata(disk, place.path);
   if (metadata.ok() && *metadata) place.key.topic_id = (*metadata)->topic_id;
-  TRY_ASSIGN(const log::DirectoryVerdict directory, log::verify_directory(disk, place.data_directory));
-  for (const log::PartitionDirectory& p : directory.partitions) {
-    if (p.path == place.path) place.check = log::check_of(directory, p);
+  TRY_ASSIGN(place.directory, log::verify_directory(disk, place.data_directory));
+  for (const log::PartitionDirectory& p : place.directory.partitions) {
+    if (p.path == place.path) place.check = log::check_of(place.directory, p);
   }
   return place;
+}
+
+/// Writes pending records to the partition directories that are back in `directory`. Returns the files of those
+/// that are still away. All files stay until the next start.
+Result<std::vector<std::string>> restore_returned(io::Disk& disk, const log::DirectoryVerdict& directory) {
+  std::vector<std::string> waiting;
+  TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk.list(directory.path));
+  for (const io::DirectoryEntry& entry : entries) {
+    if (!log::is_pending_name(entry.name)) continue;
+    const std::string file = io::join_path(directory.path, entry.name);
+    TRY_ASSIGN(log::PendingRecords pending, log::read_pending(disk, file));
+    const std::string partition = io::join_path(directory.path, pending.partition);
+    const auto is_theirs = [&](const log::PartitionDirectory& p) {
+      return p.path == partition && p.topic_id.value_or(pending.topic_id) == pending.topic_id;
+    };
+    if (std::ranges::any_of(directory.partitions, is_theirs)) {
+      TRY(log::restore_pending(disk, std::move(pending), partition));
+    } else {
+      waiting.push_back(file);
+    }
+  }
+  return waiting;
 }
 
 std::vector<std::string> notes_on_transactions(const log::RepairPlan& plan) {
@@ -465,6 +497,12 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
     out += fmt::format("the log {} at offset {}; the bytes {} in {}/*.lost\n",
                        options.dry_run ? "would end" : "ends", plan.log_end().v,
                        options.dry_run ? "would be kept" : "are kept", place.path);
+    if (place.directory.journaled.contains(place.name()) || !place.check.buffered.empty()) {
+      out += fmt::format(
+          "The journal may restore some of these records. For the exact loss, run `millrace disk "
+          "replay-journal {}` and repeat this command.\n",
+          place.data_directory);
+    }
   }
   // The manifest also counts segments below the log start, whose loss costs no record.
   if (plan.losses.empty() && options.yes && !options.dry_run)
@@ -486,13 +524,28 @@ Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Outpu
     return Error(ErrorCode::invalid_argument, "the leader epoch must not be negative");
   TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path, false));
   TRY(confirm(options.yes, "rewriting the identity of " + place.path));
-  // Journal records for a partition of this name belong to the one that was here before: they are left out.
-  TRY(log::complete_segments(disk, place.data_directory, place.path.substr(place.data_directory.size() + 1)));
-  TRY_ASSIGN(const log::Adopted adopted,
-             log::adopt(disk, place.path, {*topic_id, LeaderEpoch(options.leader_epoch)}));
+  TRY(log::complete_segments(disk, place.data_directory, place.name()));
+  TRY(restore_returned(disk, place.directory));
+  const log::CommitKey key{*topic_id, place.key.name.partition};
+  // A directory that has lost its topic id is probably the one that was served under the given id.
+  const log::PartitionCheck recorded =
+      place.key.topic_id
+          ? place.check
+          : log::check_of(place.directory, {place.path, place.key.name.topic, key.partition, *topic_id});
+  log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch),
+                         recorded.log_start.value_or(Offset(0))};
+  if (options.log_start_offset) adoption.log_start = Offset(*options.log_start_offset);
+  TRY_ASSIGN(const log::Adopted adopted, log::adopt(disk, place.path, adoption));
   TRY(log::record_end(disk, place.data_directory, place.key, std::nullopt));
   TRY(log::record_end(disk, place.data_directory, {place.key.name, *topic_id}, std::nullopt));
-  TRY(log::vouch(disk, place.data_directory, {*topic_id, place.key.name.partition}, adopted.end));
+  TRY(log::vouch(disk, place.data_directory, key, adopted.end,
+                 adoption.log_start ? std::optional(adopted.start) : std::nullopt));
+  if (const Offset end = log::offset_in(place.directory.durable_ends, key).value_or(Offset(0));
+      end > adopted.end) {
+    complain(
+        fmt::format("offsets {} to {} were written to this partition, but are not in the adopted directory",
+                    adopted.end.v, end.v - 1));
+  }
   if (output == Output::json) {
     Json j = Json::object();
     j["path"] = place.path;
@@ -511,6 +564,39 @@ Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Outpu
 }
 
 namespace {
+
+// --- replay-journal ---
+
+Status replay_journal(io::Disk& disk, const std::string& path, Json& rows, std::string& out) {
+  if (!disk.exists(io::join_path(path, "meta.properties")) &&
+      !disk.exists(io::join_path(path, log::kCommitFileName)))
+    return Error(ErrorCode::invalid_argument,
+                 path + " is not a data directory: name the directories of log.dirs");
+  TRY_ASSIGN(const auto lock, lock_against_broker(disk, path, "stop the broker first"));
+  TRY_ASSIGN(const log::Redone redone, log::complete_segments(disk, path));
+  const uint64_t bytes = redone.bytes + redone.tail_bytes;
+  out += fmt::format("{}: {} written from the journal and the tail buffer\n", path, counted(bytes, "byte"));
+  // A partition directory does not contain its log start, so the operator has to carry it along.
+  Json starts = Json::object();
+  TRY_ASSIGN(const log::DirectoryVerdict directory, log::verify_directory(disk, path));
+  for (log::PartitionDirectory partition : directory.partitions) {
+    const log::TopicPartition key{partition.topic, partition.partition};
+    if (!partition.topic_id && directory.topic_ids && directory.topic_ids->contains(key))
+      partition.topic_id = directory.topic_ids->at(key);
+    const Offset start = log::check_of(directory, partition).log_start.value_or(Offset(0));
+    if (start == Offset(0)) continue;
+    starts[last_name(partition.path)] = start.v;
+    out += fmt::format("  {} has the log start offset {}\n", last_name(partition.path), start.v);
+  }
+  rows.push_back({{"path", path}, {"bytes", bytes}, {"log_start_offsets", std::move(starts)}});
+  TRY_ASSIGN(const std::vector<std::string> waiting, restore_returned(disk, directory));
+  if (waiting.empty()) return {};
+  return Error(
+      ErrorCode::not_found,
+      waiting.front() +
+          " has the newest records of a partition directory that was moved away. Move that "
+          "directory back and repeat this command, or remove the file if you do not need the records");
+}
 
 // --- recover-quorum and accept-backup ---
 
@@ -644,9 +730,19 @@ ExitCode run(const DiskAcceptNew& options, const CommandContext& context) {
         out += fmt::format(
             "{} did not exist, and was created. Check the path, and that its disk is mounted.\n", path);
       TRY(log::mark_new_directory(disk, path));
-      out += fmt::format("The next start accepts {} in place of the data directory that was there.\n", path);
+      out += fmt::format(
+          "The next start accepts {} in place of the data directory that was there. Nothing was deleted.\n",
+          path);
     }
     if (output == Output::json) out = render_json({{"accepted", options.paths}});
+    return ExitCode::ok;
+  });
+}
+ExitCode run(const DiskReplayJournal& options, const CommandContext& context) {
+  return on_this_disk(context, [&](io::Disk& disk, Output output, std::string& out) -> Result<ExitCode> {
+    Json rows = Json::array();
+    for (const std::string& path : options.paths) TRY(replay_journal(disk, without_slash(path), rows, out));
+    if (output == Output::json) out = render_json(rows);
     return ExitCode::ok;
   });
 }

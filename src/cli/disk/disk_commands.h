@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,10 +35,15 @@ struct DiskAcceptNew {
   std::vector<std::string> paths;  // data directories
 };
 
+struct DiskReplayJournal {
+  std::vector<std::string> paths;  // data directories
+};
+
 struct DiskAdopt {
   std::string path;  // a partition's directory
   std::string topic_id;
   int32_t leader_epoch = 0;
+  std::optional<int64_t> log_start_offset{};
   bool yes = false;
 };
 
@@ -55,6 +61,7 @@ struct DiskAcceptBackup {
 ExitCode run(const VerifyDisk& options, const CommandContext& context);
 ExitCode run(const DiskAcceptNew& options, const CommandContext& context);
 ExitCode run(const DiskRepair& options, const CommandContext& context);
+ExitCode run(const DiskReplayJournal& options, const CommandContext& context);
 ExitCode run(const DiskAdopt& options, const CommandContext& context);
 ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context);
 ExitCode run(const DiskAcceptBackup& options, const CommandContext& context);

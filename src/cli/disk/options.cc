@@ -85,6 +85,14 @@ void add_disk(CommandTable& table) {
     table.add_output(c);
   }
   {
+    auto& o = table.make_options<DiskReplayJournal>();
+    CLI::App* c =
+        table.command(*disk, "replay-journal", "Write the newest records to their segments after a crash",
+                      [&table, &o] { return cli::run(o, table.context()); });
+    c->add_option("directories", o.paths, "Directories of log.dirs")->required()->type_name("DIR...");
+    table.add_output(c);
+  }
+  {
     auto& o = table.make_options<DiskRecoverQuorum>();
     CLI::App* c = table.command(*disk, "recover-quorum",
                                 "Make this node the only voter, after most voters have lost their disks",
@@ -113,6 +121,9 @@ void add_disk(CommandTable& table) {
   c->add_option("--leader-epoch", o.leader_epoch, "Leader epoch to write into the batches")
       ->type_name("N")
       ->capture_default_str();
+  c->add_option("--log-start-offset", o.log_start_offset, "Records below this offset count as deleted")
+      ->type_name("OFFSET")
+      ->check(CLI::NonNegativeNumber);
   add_yes(c, o.yes);
   table.add_output(c);
 }

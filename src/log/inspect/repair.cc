@@ -10,6 +10,7 @@
 #include "log/directory/commit_file.h"
 #include "log/directory/manifest.h"
 #include "log/directory/partition_metadata.h"
+#include "log/directory/recovery_offsets.h"
 #include "log/epoch_cache.h"
 #include "log/inspect/lost_markers.h"
 #include "log/inspect/lost_ranges.h"
@@ -346,15 +347,14 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
   if (known) {
     const CommitKey commit_key{*key.topic_id, key.name.partition};
     known->caps.erase(commit_key);  // the recovery point that is written below is valid
+    start = std::max(start, offset_in(known->starts, commit_key).value_or(Offset(0)));
     if (end) {
       known->ends[commit_key] = *end;
+      // The checkpoint is not enough: it may be missing, damaged, or older than the topic.
+      if (start > Offset(0)) known->starts[commit_key] = std::min(*end, start);
     } else {
       known->ends.erase(commit_key);
-    }
-    // The first segments may be gone for good: from now on only the checkpoint has the log start.
-    if (const auto it = known->starts.find(commit_key); it != known->starts.end()) {
-      start = std::max(start, it->second);
-      known->starts.erase(it);
+      known->starts.erase(commit_key);
     }
   }
   for (const std::string_view name :
@@ -387,13 +387,15 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
   return known ? disk.replace_file(commit_path, CommitFile::encode_all(*known)) : Status();
 }
 
-Status vouch(io::Disk& disk, const std::string& data_directory, const CommitKey& key, Offset end) {
+Status vouch(io::Disk& disk, const std::string& data_directory, const CommitKey& key, Offset end,
+             std::optional<Offset> start) {
   const std::string path = io::join_path(data_directory, kCommitFileName);
   const Result<Bytes> content = disk.read_file(path, kRepairFileBytesMax);
-  if (!content && content.code() == ErrorCode::not_found) return {};
-  if (!content) return content.error();
-  CommitFile::Replayed known = CommitFile::replay(*content);
+  if (!content && content.code() != ErrorCode::not_found) return content.error();
+  if (!content && !start) return {};
+  CommitFile::Replayed known = content ? CommitFile::replay(*content) : CommitFile::Replayed();
   known.ends[key] = end;
+  if (start) known.starts[key] = *start;
   return disk.replace_file(path, CommitFile::encode_all(known));
 }
 
@@ -409,6 +411,14 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
   }
   Adopted out;
   if (!names.segments.empty()) out.start = out.end = names.segments.front();
+  // The directory may be the log from which these records were deleted, or a copy that is meant to restore them.
+  if (!adoption.log_start && adoption.recorded_start > out.start) {
+    return Error(
+        ErrorCode::invalid_argument,
+        fmt::format("{} has records below offset {}, which were deleted from this partition. Add "
+                    "--log-start-offset {} to keep them deleted, or --log-start-offset 0 to serve them",
+                    directory, adoption.recorded_start.v, adoption.recorded_start.v));
+  }
   // Everything is read before anything is changed.
   std::vector<std::vector<uint64_t>> to_patch(names.segments.size());
   std::optional<Offset> first;
@@ -432,6 +442,12 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
                                path, span.what, span.position, span.expected.v));
     }
   }
+  if (adoption.log_start > out.end) {
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("{} ends at offset {}, so it cannot begin at offset {}", directory, out.end.v,
+                             adoption.log_start->v));
+  }
+  out.start = std::max(out.start, adoption.log_start.value_or(Offset(0)));
   Bytes epoch(4);
   store_be(epoch.data(), adoption.leader_epoch.v);
   for (size_t i = 0; i < names.segments.size(); ++i) {

@@ -92,12 +92,15 @@ Status leave_manifest(io::Disk& disk, const std::string& data_directory, const T
 
 /// Sets the durable end of a partition in the commit file of `data_directory`, if that file exists. The whole
 /// partition is still recovered at the next start, but anything missing below `end` then counts as damaged or
-/// compacted.
-Status vouch(io::Disk& disk, const std::string& data_directory, const CommitKey& key, Offset end);
+/// compacted. With `start`, the log start is set too, and a missing file is created.
+Status vouch(io::Disk& disk, const std::string& data_directory, const CommitKey& key, Offset end,
+             std::optional<Offset> start = std::nullopt);
 
 struct Adoption {
   Uuid topic_id;
-  LeaderEpoch leader_epoch{0};  // written into every batch: the new cluster has its own epochs
+  LeaderEpoch leader_epoch{0};        // written into every batch: the new cluster has its own epochs
+  Offset recorded_start{0};           // the log start that the data directory has recorded for this partition
+  std::optional<Offset> log_start{};  // the operator's choice; required if records below recorded_start exist
 };
 struct Adopted {
   uint64_t batches = 0;
@@ -107,7 +110,7 @@ struct Adopted {
 };
 /// Gives a directory from another topic or cluster to topic `topic_id`. Sets the leader epoch in every batch,
 /// which is possible because the checksum does not cover it. Everything is on disk on return. Errors: corrupt
-/// (damage; nothing is changed), not_found, io_error.
+/// (damage) and invalid_argument, after which nothing is changed; not_found, io_error.
 Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adoption& adoption);
 
 }  // namespace millrace::log

@@ -10,7 +10,7 @@ import pytest
 
 from lib import harness
 from lib.clients.recorded_clients import clock
-from lib.clients.traffic import abort_hanging_transactions
+from lib.clients.traffic import Traffic, abort_hanging_transactions
 from lib.clusters.cluster_under_test import Node
 from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, restore, restore_and_accept
 from lib.harness import batch, eventually, free_ports, poll_until
@@ -150,6 +150,30 @@ def test_lost_disk(site):
     site.replace(site.nodes[2])
     site.survives_loss_of(site.nodes[1])
     site.judge_traffic()
+
+
+@section("One replica is damaged")
+def test_damaged_replica(site):
+    site.up()
+    site.write()
+    site.start_traffic()
+    node = site.nodes[site.serving()[0].leaders("t")[0]]
+    site.down(node)
+    segment = node.directory / "t-0" / f"{0:020}.log"
+    intact = segment.read_bytes()
+    segment.write_bytes(intact[:100] + bytes([intact[100] ^ 1]) + intact[101:])
+    code, said = offline("verify", "disk", node.directory)
+    assert code == 6 and '"One replica is damaged"' in said, said
+    for topic in ("t", Traffic.TOPIC):
+        (node.directory / f"{topic}-0").rename(node.folder / f"damaged-{topic}")
+    site.write()
+    site.up()
+    eventually(lambda: "no partition matches" in site.must("partition", "list", "--under-replicated"), PATIENCE, 0.1)
+    site.judge_traffic()
+    site.down(node)
+    assert segment.read_bytes().startswith(intact)
+    code, said = offline("verify", "disk", node.directory)
+    assert code == 0, said
 
 
 @section("The metadata log of one node is damaged")
@@ -418,14 +442,19 @@ def test_lost_metadata(site):
     site.up()
     site.write("t", replicas=1)
     site.write("u", replicas=1)
+    site.must("topic", "create", "old", "--partitions", 1, "--replication-factor", 1, "-c", "retention.ms=-1")
+    site.written["old"] = [b"from 2001"]
+    assert site.at_leader("old", lambda c: c.produce("old", batch(site.written["old"], timestamp=10**12))[0] == 0)
     site.start_traffic(replicas=1)
-    site.down()
-    for partition in first.glob("traffic-0"):
+    node.kill()
+    assert offline("disk", "replay-journal", first, second)[0] == 0
+    node.own.append("log.retention.check.interval.ms=50")
+    for partition in (*first.glob("traffic-0"), *first.glob("old-0")):
         partition.rename(second / partition.name)
     shutil.rmtree(first)
     site.refuses(node, f"{second} holds partitions")
     assert not first.exists(), "the refused start created nothing"
-    partitions = [next(second.glob("[tu]-0")), second / "traffic-0"]
+    partitions = [next(second.glob("[tu]-0")), second / "traffic-0", second / "old-0"]
     kept = {path.name.removesuffix("-0"): path.rename(node.folder / path.name) for path in partitions}
     shutil.rmtree(second)
     site.written = {topic: values for topic, values in site.written.items() if topic in kept}
@@ -433,7 +462,8 @@ def test_lost_metadata(site):
     site.up()
     ids = {}
     for topic in kept:
-        assert node.create(topic, 1, 1) == 0
+        unlimited = ["-c", "retention.ms=-1", "-c", "retention.bytes=-1"]
+        site.must("topic", "create", topic, "--partitions", 1, "--replication-factor", 1, *unlimited)
         ids[topic] = re.search(r"[\w-]{22}", site.must("topic", "describe", topic)).group()
     site.down()
     node.port = port
@@ -441,10 +471,10 @@ def test_lost_metadata(site):
         code, said = offline("disk", "adopt", path.rename(first / path.name), f"--topic-id={ids[topic]}", "--yes")
         assert code == 0, f"disk adopt: {said}"
     site.up()
-    site.has_all("in the new cluster")
     site.traffic.await_progress()
     abort_hanging_transactions(site)
     site.judge_traffic()
+    site.has_all("in the new cluster")
 
 
 @section("A node was started from an old copy")

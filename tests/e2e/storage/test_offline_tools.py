@@ -1,0 +1,136 @@
+"""`disk repair`, `disk adopt` and `disk replay-journal` after a crash: they lose no record and bring back no deleted one."""
+
+import json
+import os
+import re
+import shutil
+
+import pytest
+
+from lib.clients.disk_client import flip
+from lib.clusters.site import offline
+from lib.harness import Broker, batch, eventually
+
+EXIT_USAGE = 2
+COUNT, START = 50, 15
+SEGMENT = f"t-0/{0:020}.log"
+
+
+def must(*arguments):
+    code, said = offline(*arguments)
+    assert code == 0, f"{arguments}: {said}"
+    return said
+
+
+def create_topic(broker):
+    """Returns the topic's id."""
+    with broker.connect() as c:
+        assert c.create_topic("t") == 0
+    return re.search(r"[\w-]{22}", must("topic", "describe", "t", "-b", f"127.0.0.1:{broker.port}")).group()
+
+
+def write_and_delete(broker):
+    with broker.connect() as c:
+        for i in range(COUNT):
+            assert c.produce("t", batch([b"%03d" % i]))[0] == 0
+    must("topic", "delete-records", "t", "--before", START, "--yes", "-b", f"127.0.0.1:{broker.port}")
+
+
+def served(broker):
+    """Starts the broker, and returns the offsets that a consumer reads from the beginning."""
+    with broker.start().connect() as c:
+        eventually(lambda: c.list_offset("t", -2)[0] == 0)
+        return [offset for offset, _ in c.read_values("t", c.list_offset("t", -2)[-1])]
+
+
+def cut_like_a_power_failure(broker):
+    """The end of the segment is lost. The journal has these records."""
+    os.truncate(broker.directory / SEGMENT, 30 * len(batch([b"000"])))
+
+
+@pytest.mark.parametrize("lost", ["log-start-offset-checkpoint", "topic-id-checkpoint"])
+def test_a_repair_keeps_deleted_records_deleted(folder, lost):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        (broker.directory / lost).unlink()
+        flip(broker.directory / SEGMENT, 31 * len(batch([b"000"])) - 2)
+        must("disk", "repair", broker.directory / "t-0", "--skip-damaged", "--yes")
+        assert served(broker) == [offset for offset in range(START, COUNT) if offset != 30]
+
+
+@pytest.mark.parametrize("has_topic_id", [False, True])
+@pytest.mark.parametrize("start", [0, START])
+def test_a_directory_is_adopted_in_its_own_place(folder, has_topic_id, start):
+    with Broker(folder).start() as broker:
+        adopt = ["disk", "adopt", broker.directory / "t-0", f"--topic-id={create_topic(broker)}", "--yes"]
+        write_and_delete(broker)
+        broker.kill()
+        cut_like_a_power_failure(broker)
+        if not has_topic_id:
+            (broker.directory / "t-0/partition.metadata").unlink()
+        code, said = offline(*adopt)
+        assert code == EXIT_USAGE and f"--log-start-offset {START}" in said, said
+        assert offline(*adopt, "--log-start-offset", COUNT + 1)[0] == EXIT_USAGE
+        must(*adopt, "--log-start-offset", start)
+        assert served(broker) == list(range(start, COUNT))
+
+
+def test_adopting_a_shorter_log_names_the_missing_offsets(folder):
+    with Broker(folder).start() as broker:
+        topic_id = create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        cut_like_a_power_failure(broker)
+        said = must("disk", "adopt", broker.directory / "t-0", f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
+        assert "offsets 30 to 49 were written" in said
+
+
+def test_the_log_start_is_printed_for_a_directory_without_a_topic_id(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        (broker.directory / "t-0/partition.metadata").unlink()
+        assert f"t-0 has the log start offset {START}" in must("disk", "replay-journal", broker.directory)
+
+
+def test_adopting_uses_pending_records(folder):
+    with Broker(folder).start() as broker:
+        topic_id = create_topic(broker)
+        write_and_delete(broker)
+        broker.kill()
+        cut_like_a_power_failure(broker)
+        partition = broker.directory / "t-0"
+        away = partition.rename(folder / "t-0")
+        offline("disk", "replay-journal", broker.directory)
+        said = must("disk", "adopt", away.rename(partition), f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
+        assert f"offsets {START} to {COUNT}," in said
+
+
+@pytest.mark.parametrize("was_moved_away", [False, True])
+def test_a_directory_is_complete_after_replaying_the_journal(folder, was_moved_away):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        assert "stop the broker first" in offline("disk", "replay-journal", broker.directory)[1]
+        broker.kill()
+        cut_like_a_power_failure(broker)
+        partition, kept = broker.directory / "t-0", folder / "t-0"
+        assert "not a data directory" in offline("disk", "replay-journal", partition)[1]
+        if was_moved_away:
+            partition.rename(kept)
+            code, said = offline("disk", "replay-journal", broker.directory)
+            assert code != 0 and "Move that directory back" in said, said
+            kept.rename(partition)
+        (report,) = json.loads(must("disk", "replay-journal", broker.directory, "--output", "json"))
+        assert report["log_start_offsets"] == {"t-0": START}
+
+        partition.rename(kept)
+        shutil.rmtree(broker.directory)
+        topic_id = create_topic(broker.start())
+        broker.stop()
+        shutil.rmtree(partition, ignore_errors=True)
+        must("disk", "adopt", kept.rename(partition), f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
+        assert served(broker) == list(range(START, COUNT))
