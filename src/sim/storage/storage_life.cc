@@ -468,8 +468,10 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
     report_.fail("{}: ends at {}, but {} was promised", slot.name(), end, model.promised);
     return;
   }
+  // Unsynced records leave no trace outside the active segment, so they go unnoticed if that file is removed.
+  const bool lost_active_segment = slot.nameless_from != INT64_MAX;
   // An unfinished truncation may have taken effect.
-  if (!slot.cut_unseen && !has_hole && end < std::min({model.end(), slot.cutting_to, slot.nameless_from})) {
+  if (!slot.cut_unseen && !has_hole && !lost_active_segment && end < std::min(model.end(), slot.cutting_to)) {
     report_.fail("{}: ends at {} after a stop that loses nothing, it reached {}", slot.name(), end,
                  model.end());
     return;
