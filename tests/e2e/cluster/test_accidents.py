@@ -381,7 +381,8 @@ def test_lost_partition(site, broker_returns):
     if not broker_returns:
         assert "one-1 has no leader" in site.tool("cluster", "decommission", "4", "--timeout", "2")[2]
 
-    site.must("partition", "reset", "one", "--yes")
+    said = site.must("partition", "reset", "one", "--yes")
+    assert "one-0: skipped, because it has a leader" in said and "RESET" in said, said
     with eventually(lambda: site.nodes.get(site.nodes[1].leaders("one")[1]), PATIENCE).connect() as c:
         assert eventually(lambda: c.produce("one", batch([b"new"]), 1)[0] == 0, PATIENCE, 0.1)
         assert c.read_values("one", 0, 1) == [(0, b"new")]
