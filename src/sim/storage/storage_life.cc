@@ -468,10 +468,11 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
     report_.fail("{}: ends at {}, but {} was promised", slot.name(), end, model.promised);
     return;
   }
-  // Unsynced records leave no trace outside the active segment, so they go unnoticed if that file is removed.
-  const bool lost_active_segment = slot.nameless_from != INT64_MAX;
+  // If a removed segment had no synced record above the log start, no file shows that the log was not empty.
+  const bool removed_without_trace = slot.nameless_from != INT64_MAX && emptied;
   // An unfinished truncation may have taken effect.
-  if (!slot.cut_unseen && !has_hole && !lost_active_segment && end < std::min(model.end(), slot.cutting_to)) {
+  const int64_t expected_end = std::min({model.end(), slot.cutting_to, slot.nameless_from});
+  if (!slot.cut_unseen && !has_hole && !removed_without_trace && end < expected_end) {
     report_.fail("{}: ends at {} after a stop that loses nothing, it reached {}", slot.name(), end,
                  model.end());
     return;
