@@ -179,11 +179,14 @@ TEST_CASE("journal: a directory that may have been replaced is only continued") 
   r.begin();
   r.add("a-0", first);
   r.add("a-0", second);
+  r.add("a-1", "old ");
   REQUIRE(r.journal->commit().ok());
   const bool is_replaced = GENERATE(false, true);
   r.disk.put(JournalRig::segment("a-0"), to_bytes(is_replaced ? foreign : first));
+  r.disk.put(JournalRig::segment("a-1"), {});
   REQUIRE(complete_segments(r.disk, kRoot, GENERATE("a-0", "a-1")).ok());  // a-0 has no topic id
   CHECK(r.content("a-0") == (is_replaced ? foreign : first + second));
+  CHECK(r.content("a-1") == "old ");
 }
 
 TEST_CASE("journal: of another topic of that name it does not speak") {
