@@ -5,7 +5,6 @@
 #include "base/contains.h"
 #include "broker/storage/data_directories.h"
 #include "broker/storage/recorded_offsets.h"
-#include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"
 
 namespace millrace::broker {
@@ -54,9 +53,7 @@ std::vector<MovedPartitions::Place> MovedPartitions::places_of(
     const auto found = std::ranges::lower_bound(listings[i].partitions, key, {}, name_of);
     if (directories_.files(i) == nullptr || found == listings[i].partitions.end() || name_of(*found) != key)
       continue;
-    // A directory without a readable topic id counts as the right one, as it does for the journal.
-    const Uuid named = found->topic_id.value_or(topic_id);
-    if (named == topic_id || log::is_flipped(named, topic_id)) places.push_back({i, &*found});
+    if (found->may_be_of(topic_id)) places.push_back({i, &*found});
   }
   return places;
 }

@@ -36,7 +36,7 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
   };
   TRY(read_or_forget(log::kRecoveryPointCheckpoint, checkpoints.recovery_points));
   TRY(read_or_forget(log::kLogStartCheckpoint, checkpoints.log_starts));
-  Result<std::optional<log::TopicIdCheckpoint>> topic_ids = directory.read_topic_ids();
+  Result<std::optional<log::TopicIdCheckpoint>> topic_ids = log::read_topic_ids(disk_, directory.path());
   checkpoints.topic_ids_damaged = topic_ids.code() == ErrorCode::corrupt;
   if (checkpoints.topic_ids_damaged) {
     trace_.warn("{}; the checkpoints are ignored", topic_ids.error().message);

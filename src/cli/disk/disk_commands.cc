@@ -384,14 +384,11 @@ Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, b
 /// that are still away. All files stay until the next start.
 Result<std::vector<std::string>> restore_returned(io::Disk& disk, const log::DirectoryVerdict& directory) {
   std::vector<std::string> waiting;
-  TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk.list(directory.path));
-  for (const io::DirectoryEntry& entry : entries) {
-    if (!log::is_pending_name(entry.name)) continue;
-    const std::string file = io::join_path(directory.path, entry.name);
+  for (const std::string& file : directory.pending) {
     TRY_ASSIGN(log::PendingRecords pending, log::read_pending(disk, file));
     const std::string partition = io::join_path(directory.path, pending.partition);
     const auto is_theirs = [&](const log::PartitionDirectory& p) {
-      return p.path == partition && p.topic_id.value_or(pending.topic_id) == pending.topic_id;
+      return p.path == partition && p.may_be_of(pending.topic_id);
     };
     if (std::ranges::any_of(directory.partitions, is_theirs)) {
       TRY(log::restore_pending(disk, std::move(pending), partition));
@@ -527,13 +524,10 @@ Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Outpu
   TRY(log::complete_segments(disk, place.data_directory, place.name()));
   TRY(restore_returned(disk, place.directory));
   const log::CommitKey key{*topic_id, place.key.name.partition};
-  // A directory that has lost its topic id is probably the one that was served under the given id.
-  const log::PartitionCheck recorded =
-      place.key.topic_id
-          ? place.check
-          : log::check_of(place.directory, {place.path, place.key.name.topic, key.partition, *topic_id});
+  const log::PartitionDirectory partition{place.path, place.key.name.topic, key.partition,
+                                          place.key.topic_id};
   log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch),
-                         recorded.log_start.value_or(Offset(0))};
+                         log::recorded_log_start(place.directory, partition, *topic_id)};
   if (options.log_start_offset) adoption.log_start = Offset(*options.log_start_offset);
   TRY_ASSIGN(const log::Adopted adopted, log::adopt(disk, place.path, adoption));
   TRY(log::record_end(disk, place.data_directory, place.key, std::nullopt));
@@ -579,11 +573,8 @@ Status replay_journal(io::Disk& disk, const std::string& path, Json& rows, std::
   // A partition directory does not contain its log start, so the operator has to carry it along.
   Json starts = Json::object();
   TRY_ASSIGN(const log::DirectoryVerdict directory, log::verify_directory(disk, path));
-  for (log::PartitionDirectory partition : directory.partitions) {
-    const log::TopicPartition key{partition.topic, partition.partition};
-    if (!partition.topic_id && directory.topic_ids && directory.topic_ids->contains(key))
-      partition.topic_id = directory.topic_ids->at(key);
-    const Offset start = log::check_of(directory, partition).log_start.value_or(Offset(0));
+  for (const log::PartitionDirectory& partition : directory.partitions) {
+    const Offset start = log::recorded_log_start(directory, partition);
     if (start == Offset(0)) continue;
     starts[last_name(partition.path)] = start.v;
     out += fmt::format("  {} has the log start offset {}\n", last_name(partition.path), start.v);

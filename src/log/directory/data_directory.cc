@@ -84,9 +84,27 @@ bool was_emptied(io::Disk& disk, const std::string& path) {
   // A directory of Kafka has recovery points, but neither a commit file nor topic ids.
   if (!has(kTopicIdCheckpoint)) return !has_partitions || !has(kRecoveryPointCheckpoint);
   if (has_partitions || has(kRecoveryPointCheckpoint)) return false;
-  const Result<Bytes> content = read_checked_file(disk, io::join_path(path, kTopicIdCheckpoint));
-  const Result<TopicIdCheckpoint> listed = content ? parse_topic_ids(as_text(*content)) : content.error();
-  return listed && !listed->empty();
+  const Result<std::optional<TopicIdCheckpoint>> listed = read_topic_ids(disk, path);
+  return listed && *listed && !(*listed)->empty();
+}
+
+Result<std::optional<TopicIdCheckpoint>> read_topic_ids(io::Disk& disk, const std::string& data_directory) {
+  const std::string path = io::join_path(data_directory, kTopicIdCheckpoint);
+  Result<Bytes> content = read_checked_file(disk, path);
+  if (content.code() == ErrorCode::not_found) {
+    // This program writes the topic ids before its first high watermarks. Kafka writes none.
+    TRY_ASSIGN(const bool ours, has_checksum(disk, io::join_path(data_directory, kHighWatermarkCheckpoint)));
+    if (!ours) return std::optional<TopicIdCheckpoint>();
+    content = Error(ErrorCode::corrupt, "is lost");
+  }
+  if (!content && content.code() != ErrorCode::corrupt) return std::move(content).error();
+  Result<TopicIdCheckpoint> parsed = content ? parse_topic_ids(as_text(*content)) : content.error();
+  if (!parsed) return Error(ErrorCode::corrupt, fmt::format("{}: {}", path, parsed.error().message));
+  return std::optional<TopicIdCheckpoint>(std::move(*parsed));
+}
+
+bool PartitionDirectory::may_be_of(const Uuid& id) const {
+  return !topic_id || *topic_id == id || is_flipped(*topic_id, id);
 }
 
 DataDirectory::DataDirectory(io::Disk& disk, Params params, Trace trace)
@@ -299,21 +317,6 @@ Result<OffsetCheckpoint> DataDirectory::read_checkpoint(std::string_view name) {
 
 Status DataDirectory::write_checkpoint(std::string_view name, const OffsetCheckpoint& checkpoint) {
   return replace_checked_file(disk_, io::join_path(path_, name), as_bytes(encode_checkpoint(checkpoint)));
-}
-
-Result<std::optional<TopicIdCheckpoint>> DataDirectory::read_topic_ids() {
-  const std::string path = io::join_path(path_, kTopicIdCheckpoint);
-  Result<Bytes> content = read_checked_file(disk_, path);
-  if (content.code() == ErrorCode::not_found) {
-    // This program writes the topic ids before its first high watermarks. Kafka writes none.
-    TRY_ASSIGN(const bool ours, has_checksum(disk_, io::join_path(path_, kHighWatermarkCheckpoint)));
-    if (!ours) return std::optional<TopicIdCheckpoint>();
-    content = Error(ErrorCode::corrupt, "is lost");
-  }
-  if (!content && content.code() != ErrorCode::corrupt) return std::move(content).error();
-  Result<TopicIdCheckpoint> parsed = content ? parse_topic_ids(as_text(*content)) : content.error();
-  if (!parsed) return Error(ErrorCode::corrupt, fmt::format("{}: {}", path, parsed.error().message));
-  return std::optional<TopicIdCheckpoint>(std::move(*parsed));
 }
 
 Status DataDirectory::write_topic_ids(const TopicIdCheckpoint& ids) {

@@ -40,6 +40,12 @@ std::string encode_meta_properties(const MetaProperties& meta);
 Result<MetaProperties> parse_meta_properties(std::string_view text);
 /// Whether a data directory has lost the files that would show which of its partitions are missing. Blocks.
 bool was_emptied(io::Disk& disk, const std::string& path);
+/// The ids of the topics that the checkpointed offsets of a data directory belong to. nullopt: there is no
+/// such file, and the offsets belong to the topics with these names. The file is written after the other
+/// checkpoints. After a crash between these writes, it may still have the id of an older topic, which only
+/// makes recovery slower. Errors: corrupt if the file is damaged or lost (the offsets may then belong to older
+/// topics with the same names), io_error.
+Result<std::optional<TopicIdCheckpoint>> read_topic_ids(io::Disk& disk, const std::string& data_directory);
 
 struct PartitionDirectory {
   std::string path;
@@ -48,6 +54,9 @@ struct PartitionDirectory {
   std::optional<Uuid> topic_id;  // from partition.metadata; nullopt: none or unreadable
   /// Set if that file exists, but is damaged: the error of read_partition_metadata().
   ErrorCode metadata_error = ErrorCode::none;
+
+  /// Whether the directory can be of this topic. If its id is missing, unreadable or off by one bit, it can.
+  bool may_be_of(const Uuid& id) const;
 };
 
 struct DirectoryListing {
@@ -111,12 +120,6 @@ class DataDirectory {
   // --- checkpoints: an absent file counts as empty; a damaged one is `corrupt` ---
   Result<OffsetCheckpoint> read_checkpoint(std::string_view name);
   Status write_checkpoint(std::string_view name, const OffsetCheckpoint& checkpoint);
-  /// The ids of the topics that the checkpointed offsets belong to. nullopt: there is no such file, and the
-  /// offsets belong to the topics with these names. The file is written after the other checkpoints. After a
-  /// crash between these writes, the file may still have the id of an older topic, which only makes recovery
-  /// slower. Errors: corrupt if the file is damaged or lost (the offsets may then belong to older topics with
-  /// the same names), io_error.
-  Result<std::optional<TopicIdCheckpoint>> read_topic_ids();
   Status write_topic_ids(const TopicIdCheckpoint& ids);
 
  private:

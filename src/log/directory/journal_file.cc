@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -76,6 +77,7 @@ struct Journal {
   std::array<Bytes, kJournalFiles> files;
   std::map<std::string, std::vector<Frame>, std::less<>> partitions;  // frames in the order of writing
   size_t oldest = 0;                                                  // number of the file that began first
+  std::set<std::string> unidentified;  // those of `partitions` whose directory has no readable topic id
   bool exists = false;
 };
 
@@ -115,7 +117,9 @@ Result<Journal> load(io::Disk& disk, const std::string& data_directory) {
   // without a readable topic id counts as the right one.
   for (auto& [partition, frames] : journal.partitions) {
     const auto metadata = read_partition_metadata(disk, io::join_path(data_directory, partition));
-    const Uuid named = metadata.ok() && *metadata ? (*metadata)->topic_id : frames.back().topic_id;
+    const bool has_id = metadata.ok() && *metadata;
+    if (!has_id) journal.unidentified.insert(partition);
+    const Uuid named = has_id ? (*metadata)->topic_id : frames.back().topic_id;
     std::erase_if(frames,
                   [&](const Frame& f) { return f.topic_id != named && !is_flipped(named, f.topic_id); });
   }
@@ -127,11 +131,6 @@ PendingRecords pending_of(const std::string& partition, const std::vector<Frame>
   PendingRecords pending{partition, frames.back().topic_id, {}};
   for (const Frame& f : frames) pending.pieces.push_back({f.segment, f.position, to_bytes(f.records)});
   return pending;
-}
-
-bool has_topic_id(io::Disk& disk, const std::string& directory) {
-  const auto metadata = read_partition_metadata(disk, directory);
-  return metadata.ok() && *metadata;
 }
 
 /// The directory is about to receive records, so its partition.metadata must name their topic.
@@ -301,7 +300,7 @@ Status JournalFile::begin(uint64_t life) {
 }
 
 Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directory,
-                                 std::string_view foreign) {
+                                 std::optional<std::string_view> adopted) {
   TRY_ASSIGN(const Journal journal, load(disk, data_directory));
   Redone done;
   for (const auto& [partition, frames] : journal.partitions) {
@@ -311,9 +310,9 @@ Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directo
       continue;
     }
     // Several directories may have been copied in at once. One without a topic id is recognised by its content.
-    if (partition == foreign || (!foreign.empty() && !has_topic_id(disk, directory))) {
+    if (partition == adopted || (adopted && journal.unidentified.contains(partition))) {
       TRY_ASSIGN(const uint64_t fitting, restore_pending(disk, pending_of(partition, frames), directory));
-      if (partition != foreign && fitting > 0) TRY(name_topic(disk, directory, frames.back().topic_id));
+      if (partition != adopted && fitting > 0) TRY(name_topic(disk, directory, frames.back().topic_id));
       continue;
     }
     TRY(name_topic(disk, directory, frames.back().topic_id));

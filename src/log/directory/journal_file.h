@@ -29,6 +29,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -105,10 +106,11 @@ struct Redone {
 /// Writes the records that only the journal or the tail buffer of a data directory has to their segments, and
 /// removes both. The records of a partition directory that is not there are kept (log/directory/pending_records.h).
 /// Call it before anything in the directory is opened; after a crash in the middle, call it again.
-/// The partition directory `foreign` may have been replaced since, so its segments are only continued, as by
-/// restore_pending(). Blocks. Errors: io_error, no_space, limit_exceeded.
+/// `adopted`: the partition directory that `millrace disk adopt` works on. It may have been replaced since the
+/// journal was written, and so may every directory without a topic id. Their segments are then only continued,
+/// as by restore_pending(). Blocks. Errors: io_error, no_space, limit_exceeded.
 Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directory,
-                                 std::string_view foreign = {});
+                                 std::optional<std::string_view> adopted = {});
 /// The first offset that complete_segments() would write from the journal, by partition directory.
 Result<std::map<std::string, Offset>> read_journal(io::Disk& disk, const std::string& data_directory);
 /// Removes the journal of a directory whose logs are all closed. `oldest` is the number of the file with the

@@ -379,7 +379,7 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
       if (it == checkpoint->end() || it->second <= most) continue;
       it->second = most;
     }
-    // A directory of Kafka gets no checksums before its topic ids: see DataDirectory::read_topic_ids().
+    // A directory of Kafka gets no checksums before its topic ids: see read_topic_ids().
     const std::string text = encode_checkpoint(*checkpoint);
     TRY_ASSIGN(const bool checked, has_checksum(disk, path));
     TRY(checked ? replace_checked_file(disk, path, as_bytes(text)) : disk.replace_file(path, as_bytes(text)));

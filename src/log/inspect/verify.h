@@ -143,6 +143,7 @@ struct DirectoryVerdict {
   /// By partition directory: the segments that the next start completes from the tail buffer.
   std::map<std::string, std::set<Offset>> buffered;
   std::vector<PartitionDirectory> partitions;
+  std::vector<std::string> pending;  // paths of files with pending records (log/directory/pending_records.h)
   Findings findings;
 };
 
@@ -152,5 +153,9 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
 
 /// Collects the offsets and other facts that the data directory's files record for one partition.
 PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirectory& partition);
+/// The log start that the data directory records for a partition, or 0. If the partition's directory has lost
+/// its topic id, it counts as one of `assumed_id`, or else of the topic that the checkpoints name.
+Offset recorded_log_start(const DirectoryVerdict& directory, PartitionDirectory partition,
+                          const std::optional<Uuid>& assumed_id = {});
 
 }  // namespace millrace::log

@@ -130,12 +130,12 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
   out.log_starts = checkpoint_of(disk, io::join_path(path, kLogStartCheckpoint), out.findings);
   out.high_watermarks = checkpoint_of(disk, io::join_path(path, kHighWatermarkCheckpoint), out.findings);
   out.cleaned_ends = checkpoint_of(disk, io::join_path(path, kCleanerCheckpoint), out.findings);
-  out.topic_ids = parsed_file(disk, io::join_path(path, kTopicIdCheckpoint), out.findings,
-                              [](ByteView content) { return parse_topic_ids(as_text(content)); });
-  // If the topic ids are damaged or lost, the next start ignores the checkpoints: see DataDirectory::read_topic_ids().
-  const Result<bool> is_ours = has_checksum(disk, io::join_path(path, kHighWatermarkCheckpoint));
-  if (!out.topic_ids && (disk.exists(io::join_path(path, kTopicIdCheckpoint)) || (is_ours && *is_ours)))
-    out.topic_ids.emplace();
+  if (Result<std::optional<TopicIdCheckpoint>> topic_ids = read_topic_ids(disk, path)) {
+    out.topic_ids = std::move(*topic_ids);
+  } else {
+    add(Severity::damage, io::join_path(path, kTopicIdCheckpoint), topic_ids.error().message);
+    out.topic_ids.emplace();  // the next start ignores the checkpoints
+  }
   const std::string commit_path = io::join_path(path, kCommitFileName);
   if (const std::optional<Bytes> content = content_of(disk, commit_path, out.findings)) {
     CommitFile::Replayed known = CommitFile::replay(*content);
@@ -171,8 +171,10 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     if (!entry.is_directory) {
       if (entry.name.ends_with(".tmp") && !entry.name.ends_with("-checkpoint.tmp"))
         add(Severity::note, where, "left by an interrupted replacement");
-      if (is_pending_name(entry.name))
+      if (is_pending_name(entry.name)) {
         add(Severity::note, where, "the newest records of a partition whose directory was moved away");
+        out.pending.push_back(where);
+      }
       continue;
     }
     const std::optional<PartitionName> name = parse_partition_directory(entry.name);
@@ -228,6 +230,15 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
   if (journaled != directory.journaled.end())
     check.durable_end = std::min(check.durable_end, journaled->second);
   return check;
+}
+
+Offset recorded_log_start(const DirectoryVerdict& directory, PartitionDirectory partition,
+                          const std::optional<Uuid>& assumed_id) {
+  const TopicPartition key{partition.topic, partition.partition};
+  if (!partition.topic_id) partition.topic_id = assumed_id;
+  if (!partition.topic_id && directory.topic_ids && directory.topic_ids->contains(key))
+    partition.topic_id = directory.topic_ids->at(key);
+  return check_of(directory, partition).log_start.value_or(Offset(0));
 }
 
 }  // namespace millrace::log

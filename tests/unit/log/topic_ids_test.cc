@@ -30,24 +30,24 @@ TEST_CASE("without topic ids the checkpoints are of the topics of these names, w
   Result<std::unique_ptr<DataDirectory>> opened = DataDirectory::open(disk, params, Trace());
   REQUIRE(opened.ok());
   DataDirectory& directory = **opened;
-  auto ids = directory.read_topic_ids();
+  auto ids = read_topic_ids(disk, "/data");
   REQUIRE(ids.ok());
   CHECK_FALSE(ids->has_value());
   const TopicIdCheckpoint some{{{"orders", PartitionId(0)}, params.new_directory_id}};
   REQUIRE(directory.write_topic_ids(some).ok());
-  ids = directory.read_topic_ids();
+  ids = read_topic_ids(disk, "/data");
   REQUIRE((ids.ok() && ids->has_value()));
   CHECK(**ids == some);
   REQUIRE(disk.replace_file("/data/topic-id-checkpoint", as_bytes("nonsense")).ok());
-  CHECK(directory.read_topic_ids().code() == ErrorCode::corrupt);
+  CHECK(read_topic_ids(disk, "/data").code() == ErrorCode::corrupt);
 
   // Lost together with its checksum: the recovery points may be those of an older topic of the same name.
   REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint").ok());
   REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint.tmp").ok());
   REQUIRE(directory.write_checkpoint(kRecoveryPointCheckpoint, {}).ok());  // these alone prove nothing
-  CHECK_FALSE(directory.read_topic_ids()->has_value());
+  CHECK_FALSE(read_topic_ids(disk, "/data")->has_value());
   REQUIRE(directory.write_checkpoint(kHighWatermarkCheckpoint, {}).ok());
-  CHECK(directory.read_topic_ids().code() == ErrorCode::corrupt);
+  CHECK(read_topic_ids(disk, "/data").code() == ErrorCode::corrupt);
 }
 
 }  // namespace
