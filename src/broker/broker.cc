@@ -366,7 +366,7 @@ void Broker::take_offline(const std::string& directory) {
   stop_coordinators(views_->newest(), directory);
   const auto& states = host_->data_directories().states();
   if (states.front()->failed()) ledger_->abandon(states.front()->usable().error());
-  const bool all = std::all_of(states.begin(), states.end(), [](const auto& s) { return s->failed(); });
+  const bool all = std::ranges::all_of(states, [](const auto& s) { return s->failed(); });
   if (all && !stopping_ && env_.on_all_directories_failed)
     std::exchange(env_.on_all_directories_failed, nullptr)();
 }

@@ -33,7 +33,7 @@ bool placement_differs(const meta::Topic& was, const meta::Topic& is, const meta
   if (was.partitions.size() != is.partitions.size()) return true;
   const auto changed = delta.partitions.find(is.id);
   if (changed == delta.partitions.end()) return false;
-  return std::any_of(changed->second.begin(), changed->second.end(), [&](PartitionId p) {
+  return std::ranges::any_of(changed->second, [&](PartitionId p) {
     const auto i = static_cast<size_t>(p.v);
     return i < is.partitions.size() && was.partitions[i].replicas != is.partitions[i].replicas;
   });

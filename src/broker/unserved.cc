@@ -55,8 +55,7 @@ std::optional<Bytes> answer_unserved(const wire::ApiInfo& api, int16_t version, 
   // Versions older than those served may have the error in another place.
   if (version < api.min || version > api.max || (api.served() && version < api.served_max))
     return std::nullopt;
-  const auto at =
-      std::find_if(kAnswers.begin(), kAnswers.end(), [&](const Answer& a) { return a.key == api.key; });
+  const auto at = std::ranges::find_if(kAnswers, [&](const Answer& a) { return a.key == api.key; });
   return at == kAnswers.end() ? std::nullopt : at->encode(version, body);
 }
 

@@ -39,8 +39,7 @@ void History::add_deletion(uint32_t partition, int64_t time, int64_t offset) {
 bool History::may_be_deleted(uint32_t partition, int64_t offset, int64_t time) const {
   if (partition >= facts.size()) return false;
   const auto& deletions = facts[partition].deletions;
-  return std::any_of(deletions.begin(), deletions.end(),
-                     [&](const auto& d) { return d.first < time && offset < d.second; });
+  return std::ranges::any_of(deletions, [&](const auto& d) { return d.first < time && offset < d.second; });
 }
 
 std::string_view word(Kind kind) {

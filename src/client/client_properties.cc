@@ -50,7 +50,7 @@ Result<ClientProperties> client_properties_of(PropertyValues values, const secur
 
   std::string protocol = upper_case(text_of("security.protocol"));
   // Other clients fall back to plain text if the protocol is missing. A file with such keys did not mean that.
-  const bool secured = std::any_of(values.begin(), values.end(), [](const auto& entry) {
+  const bool secured = std::ranges::any_of(values, [](const auto& entry) {
     return entry.first.starts_with("ssl.") || entry.first.starts_with("sasl.");
   });
   if (protocol.empty() && !secured) protocol = "PLAINTEXT";

@@ -244,8 +244,8 @@ Partitions Consumer::partitions() const {
 }
 
 bool Consumer::assigned() const {
-  return has_assignment_ && std::all_of(partitions_.begin(), partitions_.end(),
-                                        [](const auto& entry) { return entry.second.fetch_offset >= 0; });
+  return has_assignment_ &&
+         std::ranges::all_of(partitions_, [](const auto& entry) { return entry.second.fetch_offset >= 0; });
 }
 
 std::map<TopicPartition, int64_t> Consumer::positions() const {

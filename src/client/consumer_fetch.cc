@@ -197,9 +197,8 @@ int32_t Consumer::fetch_wait_ms(const Partitions& asked) const {
   for (const TopicPartition& where : asked) {
     if (partitions_.at(where).end_offset < 0) return 0;
   }
-  const bool leaves_out = std::any_of(partitions_.begin(), partitions_.end(), [](const auto& entry) {
-    return !entry.second.ready.empty() || entry.second.look_up;
-  });
+  const bool leaves_out = std::ranges::any_of(
+      partitions_, [](const auto& entry) { return !entry.second.ready.empty() || entry.second.look_up; });
   if (!leaves_out) return options_.fetch_wait_ms;
   return static_cast<int32_t>(std::min<int64_t>(client_.now_ms() - active_ms_ + 2, options_.fetch_wait_ms));
 }
@@ -274,8 +273,8 @@ void Consumer::fetched(int32_t leader, const std::set<TopicPartition>& asked,
   }
   for (const auto& topic : response->responses) {
     // Since version 13 the response has only the topic id.
-    const auto by_id = std::find_if(names.begin(), names.end(),
-                                    [&topic](const auto& n) { return n.first == topic.topic_id; });
+    const auto by_id =
+        std::ranges::find_if(names, [&topic](const auto& n) { return n.first == topic.topic_id; });
     const std::string name = topic.topic.empty() && by_id != names.end() ? by_id->second : topic.topic;
     for (const auto& data : topic.partitions) {
       const TopicPartition where{name, data.partition_index};

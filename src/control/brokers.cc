@@ -22,14 +22,14 @@ bool has_directory(const meta::Partition& p, BrokerId broker, const meta::Broker
   if (const Uuid known = p.directory_of(broker); !known.is_zero()) return among_now(known);
   // The directory is not known: it is one of those that the broker had before.
   if (before == nullptr || before->log_dirs.empty()) return before != nullptr && now.empty();
-  return std::all_of(before->log_dirs.begin(), before->log_dirs.end(), among_now);
+  return std::ranges::all_of(before->log_dirs, among_now);
 }
 
 // Whether no other replica has all committed records, and the replica's directory is known: the replica then
 // counts again when that directory is back.
 bool is_last_copy(const meta::Partition& p, BrokerId broker) {
   const auto others = [broker](const std::vector<BrokerId>& list) {
-    return std::any_of(list.begin(), list.end(), [broker](BrokerId b) { return b != broker; });
+    return std::ranges::any_of(list, [broker](BrokerId b) { return b != broker; });
   };
   return !p.directory_of(broker).is_zero() && !others(p.isr) && !others(p.elr);
 }

@@ -3,7 +3,6 @@
 //
 // Order of records: a leaving broker first gives up its partitions and is fenced last; a returning broker is
 // unfenced first. The records may therefore be split into entries at any point.
-#include <fmt/format.h>
 
 #include <algorithm>
 

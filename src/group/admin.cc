@@ -21,8 +21,8 @@ bool same_ignoring_case(std::string_view a, std::string_view b) {
 }
 
 bool passes(const std::vector<std::string>& filter, std::string_view what) {
-  return filter.empty() || std::any_of(filter.begin(), filter.end(),
-                                       [&](const std::string& f) { return same_ignoring_case(f, what); });
+  return filter.empty() ||
+         std::ranges::any_of(filter, [&](const std::string& f) { return same_ignoring_case(f, what); });
 }
 
 }  // namespace

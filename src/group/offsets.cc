@@ -45,8 +45,8 @@ void OffsetStore::end_transaction(ProducerId producer, bool committed) {
     const auto pending = group.pending.find(key);
     if (pending != group.pending.end()) {
       auto& writes = pending->second;
-      const auto own = std::find_if(writes.begin(), writes.end(),
-                                    [producer](const auto& w) { return w.first == producer; });
+      const auto own =
+          std::ranges::find_if(writes, [producer](const auto& w) { return w.first == producer; });
       if (own == writes.end()) continue;
       if (committed) put_visible(group, key, std::move(own->second));
       writes.erase(committed ? writes.begin() : own, own + 1);

@@ -125,8 +125,7 @@ Status LogAppender::check_producers(std::optional<ProducerBatch>& duplicate) con
   for (const ParsedBatch& p : parsed_) {
     const BatchHeader& h = p.header;
     if (!h.has_producer() || h.is_control()) continue;
-    const auto seen =
-        std::find_if(ahead.begin(), ahead.end(), [&](const auto& e) { return e.id == h.producer_id; });
+    const auto seen = std::ranges::find_if(ahead, [&](const auto& e) { return e.id == h.producer_id; });
     const ProducerEntry* known = seen != ahead.end() ? &*seen : producers_.state().find(h.producer_id);
     ProducerVerdict verdict = ProducerState::judge(h, known);
     if (verdict.error != ErrorCode::none) return Error(verdict.error, std::move(verdict.message));

@@ -36,8 +36,8 @@ bool LogDamage::note_damage(DamagedRange range, const std::shared_ptr<const io::
       if (known.file == file && known.position <= range.position && range.end <= known.end) return false;
     }
     range.file = file;
-    const auto same = std::find_if(damaged_.begin(), damaged_.end(),
-                                   [&](const DamagedRange& known) { return known.file == file; });
+    const auto same =
+        std::ranges::find_if(damaged_, [&](const DamagedRange& known) { return known.file == file; });
     if (damaged_.size() < kDamagedRangesMax || same == damaged_.end()) {
       damaged_.push_back(std::move(range));
     } else {
@@ -52,8 +52,7 @@ bool LogDamage::note_damage(DamagedRange range, const std::shared_ptr<const io::
 
 size_t LogDamage::damaged_ranges() {
   std::erase_if(damaged_, [&](const DamagedRange& range) {
-    return std::none_of(segments_.begin(), segments_.end(),
-                        [&](const auto& s) { return s->file() == range.file; });
+    return std::ranges::none_of(segments_, [&](const auto& s) { return s->file() == range.file; });
   });
   return damaged_.size();
 }

@@ -20,14 +20,14 @@ bool LogSync::needs_sync() const {
 
 bool LogSync::anything_dirty() const {
   return files_.dirty() || epochs_.dirty() ||
-         std::any_of(segments_.begin(), segments_.end(), [](const auto& s) { return s->dirty; });
+         std::ranges::any_of(segments_, [](const auto& s) { return s->dirty; });
 }
 
 bool LogSync::settled() const {
   return !files_.failed() && durable_end_ == segments_.log_end_offset() &&
          recovery_point_ == segments_.log_end_offset() && !anything_dirty() &&
          !files_.has_pending_removals() &&
-         std::all_of(segments_.begin(), segments_.end(), [](const auto& s) { return s->indexes_written(); });
+         std::ranges::all_of(segments_, [](const auto& s) { return s->indexes_written(); });
 }
 
 Result<SyncPlan> LogSync::plan_sync(SyncScope scope) {

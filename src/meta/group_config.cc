@@ -1,6 +1,5 @@
 #include "meta/group_config.h"
 
-#include <algorithm>
 #include <charconv>
 #include <cmath>
 

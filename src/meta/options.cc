@@ -8,6 +8,7 @@
 #include <cmath>
 #include <limits>
 
+#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::meta {
@@ -207,7 +208,7 @@ std::string plain_config_value(const OptionDef& option, std::string_view value) 
     case ConfigType::list: {
       std::vector<std::string> items;
       for (std::string& item : parse_config_list(value)) {
-        const bool again = std::find(items.begin(), items.end(), item) != items.end();
+        const bool again = contains(items, item);
         if (!again || option.check != nullptr) items.push_back(std::move(item));
       }
       return fmt::format("{}", fmt::join(items, ","));

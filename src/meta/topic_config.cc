@@ -1,8 +1,7 @@
 #include "meta/topic_config.h"
 
-#include <algorithm>
-
 #include "base/assert.h"
+#include "base/contains.h"
 
 namespace millrace::meta {
 namespace {
@@ -73,9 +72,7 @@ int64_t producer_id_expiration(const ConfigView& view) {
 TopicConfig topic_config(const ConfigView& view, std::string_view topic) {
   const ValueReader read(view, topic);
   const std::vector<std::string> policy = read.list("cleanup.policy");
-  const auto has = [&policy](std::string_view p) {
-    return std::find(policy.begin(), policy.end(), p) != policy.end();
-  };
+  const auto has = [&policy](std::string_view p) { return contains(policy, p); };
 
   TopicConfig c;
   c.log.segment_bytes = read.number32("segment.bytes");

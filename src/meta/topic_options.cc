@@ -1,7 +1,6 @@
 // Topic keys, sorted by name. Defaults are Kafka's, except for min.insync.replicas, which depends on the
 // number of replicas here. Kafka does not have `durability`, `validation` and `confluent.*`.
 #include <iterator>
-#include <limits>
 
 #include "meta/options.h"
 

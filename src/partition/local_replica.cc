@@ -75,7 +75,7 @@ bool LocalReplica::in_doubt_locked(int64_t now_mono_ms) const {
   if (!leader_ || !env_.lease || !env_.lease->session_over(now_mono_ms)) return false;
   if (!leader_->enough_in_sync()) return true;
   const std::vector<BrokerId> isr = leader_->maximal_isr();
-  return std::any_of(isr.begin(), isr.end(), [&](BrokerId id) {
+  return std::ranges::any_of(isr, [&](BrokerId id) {
     if (id == env_.self) return false;
     // The replica may fetch other partitions from this broker, but this one from a newer leader.
     if (!leader_->ends_of(id)) return true;  // it has not fetched in this leader epoch

@@ -2,7 +2,6 @@
 #include "raft/raft.h"
 
 #include <algorithm>
-#include <functional>
 
 #include "base/assert.h"
 

@@ -174,7 +174,7 @@ class RecordWalk final : public InflatedReader {
     }
   }
   static bool has_text_names(const HeaderRange& headers) {
-    return std::all_of(headers.begin(), headers.end(), [](const Header& h) { return is_utf8(h.key); });
+    return std::ranges::all_of(headers, [](const Header& h) { return is_utf8(h.key); });
   }
   void report(std::string message) {
     if (errors_ != nullptr && errors_->size() < kRecordErrorsMax) {

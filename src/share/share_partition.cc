@@ -15,8 +15,7 @@ bool well_formed(std::span<const Acknowledgement> acknowledgements, bool may_ren
   for (const Acknowledgement& a : acknowledgements) {
     if (a.first <= previous || a.last < a.first) return false;
     if (a.types.size() != 1 && std::ssize(a.types) - 1 != a.last - a.first) return false;
-    if (std::any_of(a.types.begin(), a.types.end(), [&](int8_t t) { return t < 0 || t > type_max; }))
-      return false;
+    if (std::ranges::any_of(a.types, [&](int8_t t) { return t < 0 || t > type_max; })) return false;
     previous = a.last;
   }
   return true;

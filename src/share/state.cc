@@ -48,7 +48,7 @@ void State::merge(const State& changes) {
 
 bool State::valid() const {
   return start >= kNoOffset && batches.size() <= kStateBatchesMax &&
-         std::all_of(batches.begin(), batches.end(), [](const StateBatch& b) {
+         std::ranges::all_of(batches, [](const StateBatch& b) {
            return b.first.v >= 0 && b.first <= b.last && b.last.v < INT64_MAX && b.deliveries >= 0 &&
                   b.deliveries < INT16_MAX && b.state >= RecordState::available &&
                   b.state <= RecordState::archived;

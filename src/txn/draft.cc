@@ -42,9 +42,8 @@ std::optional<Response> Draft::answer(const Init& init, ProducerId fresh_id) {
 std::optional<Response> Draft::answer(const Add& add, ProducerId) {
   if (t_.prepared() && add.producer == next_producer()) return std::nullopt;
   if (const ErrorCode error = check(add.producer); error != ErrorCode::none) return Response{error};
-  const auto more =
-      static_cast<size_t>(std::count_if(add.partitions.begin(), add.partitions.end(),
-                                        [&](const TopicPartition& p) { return !t_.partitions.contains(p); }));
+  const auto more = static_cast<size_t>(std::ranges::count_if(
+      add.partitions, [&](const TopicPartition& p) { return !t_.partitions.contains(p); }));
   if (more == 0) return Response{};
   if (t_.partitions.size() + more > kPartitionsMax) return Response{ErrorCode::policy_violation};
   if (t_.state != State::ongoing) t_.started_wall_ms = now_.wall_ms;

@@ -1,7 +1,6 @@
 #include "wire/records.h"
 
 #include <algorithm>
-#include <memory>
 #include <variant>
 
 namespace millrace::wire {

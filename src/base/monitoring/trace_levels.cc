@@ -29,8 +29,7 @@ constexpr std::array kLevels{
 };
 
 uint8_t place_of(std::string_view level) {
-  const auto at =
-      std::find_if(kLevels.begin(), kLevels.end(), [&](const auto& l) { return l.name == level; });
+  const auto at = std::ranges::find_if(kLevels, [&](const auto& l) { return l.name == level; });
   return static_cast<uint8_t>(at - kLevels.begin());
 }
 

@@ -10,8 +10,8 @@ namespace millrace::broker {
 LoginCredentials::LoginCredentials(const BrokerConfig& config, std::string_view listener,
                                    std::function<const meta::Image&()> image)
     : config_(config),
-      for_clients_(std::any_of(config.advertised.begin(), config.advertised.end(),
-                               [&](const meta::Endpoint& e) { return e.name == listener; })),
+      for_clients_(std::ranges::any_of(config.advertised,
+                                       [&](const meta::Endpoint& e) { return e.name == listener; })),
       image_(std::move(image)) {}
 
 // A controller listener is open before the metadata is loaded. The first users must not apply there: they may

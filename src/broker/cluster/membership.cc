@@ -202,7 +202,7 @@ Lifecycle::Links BrokerRegistration::lifecycle_links() {
 std::vector<control::DamagedReplica> BrokerRegistration::damaged_replicas() const {
   std::vector<control::DamagedReplica> damaged;
   const auto& states = host_.data_directories().states();
-  if (std::none_of(states.begin(), states.end(), [](const auto& s) { return s->damaged(); })) return damaged;
+  if (std::ranges::none_of(states, [](const auto& s) { return s->damaged(); })) return damaged;
   for (const PartitionRef& p : views_.newest().hosted_partitions()) {
     if (!p->damaged()) continue;
     const meta::Partition* state = views_.image().partition(p->topic_id(), p->name().partition);
@@ -274,7 +274,7 @@ void BrokerRegistration::watch_lease() {
   bool aside = over;
   if (over) {
     const std::vector<PartitionRef> all = views_.newest().hosted_partitions();
-    aside = std::none_of(all.begin(), all.end(), [&](const PartitionRef& p) {
+    aside = std::ranges::none_of(all, [&](const PartitionRef& p) {
       return p->role() == partition::Partition::Role::leader && !p->in_doubt(now);
     });
   }

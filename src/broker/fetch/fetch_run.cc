@@ -71,8 +71,8 @@ class FetchRun final : public partition::DataWaiter,
 
   void on_due(const FetchSession::Key& key) override {
     if (answered_) return;
-    const auto known = std::find_if(fetch_.entries.begin(), fetch_.entries.end(),
-                                    [&](const FetchEntry& e) { return e.key == key; });
+    const auto known =
+        std::ranges::find_if(fetch_.entries, [&](const FetchEntry& e) { return e.key == key; });
     if (known == fetch_.entries.end()) {
       if (const auto kept = fetch_.session->partitions.find(key); kept != fetch_.session->partitions.end())
         on_change(add_session_entry(fetch_, *kept));
@@ -176,7 +176,7 @@ class FetchRun final : public partition::DataWaiter,
     const bool nothing_asked =
         fetch_.by_session ? fetch_.session->partitions.empty() : fetch_.entries.empty();
     if (nothing_asked || fetch_.ready_bytes >= fetch_.bytes_min || cold_bytes_ > 0) return true;
-    return std::any_of(fetch_.entries.begin(), fetch_.entries.end(), [this](const FetchEntry& e) {
+    return std::ranges::any_of(fetch_.entries, [this](const FetchEntry& e) {
       if (e.error != ErrorCode::none || e.diverging || e.preferred != kNoBroker) return true;
       // A replica gets a new high watermark at once, not with the next record.
       return fetch_.replica >= 0 && fetch_.session && has_news(e);

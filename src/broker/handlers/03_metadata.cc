@@ -15,7 +15,6 @@
 // waits a moment.
 #include <algorithm>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>

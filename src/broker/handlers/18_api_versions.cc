@@ -30,7 +30,7 @@ bool is_software_text(std::string_view text) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
   };
   if (text.empty() || !alnum(text.front()) || !alnum(text.back())) return false;
-  return std::all_of(text.begin(), text.end(), [&](char c) { return alnum(c) || c == '-' || c == '.'; });
+  return std::ranges::all_of(text, [&](char c) { return alnum(c) || c == '-' || c == '.'; });
 }
 
 // A client names both the cluster and the node, or neither. If its connection has reached another node, for

@@ -68,8 +68,7 @@ void run_log_dirs(LogDirsJob& job) {
     if (job.wanted &&
         (!job.wanted->contains(name.topic) || !job.wanted->at(name.topic).contains(name.partition.v)))
       continue;
-    auto topic = std::find_if(r->second.topics.begin(), r->second.topics.end(),
-                              [&](const auto& t) { return t.name == name.topic; });
+    auto topic = std::ranges::find_if(r->second.topics, [&](const auto& t) { return t.name == name.topic; });
     if (topic == r->second.topics.end()) {
       topic = r->second.topics.emplace(topic);
       topic->name = name.topic;

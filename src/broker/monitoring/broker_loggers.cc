@@ -95,8 +95,7 @@ Status alter_loggers_first(Call&& call, MutableByteView body,
   reader.limit_memory();
   Request request;
   TRY(decode(reader, call.version(), request));
-  if (std::none_of(request.resources.begin(), request.resources.end(), is_logger))
-    return run(std::move(call), body);
+  if (std::ranges::none_of(request.resources, is_logger)) return run(std::move(call), body);
   auto parts = std::make_shared<Split>(split(call, request));
   if (parts->elsewhere.empty()) {
     call.reply(parts->response);

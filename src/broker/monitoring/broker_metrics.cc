@@ -121,7 +121,7 @@ PartitionChangeMetrics::PartitionChangeMetrics(MetricsRegistry& m)
 void PartitionChangeMetrics::count(const meta::Image& before, const meta::Image& after,
                                    const meta::Delta& delta, BrokerId self) {
   const auto has_other = [](const std::vector<BrokerId>& isr, const std::vector<BrokerId>& than) {
-    return std::any_of(isr.begin(), isr.end(), [&](BrokerId id) { return !contains(than, id); });
+    return std::ranges::any_of(isr, [&](BrokerId id) { return !contains(than, id); });
   };
   for (const auto& [topic, numbers] : delta.partitions) {
     for (const PartitionId number : numbers) {

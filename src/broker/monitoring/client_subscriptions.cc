@@ -14,8 +14,8 @@ int32_t ClientSubscription::id() const {
 }
 
 bool ClientSubscription::includes(std::string_view metric) const {
-  return std::any_of(prefixes.begin(), prefixes.end(),
-                     [metric](const std::string& p) { return p == "*" || metric.starts_with(p); });
+  return std::ranges::any_of(prefixes,
+                             [metric](const std::string& p) { return p == "*" || metric.starts_with(p); });
 }
 
 ClientSubscription ClientSubscriptions::find(const meta::Image& image,

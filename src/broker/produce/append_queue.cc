@@ -122,8 +122,8 @@ void AppendQueue::collect(const Uuid& topic, int32_t index, const AcceptedBatch&
 }
 
 bool AppendQueue::any_of(const link::ConnectionContext& connection) const {
-  return std::any_of(requests_.begin(), requests_.end(),
-                     [&](const Request& r) { return &r.produce.call().connection() == &connection; });
+  return std::ranges::any_of(requests_,
+                             [&](const Request& r) { return &r.produce.call().connection() == &connection; });
 }
 
 void AppendQueue::append_now() {

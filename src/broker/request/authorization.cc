@@ -121,9 +121,8 @@ bool may_get_producer_id(const Call& call) {
 }
 
 bool may_describe_topics(const Call& call, const std::vector<std::string>& names) {
-  return std::all_of(names.begin(), names.end(), [&](const std::string& name) {
-    return call.may(Operation::describe, Resource::topic(name));
-  });
+  return std::ranges::all_of(
+      names, [&](const std::string& name) { return call.may(Operation::describe, Resource::topic(name)); });
 }
 
 ErrorCode config_denial(const Call& call, Operation operation, const meta::ConfigResource& resource) {

@@ -1,7 +1,5 @@
 #include "broker/request/throttling.h"
 
-#include <algorithm>
-
 #include "base/binary/endian.h"
 #include "broker/request/authorization.h"
 #include "broker/request/broker_requests.h"

@@ -42,7 +42,7 @@ ShareRead ShareRead::of_cold(Offset from, const partition::Fetched& fetched, Sli
 
 void ShareRead::add(const log::BatchHeader& header, const std::vector<log::AbortedTxn>& aborted) {
   const bool is_aborted =
-      header.is_transactional() && std::any_of(aborted.begin(), aborted.end(), [&](const log::AbortedTxn& t) {
+      header.is_transactional() && std::ranges::any_of(aborted, [&](const log::AbortedTxn& t) {
         return t.producer_id == header.producer_id && t.first_offset <= header.last_offset() &&
                header.base_offset <= t.last_offset;
       });
@@ -57,8 +57,8 @@ void ShareRead::add(const log::BatchHeader& header, const std::vector<log::Abort
 
 Payload ShareRead::records(Offset first, Offset last) const {
   const auto place_of = [this](Offset offset) {
-    const auto batch = std::find_if(batches_.begin(), batches_.end(),
-                                    [&](const share::LogBatch& b) { return b.last >= offset; });
+    const auto batch =
+        std::ranges::find_if(batches_, [&](const share::LogBatch& b) { return b.last >= offset; });
     ASSERT(batch != batches_.end());
     return places_[static_cast<size_t>(batch - batches_.begin())];
   };

@@ -97,7 +97,7 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
   }
 
   static bool has_renewal(const std::vector<share::Acknowledgement>& acknowledgements) {
-    return std::any_of(acknowledgements.begin(), acknowledgements.end(), [](const auto& a) {
+    return std::ranges::any_of(acknowledgements, [](const auto& a) {
       return contains(a.types, static_cast<int8_t>(share::AcknowledgeType::renew));
     });
   }

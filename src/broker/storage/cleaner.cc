@@ -110,8 +110,7 @@ void Cleaner::look(bool settle) {
   auto search = std::make_shared<Search>();
   std::erase_if(set_aside_, [](const auto& item) { return item.second.partition.expired(); });
   for (PartitionRef& p : env_.partitions()) {
-    const bool busy =
-        std::any_of(runs_.begin(), runs_.end(), [&](const auto& run) { return run->partition == p; });
+    const bool busy = std::ranges::any_of(runs_, [&](const auto& run) { return run->partition == p; });
     if (!busy && !is_set_aside(p)) search->candidates.push_back(std::move(p));
   }
   looking_ = true;

@@ -212,8 +212,7 @@ Status DataDirectories::begin_serving() {
 }
 
 bool DataDirectories::has(const Uuid& id) const {
-  return std::any_of(directories_.begin(), directories_.end(),
-                     [&id](const auto& d) { return d != nullptr && d->id() == id; });
+  return std::ranges::any_of(directories_, [&id](const auto& d) { return d != nullptr && d->id() == id; });
 }
 
 std::optional<size_t> DataDirectories::directory_named(std::string_view path) const {

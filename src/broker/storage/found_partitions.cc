@@ -39,7 +39,7 @@ void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
 
 bool FoundPartitions::has_no_record(const std::string& path) const {
   const Result<std::vector<io::DirectoryEntry>> entries = disk_.list(path);
-  return entries.ok() && std::none_of(entries->begin(), entries->end(), [&](const io::DirectoryEntry& e) {
+  return entries.ok() && std::ranges::none_of(*entries, [&](const io::DirectoryEntry& e) {
            if (!e.name.ends_with(".log")) return false;
            const auto file = disk_.open(io::join_path(path, e.name), io::OpenMode::read);
            const Result<uint64_t> size = file.ok() ? (*file)->size() : Result<uint64_t>(file.error());

@@ -60,21 +60,21 @@ void Scrubber::tick() {
       run_scan(scan);
     }
   }
-  const bool in_pass = std::any_of(scans_.begin(), scans_.end(), [](const auto& l) { return l->in_pass; });
+  const bool in_pass = std::ranges::any_of(scans_, [](const auto& l) { return l->in_pass; });
   env_.loop->call_after(in_pass ? kScrubTickMs : kRestMs, [this] { tick(); });
 }
 
 // A pass reads the partitions that are there when it begins, from a random one on: otherwise frequent
 // restarts would always favour the first.
 void Scrubber::begin_passes(int64_t now_ms, const Settings& settings) {
-  const bool due = scans_.empty() || std::any_of(scans_.begin(), scans_.end(), [&](const auto& scan) {
+  const bool due = scans_.empty() || std::ranges::any_of(scans_, [&](const auto& scan) {
                      return !scan->in_pass && now_ms >= scan->next_pass_ms;
                    });
   if (!due) return;
   const std::vector<PartitionRef> all = partitions_();
   for (const PartitionRef& p : all) {
-    const bool known = std::any_of(scans_.begin(), scans_.end(),
-                                   [&](const auto& scan) { return scan->directory == p->directory(); });
+    const bool known =
+        std::ranges::any_of(scans_, [&](const auto& scan) { return scan->directory == p->directory(); });
     if (known) continue;
     scans_.push_back(std::make_shared<Scan>());
     scans_.back()->directory = p->directory();

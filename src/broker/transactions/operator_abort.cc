@@ -35,8 +35,8 @@ struct AbortCheck {
 Result<log::TxnMarker> marker_for_open_transaction(partition::Partition& replica,
                                                    const record::EndTransactionMarker& asked) {
   TRY_ASSIGN(const auto producers, replica.lookup().producers());
-  const auto p = std::find_if(producers.begin(), producers.end(),
-                              [&](const auto& one) { return one.id == asked.producer_id; });
+  const auto p =
+      std::ranges::find_if(producers, [&](const auto& one) { return one.id == asked.producer_id; });
   if (p == producers.end()) return ErrorCode::invalid_txn_state;
   if (asked.producer_epoch != p->epoch) return ErrorCode::invalid_producer_epoch;
   // Tools send -1 if they do not know the coordinator epoch.

@@ -310,10 +310,9 @@ ExitCode run(const ClusterRebalance& options, const CommandContext& context) {
   // Also waits for the moves that an earlier run has started.
   std::vector<client::PartitionMove> all = plan;
   for (const auto& [partition, move] : state->moves) {
-    const bool planned =
-        std::any_of(plan.begin(), plan.end(), [&p = partition](const client::PartitionMove& m) {
-          return m.topic == p.topic && m.partition == p.partition;
-        });
+    const bool planned = std::ranges::any_of(plan, [&p = partition](const client::PartitionMove& m) {
+      return m.topic == p.topic && m.partition == p.partition;
+    });
     if (!planned) all.push_back({partition.topic, partition.partition, move.replicas, move.target()});
   }
   if (!all.empty()) {

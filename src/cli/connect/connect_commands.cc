@@ -181,8 +181,8 @@ class ConnectTool {
       const std::string name =
           connect_text(serde::member(serde::member(entry.value(), "info"), "config"), "connector.class");
       table.add({entry.key(), connect_text(status, "type"), name.substr(name.rfind('.') + 1),
-                 std::any_of(tasks.begin(), tasks.end(), has_failed) ? "FAILED"
-                 : std::any_of(tasks.begin(), tasks.end(), is_waiting)
+                 std::ranges::any_of(tasks, has_failed) ? "FAILED"
+                 : std::ranges::any_of(tasks, is_waiting)
                      ? "WAITING"
                      : connect_text(serde::member(status, "connector"), "state"),
                  running, std::ssize(tasks), lag ? Cell(*lag) : Cell()});

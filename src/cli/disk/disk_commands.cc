@@ -172,7 +172,7 @@ class DiskVerification {
 
   Status add_partition(const std::string& path, const log::PartitionName& name) {
     const std::string parent = io::parent_path(path);
-    if (std::find(locked_.begin(), locked_.end(), parent) == locked_.end()) TRY(lock(parent));
+    if (!contains(locked_, parent)) TRY(lock(parent));
     Job job{path, name, std::nullopt, {}};
     if (disk_.exists(io::join_path(parent, "meta.properties"))) {
       TRY_ASSIGN(const log::DirectoryVerdict verdict, log::verify_directory(disk_, parent));
@@ -278,7 +278,7 @@ class DiskVerification {
       for (const auto& [key, point] : verdict->recovery_points) {
         const meta::Topic* topic = metadata_->image.topic(key.topic);
         if (topic == nullptr || point <= Offset(0)) continue;
-        const bool there = std::any_of(jobs_.begin(), jobs_.end(), [&](const Job& job) {
+        const bool there = std::ranges::any_of(jobs_, [&](const Job& job) {
           return job.name.topic == key.topic && job.name.partition == key.partition;
         });
         const auto start = verdict->log_starts.find(key);

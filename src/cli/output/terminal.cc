@@ -8,7 +8,6 @@
 
 #include <cerrno>
 #include <cstdio>
-#include <cstring>
 
 #include "io/posix_error.h"
 #include "platform/serde/time/iso_time.h"

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/binary/endian.h"
+#include "base/contains.h"
 #include "wire/reader.h"
 
 namespace millrace::cli::perf {
@@ -317,8 +318,7 @@ bool FetchChannel::is_visible(const uint8_t* header, int64_t last_offset) {
     std::erase(aborted_.open, producer);
     return false;
   }
-  return (attributes & kTransactionalBit) == 0 ||
-         std::find(aborted_.open.begin(), aborted_.open.end(), producer) == aborted_.open.end();
+  return (attributes & kTransactionalBit) == 0 || !contains(aborted_.open, producer);
 }
 
 Status FetchChannel::finish() {

@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstring>
 
 #include "cli/perf/request_channel.h"
 #include "io/posix_error.h"
@@ -114,7 +113,7 @@ bool LoadRun::over(int64_t now) const {
     return counted.requests >= options_.requests_max;
   }
   if (options_.until_ends && fetches_tally_.records >= expected_records_ &&
-      std::all_of(fetches_.begin(), fetches_.end(), [](const auto& f) { return f->at_ends(); })) {
+      std::ranges::all_of(fetches_, [](const auto& f) { return f->at_ends(); })) {
     return true;
   }
   return window_ns_ > 0 && now - window_ns_ >= static_cast<int64_t>(options_.seconds * 1e9);
@@ -207,7 +206,7 @@ Result<LoadOutcome> LoadRun::run(const std::function<bool(const LoadSample&)>& o
   for (const Watched& w : watched_) w.channel->stop();
   const int64_t give_up = now + kDrainNs;
   const auto quiet = [this] {
-    return std::all_of(watched_.begin(), watched_.end(), [](const Watched& w) { return w.channel->quiet(); });
+    return std::ranges::all_of(watched_, [](const Watched& w) { return w.channel->quiet(); });
   };
   while (!quiet()) {
     if (now_ns() > give_up) return Error(ErrorCode::timed_out, "requests were not answered within 30 s");

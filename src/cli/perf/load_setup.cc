@@ -75,11 +75,10 @@ Result<client::TopicInfo> led_topic(const PerfLoad& options, Session& session) {
   for (;;) {
     TRY(session.metadata(std::vector<std::string>{options.topic}));
     const Result<client::TopicInfo> topic = session.topic(options.topic);
-    const bool complete = topic.ok() &&
-                          static_cast<int32_t>(topic->partitions.size()) >= options.create_partitions &&
-                          !topic->partitions.empty() &&
-                          std::all_of(topic->partitions.begin(), topic->partitions.end(),
-                                      [](const client::PartitionInfo& p) { return p.leader >= 0; });
+    const bool complete =
+        topic.ok() && static_cast<int32_t>(topic->partitions.size()) >= options.create_partitions &&
+        !topic->partitions.empty() &&
+        std::ranges::all_of(topic->partitions, [](const client::PartitionInfo& p) { return p.leader >= 0; });
     // A new leader may not have taken up its role yet: then ListOffsets fails.
     if (complete && offsets_at(session, *topic, client::kLatest).ok()) return *topic;
     if (session.mono_ms() > deadline) {

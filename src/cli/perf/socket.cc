@@ -9,7 +9,6 @@
 
 #include <array>
 #include <cerrno>
-#include <cstring>
 
 #include "io/posix_error.h"
 #include "net/tls_session.h"

@@ -165,7 +165,7 @@ Result<bool> at_end(Session& session, Reading& reading, const std::optional<Offs
     if (asked.empty()) return true;
     TRY_ASSIGN(now, resolve(session, asked, read_committed));
   }
-  return std::all_of(now.begin(), now.end(), [&](const auto& end) {
+  return std::ranges::all_of(now, [&](const auto& end) {
     const auto at = positions->find(end.first);
     return at != positions->end() && at->second >= end.second;
   });

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/records/registry_access.h"
 #include "cli/topics/topic_names.h"

@@ -182,7 +182,7 @@ std::string host_and_port(const std::string& host, int port) {
 bool is_certifiable(const std::string& host) {
   if (const auto address = security::canonical_address(host))
     return *address != "0.0.0.0" && *address != "::";
-  return !host.empty() && host.size() <= 253 && std::all_of(host.begin(), host.end(), [](unsigned char c) {
+  return !host.empty() && host.size() <= 253 && std::ranges::all_of(host, [](unsigned char c) {
     return std::isalnum(c) != 0 || c == '-' || c == '.';
   });
 }

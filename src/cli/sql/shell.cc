@@ -6,7 +6,6 @@
 
 #include <clocale>
 #include <csignal>
-#include <cstring>
 #include <fstream>
 #include <iostream>
 #include <sstream>

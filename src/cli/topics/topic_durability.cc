@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "client/admin/configs.h"
 #include "client/admin/log_dirs.h"

@@ -43,7 +43,7 @@ Layout ClusterState::layout() const {
 }
 
 int64_t ClusterState::living() const {
-  return std::count_if(brokers.begin(), brokers.end(), [](const auto& b) { return b.second.alive; });
+  return std::ranges::count_if(brokers, [](const auto& b) { return b.second.alive; });
 }
 
 int64_t QuorumState::end() const {
@@ -58,14 +58,12 @@ std::optional<int64_t> QuorumState::silent_ms(const QuorumReplica& r) const {
 }
 
 const QuorumReplica* QuorumState::voter(int32_t node) const {
-  const auto at =
-      std::find_if(voters.begin(), voters.end(), [node](const QuorumReplica& r) { return r.node == node; });
+  const auto at = std::ranges::find_if(voters, [node](const QuorumReplica& r) { return r.node == node; });
   return at == voters.end() ? nullptr : &*at;
 }
 
 const QuorumReplica* QuorumState::observer(int32_t node) const {
-  const auto at = std::find_if(observers.begin(), observers.end(),
-                               [node](const QuorumReplica& r) { return r.node == node; });
+  const auto at = std::ranges::find_if(observers, [node](const QuorumReplica& r) { return r.node == node; });
   return at == observers.end() ? nullptr : &*at;
 }
 

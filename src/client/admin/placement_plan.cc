@@ -258,8 +258,7 @@ void even_preferred(Board& board) {
 }  // namespace
 
 size_t PartitionMove::copies() const {
-  return static_cast<size_t>(
-      std::count_if(to.begin(), to.end(), [this](int32_t b) { return !contains(from, b); }));
+  return static_cast<size_t>(std::ranges::count_if(to, [this](int32_t b) { return !contains(from, b); }));
 }
 
 std::map<int32_t, BrokerLoad> loads_of(const Layout& layout) {

@@ -140,7 +140,7 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
   const int64_t began_ms = session.mono_ms();
   const auto count = [&items](Stage stage) {
     return static_cast<size_t>(
-        std::count_if(items.begin(), items.end(), [stage](const Item& i) { return i.stage == stage; }));
+        std::ranges::count_if(items, [stage](const Item& i) { return i.stage == stage; }));
   };
   for (bool needs_throttle = limits.bytes_per_second > 0; true;) {
     const int64_t asked_ms = session.mono_ms();

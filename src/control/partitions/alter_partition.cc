@@ -83,7 +83,7 @@ AlteredPartition Controller::alter_partition(Draft& draft, TopicRules& rules, co
   // In the order of the replicas, whatever order the leader sent.
   Brokers isr;
   for (const BrokerId b : before->replicas) {
-    if (std::any_of(item.isr.begin(), item.isr.end(), [b](const IsrMember& m) { return m.broker == b; })) {
+    if (std::ranges::any_of(item.isr, [b](const IsrMember& m) { return m.broker == b; })) {
       isr.push_back(b);
     }
   }

@@ -14,7 +14,7 @@ namespace {
 using Brokers = std::vector<BrokerId>;
 
 bool has_all(const Brokers& list, const Brokers& wanted) {
-  return std::all_of(wanted.begin(), wanted.end(), [&](BrokerId b) { return contains(list, b); });
+  return std::ranges::all_of(wanted, [&](BrokerId b) { return contains(list, b); });
 }
 
 Brokers minus(const Brokers& list, const Brokers& gone) {
@@ -229,7 +229,7 @@ void PartitionChange::elect() {
     return;
   }
   const auto first_of = [this](const auto& fits) {
-    const auto at = std::find_if(next_.replicas.begin(), next_.replicas.end(), fits);
+    const auto at = std::ranges::find_if(next_.replicas, fits);
     return at == next_.replicas.end() ? kNoBroker : *at;
   };
   const BrokerId wanted = first_of([&](BrokerId b) { return contains(wanted_, b) && serves(b); });

@@ -105,7 +105,7 @@ meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> re
                  [&p](BrokerId b) { return !contains(p.isr, b); });
   }
   for (const BrokerId b : replicas) p.directories.push_back(sole_directory(image, b));
-  if (std::all_of(p.directories.begin(), p.directories.end(), [](const Uuid& d) { return d.is_zero(); })) {
+  if (std::ranges::all_of(p.directories, [](const Uuid& d) { return d.is_zero(); })) {
     p.directories.clear();
   }
   p.replicas = std::move(replicas);
@@ -174,7 +174,7 @@ Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& 
     }
     if (Outcome open = check_not_cordoned(image, b); !open.ok()) return open;
   }
-  if (std::none_of(replicas.begin(), replicas.end(), [&](BrokerId b) { return is_usable(image, b); })) {
+  if (std::ranges::none_of(replicas, [&](BrokerId b) { return is_usable(image, b); })) {
     return bad("All brokers of the manual partition assignment are fenced or shutting down");
   }
   return {};

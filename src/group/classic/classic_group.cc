@@ -121,7 +121,7 @@ bool ClassicGroup::supports(const std::string& type, const std::vector<Protocol>
   if (type.empty() || protocols.empty()) return false;
   if (members_.empty()) return true;
   if (protocol_type != type) return false;
-  return std::any_of(protocols.begin(), protocols.end(), [this](const Protocol& p) {
+  return std::ranges::any_of(protocols, [this](const Protocol& p) {
     const auto it = protocol_support_.find(p.name);
     return it != protocol_support_.end() && it->second == members_.size();
   });

@@ -1,7 +1,6 @@
 // LeaveGroup (13): removes members, by their member id or, for an admin's removeMembers, by their instance
 // id. Below v3 one member, with its error at the top level; v3: several, each with its own error; v5: reason.
 #include <utility>
-#include <vector>
 
 #include "base/assert.h"
 #include "group/classic/classic_protocol.h"

@@ -1,7 +1,6 @@
 // SyncGroup (14): the leader sends the assignment; all members get their part once it is written.
 // v3: group instance id; v5: protocol type and name, checked and echoed.
 #include <utility>
-#include <vector>
 
 #include "base/assert.h"
 #include "group/classic/classic_protocol.h"

@@ -71,7 +71,7 @@ bool ConsumerChange::must_delay_revocation(const ConsumerMember& member) const {
     return false;
   }
   const PartitionSet& assigned = member.current.assigned;
-  return std::any_of(assigned.begin(), assigned.end(), [&](const TopicIdPartition& each) {
+  return std::ranges::any_of(assigned, [&](const TopicIdPartition& each) {
     return !has_partition(member.target, each) && shard_.cluster.image->topic(each.topic_id) != nullptr;
   });
 }

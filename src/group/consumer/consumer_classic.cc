@@ -41,9 +41,9 @@ Status ConsumerProtocol::join_classic(const JoinGroupRequest& request, const Cli
   const Member joining = joining_member(request, client, shard_.limits);
   std::optional<ClassicSubscription> subscription = read_classic_subscription(joining, image());
   // The classic members need a common protocol for the time when the group is classic again.
-  const bool has_common_protocol = std::any_of(
-      joining.protocols.begin(), joining.protocols.end(),
-      [&](const Protocol& each) { return group.counts().all_classic_members_support(each.name); });
+  const bool has_common_protocol = std::ranges::any_of(joining.protocols, [&](const Protocol& each) {
+    return group.counts().all_classic_members_support(each.name);
+  });
   const bool may_mix =
       group.counts().classic_members > 0 || may_migrate("upgrade") || may_migrate("downgrade");
   if (request.protocol_type != kConsumerProtocolType || !subscription || !has_common_protocol || !may_mix)

@@ -14,8 +14,8 @@ void add_count(std::map<Key, int32_t>& counts, const Key& key, int32_t delta) {
 }
 
 bool may_own_any(const std::optional<PartitionSet>& owned, const PartitionSet& partitions) {
-  return std::any_of(partitions.begin(), partitions.end(),
-                     [&](const TopicIdPartition& each) { return !owned || has_partition(*owned, each); });
+  return std::ranges::any_of(
+      partitions, [&](const TopicIdPartition& each) { return !owned || has_partition(*owned, each); });
 }
 
 }  // namespace
@@ -120,8 +120,8 @@ void ConsumerGroup::reconcile(ConsumerMember& member, int32_t target_epoch,
 }
 
 bool ConsumerGroup::is_blocked(const ConsumerMember& member) const {
-  return std::any_of(member.target.begin(), member.target.end(),
-                     [&](const TopicIdPartition& partition) { return is_held_by_others(member, partition); });
+  return std::ranges::any_of(
+      member.target, [&](const TopicIdPartition& partition) { return is_held_by_others(member, partition); });
 }
 
 bool ConsumerGroup::is_held_by_others(const ConsumerMember& member, const TopicIdPartition& partition) const {

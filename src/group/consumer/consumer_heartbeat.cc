@@ -135,7 +135,7 @@ ConsumerProtocol::Answer ConsumerProtocol::heartbeat(const Request& request, con
     return member->current.held_since(each).has_value();
   };
   const Status epoch =
-      member->check_epoch(request.member_epoch, !owned || std::all_of(owned->begin(), owned->end(), is_held));
+      member->check_epoch(request.member_epoch, !owned || std::ranges::all_of(*owned, is_held));
   if (!epoch.ok()) {
     shard_.trace.info("group {}: member {} is fenced. {}", group->id, request.member_id,
                       epoch.error().message);

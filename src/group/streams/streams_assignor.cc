@@ -108,8 +108,7 @@ class TaskAssignor {
 
   template <class Fits>
   size_t least_loaded(Fits fits) const {
-    const auto at =
-        std::find_if(by_load_.begin(), by_load_.end(), [&](const auto& e) { return fits(e.second); });
+    const auto at = std::ranges::find_if(by_load_, [&](const auto& e) { return fits(e.second); });
     ASSERT(at != by_load_.end());
     return at->second;
   }

@@ -12,7 +12,7 @@ std::array<const TaskSet*, 4> all_sets(const CurrentTasks& c) {
 // Without a report the member may still run any of its tasks.
 bool may_run_any(const std::optional<Tasks>& owned, const Tasks& tasks) {
   const auto overlap = [](const TaskSet& a, const TaskSet& b) {
-    return std::any_of(a.begin(), a.end(), [&](const TaskId& task) { return b.contains(task); });
+    return std::ranges::any_of(a, [&](const TaskId& task) { return b.contains(task); });
   };
   return owned ? overlap(tasks.active, owned->active) || overlap(tasks.standby, owned->standby)
                : !tasks.empty();
@@ -21,7 +21,7 @@ bool may_run_any(const std::optional<Tasks>& owned, const Tasks& tasks) {
 bool task_is_free(const StreamsGroup& group, const StreamsMember& member, const TaskId& task, bool active) {
   const auto held = group.holders.find(task);
   if (held == group.holders.end()) return true;
-  return std::none_of(held->second.begin(), held->second.end(), [&](const std::string& holder_id) {
+  return std::ranges::none_of(held->second, [&](const std::string& holder_id) {
     const StreamsMember& holder = group.members.at(holder_id);
     if (&holder == &member) return false;
     return holder.metadata.process_id == member.metadata.process_id ||

@@ -154,8 +154,7 @@ Status check_subtopology(const Topology::Subtopology& sub, size_t& named) {
   }
   const auto within = [&](const std::vector<int16_t>& indexes, size_t size) {
     named += indexes.size();
-    return std::all_of(indexes.begin(), indexes.end(),
-                       [&](int16_t i) { return static_cast<size_t>(i) < size; });
+    return std::ranges::all_of(indexes, [&](int16_t i) { return static_cast<size_t>(i) < size; });
   };
   for (const auto& joined : sub.copartition_groups) {
     if (!within(joined.source_topics, sub.source_topics.size()) ||

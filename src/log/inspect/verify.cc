@@ -455,7 +455,7 @@ void PartitionVerifier::finish_indexes(const SegmentWalk& walk, bool closed, Ind
     }
   }
   for (const AbortedTxn& txn : x.aborted) {
-    const bool known = std::any_of(x.txns.begin(), x.txns.end(), [&](const AbortedTxn& t) {
+    const bool known = std::ranges::any_of(x.txns, [&](const AbortedTxn& t) {
       // Retention or compaction may have removed its beginning.
       const bool may_begin_earlier = !check_.holes_are_damage || t.first_offset < verdict_.start;
       return t.producer_id == txn.producer_id && t.last_offset == txn.last_offset &&

@@ -78,7 +78,7 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
 
 void check_agreement(DirectoryVerdict& out) {
   const auto known = [&](const TopicPartition& key) {
-    return std::any_of(out.partitions.begin(), out.partitions.end(), [&](const PartitionDirectory& d) {
+    return std::ranges::any_of(out.partitions, [&](const PartitionDirectory& d) {
       return d.topic == key.topic && d.partition == key.partition;
     });
   };

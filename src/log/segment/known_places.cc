@@ -38,8 +38,8 @@ void KnownPlaces::note_reached(const Place& place, uint64_t batch_end) {
 }
 
 const KnownPlaces::Reached* KnownPlaces::reached(Offset offset) const {
-  const auto at = std::find_if(reached_.begin(), reached_.end(),
-                               [offset](const Reached& r) { return r.place.offset == offset; });
+  const auto at =
+      std::ranges::find_if(reached_, [offset](const Reached& r) { return r.place.offset == offset; });
   return at == reached_.end() ? nullptr : &*at;
 }
 

@@ -252,8 +252,8 @@ bool ReplicaFetcher::fill(wire::FetchRequest& request) {
     }
   }
   forgotten_.clear();
-  const bool any = !asked.empty() || std::any_of(entries_.begin(), entries_.end(),
-                                                 [](const auto& entry) { return entry.second.out; });
+  const bool any =
+      !asked.empty() || std::ranges::any_of(entries_, [](const auto& entry) { return entry.second.out; });
   request.max_wait_ms = static_cast<int32_t>(
       next_ms == kNoDeadline ? settings_.wait_max_ms
                              : std::clamp<int64_t>(next_ms - now.mono_ms, 0, settings_.wait_max_ms));

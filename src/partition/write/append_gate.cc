@@ -23,7 +23,7 @@ struct AppendGate::Waking {
   bool held = false;
 
   std::deque<Waiter>::iterator first_of(const io::Loop& loop) {
-    return std::find_if(waiters.begin(), waiters.end(), [&](const Waiter& w) { return w.loop == &loop; });
+    return std::ranges::find_if(waiters, [&](const Waiter& w) { return w.loop == &loop; });
   }
 };
 

@@ -70,7 +70,7 @@ void SharedSync::run_round(Round& round) {
   {
     const std::lock_guard lock(mutex_);
     uint64_t bytes = 0;
-    const auto end = std::find_if(waiting_.begin(), waiting_.end(), [&](const Request& r) {
+    const auto end = std::ranges::find_if(waiting_, [&](const Request& r) {
       return std::exchange(bytes, bytes + r.records.to - r.records.from) >= kRoundBytes;
     });
     round.requests.assign(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
@@ -176,16 +176,14 @@ bool SharedSync::settle(size_t file) {
     const std::lock_guard lock(mutex_);
     for (const auto& [partition, settle] : files_[file].partitions) all.push_back(settle);
   }
-  return std::all_of(all.begin(), all.end(), [](const auto& settle) { return settle().ok(); });
+  return std::ranges::all_of(all, [](const auto& settle) { return settle().ok(); });
 }
 
 bool SharedSync::holds(const std::string& partition) const {
   const std::lock_guard lock(mutex_);
   return taken_ ||
-         std::any_of(files_.begin(), files_.end(),
-                     [&](const File& f) { return f.partitions.contains(partition); }) ||
-         std::any_of(waiting_.begin(), waiting_.end(),
-                     [&](const Request& r) { return r.partition == partition; });
+         std::ranges::any_of(files_, [&](const File& f) { return f.partitions.contains(partition); }) ||
+         std::ranges::any_of(waiting_, [&](const Request& r) { return r.partition == partition; });
 }
 
 void SharedSync::cancel(const std::string& partition, const Status& outcome) {
@@ -205,8 +203,7 @@ Status SharedSync::leave(const std::string& partition, const Status& outcome) {
   cancel(partition, outcome);
   {
     const std::lock_guard lock(mutex_);
-    if (std::none_of(files_.begin(), files_.end(),
-                     [&](const File& f) { return f.partitions.contains(partition); }))
+    if (std::ranges::none_of(files_, [&](const File& f) { return f.partitions.contains(partition); }))
       return {};
   }
   if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the journal failed earlier");

@@ -116,7 +116,7 @@ Result<TopicFollower::Offsets> TopicFollower::offsets_of(const client::TopicInfo
 }
 
 bool TopicFollower::reached(const Offsets& ends) const {
-  return std::all_of(ends.begin(), ends.end(), [this](const auto& end) {
+  return std::ranges::all_of(ends, [this](const auto& end) {
     const auto at = applied_.find(end.first);
     return at != applied_.end() && at->second >= end.second;
   });

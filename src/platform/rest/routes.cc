@@ -1,7 +1,6 @@
 #include "platform/rest/routes.h"
 
 #include "base/strings/text.h"
-#include "platform/rest/members.h"
 
 namespace millrace::rest {
 namespace {

@@ -4,7 +4,7 @@ namespace millrace::rest {
 namespace {
 
 bool has_partitions_for(const client::TopicInfo& topic, const Shipment& shipment) {
-  return std::all_of(shipment.records.begin(), shipment.records.end(), [&](const client::ProducerRecord& r) {
+  return std::ranges::all_of(shipment.records, [&](const client::ProducerRecord& r) {
     return !r.partition || topic.partition(*r.partition) != nullptr;
   });
 }

@@ -36,7 +36,7 @@ Answer item_response(const ProxyCall& call, const Resources& items) {
       const Result<std::string> value = text_in(item, param.first);
       return value.ok() && *value == param.second;
     };
-    if (std::all_of(params.begin(), params.end(), matches)) return json_response(item);
+    if (std::ranges::all_of(params, matches)) return json_response(item);
   }
   return problem(Problem::not_found, std::string(call.request.path()) + " cannot be found.");
 }

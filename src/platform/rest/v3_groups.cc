@@ -81,8 +81,7 @@ Address lag_address(const NamedGroup& group, const client::TopicPartition& where
 Result<Resources> assignment_resources(const ProxyCall& call) {
   TRY_ASSIGN(const NamedGroup group, group_in_path(call));
   const std::string id = call.request.param("consumer_id");
-  const auto member = std::find_if(group.members.begin(), group.members.end(),
-                                   [&](const auto& m) { return m.member_id == id; });
+  const auto member = std::ranges::find_if(group.members, [&](const auto& m) { return m.member_id == id; });
   if (member == group.members.end()) return problem(Problem::not_found, "Consumer not found.");
   Resources out;
   for (const client::TopicPartition& where : member->partitions) {

@@ -1,6 +1,5 @@
 #include "platform/serde/scalar_text.h"
 
-#include <algorithm>
 #include <charconv>
 #include <cmath>
 

@@ -107,8 +107,7 @@ void Graph::join_keys(size_t left, size_t right) {
   std::set<size_t> group = nodes[left].inputs;
   group.insert(nodes[right].inputs.begin(), nodes[right].inputs.end());
   std::erase_if(copartitioned, [&](const std::set<size_t>& other) {
-    if (std::none_of(other.begin(), other.end(), [&](size_t topic) { return group.contains(topic); }))
-      return false;
+    if (std::ranges::none_of(other, [&](size_t topic) { return group.contains(topic); })) return false;
     group.insert(other.begin(), other.end());
     return true;
   });

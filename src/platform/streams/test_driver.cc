@@ -29,8 +29,8 @@ Result<PartitionCounts> uniform_partition_counts(const Topology& topology, int32
 }
 
 bool topology_reads(const Topology& topology, size_t topic) {
-  return std::any_of(topology.sub_topologies.begin(), topology.sub_topologies.end(),
-                     [&](const SubTopology& sub) { return contains(sub.inputs, topic); });
+  return std::ranges::any_of(topology.sub_topologies,
+                             [&](const SubTopology& sub) { return contains(sub.inputs, topic); });
 }
 
 }  // namespace

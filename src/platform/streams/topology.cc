@@ -39,7 +39,7 @@ size_t number_sub_topologies(std::vector<ProcessorNode>& nodes) {
 /// Gives all topics of a group the count that some of them have already.
 Status spread_fixed_count(const std::vector<Topic>& topics, const std::vector<size_t>& group,
                           std::vector<int32_t>& counts) {
-  const auto fixed = std::find_if(group.begin(), group.end(), [&](size_t t) { return counts[t] > 0; });
+  const auto fixed = std::ranges::find_if(group, [&](size_t t) { return counts[t] > 0; });
   if (fixed == group.end()) return {};
   for (const size_t topic : group) {
     if (counts[topic] > 0 && counts[topic] != counts[*fixed]) {

@@ -46,8 +46,8 @@ Result<ClientMatch> ClientMatch::parse(std::string_view text) {
 }
 
 bool ClientMatch::matches(const ClientProperties& client) const {
-  return std::all_of(selectors_.begin(), selectors_.end(),
-                     [&client](const Selector& s) { return RE2::FullMatch(client.*s.property, *s.pattern); });
+  return std::ranges::all_of(
+      selectors_, [&client](const Selector& s) { return RE2::FullMatch(client.*s.property, *s.pattern); });
 }
 
 }  // namespace millrace::security

@@ -20,8 +20,8 @@ std::function<bool()> Credentials::password_check(std::string_view user, std::st
   // The right password should not pay for a decoy.
   if (!scram(user, candidates.front().first)) std::reverse(candidates.begin(), candidates.end());
   return [all = std::move(candidates), given = std::string(password)] {
-    return std::any_of(all.begin(), all.end(),
-                       [&](const auto& c) { return password_matches(c.first, c.second, given); });
+    return std::ranges::any_of(all,
+                               [&](const auto& c) { return password_matches(c.first, c.second, given); });
   };
 }
 

@@ -148,7 +148,7 @@ bool has_audience(const json& claims, const JwtRules& rules) {
   };
   const auto found = claims.find("aud");
   if (found == claims.end()) return false;
-  return found->is_array() ? std::any_of(found->begin(), found->end(), expected) : expected(*found);
+  return found->is_array() ? std::ranges::any_of(*found, expected) : expected(*found);
 }
 
 Result<JwtClaims> check_claims(const json& claims, const JwtRules& rules, int64_t wall_ms) {
@@ -193,7 +193,7 @@ Result<JwtClaims> JwtKeys::verify(std::string_view token, const JwtRules& rules,
   const std::string_view payload = take_until(rest, '.');
   const auto opens = [](uint8_t c) { return c == '[' || c == '{'; };
   if (header_bytes.size() > kJwtHeaderBytesMax ||
-      std::count_if(header_bytes.begin(), header_bytes.end(), opens) > kJwtHeaderContainersMax)
+      std::ranges::count_if(header_bytes, opens) > kJwtHeaderContainersMax)
     return bad_token("has a header that is too large");
   const json header = json_of(as_text(header_bytes));
   if (!header.is_object()) return bad_token("is not a JWT");
@@ -205,7 +205,7 @@ Result<JwtClaims> JwtKeys::verify(std::string_view token, const JwtRules& rules,
 
   // Only one key is tried, so that a token costs at most one signature check.
   const std::string id = text_member(header, "kid");
-  const auto key = std::find_if(keys_.begin(), keys_.end(), [&](const auto& k) {
+  const auto key = std::ranges::find_if(keys_, [&](const auto& k) {
     return (id.empty() || k->id == id) && k->type == algorithm->key_type &&
            (k->algorithm.empty() || k->algorithm == name);
   });

@@ -11,7 +11,7 @@ namespace millrace::security {
 bool is_user_name(std::string_view name) {
   const auto control = [](char c) { return static_cast<uint8_t>(c) < 0x20 || c == 0x7f; };
   return !name.empty() && name.size() <= 1024 && is_utf8(as_bytes(name)) &&
-         std::none_of(name.begin(), name.end(), control);
+         std::ranges::none_of(name, control);
 }
 
 std::string to_saslname(std::string_view name) {

@@ -1,7 +1,5 @@
 #include "server/config/config.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/assert.h"

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "base/strings/properties.h"
 #include "base/strings/text.h"
 #include "io/local_file.h"
@@ -43,8 +44,7 @@ bool starts_with_any(const std::string_view (&prefixes)[N], std::string_view key
 /// The listener called `name`, or nullptr. `listeners` is a vector, const or not.
 template <class Listeners>
 auto find_listener(Listeners& listeners, std::string_view name) -> decltype(listeners.data()) {
-  const auto at =
-      std::find_if(listeners.begin(), listeners.end(), [&](const Listener& l) { return l.name == name; });
+  const auto at = std::ranges::find_if(listeners, [&](const Listener& l) { return l.name == name; });
   return at == listeners.end() ? nullptr : &*at;
 }
 
@@ -388,9 +388,7 @@ class ConfigLoader {
     const std::optional<std::string>& rack = config_.value("broker.rack").text;
     if (rack && !rack->empty()) config_.rack = *rack;
     const std::vector<std::string> roles = config_.list("process.roles");
-    const auto has = [&](std::string_view role) {
-      return std::find(roles.begin(), roles.end(), role) != roles.end();
-    };
+    const auto has = [&](std::string_view role) { return contains(roles, role); };
     config_.is_broker = has("broker");
     config_.is_controller = has("controller");
     if (!config_.is_broker && !config_.is_controller) {
@@ -431,8 +429,7 @@ class ConfigLoader {
         continue;
       }
       const BrokerId voter(static_cast<int32_t>(*id));
-      if (std::any_of(config_.voters.begin(), config_.voters.end(),
-                      [&](const QuorumVoter& v) { return v.id == voter; })) {
+      if (std::ranges::any_of(config_.voters, [&](const QuorumVoter& v) { return v.id == voter; })) {
         fault_at(kVoters, fmt::format("{}: the id {} appears twice", kVoters, voter.v));
         continue;
       }
@@ -447,8 +444,8 @@ class ConfigLoader {
         fault_at(kBootstrap, fmt::format("{}: {}", kBootstrap, address.error().message));
       }
     }
-    const bool listed = std::any_of(config_.voters.begin(), config_.voters.end(),
-                                    [&](const QuorumVoter& v) { return v.id == config_.node_id; });
+    const bool listed =
+        std::ranges::any_of(config_.voters, [&](const QuorumVoter& v) { return v.id == config_.node_id; });
     if (config_.is_controller && !config_.voters.empty() && !listed) {
       fault_at(kVoters, fmt::format("{}: this controller's node.id {} is not among the voters", kVoters,
                                     config_.node_id.v));
@@ -466,8 +463,7 @@ class ConfigLoader {
 
     const bool defaulted = config_.value("listeners").source == ConfigSource::default_value;
     for (const ListenerAddress& a : *addresses) {
-      const bool controller =
-          std::find(controller_names.begin(), controller_names.end(), a.name) != controller_names.end();
+      const bool controller = contains(controller_names, a.name);
       if (defaulted && !config_.is_broker) continue;
       Listener listener{a.name, a.address, SecurityProtocol::plaintext, a.address};
       if (is_wildcard(listener.advertised.host)) listener.advertised.host.clear();
@@ -560,10 +556,10 @@ class ConfigLoader {
                "listener, because other nodes connect to it");
     }
     const bool distant =
-        std::any_of(config_.voters.begin(), config_.voters.end(),
-                    [](const QuorumVoter& v) { return !is_loopback(v.address.host); }) ||
-        std::any_of(config_.bootstrap_controllers.begin(), config_.bootstrap_controllers.end(),
-                    [](const HostPort& a) { return !is_loopback(a.host); });
+        std::ranges::any_of(config_.voters,
+                            [](const QuorumVoter& v) { return !is_loopback(v.address.host); }) ||
+        std::ranges::any_of(config_.bootstrap_controllers,
+                            [](const HostPort& a) { return !is_loopback(a.host); });
     for (const Listener& l : config_.controller_listeners) {
       if (!distant || !is_loopback(l.advertised.host)) continue;
       note(TraceLevel::warn,
@@ -590,8 +586,7 @@ class ConfigLoader {
     const std::string_view key =
         config_.value("log.dirs").source == ConfigSource::default_value ? "log.dir" : "log.dirs";
     for (const std::string& directory : config_.list("log.dirs")) {
-      if (directory.empty() ||
-          std::find(config_.log_dirs.begin(), config_.log_dirs.end(), directory) != config_.log_dirs.end()) {
+      if (directory.empty() || contains(config_.log_dirs, directory)) {
         fault_at(key, fmt::format("{}: '{}' is empty or appears twice", key, directory));
         continue;
       }

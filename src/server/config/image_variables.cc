@@ -44,13 +44,9 @@ bool is_for_debezium(const ConfigInputs& inputs) {
 void add_controller_listener(const ConfigInputs& inputs, std::vector<ListenerAddress>& listeners) {
   std::string name = value_of_variable(inputs, "KAFKA_CONTROLLER_LISTENER_NAMES");
   name = upper_case(name.substr(0, name.find(',')));
-  if (name.empty() ||
-      std::any_of(listeners.begin(), listeners.end(), [&](const auto& l) { return l.name == name; }))
-    return;
+  if (name.empty() || std::ranges::any_of(listeners, [&](const auto& l) { return l.name == name; })) return;
   uint16_t port = kFirstImpliedPort;
-  while (
-      std::any_of(listeners.begin(), listeners.end(), [&](const auto& l) { return l.address.port == port; }))
-    ++port;
+  while (std::ranges::any_of(listeners, [&](const auto& l) { return l.address.port == port; })) ++port;
   listeners.push_back({name, {"", port}});
 }
 

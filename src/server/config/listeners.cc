@@ -25,14 +25,14 @@ constexpr ProtocolName kProtocolNames[] = {
 constexpr size_t kHostBytesMax = 255;
 
 bool is_listener_name(std::string_view name) {
-  return !name.empty() && name.size() <= 249 && std::all_of(name.begin(), name.end(), [](char c) {
+  return !name.empty() && name.size() <= 249 && std::ranges::all_of(name, [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
            c == '-' || c == '.';
   });
 }
 
 bool is_host(std::string_view host) {
-  return host.size() <= kHostBytesMax && std::none_of(host.begin(), host.end(), [](char c) {
+  return host.size() <= kHostBytesMax && std::ranges::none_of(host, [](char c) {
            return c <= ' ' || c == '/' || c == '[' || c == ']' || c == '@' || c == '\x7f';
          });
 }
@@ -68,7 +68,7 @@ Result<HostPort> parse_host_port(std::string_view text) {
   if (!is_host(host)) return bad(text, "not a host name or address");
   const std::string_view digits = text.substr(colon + 1);
   const bool number = !digits.empty() && digits.size() <= 5 &&
-                      std::all_of(digits.begin(), digits.end(), [](char c) { return c >= '0' && c <= '9'; });
+                      std::ranges::all_of(digits, [](char c) { return c >= '0' && c <= '9'; });
   const Result<int64_t> port = meta::parse_config_int(digits);
   if (!number || !port.ok() || *port > 65535) return bad(text, "a port must be a number from 0 to 65535");
   return HostPort{std::string(host), static_cast<uint16_t>(*port)};

@@ -115,8 +115,8 @@ Status read_sasl_listener(const ServerConfig& config, const Listener& listener, 
 Status read_node_login(const ServerConfig& config, const Listener& listener, SaslSettings& settings) {
   auto& enabled = settings.listeners.back().mechanisms;
   const auto named_by = [&](std::string_view key) {
-    return std::find_if(enabled.begin(), enabled.end(),
-                        [&](const auto& m) { return config.value(key).text == name_of(m.mechanism); });
+    return std::ranges::find_if(
+        enabled, [&](const auto& m) { return config.value(key).text == name_of(m.mechanism); });
   };
   auto chosen = named_by("sasl.mechanism.controller.protocol");
   if (!config.value("sasl.mechanism.controller.protocol").text) {

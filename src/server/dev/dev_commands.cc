@@ -79,9 +79,8 @@ Result<DevCommand> parse_dev_line(std::string_view line) {
   size_t used = 1;
   if (names_broker(command.verb)) {
     const std::string_view digits = words.size() > used ? words[used] : std::string_view();
-    const bool number =
-        !digits.empty() && digits.size() <= kBrokerDigitsMax &&
-        std::all_of(digits.begin(), digits.end(), [](char c) { return c >= '0' && c <= '9'; });
+    const bool number = !digits.empty() && digits.size() <= kBrokerDigitsMax &&
+                        std::ranges::all_of(digits, [](char c) { return c >= '0' && c <= '9'; });
     if (!number) return bad(fmt::format("{}: the broker number is missing or invalid", words.front()));
     for (const char c : digits) command.broker = 10 * command.broker + (c - '0');
     ++used;

@@ -265,8 +265,8 @@ Result<ServerConfig> EmbeddedCluster::config_of(const Slot& slot) const {
   s.insert(s.end(), options_.settings.begin(), options_.settings.end());
   TRY_ASSIGN(ServerConfig config, load_config(inputs));
   // If the user's settings give one admin address for all brokers, broker 2 uses the next port, and so on.
-  const bool own_admin = std::any_of(options_.settings.begin(), options_.settings.end(),
-                                     [](const std::string& o) { return o.starts_with(kAdminListener); });
+  const bool own_admin = std::ranges::any_of(
+      options_.settings, [](const std::string& o) { return o.starts_with(kAdminListener); });
   if (own_admin && config.admin_listener && config.admin_listener->port != 0)
     config.admin_listener->port = static_cast<uint16_t>(config.admin_listener->port + slot.id - 1);
   return config;
@@ -378,7 +378,7 @@ bool EmbeddedCluster::has_quorum() const {
     const BrokerState state = s->state();
     return s->reach == Reach::everyone && (state == BrokerState::running || state == BrokerState::starting);
   };
-  return 2 * std::count_if(slots_.begin(), slots_.end(), counts) > static_cast<ptrdiff_t>(slots_.size());
+  return 2 * std::ranges::count_if(slots_, counts) > static_cast<ptrdiff_t>(slots_.size());
 }
 
 Status EmbeddedCluster::kill(int broker) {

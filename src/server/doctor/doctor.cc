@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -90,7 +89,7 @@ class Doctor {
     for (const ConfigNote& note : config->notes()) {
       if (note.level >= TraceLevel::warn) warn("config", note.message, "see docs/reference/configuration.md");
     }
-    running_ = std::any_of(config->log_dirs.begin(), config->log_dirs.end(), is_in_use);
+    running_ = std::ranges::any_of(config->log_dirs, is_in_use);
     for (const std::string& directory : config->log_dirs) check_directory(directory);
     for (const Listener& l : config->listeners) check_listener(l);
     for (const Listener& l : config->controller_listeners) check_listener(l);
@@ -104,7 +103,7 @@ class Doctor {
   }
 
   bool found_error() const {
-    return std::any_of(findings_.begin(), findings_.end(), [](const auto& f) { return f.level == "error"; });
+    return std::ranges::any_of(findings_, [](const auto& f) { return f.level == "error"; });
   }
 
   void print_text() const {

@@ -142,8 +142,7 @@ void Services::stop() {
 }
 
 bool Services::ready() const {
-  return std::all_of(running_.begin(), running_.end(),
-                     [](const Running& r) { return r.instance->health().works(); });
+  return std::ranges::all_of(running_, [](const Running& r) { return r.instance->health().works(); });
 }
 
 Status check_services(const ServerConfig& config) {

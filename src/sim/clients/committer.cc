@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "check/refusal.h"
 #include "client/offsets.h"
 #include "sim/clients/group_offsets.h"
@@ -42,7 +43,7 @@ std::vector<SimCommitter::Place> SimCommitter::draw_places() {
   for (int64_t n = dice_.between(1, 3); n > 0; --n) {
     Place place;
     (void)pick_partition(world_, dice_, place.topic, place.partition);
-    if (std::find(places.begin(), places.end(), place) == places.end()) places.push_back(place);
+    if (!contains(places, place)) places.push_back(place);
   }
   std::sort(places.begin(), places.end());
   return places;
@@ -65,9 +66,7 @@ Recorder::Id SimCommitter::begin_write(const std::string& group, const std::vect
 }
 
 void SimCommitter::end_write(Recorder::Id operation, const std::vector<ErrorCode>& codes) {
-  const auto all = [&codes](auto fits) {
-    return !codes.empty() && std::all_of(codes.begin(), codes.end(), fits);
-  };
+  const auto all = [&codes](auto fits) { return !codes.empty() && std::ranges::all_of(codes, fits); };
   check::Outcome outcome = check::Outcome::info;
   if (all([](ErrorCode code) { return code == ErrorCode::none; })) outcome = check::Outcome::ok;
   if (all(check::says_nothing_committed)) outcome = check::Outcome::fail;

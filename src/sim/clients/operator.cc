@@ -60,8 +60,8 @@ void SimOperator::judge(const wire::DescribeQuorumResponse::PartitionData& quoru
   if (world_.operator_waits) return next();
   const int64_t now_ms = clock_.now().mono_ms;
   const auto voter = [&](int32_t node) {
-    return std::find_if(quorum.current_voters.begin(), quorum.current_voters.end(),
-                        [node](const auto& v) { return v.replica_id == node; });
+    return std::ranges::find_if(quorum.current_voters,
+                                [node](const auto& v) { return v.replica_id == node; });
   };
   for (const auto& newcomer : quorum.observers) {
     if (const auto lost = voter(newcomer.replica_id); lost != quorum.current_voters.end())

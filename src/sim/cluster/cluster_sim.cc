@@ -420,8 +420,7 @@ class ClusterRun {
   }
 
   bool clients_idle() const {
-    return std::all_of(producers_.begin(), producers_.end(),
-                       [](const ClientProcess* p) { return p->idle(); }) &&
+    return std::ranges::all_of(producers_, [](const ClientProcess* p) { return p->idle(); }) &&
            admin_->idle();
   }
 

@@ -24,7 +24,7 @@ void CommittedEnds::look() {
   }
   // The ISR may have changed in metadata that no node shows: after an outage, or because a node takes its roles
   // before it shows the metadata. Only a controller that shows everything it has committed is sure to know it.
-  const bool known = std::any_of(nodes_.begin(), nodes_.end(), [this](const auto& node) {
+  const bool known = std::ranges::any_of(nodes_, [this](const auto& node) {
     if (!node->runs()) return false;
     const broker::MetadataLedger& ledger = node->broker().ledger();
     return ledger.leading() && ledger.committed() == newest_->applied_index();
@@ -46,7 +46,7 @@ void CommittedEnds::learn(const partition::Partition& partition, const Place& pl
     // A replica that has everything below this mark, but not everything that was committed, must not join the
     // ISR yet.
     const std::vector<partition::ReplicaState> replicas = partition.as_leader().replica_states();
-    const bool held_back = std::any_of(replicas.begin(), replicas.end(), [&](const auto& r) {
+    const bool held_back = std::ranges::any_of(replicas, [&](const auto& r) {
       return !r.in_sync && r.durable_end.v >= mark && r.durable_end.v < committed;
     });
     for (const partition::ReplicaState& r : replicas) {

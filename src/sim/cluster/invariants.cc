@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/binary/endian.h"
 #include "base/binary/zeros.h"
 #include "base/contains.h"
 #include "broker/cluster/cluster_clock.h"
@@ -42,7 +41,7 @@ std::string damage_in(ByteView segment) {
 }
 
 bool is_subset(const std::vector<BrokerId>& some, const std::vector<BrokerId>& all) {
-  return std::all_of(some.begin(), some.end(), [&](BrokerId id) { return contains(all, id); });
+  return std::ranges::all_of(some, [&](BrokerId id) { return contains(all, id); });
 }
 
 }  // namespace

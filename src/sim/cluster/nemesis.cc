@@ -60,10 +60,9 @@ void Nemesis::after(int64_t ms, std::function<void()> f) {
 }
 
 size_t Nemesis::missing() const {
-  return static_cast<size_t>(
-      std::count_if(nodes_.begin(), nodes_.end(), [](const std::unique_ptr<SimNode>& n) {
-        return !n->runs() || n->is_paused() || n->state() != SimNode::State::serving;
-      }));
+  return static_cast<size_t>(std::ranges::count_if(nodes_, [](const std::unique_ptr<SimNode>& n) {
+    return !n->runs() || n->is_paused() || n->state() != SimNode::State::serving;
+  }));
 }
 
 SimNode* Nemesis::pick_running(bool may_stop_it) {
@@ -457,7 +456,7 @@ void Nemesis::dead_disk(SimNode& node) {
 
 bool Nemesis::all_others_vote(const SimNode& node) const {
   if (world_.scheduler.now_us() < world_.votes_in_doubt_until_us) return false;
-  return std::all_of(nodes_.begin(), nodes_.end(), [&](const std::unique_ptr<SimNode>& n) {
+  return std::ranges::all_of(nodes_, [&](const std::unique_ptr<SimNode>& n) {
     if (n.get() == &node) return true;
     if (n->state() != SimNode::State::serving || n->is_paused()) return false;
     const raft::Raft* core = n->broker().ledger().runner().core();
@@ -487,7 +486,7 @@ bool Nemesis::may_empty(SimNode& node) {
         if (const broker::PartitionRef* mine = node.view().partition(topic->id, number))
           promised = (*mine)->usage().offsets.high_watermark.v;
       }
-      safe = safe && std::any_of(nodes_.begin(), nodes_.end(), [&](const std::unique_ptr<SimNode>& n) {
+      safe = safe && std::ranges::any_of(nodes_, [&](const std::unique_ptr<SimNode>& n) {
                if (n.get() == &node || !contains(p.isr, n->id())) return false;
                const broker::PartitionRef* other = n->view().partition(topic->id, number);
                return other != nullptr && !(*other)->offline() && (*other)->usage().durable_end.v >= promised;
@@ -663,7 +662,7 @@ void Nemesis::rot_metadata(SimNode& node) {
 
 bool Nemesis::has_rotten_metadata(const SimNode& node) {
   const std::vector<std::string> files = node.disk().files_under(node.metadata_path());
-  return std::any_of(files.begin(), files.end(), [&](const std::string& path) {
+  return std::ranges::any_of(files, [&](const std::string& path) {
     return !path.ends_with("/leader-epoch-checkpoint") && node.disk().is_rotten(path);
   });
 }

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kLeadershipsKept = 4;
 
 const raft::Raft* core_of(const std::vector<QuorumVoter>& nodes, BrokerId id) {
-  const auto at = std::find_if(nodes.begin(), nodes.end(), [id](const QuorumVoter& v) { return v.id == id; });
+  const auto at = std::ranges::find_if(nodes, [id](const QuorumVoter& v) { return v.id == id; });
   return at == nodes.end() ? nullptr : at->core;
 }
 
@@ -81,7 +81,7 @@ std::string incomplete_candidate(const std::vector<QuorumVoter>& nodes, LogIndex
     const raft::EntryLog& log = candidate.core->log();
     if (log.base_index() >= newest || log.term_at(newest) == term) continue;
     const raft::VoterSet& asked = candidate.core->membership();
-    const auto supporters = std::count_if(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
+    const auto supporters = std::ranges::count_if(voters, [&](const QuorumVoter& voter) {
       if (!asked.is_voter(voter.id)) return false;
       const raft::EntryLog& theirs = voter.core->log();
       if (log.last_term() != theirs.last_term()) return log.last_term() > theirs.last_term();

@@ -72,12 +72,11 @@ void note_partition_change(World& world, const meta::Image& was, const meta::Ima
   const bool was_moving = !before.adding_replicas.empty() || !before.removing_replicas.empty();
   const bool moves = !now.adding_replicas.empty() || !now.removing_replicas.empty();
   if (was_moving && !moves) {
-    const bool called_off = std::any_of(before.adding_replicas.begin(), before.adding_replicas.end(),
-                                        [&](BrokerId id) { return !contains(now.replicas, id); });
+    const bool called_off =
+        std::ranges::any_of(before.adding_replicas, [&](BrokerId id) { return !contains(now.replicas, id); });
     world.meet(called_off ? rare("move-called-off") : rare("move-done"));
   }
-  if (moves && std::any_of(now.adding_replicas.begin(), now.adding_replicas.end(),
-                           [&](BrokerId id) { return is_fenced(is, id); }))
+  if (moves && std::ranges::any_of(now.adding_replicas, [&](BrokerId id) { return is_fenced(is, id); }))
     world.meet(rare("move-newcomer-down"));
 }
 

@@ -80,7 +80,7 @@ void PartitionModel::compacting(int64_t end, int64_t until_ms) {
 std::optional<int64_t> PartitionModel::oldest_new_tombstone_ms() const {
   for (const ModelBatch& b : batches_) {
     if (b.last < log_start || b.tombstones_until_ms != INT64_MAX) continue;
-    if (std::any_of(b.records.begin(), b.records.end(), [](const ModelRecord& r) { return r.tombstone; }))
+    if (std::ranges::any_of(b.records, [](const ModelRecord& r) { return r.tombstone; }))
       return b.written_wall_ms;
   }
   return std::nullopt;
@@ -382,7 +382,7 @@ int64_t PartitionModel::last_stable(int64_t high_watermark, bool decided, bool c
     if (!b.transactional) continue;
     if (!b.control) {
       const auto is_gone = [](const ModelRecord& r) { return r.gone; };
-      if (cleaned && compacted && std::all_of(b.records.begin(), b.records.end(), is_gone)) continue;
+      if (cleaned && compacted && std::ranges::all_of(b.records, is_gone)) continue;
       open.emplace(b.producer, b.base);
     } else if (const auto it = open.find(b.producer); it != open.end()) {
       if (b.base >= high_watermark && !decided) unstable = std::min(unstable, it->second);

@@ -341,9 +341,8 @@ void StorageFaults::damage(Slot& slot) {
       find_batch_below(disk_, slot.path, std::max<int64_t>(slot.model.log_start, 0), end, dice_);
   if (!victim) return;
   const std::vector<std::string> files = disk_.files_under(slot.path);
-  const bool active = std::none_of(files.begin(), files.end(), [&](const std::string& f) {
-    return f.ends_with(log::kLogSuffix) && f > victim->path;
-  });
+  const bool active = std::ranges::none_of(
+      files, [&](const std::string& f) { return f.ends_with(log::kLogSuffix) && f > victim->path; });
   const uint64_t roll = dice_.below(12);
   const uint64_t at = roll < 6 ? victim->position + 16 + dice_.below(victim->size - 16) : 0;
   // To append to a page that a direct write has dropped from the cache, the system reads it, and nothing verifies

@@ -1,4 +1,5 @@
 // Starts, stops and crashes.
+#include "base/contains.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/tail_index.h"
 #include "log/inspect/verify.h"
@@ -159,9 +160,8 @@ void StorageSim::clean_stop() {
     slot->ref = nullptr;
   }
   // A directory that is offline was not closed: its manifest is that of an earlier stop.
-  const bool all_closed = std::none_of(roots_.begin(), roots_.end(), [&](const std::string& root) {
-    return host_->data_directories().state_of(root)->failed();
-  });
+  const bool all_closed = std::ranges::none_of(
+      roots_, [&](const std::string& root) { return host_->data_directories().state_of(root)->failed(); });
   host_ = nullptr;
   waits_.clear();
   disk_.clear_faults();
@@ -205,14 +205,13 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
     const Result<log::DirectoryVerdict> directory = log::verify_directory(disk_, root);
     if (!directory.ok()) return report_.fail("{}: {}", root, directory.error().message);
     // What a power failure left of a partition that could not be opened since is still there.
-    const bool all_open = std::find(was_open.begin(), was_open.end(), false) == was_open.end();
+    const bool all_open = !contains(was_open, false);
     for (const log::Finding& f : directory->findings.list) {
       if (f.severity == log::Severity::damage && all_open && !faults_.was_damaged(f.path))
         return report_.fail("after a clean stop: {}", log::text_of(f));
     }
     for (const log::PartitionDirectory& p : directory->partitions) {
-      const auto slot =
-          std::find_if(slots_.begin(), slots_.end(), [&](const auto& s) { return s->path == p.path; });
+      const auto slot = std::ranges::find_if(slots_, [&](const auto& s) { return s->path == p.path; });
       if (slot == slots_.end() || (*slot)->model.damaged) continue;
       if (!was_open[static_cast<size_t>(slot - slots_.begin())]) continue;  // it was not closed
       log::PartitionCheck check = log::check_of(*directory, p);

@@ -244,8 +244,7 @@ void StorageSim::look_up(Slot& slot) {
     }
     if (slot.model.damaged || slot.allowed.epochs || !*end || (*end)->end_offset.v < 0) return;
     for (const ModelBatch& b : batches) {
-      const bool gone =
-          std::all_of(b.records.begin(), b.records.end(), [](const ModelRecord& r) { return r.gone; });
+      const bool gone = std::ranges::all_of(b.records, [](const ModelRecord& r) { return r.gone; });
       if (b.base < slot.model.log_start || gone) continue;
       if ((b.epoch <= asked) != (b.last < (*end)->end_offset.v)) {
         report_.fail("{}: epoch {} ends at {}, but the batch at {} is of epoch {}", slot.name(), asked,

@@ -198,7 +198,7 @@ void FileContent::flip_on_medium(uint64_t position, uint8_t mask) {
 }
 
 bool FileContent::is_rotten() const {
-  return std::any_of(rot_.begin(), rot_.end(), [&](const auto& r) { return is_there(r.first, r.second); });
+  return std::ranges::any_of(rot_, [&](const auto& r) { return is_there(r.first, r.second); });
 }
 
 bool FileContent::is_there(uint64_t position, const Rot& rot) const {

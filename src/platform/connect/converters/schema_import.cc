@@ -1,7 +1,5 @@
 // import_schema() of registry_schemas.h.
 
-#include <map>
-
 #include "base/contains.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/serde/avro/names.h"

@@ -5,7 +5,6 @@
 #include "platform/connect/converters/converters.h"
 #include "platform/connect/converters/plugins.h"
 #include "platform/connect/converters/value_text.h"
-#include "platform/serde/decimal.h"
 #include "platform/serde/primitive.h"
 
 namespace millrace::connect::converters {

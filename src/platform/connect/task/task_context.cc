@@ -2,7 +2,6 @@
 
 #include <filesystem>
 
-#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 
 namespace millrace::connect {

@@ -4,7 +4,6 @@
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/transforms/part_transform.h"
-#include "platform/serde/decimal.h"
 #include "platform/serde/hash_map_order.h"
 #include "platform/serde/scalar_text.h"
 

@@ -1,7 +1,5 @@
 // The transforms that change the nesting or the name of a datum: ExtractField, HoistField, Flatten, SetSchemaMetadata.
 
-#include <map>
-
 #include "base/strings/text.h"
 #include "platform/connect/transforms/part_transform.h"
 

@@ -1,6 +1,5 @@
 // Compares the tables of a source with its topics, and sends the rows that differ again.
 #include "base/strings/text.h"
-#include "client/admin/records.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/verify/verify_run.h"
 

@@ -1,7 +1,5 @@
 #include "platform/connect/verify/verify_run.h"
 
-#include "client/admin/records.h"
-
 namespace millrace::connect {
 namespace {
 

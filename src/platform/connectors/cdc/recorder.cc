@@ -2,8 +2,6 @@
 
 #include <random>
 
-#include "base/strings/text.h"
-
 namespace millrace::connectors::cdc {
 namespace {
 

@@ -2,7 +2,6 @@
 
 #include <bit>
 
-#include "base/strings/text.h"
 #include "platform/connectors/placeholder.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"

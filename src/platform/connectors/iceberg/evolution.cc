@@ -1,6 +1,5 @@
 #include "platform/connectors/iceberg/evolution.h"
 
-#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/api/schemas.h"

@@ -1,7 +1,5 @@
 #include "platform/connectors/jdbc/login.h"
 
-#include "base/strings/text.h"
-
 namespace millrace::connectors::jdbc {
 
 Result<Login> read_login(const service::Options& options, const connect::Context& context) {

@@ -29,7 +29,6 @@
 #include <map>
 
 #include "base/binary/crc32c.h"
-#include "base/strings/text.h"
 #include "platform/connectors/s3/plan.h"
 #include "platform/connectors/s3/projection.h"
 #include "platform/connectors/s3/sink_config.h"

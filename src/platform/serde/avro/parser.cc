@@ -7,6 +7,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/serde/avro/json_encoding.h"
 #include "platform/serde/avro/names.h"
@@ -393,8 +394,7 @@ class SchemaParser {
   Status add_properties(const Json& json, std::span<const std::string_view> reserved,
                         std::vector<Property>& properties) {
     for (const auto& [key, value] : json.get_ref<const Json::object_t&>()) {
-      if (std::find(reserved.begin(), reserved.end(), key) == reserved.end())
-        properties.push_back({key, property_text(value)});
+      if (!contains(reserved, key)) properties.push_back({key, property_text(value)});
     }
     return count_parts(properties.size());
   }

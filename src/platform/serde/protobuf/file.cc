@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <google/protobuf/text_format.h>
 
-#include "base/strings/text.h"
 #include "platform/serde/protobuf/built_in.h"
 #include "platform/serde/protobuf/datum.h"
 #include "platform/serde/protobuf/link_budget.h"

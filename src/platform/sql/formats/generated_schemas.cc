@@ -1,8 +1,6 @@
 // The schema that is made from the columns of an Encoding. As in ksqlDB, the columns become a schema of Connect, and
 // Connect's converters write its text, so a query can continue a subject of ksqlDB without a new version.
 
-#include <fmt/format.h>
-
 #include <set>
 
 #include "base/strings/text.h"

@@ -1,5 +1,4 @@
 // RANDOM and UUID.
-#include <fmt/format.h>
 #include "base/binary/endian.h"
 #include "base/strings/hex.h"
 #include "io/posix_random.h"

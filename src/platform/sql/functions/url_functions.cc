@@ -4,7 +4,6 @@
 #include <charconv>
 #include "base/strings/text.h"
 #include "platform/http/message.h"
-#include "platform/sql/expression/unicode.h"
 #include "platform/sql/functions/built_in.h"
 
 namespace millrace::sql {

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
-#include "platform/sql/expression/values.h"
 #include "platform/sql/syntax/printer.h"
 
 namespace millrace::sql {

@@ -10,7 +10,6 @@
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/query_plan.h"
 #include "platform/sql/syntax/parser.h"
-#include "platform/sql/syntax/printer.h"
 
 namespace millrace::sql {
 namespace {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/strings/text.h"
 #include "platform/sql/catalog/definition.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/printer.h"

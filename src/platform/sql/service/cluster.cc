@@ -1,7 +1,6 @@
 #include "platform/sql/service/cluster.h"
 
 #include <nlohmann/json.hpp>
-#include "base/strings/text.h"
 #include "platform/service/signature.h"
 #include "platform/sql/service/handlers.h"
 

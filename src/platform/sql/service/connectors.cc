@@ -50,9 +50,8 @@ Result<Json> list_connectors(const ClientCall& call, ast::ConnectorKind kind) {
     if (kind != ast::ConnectorKind::any && type != Json(kind == ast::ConnectorKind::sink ? "sink" : "source"))
       continue;
     const Json tasks = member_at(item.value(), {"status", "tasks"});
-    const auto running = std::count_if(tasks.begin(), tasks.end(), [](const Json& t) {
-      return serde::string_member(t, "state") == "RUNNING";
-    });
+    const auto running = std::ranges::count_if(
+        tasks, [](const Json& t) { return serde::string_member(t, "state") == "RUNNING"; });
     std::string state =
         serde::string_member(member_at(item.value(), {"status", "connector"}), "state").value_or("UNKNOWN");
     if (state == "RUNNING")

@@ -275,7 +275,7 @@ void OpenTask::expect_inputs(int64_t now_ms) {
   const auto has_records = [this](const TaskFeed& input) {
     return queued_bytes(input) > 0 || input.next < input.end;
   };
-  const auto ready = std::count_if(inputs_.begin(), inputs_.end(), has_records);
+  const auto ready = std::ranges::count_if(inputs_, has_records);
   // The idle time runs only while some inputs have records and others have none.
   if (ready == 0 || ready == std::ssize(inputs_)) {
     idle_until_ms_ = INT64_MAX;
@@ -319,7 +319,7 @@ int64_t OpenTask::position(const TaskFeed& input) const {
 }
 
 bool OpenTask::uncommitted() const {
-  return processed_ || std::any_of(inputs_.begin(), inputs_.end(), [this](const TaskFeed& input) {
+  return processed_ || std::ranges::any_of(inputs_, [this](const TaskFeed& input) {
            return position(input) != input.committed;
          });
 }

@@ -72,9 +72,8 @@ Status TaskSet::assign(const client::GroupIdentity& member, const MemberTasks& t
 Status TaskSet::start_tasks() {
   TaskIds all = assigned_.active;
   all.insert(assigned_.standby.begin(), assigned_.standby.end());
-  const int64_t stateful = std::count_if(all.begin(), all.end(), [this](TaskId id) {
-    return !instance_.topology->sub_topologies[id.sub_topology].stores.empty();
-  });
+  const int64_t stateful = std::ranges::count_if(
+      all, [this](TaskId id) { return !instance_.topology->sub_topologies[id.sub_topology].stores.empty(); });
   const auto share =
       static_cast<size_t>(options_.state_cache_bytes() / options_.threads / std::max<int64_t>(1, stateful));
   std::set<client::TopicPartition> inputs;
@@ -411,8 +410,7 @@ void TaskSet::purge() {
 }
 
 bool TaskSet::any(bool (OpenTask::*condition)() const) const {
-  return std::any_of(tasks_.begin(), tasks_.end(),
-                     [&](const auto& entry) { return (*entry.second.*condition)(); });
+  return std::ranges::any_of(tasks_, [&](const auto& entry) { return (*entry.second.*condition)(); });
 }
 
 bool TaskSet::caught_up(TaskId id) const {
@@ -433,19 +431,19 @@ MemberHoldings TaskSet::holdings() const {
 }
 
 bool TaskSet::running() const {
-  return std::all_of(assigned_.active.begin(), assigned_.active.end(),
-                     [this](TaskId id) { return tasks_.contains(id) && tasks_.at(id)->active(); });
+  return std::ranges::all_of(assigned_.active,
+                             [this](TaskId id) { return tasks_.contains(id) && tasks_.at(id)->active(); });
 }
 
 bool TaskSet::works() const {
   const auto done = [](const auto& entry) { return !entry.second->active() || entry.second->lag() == 0; };
   return has_committed_records_ ||
-         (running() && !processed_ && (instance_.paused || std::all_of(tasks_.begin(), tasks_.end(), done)));
+         (running() && !processed_ && (instance_.paused || std::ranges::all_of(tasks_, done)));
 }
 
 bool TaskSet::warmed_up() const {
   const TaskIds& ids = assigned_.warming_up;
-  return !ids.empty() && std::all_of(ids.begin(), ids.end(), [this](TaskId id) { return caught_up(id); });
+  return !ids.empty() && std::ranges::all_of(ids, [this](TaskId id) { return caught_up(id); });
 }
 
 bool TaskSet::at_end() const {

@@ -2,7 +2,6 @@
 #include <bit>
 
 #include "base/binary/endian.h"
-#include "base/strings/text.h"
 #include "platform/connectors/cdc/postgres/text_format.h"
 
 namespace millrace::connectors::cdc::postgres {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstring>
 
 #include "base/binary/short_bytes.h"
 #include "base/strings/text.h"
