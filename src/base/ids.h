@@ -38,7 +38,6 @@ using ProducerId = Strong<struct ProducerIdTag, int64_t>;
 using ProducerEpoch = Strong<struct ProducerEpochTag, int16_t>;
 using Term = Strong<struct TermTag, int64_t>;          // Raft only
 using LogIndex = Strong<struct LogIndexTag, int64_t>;  // Raft entry, first is 1
-using GenerationId = Strong<struct GenerationIdTag, int32_t>;
 
 inline constexpr Offset kNoOffset{-1};
 inline constexpr LeaderEpoch kNoLeaderEpoch{-1};

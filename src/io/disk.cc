@@ -39,6 +39,11 @@ std::string join_path(std::string_view directory, std::string_view name) {
   return out;
 }
 
+std::string without_trailing_slash(std::string_view path) {
+  while (path.size() > 1 && path.back() == '/') path.remove_suffix(1);
+  return std::string(path);
+}
+
 std::string parent_path(std::string_view path) {
   const size_t slash = path.rfind('/');
   if (slash == std::string_view::npos) return ".";

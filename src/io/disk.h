@@ -199,5 +199,7 @@ class Disk {
 std::string join_path(std::string_view directory, std::string_view name);
 /// The directory part of a path ("." if there is none).
 std::string parent_path(std::string_view path);
+/// "a/b//" -> "a/b"; "/" stays.
+std::string without_trailing_slash(std::string_view path);
 
 }  // namespace millrace::io

@@ -64,9 +64,7 @@ int open_flags(OpenMode mode) {
 }  // namespace
 
 std::string normalised(const std::string& path) {
-  std::string clean = std::filesystem::path(path).lexically_normal().string();
-  while (clean.size() > 1 && clean.back() == '/') clean.pop_back();
-  return clean;
+  return without_trailing_slash(std::filesystem::path(path).lexically_normal().string());
 }
 
 PosixDisk::PosixDisk(PosixDiskOptions options)
@@ -233,8 +231,7 @@ Result<std::vector<DirectoryEntry>> PosixDisk::list(const std::string& path) {
   }
   ::closedir(directory);
   if (failed != 0) return failure(failed, "list", path);
-  std::sort(entries.begin(), entries.end(),
-            [](const DirectoryEntry& a, const DirectoryEntry& b) { return a.name < b.name; });
+  std::ranges::sort(entries, {}, &DirectoryEntry::name);
   return entries;
 }
 

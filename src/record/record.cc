@@ -4,6 +4,14 @@
 
 namespace millrace::record {
 
+OptionalBytes HeaderRange::last(std::string_view key) const {
+  OptionalBytes value;
+  for (const Header& header : *this) {
+    if (as_text(header.key) == key) value = header.value;
+  }
+  return value;
+}
+
 void HeaderRange::Iterator::decode() {
   if (left_ == 0) return;
   RecordCursor in(bytes_);

@@ -65,6 +65,8 @@ class HeaderRange {
   ByteView encoded() const { return bytes_; }
   Iterator begin() const { return Iterator(bytes_, count_); }
   Iterator end() const { return Iterator(); }
+  /// The value of the last header with this key; nullopt if there is none, or if its value is null.
+  OptionalBytes last(std::string_view key) const;
 
  private:
   ByteView bytes_;

@@ -40,4 +40,13 @@ std::optional<T> parse_integer(std::string_view text,
   return number;
 }
 
+/// The number that all of `text` is, by the rules of std::from_chars(); nullopt also if it is out of range.
+template <std::floating_point T = double>
+std::optional<T> parse_real(std::string_view text) {
+  T number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
 }  // namespace millrace

@@ -295,7 +295,7 @@ Result<DirectoryListing> DataDirectory::list(const Manifest* known) {
     }
     out.partitions.push_back(std::move(partition));
   }
-  std::sort(out.partitions.begin(), out.partitions.end(), [](const auto& a, const auto& b) {
+  std::ranges::sort(out.partitions, [](const auto& a, const auto& b) {
     return a.topic != b.topic ? a.topic < b.topic : a.partition < b.partition;
   });
   return out;

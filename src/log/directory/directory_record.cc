@@ -15,11 +15,6 @@ constexpr size_t kDirectoryRecordBytesMax = 1 << 20;
 
 using RecordedDirectories = std::map<std::string, Uuid>;  // by path
 
-std::string recorded_path(std::string path) {
-  while (path.size() > 1 && path.back() == '/') path.pop_back();
-  return path;
-}
-
 Result<RecordedDirectories> read_directory_record(io::Disk& disk, const std::string& record) {
   RecordedDirectories out;
   const Result<Bytes> content = disk.read_file(record, kDirectoryRecordBytesMax);
@@ -65,12 +60,12 @@ Status check_recorded_directories(io::Disk& disk, const std::string& record,
   for (const std::string& path : log_dirs) {
     if (disk.exists(io::join_path(path, kNewDirectoryMark))) continue;
     const bool empty = is_empty(path);
-    auto expected = known.find(recorded_path(path));
+    auto expected = known.find(io::without_trailing_slash(path));
     // The path may be another spelling of a recorded one, or a symbolic link to it.
     if (expected == known.end() && empty) {
       expected = std::ranges::find_if(known, [&](const auto& entry) {
-        return std::ranges::count(log_dirs, entry.first, recorded_path) == 0 && !is_present(entry.second) &&
-               is_empty(entry.first);
+        return std::ranges::count(log_dirs, entry.first, io::without_trailing_slash) == 0 &&
+               !is_present(entry.second) && is_empty(entry.first);
       });
     }
     if (expected == known.end()) continue;
@@ -101,7 +96,7 @@ Status record_directories(io::Disk& disk, const std::string& record,
   for (const std::string& path : log_dirs) {
     const Result<Uuid> id = read_directory_id(disk, path);
     if (!id.ok()) continue;  // the directory is offline, and keeps its line
-    now[recorded_path(path)] = *id;
+    now[io::without_trailing_slash(path)] = *id;
     readable.push_back(path);
   }
   std::string text;

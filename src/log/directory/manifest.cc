@@ -67,10 +67,9 @@ Error damaged_manifest(const char* what) {
 }  // namespace
 
 void Manifest::sort() {
-  std::sort(topics.begin(), topics.end(), [](const Topic& a, const Topic& b) { return a.name < b.name; });
+  std::ranges::sort(topics, {}, &Topic::name);
   for (Topic& t : topics) {
-    std::sort(t.partitions.begin(), t.partitions.end(),
-              [](const Entry& a, const Entry& b) { return a.partition < b.partition; });
+    std::ranges::sort(t.partitions, {}, &Entry::partition);
   }
 }
 
