@@ -54,17 +54,4 @@ void Controller::set_applied(LogIndex index, Term term) {
   shutting_down_.clear();
 }
 
-int64_t Controller::setting(std::string_view key) const {
-  const meta::OptionDef* option = meta::find_broker_option(key);
-  ASSERT(option != nullptr && option->default_value);
-  const std::optional<std::string> value = view(image_).broker_value(key);
-  const bool fine = value && meta::check_option_value(*option, *value).ok();
-  return meta::parse_config_int(fine ? std::string_view(*value) : *option->default_value).value();
-}
-
-bool Controller::setting_is_true(std::string_view key) const {
-  const Result<bool> value = meta::parse_config_bool(view(image_).broker_value(key).value_or("false"));
-  return value.ok() && *value;
-}
-
 }  // namespace millrace::control

@@ -172,8 +172,6 @@ class Controller {
   };
 
   meta::ConfigView view(const meta::Image& image) const { return {image, self_, *settings_}; }
-  int64_t setting(std::string_view key) const;
-  bool setting_is_true(std::string_view key) const;
 
   // Sessions (sessions.cc). A broker that has not yet sent a heartbeat to this controller gets a full session
   // timeout.

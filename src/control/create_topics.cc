@@ -20,20 +20,11 @@ Error cannot_create(ErrorCode code, std::string why) {
   return Error(code, std::move(why));
 }
 
-/// The value of an integer setting of brokers, which must have a default.
-int64_t broker_number(const meta::ConfigView& view, std::string_view key) {
-  const std::optional<std::string> value = view.broker_value(key);
-  ASSERT(value.has_value());
-  const meta::OptionDef& option = *meta::find_broker_option(key);
-  const bool fine = meta::check_option_value(option, *value).ok();
-  return meta::parse_config_int(fine ? std::string_view(*value) : *option.default_value).value();
-}
-
 int64_t default_replication_factor(const meta::ConfigView& own) {
   constexpr std::string_view kKey = "default.replication.factor";
-  int64_t factor = broker_number(own, kKey);
+  int64_t factor = own.broker_number(kKey);
   for (const meta::ConfigView& broker : own.of_brokers())
-    factor = std::max(factor, broker_number(broker, kKey));
+    factor = std::max(factor, broker.broker_number(kKey));
   return factor;
 }
 
@@ -113,8 +104,7 @@ Result<Places> automatic_places(const meta::Image& image, const meta::ConfigView
     return cannot_create(ErrorCode::invalid_replication_factor,
                          "Replication factor must be larger than 0, or -1 to use the default value.");
   }
-  const int64_t partitions =
-      topic.partitions == -1 ? broker_number(view, "num.partitions") : topic.partitions;
+  const int64_t partitions = topic.partitions == -1 ? view.broker_number("num.partitions") : topic.partitions;
   if (partitions > static_cast<int64_t>(partitions_max)) {
     return cannot_create(
         ErrorCode::policy_violation,

@@ -13,14 +13,6 @@ constexpr size_t kResourcesMax = 1'000'000;    // resources of every kind that h
 constexpr size_t kResourcesWithLongNamesMax = 10'000;
 constexpr size_t kShortNameBytes = 255;
 
-int64_t bound(const meta::ConfigView& view, std::string_view key) {
-  const std::optional<std::string> text = view.broker_value(key);
-  ASSERT(text.has_value());
-  const Result<int64_t> value = meta::parse_config_int(*text);
-  ASSERT(value.ok());  // checked when the broker started
-  return *value;
-}
-
 }  // namespace
 
 Outcome check_group_resource(const meta::Image& image, const std::string& group) {
@@ -42,11 +34,11 @@ Outcome check_group_bounds(const meta::ConfigView& view, const meta::OptionDef& 
   ASSERT(option.scope == meta::OptionScope::group);
   if (option.max_key.empty()) return {};
   const int64_t number = meta::parse_config_int(value).value();
-  if (!option.min_key.empty() && number < bound(view, option.min_key)) {
+  if (!option.min_key.empty() && number < view.broker_number(option.min_key)) {
     return {ErrorCode::invalid_config,
             fmt::format("{} must be greater than or equal to {}", option.name, option.min_key)};
   }
-  if (number > bound(view, option.max_key)) {
+  if (number > view.broker_number(option.max_key)) {
     return {ErrorCode::invalid_config,
             fmt::format("{} must be less than or equal to {}", option.name, option.max_key)};
   }

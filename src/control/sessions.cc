@@ -39,7 +39,7 @@ bool Controller::has_session(BrokerId broker, Now now) {
     if (known == nullptr || known->fenced) return false;
     at = sessions_.emplace(broker, Session{now.mono_ms}).first;
   }
-  return now.mono_ms - at->second.heard_mono_ms < setting("broker.session.timeout.ms");
+  return now.mono_ms - at->second.heard_mono_ms < view(image_).broker_number("broker.session.timeout.ms");
 }
 
 void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out) {
@@ -50,7 +50,7 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
   leave(draft, rules, lost);
   for (const BrokerId b : lost) fence(draft, rules, b);
   // The session of a fenced broker only prevents another process from registering with its id.
-  const int64_t timeout = setting("broker.session.timeout.ms");
+  const int64_t timeout = view(image_).broker_number("broker.session.timeout.ms");
   std::erase_if(sessions_, [&](const auto& s) { return now.mono_ms - s.second.heard_mono_ms >= timeout; });
   for (const auto& [id, s] : sessions_) {
     out.next_mono_ms = std::min(out.next_mono_ms, s.heard_mono_ms + timeout);

@@ -41,9 +41,10 @@ Decision<TokenReply> Controller::handle(const CreateToken& request, Now now) {
     return refuse_token(ErrorCode::policy_violation, "There are too many tokens.");
   }
   token.issue_ms = now.wall_ms;
-  token.max_ms = saturating_add(now.wall_ms,
-                                granted_ms(request.lifetime_ms, setting("delegation.token.max.lifetime.ms")));
-  return store_token(std::move(token), setting(kTokenPeriod), now);
+  token.max_ms = saturating_add(
+      now.wall_ms,
+      granted_ms(request.lifetime_ms, view(image_).broker_number("delegation.token.max.lifetime.ms")));
+  return store_token(std::move(token), view(image_).broker_number(kTokenPeriod), now);
 }
 
 Decision<TokenReply> Controller::handle(const ChangeTokenExpiry& request, Now now) {
@@ -63,15 +64,17 @@ Decision<TokenReply> Controller::handle(const ChangeTokenExpiry& request, Now no
   }
   if (token->expired(now.wall_ms))
     return refuse_token(ErrorCode::delegation_token_expired, "The token has expired.");
-  return store_token(*token, renew ? granted_ms(request.period_ms, setting(kTokenPeriod)) : request.period_ms,
-                     now);
+  return store_token(
+      *token,
+      renew ? granted_ms(request.period_ms, view(image_).broker_number(kTokenPeriod)) : request.period_ms,
+      now);
 }
 
 // This only frees memory: every login checks the token's expiry time itself.
 void Controller::remove_expired_tokens(Draft& draft, Now now) {
   if (image_.tokens().empty() || now.mono_ms < next_token_check_mono_ms_) return;
   next_token_check_mono_ms_ =
-      saturating_add(now.mono_ms, setting("delegation.token.expiry.check.interval.ms"));
+      saturating_add(now.mono_ms, view(image_).broker_number("delegation.token.expiry.check.interval.ms"));
   image_.tokens().for_each([&](const std::string& id, const meta::TokenRef& token) {
     if (token->expired(now.wall_ms)) draft.add(meta::RemoveTokenRecord{id});
   });

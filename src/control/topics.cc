@@ -34,11 +34,7 @@ Outcome too_few(std::string why) {
 
 Decision<DeleteTopicsReply> Controller::handle(const DeleteTopics& request, Now) {
   Decision<DeleteTopicsReply> decision;
-  const auto allows = [](const meta::ConfigView& node) {
-    const Result<bool> enabled =
-        meta::parse_config_bool(node.broker_value("delete.topic.enable").value_or(""));
-    return !enabled.ok() || *enabled;
-  };
+  const auto allows = [](const meta::ConfigView& node) { return node.broker_flag("delete.topic.enable"); };
   const bool may_delete = allows(view(image_)) && std::ranges::all_of(view(image_).of_brokers(), allows);
 
   std::map<std::string, size_t> names;

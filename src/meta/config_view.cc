@@ -174,4 +174,25 @@ std::optional<std::string> ConfigView::broker_value(std::string_view key) const 
   return option == nullptr ? std::nullopt : broker(*option).value;
 }
 
+std::string ConfigView::valid_broker_value(std::string_view key) const {
+  const OptionDef* option = find_broker_option(key);
+  ASSERT(option != nullptr);
+  std::optional<std::string> value = broker(*option).value;
+  if (value && check_option_value(*option, *value).ok()) return std::move(*value);
+  ASSERT(option->default_value.has_value());
+  return std::string(*option->default_value);
+}
+
+int64_t ConfigView::broker_number(std::string_view key) const {
+  return parse_config_int(valid_broker_value(key)).value();
+}
+
+double ConfigView::broker_real(std::string_view key) const {
+  return parse_config_double(valid_broker_value(key)).value();
+}
+
+bool ConfigView::broker_flag(std::string_view key) const {
+  return parse_config_bool(valid_broker_value(key)).value();
+}
+
 }  // namespace millrace::meta

@@ -68,12 +68,18 @@ class ConfigView {
   /// The effective value only; nullopt for keys that are not in the table.
   std::optional<std::string> topic_value(std::string_view topic, std::string_view key) const;
   std::optional<std::string> broker_value(std::string_view key) const;
+  /// For keys that always have a value of this type. A value that is not valid for the key, which another release
+  /// may have stored, is replaced by the default.
+  int64_t broker_number(std::string_view key) const;
+  double broker_real(std::string_view key) const;
+  bool broker_flag(std::string_view key) const;
 
   /// The views of the registered brokers, which know only the keys of retention_defaults_of(). If no broker has
   /// registered these keys, the result is this view.
   std::vector<ConfigView> of_brokers() const;
 
  private:
+  std::string valid_broker_value(std::string_view key) const;
   void add_broker_values(std::string_view key, int64_t scale, EffectiveConfig& out) const;
   void add_default(const OptionDef& option, EffectiveConfig& out) const;
   EffectiveConfig shown(const OptionDef& option, EffectiveConfig config, const Topic* topic) const;

@@ -43,12 +43,11 @@ MembershipConfig membership_config(const ConfigView& view, std::string_view grou
   const GroupKeys keys{view, group};
   const std::string prefix(type);
   const std::string heartbeat = prefix + ".heartbeat.interval.ms";
-  const std::string size_max = view.broker_value("group." + prefix + ".max.size").value_or("");
   return {.session_timeout_ms = keys.number(prefix + ".session.timeout.ms"),
           .heartbeat_interval_ms = keys.number(heartbeat),
           .heartbeat_interval_is_fixed = keys.effective(heartbeat).source == ConfigSource::dynamic_group,
           .assignment_interval_ms = keys.number(prefix + ".assignment.interval.ms"),
-          .size_max = static_cast<size_t>(*parse_config_int(size_max))};
+          .size_max = static_cast<size_t>(view.broker_number("group." + prefix + ".max.size"))};
 }
 
 Result<OffsetReset> parse_offset_reset(std::string_view text) {

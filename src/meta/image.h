@@ -143,10 +143,6 @@ class Image {
   Term applied_term_{0};
 };
 
-/// Whether both have the same state (the applied position is not compared). Compares everything, so it is
-/// slow.
-bool same_state(const Image& a, const Image& b);
-
 /// Calls `out` with records that produce this state when they are applied to an empty image.
 void for_each_record(const Image& image, const std::function<void(Record)>& out);
 

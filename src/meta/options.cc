@@ -173,13 +173,9 @@ Result<int64_t> parse_config_int(std::string_view text) {
 }
 
 Result<double> parse_config_double(std::string_view text) {
-  const std::string_view t = trim(text);
-  double d = 0;
-  const auto [end, error] = std::from_chars(t.data(), t.data() + t.size(), d);
-  if (error != std::errc() || end != t.data() + t.size() || !std::isfinite(d)) {
-    return Error(ErrorCode::invalid_config, "not a number");
-  }
-  return d;
+  const std::optional<double> number = parse_real(trim(text));
+  if (!number || !std::isfinite(*number)) return Error(ErrorCode::invalid_config, "not a number");
+  return *number;
 }
 
 std::vector<std::string> parse_config_list(std::string_view text) {

@@ -93,19 +93,6 @@ void for_each_record(const Image& image, const std::function<void(Record)>& out)
   for_each_security_record(image, out);
 }
 
-bool same_state(const Image& a, const Image& b) {
-  if (a.partition_count() != b.partition_count()) return false;
-  std::vector<Record> left;
-  for_each_record(a, [&left](Record r) { left.push_back(std::move(r)); });
-  size_t at = 0;
-  bool same = true;
-  for_each_record(b, [&](const Record& r) {
-    same = same && at < left.size() && left[at] == r;
-    ++at;
-  });
-  return same && at == left.size();
-}
-
 Bytes encode_snapshot(const Image& image) {
   Bytes out;
   const Status written = write_snapshot(image, [&out](ByteView piece) {

@@ -41,13 +41,10 @@ security::AdmissionRules admission_rules(const BrokerConfig& config, const meta:
   if (config.internal && connection.listener == config.internal->name)
     return {.listener = {static_cast<int64_t>(capacity.nodes)}};
   const meta::ConfigView view(image, config.node_id, *config.settings);
-  // Older versions stored any text for the rate.
-  const Result<int64_t> rate =
-      meta::parse_config_int(view.broker_value("max.connection.creation.rate").value_or(""));
   security::AdmissionRules rules;
   rules.broker = connection_limit(
       std::min(config.setting_int(image, "max.connections"), static_cast<int64_t>(capacity.clients)),
-      rate.ok() ? *rate : kNoConnectionLimit);
+      view.broker_number("max.connection.creation.rate"));
   rules.listener =
       connection_limit(limit_of_listener(view, connection.listener, "max.connections"),
                        limit_of_listener(view, connection.listener, "max.connection.creation.rate"));

@@ -12,29 +12,17 @@ constexpr int64_t kBackoffMinMs = 10;
 constexpr int64_t kCheckpointMs = 500;
 constexpr size_t kReadBytesMin = 64u << 10;
 
-std::string text_of(const meta::ConfigView& settings, std::string_view key) {
-  const std::optional<std::string> text = settings.broker_value(key);
-  ASSERT(text.has_value());
-  return *text;
-}
-
 }  // namespace
 
 CleanerSettings cleaner_settings(const meta::ConfigView& settings) {
-  const auto number = [&](std::string_view key) {
-    return meta::parse_config_int(text_of(settings, key)).value();
-  };
-  const auto real = [&](std::string_view key) {
-    return meta::parse_config_double(text_of(settings, key)).value();
-  };
   CleanerSettings s;
-  s.enable = meta::parse_config_bool(text_of(settings, "log.cleaner.enable")).value();
-  s.threads = static_cast<size_t>(number("log.cleaner.threads"));
-  s.map_bytes = static_cast<size_t>(number("log.cleaner.dedupe.buffer.size"));
-  s.map_load_factor = real("log.cleaner.io.buffer.load.factor");
-  s.read_bytes = static_cast<size_t>(number("log.cleaner.io.buffer.size"));
-  s.bytes_per_second_max = real("log.cleaner.io.max.bytes.per.second");
-  s.backoff_ms = number("log.cleaner.backoff.ms");
+  s.enable = settings.broker_flag("log.cleaner.enable");
+  s.threads = static_cast<size_t>(settings.broker_number("log.cleaner.threads"));
+  s.map_bytes = static_cast<size_t>(settings.broker_number("log.cleaner.dedupe.buffer.size"));
+  s.map_load_factor = settings.broker_real("log.cleaner.io.buffer.load.factor");
+  s.read_bytes = static_cast<size_t>(settings.broker_number("log.cleaner.io.buffer.size"));
+  s.bytes_per_second_max = settings.broker_real("log.cleaner.io.max.bytes.per.second");
+  s.backoff_ms = settings.broker_number("log.cleaner.backoff.ms");
   return s;
 }
 
@@ -132,8 +120,8 @@ void Cleaner::look(bool settle) {
           if (need->overdue || ratio > config->log.min_cleanable_dirty_ratio)
             search->found.emplace_back(ratio, std::move(p));
         }
-        std::stable_sort(search->found.begin(), search->found.end(),
-                         [](const auto& a, const auto& b) { return a.first > b.first; });
+        std::ranges::stable_sort(search->found,
+                                 [](const auto& a, const auto& b) { return a.first > b.first; });
       },
       [this, search] { on_looked(*search); });
 }

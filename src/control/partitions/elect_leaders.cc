@@ -100,8 +100,8 @@ Decision<ElectLeadersReply> Controller::handle(const ElectLeaders& request, Now)
 // not have finished that. Also returns partitions to their preferred leader if that broker lacks more of
 // them than leader.imbalance.per.broker.percentage allows.
 void Controller::elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked& out) {
-  const int64_t unclean_ms = setting("unclean.leader.election.interval.ms");
-  const int64_t check_ms = setting("leader.imbalance.check.interval.seconds") * 1000;
+  const int64_t unclean_ms = view(image_).broker_number("unclean.leader.election.interval.ms");
+  const int64_t check_ms = view(image_).broker_number("leader.imbalance.check.interval.seconds") * 1000;
   if (!ticked_) {
     next_unclean_mono_ms_ = now.mono_ms;
     next_rebalance_mono_ms_ = now.mono_ms + check_ms;
@@ -121,8 +121,9 @@ void Controller::elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked&
   }
   if (now.mono_ms >= next_rebalance_mono_ms_) {
     next_rebalance_mono_ms_ = now.mono_ms + check_ms;
-    if (setting_is_true("auto.leader.rebalance.enable")) {
-      const auto percentage = static_cast<size_t>(setting("leader.imbalance.per.broker.percentage"));
+    if (view(image_).broker_flag("auto.leader.rebalance.enable")) {
+      const auto percentage =
+          static_cast<size_t>(view(image_).broker_number("leader.imbalance.per.broker.percentage"));
       std::map<BrokerId, size_t> missing;
       index_.not_preferred().for_each([&](const PartitionKey& key) {
         ++missing[image_.partition(key.topic, key.partition)->replicas.front()];

@@ -153,31 +153,35 @@ BrokerId substitute(const meta::Image& image, const std::vector<BrokerId>& repli
   return others.empty() ? kNoBroker : others[start % others.size()].broker;
 }
 
-Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& replicas,
-                         size_t replication_factor) {
-  const auto bad = [](std::string why) {
-    return Outcome{ErrorCode::invalid_replica_assignment, std::move(why)};
+Outcome check_replicas(const meta::Image& image, const std::vector<BrokerId>& replicas,
+                       const std::vector<BrokerId>& current) {
+  const auto includes = [](const std::string& what) {
+    return Outcome{ErrorCode::invalid_replica_assignment, "The manual partition assignment includes " + what};
   };
-  if (replicas.empty()) return bad("The manual partition assignment includes an empty replica list");
-  if (replication_factor != 0 && replicas.size() != replication_factor) {
-    return bad(fmt::format(
-        "The manual partition assignment includes a partition with {} replica(s), but another has {}",
-        replicas.size(), replication_factor));
-  }
+  if (replicas.empty()) return includes("an empty replica list");
   std::set<BrokerId> seen;
   for (const BrokerId b : replicas) {
-    if (!seen.insert(b).second)
-      return bad(fmt::format("The manual partition assignment includes broker {} twice", b.v));
-    if (image.broker(b) == nullptr) {
-      return bad(fmt::format(
-          "The manual partition assignment includes broker {}, but no such broker is registered", b.v));
-    }
+    if (!seen.insert(b).second) return includes(fmt::format("broker {} twice", b.v));
+    if (image.broker(b) == nullptr)
+      return includes(fmt::format("broker {}, but no such broker is registered", b.v));
+    if (contains(current, b)) continue;
     if (Outcome open = check_not_cordoned(image, b); !open.ok()) return open;
   }
-  if (std::ranges::none_of(replicas, [&](BrokerId b) { return is_usable(image, b); })) {
-    return bad("All brokers of the manual partition assignment are fenced or shutting down");
-  }
   return {};
+}
+
+Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& replicas,
+                         size_t replication_factor) {
+  if (!replicas.empty() && replication_factor != 0 && replicas.size() != replication_factor) {
+    return {ErrorCode::invalid_replica_assignment,
+            fmt::format(
+                "The manual partition assignment includes a partition with {} replica(s), but another has {}",
+                replicas.size(), replication_factor)};
+  }
+  if (Outcome valid = check_replicas(image, replicas, {}); !valid.ok()) return valid;
+  if (std::ranges::any_of(replicas, [&](BrokerId b) { return is_usable(image, b); })) return {};
+  return {ErrorCode::invalid_replica_assignment,
+          "All brokers of the manual partition assignment are fenced or shutting down"};
 }
 
 }  // namespace millrace::control

@@ -41,8 +41,11 @@ Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_
 /// rotates the order of the brokers.
 BrokerId substitute(const meta::Image& image, const std::vector<BrokerId>& replicas, size_t start);
 
-/// Checks replicas that an operator has chosen: not empty, no broker twice, all registered, none cordoned, at least one
-/// usable, and as many as `replication_factor` if that is not 0. Error: invalid_replica_assignment.
+/// Checks replicas that an operator has chosen: not empty, no broker twice, all registered, and none cordoned that
+/// is not among the `current` ones. Error: invalid_replica_assignment.
+Outcome check_replicas(const meta::Image& image, const std::vector<BrokerId>& replicas,
+                       const std::vector<BrokerId>& current);
+/// The same for a new partition, which also needs a usable broker, and `replication_factor` replicas if that is not 0.
 Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& replicas,
                          size_t replication_factor);
 

@@ -18,26 +18,6 @@ bool is_moving(const meta::Partition& p) {
   return !p.adding_replicas.empty() || !p.removing_replicas.empty();
 }
 
-Outcome check_target(const meta::Image& image, const meta::Partition& p,
-                     const std::vector<BrokerId>& target) {
-  const auto bad = [](std::string why) {
-    return Outcome{ErrorCode::invalid_replica_assignment, std::move(why)};
-  };
-  if (target.empty()) return bad("The manual partition assignment includes an empty replica list");
-  std::set<BrokerId> seen;
-  for (const BrokerId b : target) {
-    if (!seen.insert(b).second)
-      return bad(fmt::format("The manual partition assignment includes broker {} twice", b.v));
-    if (image.broker(b) == nullptr) {
-      return bad(fmt::format(
-          "The manual partition assignment includes broker {}, but no such broker is registered", b.v));
-    }
-    if (contains(p.replicas, b)) continue;
-    if (Outcome open = check_not_cordoned(image, b); !open.ok()) return open;
-  }
-  return {};
-}
-
 // A cancellation deletes the added replicas at once, so the original ones must have the committed records.
 Outcome check_cancellation(const meta::Partition& p, const PartitionRules& rules) {
   const auto is_original = [&p](BrokerId b) { return !contains(p.adding_replicas, b); };
@@ -74,7 +54,7 @@ Outcome Controller::reassign(Draft& draft, TopicRules& rules, const Reassignment
     if (Outcome safe = check_cancellation(*p, rules.of(*topic)); !safe.ok()) return safe;
     change.cancel_reassignment();
   } else {
-    if (Outcome fine = check_target(draft.image(), *p, *item.replicas); !fine.ok()) return fine;
+    if (Outcome fine = check_replicas(draft.image(), *item.replicas, p->replicas); !fine.ok()) return fine;
     const size_t factor = p->replicas.size() - p->removing_replicas.size();
     if (!factor_may_change && item.replicas->size() != factor) {
       return {ErrorCode::invalid_replication_factor,

@@ -27,8 +27,8 @@ std::vector<PartitionSet> assign_shares(std::span<const ShareSubscriber> members
   // the most members come first, and so keep the additional places.
   std::vector<BalancePool> pools;
   for (auto& [list, partitions] : by_subscribers) {
-    std::stable_sort(partitions.begin(), partitions.end(),
-                     [&](const auto& a, const auto& b) { return owners[a].size() > owners[b].size(); });
+    std::ranges::stable_sort(
+        partitions, [&](const auto& a, const auto& b) { return owners[a].size() > owners[b].size(); });
     pools.push_back({list, std::vector<BalanceUnit>(std::max(list.size(), partitions.size()))});
     for (size_t i = 0; i < pools.back().units.size(); ++i) {
       const std::vector<size_t>& previous = owners[partitions[i % partitions.size()]];

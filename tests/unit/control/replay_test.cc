@@ -3,6 +3,7 @@
 #include <random>
 #include <set>
 
+#include "support/same_state.h"
 #include "unit/control/controller_fixture.h"
 
 using namespace millrace;

@@ -7,6 +7,7 @@
 
 #include "control/partitions/placement.h"
 #include "meta/min_insync.h"
+#include "support/same_state.h"
 #include "unit/control/cluster_fixture.h"
 
 using namespace millrace;

@@ -86,6 +86,19 @@ TEST_CASE("a broker key without a value of its own takes that of its other spell
   CHECK(defaults.broker_default(*find_broker_option("log.retention.ms")).synonyms.empty());
 }
 
+TEST_CASE("a broker value that is not valid for its key is replaced by the default") {
+  const Image image;
+  const ConfigValues settings{{"num.partitions", "0"},
+                              {"max.connection.creation.rate", "fast"},
+                              {"group.max.size", "7"},
+                              {"auto.create.topics.enable", "perhaps"}};
+  const ConfigView view(image, kSelf, settings);
+  CHECK(view.broker_number("num.partitions") == 1);
+  CHECK(view.broker_number("max.connection.creation.rate") == INT32_MAX);
+  CHECK(view.broker_number("group.max.size") == 7);
+  CHECK(view.broker_flag("auto.create.topics.enable"));
+}
+
 TEST_CASE("the typed topic configuration of an empty image is the built-in one") {
   const Image image;
   const ConfigValues none;

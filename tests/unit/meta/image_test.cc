@@ -5,6 +5,7 @@
 #include <new>
 
 #include "support/catch.h"
+#include "support/same_state.h"
 
 // Allocations of this program, counted: how the tests below see what a change costs.
 namespace {
