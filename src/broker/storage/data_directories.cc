@@ -216,11 +216,8 @@ bool DataDirectories::has(const Uuid& id) const {
 }
 
 std::optional<size_t> DataDirectories::directory_named(std::string_view path) const {
-  while (path.size() > 1 && path.back() == '/') path.remove_suffix(1);
   for (size_t i = 0; i < states_.size(); ++i) {
-    std::string_view known = states_[i]->path();
-    while (known.size() > 1 && known.back() == '/') known.remove_suffix(1);
-    if (known == path) return i;
+    if (io::without_trailing_slash(states_[i]->path()) == io::without_trailing_slash(path)) return i;
   }
   return std::nullopt;
 }

@@ -72,10 +72,8 @@ Status MovedPartitions::restore(const std::vector<log::DirectoryListing>& listin
   std::vector<Place> places = places_of(listings, {name.topic, name.partition}, key.topic_id);
   std::erase_if(places, [](const Place& p) { return !p.partition->topic_id; });
   if (places.size() != 1) {
-    trace_.warn(
-        "{} has the newest records of {}, which is in {} data directory: they are restored at a start that "
-        "finds the partition in exactly one",
-        path, records->partition, places.empty() ? "no" : "more than one");
+    trace_.warn("{} has the newest records of {}; they are restored when its directory is identified", path,
+                records->partition);
     waiting_.emplace_back(key, path);
     return {};
   }
@@ -98,6 +96,19 @@ Status MovedPartitions::check_none_pending(const log::CommitKey& key) const {
     return Error(ErrorCode::corrupt,
                  "the partition's directory is missing, but " + path +
                      " has its newest records: move the directory back, or remove that file");
+  }
+  return {};
+}
+
+Status MovedPartitions::restore_waiting(const log::CommitKey& key, const std::string& directory) const {
+  for (const auto& [waiting, path] : waiting_) {
+    if (waiting != key || directories_.state_of(path)->failed()) continue;
+    Result<log::PendingRecords> records = log::read_pending(disk_, path);
+    if (records.code() == ErrorCode::not_found) continue;  // the partition was opened before
+    if (!records.ok()) return records.error();
+    TRY_ASSIGN(const uint64_t bytes, log::restore_pending(disk_, std::move(*records), directory));
+    trace_.info("{}: {} bytes restored from {}", directory, bytes, path);
+    TRY(remove_file(path));
   }
   return {};
 }

@@ -28,6 +28,9 @@ class MovedPartitions {
   Status follow(const std::vector<log::DirectoryListing>& listings);
   /// Checks a partition that was not found. Error: corrupt, if records of it are pending.
   Status check_none_pending(const log::CommitKey& key) const;
+  /// Restores the records that follow() could not place, once `directory` is known to hold their partition. Call it
+  /// before that is opened. Blocking, any thread. Errors: those of reading and writing.
+  Status restore_waiting(const log::CommitKey& key, const std::string& directory) const;
   /// Removes the pending records of a replica that is rebuilt. Blocking, any thread.
   Status drop_pending(const log::CommitKey& key) const;
   /// The files with pending records of partitions that this broker does not have in `image`.

@@ -197,6 +197,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   }
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.rebuild));
   if (plan.create && left_behind_.contains(plan.path)) TRY(put_aside(plan.path, plan.rebuild));
+  if (!plan.create) TRY(moved_.restore_waiting({plan.spec.topic_id, plan.spec.name.partition}, plan.path));
   // Only now, because no directory of another topic is left at this path.
   directories_.recorder(plan.directory)->note_served({plan.spec.topic_id, plan.spec.name.partition});
   if (plan.create && plan.log_start > Offset(0)) {
