@@ -2,7 +2,6 @@
 
 #include <array>
 
-#include "base/contains.h"
 #include "broker/broker.h"
 #include "broker/forwarding.h"
 #include "broker/handlers/handlers.h"
@@ -214,11 +213,6 @@ constexpr auto kForController = std::to_array<wire::ApiKey>({
     wire::ApiKey::unregister_broker,
     wire::ApiKey::add_raft_voter,
     wire::ApiKey::remove_raft_voter,
-});
-
-// These requests are forwarded only from meta::kFormatSecurity on. Below that level the controller may run a
-// release that does not know them, so the local handler refuses them.
-constexpr auto kSecurityChanges = std::to_array<wire::ApiKey>({
     wire::ApiKey::create_acls,
     wire::ApiKey::delete_acls,
     wire::ApiKey::create_delegation_token,
@@ -231,7 +225,6 @@ constexpr auto kSecurityChanges = std::to_array<wire::ApiKey>({
 constexpr std::array<bool, kApiSlots> make_for_controller() {
   std::array<bool, kApiSlots> table{};
   for (const wire::ApiKey key : kForController) table[static_cast<size_t>(key)] = true;
-  for (const wire::ApiKey key : kSecurityChanges) table[static_cast<size_t>(key)] = true;
   return table;
 }
 
@@ -254,8 +247,6 @@ Status run_at_controller(Forwarding& forwarding, Call&& call, MutableByteView bo
   const auto key = static_cast<int16_t>(call.api().key);
   const Invoke handler = find_handler(key);
   if (!call.broker().config().has_peers()) return handler(std::move(call), body);
-  if (contains(kSecurityChanges, call.api().key) && call.view().image->format_level() < meta::kFormatSecurity)
-    return handler(std::move(call), body);
   if (body.size() > kForwardBytesMax)
     return Error(ErrorCode::limit_exceeded, "is too large to be passed on to the controller");
   ledger::ForwardRequest passed;

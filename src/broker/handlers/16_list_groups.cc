@@ -33,8 +33,7 @@ void handle(Call call, wire::ListGroupsRequest& request) {
         return !asker->may_quietly(Operation::describe, Resource::group(g.group_id));
       });
     }
-    std::sort(r.groups.begin(), r.groups.end(),
-              [](const auto& a, const auto& b) { return a.group_id < b.group_id; });
+    std::ranges::sort(r.groups, [](const auto& a, const auto& b) { return a.group_id < b.group_id; });
   };
   if (runners.empty()) gather->finish();
   for (const auto& runner : runners) {
