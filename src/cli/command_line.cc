@@ -32,7 +32,7 @@ void add_manual(CommandTable& table) {
   auto& directory = table.make_options<std::string>();
   CLI::App* c = table.command(table.app(), "manual", "Write the manual pages", [&table, &directory] {
     const Status written = write_manual(tree_of(table.app()), directory);
-    return written.ok() ? ExitCode::ok : fail(written.error());
+    return conclude(written);
   });
   c->add_option("directory", directory, "An existing directory")->required()->type_name("DIR");
 }
@@ -43,7 +43,7 @@ void add_completion(CommandTable& table) {
     const auto script = completion_script(tree_of(table.app()), shell);
     if (!script.ok()) return fail(script.error());
     const Status printed = print(*script);
-    return printed.ok() ? ExitCode::ok : fail(printed.error());
+    return conclude(printed);
   });
   c->add_option("shell", shell, "bash, zsh or fish")->required()->type_name("SHELL");
 }

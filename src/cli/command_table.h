@@ -12,15 +12,6 @@
 
 namespace millrace::cli {
 
-template <class Options>
-concept ReturnsItsError = requires(Options options, CommandContext context) { execute(options, context); };
-
-/// Outside of CommandTable, whose member run() would hide the command's function.
-template <class Options>
-ExitCode run_command(const Options& options, const CommandContext& context) {
-  return run(options, context);
-}
-
 /// Lets a number of `unit_ms` milliseconds be given with a unit, such as 5m.
 inline CLI::Validator time_in(int64_t unit_ms) {
   const auto convert = [unit_ms](std::string& text) {
@@ -125,17 +116,11 @@ class CommandTable final : public Commands {
                   "--command-config, else http://localhost:8081)")
         ->type_name("URL,...");
   }
-  /// A command is either a run() that prints its errors itself, or an execute() that returns its error.
+  /// A command is an overload of execute(). It returns a Status, or a Result<ExitCode> if it can also end with an
+  /// exit code whose reason it has printed.
   template <class Options>
   std::function<ExitCode()> runner(const Options& options) {
-    return [this, &options] {
-      if constexpr (ReturnsItsError<Options>) {
-        const Status done = execute(options, context_);
-        return done.ok() ? ExitCode::ok : fail(done.error());
-      } else {
-        return run_command(options, context_);
-      }
-    };
+    return [this, &options] { return conclude(execute(options, context_)); };
   }
   template <class Options>
   CLI::App* broker_command(CLI::App& parent, const std::string& name, const std::string& what,

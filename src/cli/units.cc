@@ -1,6 +1,7 @@
 #include "cli/units.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>
@@ -148,6 +149,10 @@ std::string with_unit(std::string_view key, std::string_view value) {
   // This was written in powers of 1000.
   const bool giga = number % 1'000'000'000 == 0;
   return fmt::format("{} ({} {}B)", value, number / (giga ? 1'000'000'000 : 1'000'000), giga ? 'G' : 'M');
+}
+
+std::string comma_list(const std::vector<int32_t>& numbers) {
+  return fmt::format("{}", fmt::join(numbers, ","));
 }
 
 }  // namespace millrace::cli

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 
@@ -33,5 +34,7 @@ std::string counted(Number count, std::string_view noun, std::string_view plural
   if (count == 1) return number + std::string(noun);
   return plural.empty() ? number + std::string(noun) + "s" : number + std::string(plural);
 }
+/// "1,2,3".
+std::string comma_list(const std::vector<int32_t>& numbers);
 
 }  // namespace millrace::cli

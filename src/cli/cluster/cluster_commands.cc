@@ -10,17 +10,15 @@
 
 namespace millrace::cli {
 
-ExitCode run(const ClusterInfo&, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto view = (*session)->metadata(std::nullopt);
-  if (!view.ok()) return fail(view.error());
+Status execute(const ClusterInfo&, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto view, session->metadata(std::nullopt));
   std::map<int32_t, int64_t> leads;
   std::map<int32_t, int64_t> holds;
   int64_t partitions = 0;
   int64_t leaderless = 0;
   int64_t under_replicated = 0;
-  for (const auto& [name, topic] : view->topics()) {
+  for (const auto& [name, topic] : view.topics()) {
     for (const auto& p : topic.partitions) {
       ++partitions;
       if (p.leader < 0) ++leaderless;
@@ -36,16 +34,16 @@ ExitCode run(const ClusterInfo&, const CommandContext& context) {
                {"controller", "CONTROLLER"},
                {"leaders", "LEADERS"},
                {"replicas", "REPLICAS"}});
-  for (const auto& [id, b] : view->brokers()) {
+  for (const auto& [id, b] : view.brokers()) {
     table.add({int64_t{id}, b.endpoint.host, int64_t{b.endpoint.port}, b.rack ? Cell(*b.rack) : Cell(),
-               id == view->controller_id(), leads[id], holds[id]});
+               id == view.controller_id(), leads[id], holds[id]});
   }
   std::string text;
   if (context.output == Output::json) {
     Json json = Json::object();
-    json["cluster_id"] = view->cluster_id();
-    json["controller_id"] = view->controller_id();
-    json["topics"] = view->topics().size();
+    json["cluster_id"] = view.cluster_id();
+    json["controller_id"] = view.controller_id();
+    json["topics"] = view.topics().size();
     json["partitions"] = partitions;
     json["partitions_without_leader"] = leaderless;
     json["partitions_under_replicated"] = under_replicated;
@@ -53,20 +51,17 @@ ExitCode run(const ClusterInfo&, const CommandContext& context) {
     text = render_json(json);
   } else {
     text = fmt::format("cluster {}  {}  {}, {} without leader, {} under-replicated\n",
-                       view->cluster_id().empty() ? "-" : printable(view->cluster_id()),
-                       counted(view->topics().size(), "topic"), counted(partitions, "partition"), leaderless,
+                       view.cluster_id().empty() ? "-" : printable(view.cluster_id()),
+                       counted(view.topics().size(), "topic"), counted(partitions, "partition"), leaderless,
                        under_replicated) +
            table.text();
   }
-  const Status printed = print(text);
-  return printed.ok() ? ExitCode::ok : fail(printed.error());
+  return print(text);
 }
 
-ExitCode run(const ClusterDirs&, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto brokers = read_brokers(**session);
-  if (!brokers.ok()) return fail(brokers.error());
+Status execute(const ClusterDirs&, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto brokers, read_brokers(*session));
   Table table({{"broker_id", "BROKER"},
                {"directory", "DIRECTORY"},
                {"state", "STATE"},
@@ -74,11 +69,10 @@ ExitCode run(const ClusterDirs&, const CommandContext& context) {
                {"total_bytes", "TOTAL", Column::Unit::bytes},
                {"partitions", "PARTITIONS"},
                {"partition_bytes", "THEIR SIZE", Column::Unit::bytes}});
-  for (const auto& [id, b] : *brokers) {
+  for (const auto& [id, b] : brokers) {
     if (!b.alive) continue;
-    const auto answer = client::describe_log_dirs(**session, id, std::nullopt);
-    if (!answer.ok()) return fail(answer.error());
-    for (const auto& d : *answer) {
+    TRY_ASSIGN(const auto answer, client::describe_log_dirs(*session, id, std::nullopt));
+    for (const auto& d : answer) {
       int64_t partitions = 0;
       int64_t bytes = 0;
       for (const auto& t : d.topics) {
@@ -95,8 +89,7 @@ ExitCode run(const ClusterDirs&, const CommandContext& context) {
                  offline ? Cell() : Cell(bytes)});
     }
   }
-  const Status printed = print(table.render(context.output));
-  return printed.ok() ? ExitCode::ok : fail(printed.error());
+  return print(table.render(context.output));
 }
 
 }  // namespace millrace::cli

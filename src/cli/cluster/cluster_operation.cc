@@ -36,18 +36,24 @@ struct Work {
   }
 };
 
-ExitCode stopped_by(const Error& error) {
-  if (error.code == ErrorCode::cancelled)
+/// Connects, and runs a command that takes time and can be repeated after an interruption.
+template <class Options>
+Result<ExitCode> operate(const Options& options, const CommandContext& context,
+                         Result<ExitCode> (*command)(Work&, const Options&)) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  Work work(*session, context);
+  Result<ExitCode> code = command(work, options);
+  if (code.code() == ErrorCode::cancelled)
     complain("interrupted: any moves that have started continue; repeat the command to do the rest");
-  return fail(error);
+  return code;
 }
 
 Table table_of(const std::vector<client::PartitionMove>& plan) {
   Table table(
       {{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"from", "FROM"}, {"to", "TO"}, {"copies", "COPIES"}});
   for (const client::PartitionMove& m : plan) {
-    table.add({m.topic, int64_t{m.partition}, fmt::format("{}", fmt::join(m.from, ",")),
-               fmt::format("{}", fmt::join(m.to, ",")), static_cast<int64_t>(m.copies())});
+    table.add({m.topic, int64_t{m.partition}, comma_list(m.from), comma_list(m.to),
+               static_cast<int64_t>(m.copies())});
   }
   return table;
 }
@@ -58,9 +64,8 @@ int64_t copies_in(const std::vector<client::PartitionMove>& plan) {
   return out;
 }
 
-ExitCode say(const CommandContext& context, const Json& json, const std::string& text) {
-  const Status printed = print(context.output == Output::json ? render_json(json) : text);
-  return printed.ok() ? ExitCode::ok : fail(printed.error());
+Status say(const CommandContext& context, const Json& json, const std::string& text) {
+  return print(context.output == Output::json ? render_json(json) : text);
 }
 
 Error no_such_broker(int32_t node) {
@@ -95,60 +100,34 @@ Status check_remaining_voters(const client::QuorumState& quorum, int32_t node) {
                            node, fmt::join(silent, " and node ")));
 }
 
-struct Drained {
-  ExitCode code = ExitCode::ok;
-  size_t moved = 0;
-};
-
-/// Changes nothing if the other brokers cannot take the node's replicas.
-ExitCode cordon(Work& work, int32_t node) {
-  const auto state = work.state();
-  if (!state.ok()) return stopped_by(state.error());
-  const auto plan = plan_drain(plannable_layout(work.session, *state), node);
-  if (!plan.ok()) return fail(plan.error());
-  const Status done = client::set_cordoned(work.session, node, true, work.deadline_ms);
-  return done.ok() ? ExitCode::ok : stopped_by(done.error());
-}
-
-/// Cordons `node`, and moves replicas until it has none.
-Drained empty_broker(Work& work, int32_t node, int32_t at_once, int64_t throttle = 0) {
-  if (const ExitCode cordoned = cordon(work, node); cordoned != ExitCode::ok) return {cordoned};
-  Drained out;
+/// Cordons `node`, moves replicas until it has none, and adds their number to `moved`. Changes nothing if the
+/// other brokers cannot take the replicas.
+Result<ExitCode> empty_broker(Work& work, int32_t node, size_t& moved, int32_t at_once,
+                              int64_t throttle = 0) {
+  TRY_ASSIGN(const auto before, work.state());
+  TRY(plan_drain(plannable_layout(work.session, before), node));
+  TRY(client::set_cordoned(work.session, node, true, work.deadline_ms));
   while (true) {
-    const auto state = work.state();
-    if (!state.ok()) {
-      out.code = stopped_by(state.error());
-      return out;
-    }
-    auto plan = plan_drain(plannable_layout(work.session, *state), node);
-    if (!plan.ok()) {
-      out.code = fail(plan.error());
-      return out;
-    }
-    if (plan->empty()) {
-      if (is_empty(*state, node)) return out;
+    TRY_ASSIGN(const auto state, work.state());
+    TRY_ASSIGN(auto plan, plan_drain(plannable_layout(work.session, state), node));
+    if (plan.empty()) {
+      if (is_empty(state, node)) return ExitCode::ok;
       // The remaining replicas are being moved already.
-      for (const auto& [partition, move] : state->moves) {
+      for (const auto& [partition, move] : state.moves) {
         if (contains(move.replicas, node))
-          plan->push_back({partition.topic, partition.partition, move.replicas, move.target()});
+          plan.push_back({partition.topic, partition.partition, move.replicas, move.target()});
       }
     }
-    const auto report = carry_out_with_progress(work.session, *plan,
-                                                {static_cast<size_t>(at_once), work.deadline_ms, throttle});
-    if (!report.ok()) {
-      out.code = stopped_by(report.error());
-      return out;
-    }
-    out.moved += report->done;
-    if (!report->whole()) {
-      out.code = complain_about(*report, work.context.wait_ms);
-      return out;
-    }
+    TRY_ASSIGN(const auto report,
+               carry_out_with_progress(work.session, plan,
+                                       {static_cast<size_t>(at_once), work.deadline_ms, throttle}));
+    moved += report.done;
+    if (!report.whole()) return complain_about(report, work.context.wait_ms);
   }
 }
 
-ExitCode show_plan(const CommandContext& context, const std::vector<client::PartitionMove>& plan,
-                   const client::Layout& layout) {
+Status show_plan(const CommandContext& context, const std::vector<client::PartitionMove>& plan,
+                 const client::Layout& layout) {
   const std::map<int32_t, client::BrokerLoad> before = loads_of(layout);
   const std::map<int32_t, client::BrokerLoad> then = loads_of(after(layout, plan));
   Table brokers({{"broker_id", "BROKER"},
@@ -177,93 +156,52 @@ ExitCode show_plan(const CommandContext& context, const std::vector<client::Part
   return say(context, json, text);
 }
 
-}  // namespace
-
-ExitCode run(const ClusterDrain& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  Work work(**session, context);
-  const auto state = work.state();
-  if (!state.ok()) return stopped_by(state.error());
-  if (!state->brokers.contains(options.node)) return fail(no_such_broker(options.node));
+Result<ExitCode> drain(Work& work, const ClusterDrain& options) {
+  TRY_ASSIGN(const auto state, work.state());
+  if (!state.brokers.contains(options.node)) return no_such_broker(options.node);
   if (options.dry_run) {
-    const client::Layout layout = plannable_layout(work.session, *state);
-    const auto plan = plan_drain(layout, options.node);
-    return plan.ok() ? show_plan(context, *plan, layout) : fail(plan.error());
+    const client::Layout layout = plannable_layout(work.session, state);
+    TRY_ASSIGN(const auto plan, plan_drain(layout, options.node));
+    return finish(show_plan(work.context, plan, layout));
   }
-  const Drained drained = empty_broker(work, options.node, options.at_once, options.throttle);
-  if (drained.code != ExitCode::ok) return drained.code;
+  size_t moved = 0;
+  TRY_ASSIGN(const ExitCode code, empty_broker(work, options.node, moved, options.at_once, options.throttle));
+  if (code != ExitCode::ok) return code;
   progress("");
   Json json = Json::object();
   json["node"] = options.node;
-  json["partitions_moved"] = drained.moved;
+  json["partitions_moved"] = moved;
   json["seconds"] = work.seconds();
-  return say(context, json,
-             fmt::format("broker {0} is empty: {1} moved in {2:.1f} s\nit gets no new replicas until you run "
-                         "\"millrace cluster undrain {0}\"\n",
-                         options.node, counted(drained.moved, "partition"), work.seconds()));
-}
-
-ExitCode run(const ClusterUndrain& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  Work work(**session, context);
-  const Status done = client::set_cordoned(work.session, options.node, false, work.deadline_ms);
-  if (!done.ok()) return fail(done.error());
-  return say(context, {{"node", options.node}},
-             fmt::format("broker {} takes replicas again; \"millrace cluster rebalance\" moves some to it\n",
-                         options.node));
-}
-
-ExitCode run(const ClusterRemoveVoter& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  Work work(**session, context);
-  const auto quorum = work.quorum();
-  if (!quorum.ok()) return stopped_by(quorum.error());
-  const client::QuorumReplica* voter = quorum->voter(options.node);
-  if (voter != nullptr) {
-    if (const Status done = client::remove_voter(work.session, *voter, work.deadline_ms); !done.ok())
-      return fail(done.error());
-  }
-  return say(context, {{"node", options.node}, {"removed", voter != nullptr}},
-             fmt::format("node {} is {} a voter\n", options.node, voter != nullptr ? "no longer" : "not"));
+  return finish(
+      say(work.context, json,
+          fmt::format("broker {0} is empty: {1} moved in {2:.1f} s\nit gets no new replicas until you run "
+                      "\"millrace cluster undrain {0}\"\n",
+                      options.node, counted(moved, "partition"), work.seconds())));
 }
 
 // The vote is removed while the node still runs, so that the quorum never depends on a node that is gone.
-ExitCode run(const ClusterDecommission& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  Work work(**session, context);
-  const auto state = work.state();
-  if (!state.ok()) return stopped_by(state.error());
-  auto quorum = work.quorum();
-  if (!quorum.ok()) return stopped_by(quorum.error());
-  const bool registered = state->brokers.contains(options.node);
-  const client::QuorumReplica* voter = quorum->voter(options.node);
-  if (!registered && voter == nullptr) return fail(no_such_broker(options.node));
-  if (voter != nullptr) {
-    if (const Status safe = check_remaining_voters(*quorum, options.node); !safe.ok())
-      return fail(safe.error());
-  }
-  Drained drained;
+Result<ExitCode> decommission(Work& work, const ClusterDecommission& options) {
+  TRY_ASSIGN(const auto state, work.state());
+  TRY_ASSIGN(auto quorum, work.quorum());
+  const bool registered = state.brokers.contains(options.node);
+  const client::QuorumReplica* voter = quorum.voter(options.node);
+  if (!registered && voter == nullptr) return no_such_broker(options.node);
+  if (voter != nullptr) TRY(check_remaining_voters(quorum, options.node));
+  size_t moved = 0;
   if (registered) {
-    drained = empty_broker(work, options.node, options.at_once);
-    if (drained.code != ExitCode::ok) return drained.code;
+    TRY_ASSIGN(const ExitCode code, empty_broker(work, options.node, moved, options.at_once));
+    if (code != ExitCode::ok) return code;
   }
   if (voter != nullptr) {
     if (const Status done = client::remove_voter(work.session, *voter, work.deadline_ms); !done.ok())
-      return done.code() == ErrorCode::cancelled
-                 ? stopped_by(done.error())
-                 : fail_about("removing the node from the voters", done.error());
+      return about("removing the node from the voters", done.error());
   }
   bool told = false;
   while (registered) {
-    const auto brokers =
-        with_retries(work.session, work.deadline_ms, [&] { return read_brokers(work.session); });
-    if (!brokers.ok()) return stopped_by(brokers.error());
-    const auto at = brokers->find(options.node);
-    if (at == brokers->end() || !at->second.alive) break;
+    TRY_ASSIGN(const auto brokers,
+               with_retries(work.session, work.deadline_ms, [&] { return read_brokers(work.session); }));
+    const auto at = brokers.find(options.node);
+    if (at == brokers.end() || !at->second.alive) break;
     if (work.over()) {
       complain(fmt::format("node {} is still running: stop it and repeat the command", options.node));
       return ExitCode::unfinished;
@@ -273,94 +211,80 @@ ExitCode run(const ClusterDecommission& options, const CommandContext& context) 
                            voter != nullptr ? " and no longer a voter" : ""));
     }
     progress(fmt::format("waiting until node {} has stopped, {:.0f} s", options.node, work.seconds()));
-    if (const Status paused = work.session.pause(kStepMs); !paused.ok()) return stopped_by(paused.error());
+    TRY(work.session.pause(kStepMs));
   }
   progress("");
   // A controller of an earlier release ignores the cordon, and may have placed a topic there.
   if (registered) {
-    const Drained rest = empty_broker(work, options.node, options.at_once);
-    if (rest.code != ExitCode::ok) return rest.code;
-    drained.moved += rest.moved;
+    TRY_ASSIGN(const ExitCode code, empty_broker(work, options.node, moved, options.at_once));
+    if (code != ExitCode::ok) return code;
     const Status done = client::unregister_broker(work.session, options.node, work.deadline_ms);
-    if (!done.ok())
-      return done.code() == ErrorCode::cancelled ? stopped_by(done.error())
-                                                 : fail_about("unregistering the broker", done.error());
+    if (!done.ok()) return about("unregistering the broker", done.error());
   }
   Json json = Json::object();
   json["node"] = options.node;
-  json["partitions_moved"] = drained.moved;
+  json["partitions_moved"] = moved;
   json["voted"] = voter != nullptr;
   json["seconds"] = work.seconds();
-  return say(context, json,
-             fmt::format("node {} was removed from the cluster: {} moved{}, {:.1f} s\n", options.node,
-                         counted(drained.moved, "partition"), voter != nullptr ? ", no longer a voter" : "",
-                         work.seconds()));
+  return finish(say(work.context, json,
+                    fmt::format("node {} was removed from the cluster: {} moved{}, {:.1f} s\n", options.node,
+                                counted(moved, "partition"), voter != nullptr ? ", no longer a voter" : "",
+                                work.seconds())));
 }
 
-ExitCode run(const ClusterRebalance& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  Work work(**session, context);
-  const auto state = work.state();
-  if (!state.ok()) return stopped_by(state.error());
-  const client::Layout layout = plannable_layout(work.session, *state);
+Result<ExitCode> rebalance(Work& work, const ClusterRebalance& options) {
+  TRY_ASSIGN(const auto state, work.state());
+  const client::Layout layout = plannable_layout(work.session, state);
   const std::vector<client::PartitionMove> plan = plan_rebalance(layout);
-  const ExitCode shown = show_plan(context, plan, layout);
-  if (shown != ExitCode::ok || options.dry_run) return shown;
+  TRY(show_plan(work.context, plan, layout));
+  if (options.dry_run) return ExitCode::ok;
   // Also waits for the moves that an earlier run has started.
   std::vector<client::PartitionMove> all = plan;
-  for (const auto& [partition, move] : state->moves) {
+  for (const auto& [partition, move] : state.moves) {
     const bool planned = std::ranges::any_of(plan, [&p = partition](const client::PartitionMove& m) {
       return m.topic == p.topic && m.partition == p.partition;
     });
     if (!planned) all.push_back({partition.topic, partition.partition, move.replicas, move.target()});
   }
   if (!all.empty()) {
-    const auto report = carry_out_with_progress(
-        work.session, all, {static_cast<size_t>(options.at_once), work.deadline_ms, options.throttle});
-    if (!report.ok()) return stopped_by(report.error());
-    if (!report->whole()) return complain_about(*report, context.wait_ms);
+    TRY_ASSIGN(const auto report, carry_out_with_progress(work.session, all,
+                                                          {static_cast<size_t>(options.at_once),
+                                                           work.deadline_ms, options.throttle}));
+    if (!report.whole()) return complain_about(report, work.context.wait_ms);
   }
-  const auto elections =
-      elect_leaders(work.session, std::nullopt, wire::ElectionType::preferred, work.deadline_ms);
-  if (!elections.ok()) return stopped_by(elections.error());
+  TRY_ASSIGN(const auto elections,
+             elect_leaders(work.session, std::nullopt, wire::ElectionType::preferred, work.deadline_ms));
   ExitCode code = ExitCode::ok;
-  for (const client::Election& e : *elections) {
+  for (const client::Election& e : elections) {
     // A preferred leader may be down; the command does not wait for it.
     if (e.error == ErrorCode::none || e.error == ErrorCode::election_not_needed) continue;
-    const ExitCode bad = fail_about(client::to_string(e.partition), Error(e.error, e.message));
-    if (code == ExitCode::ok) code = bad;
+    report_failure(about(client::to_string(e.partition), Error(e.error, e.message)), code);
   }
-  if (context.output == Output::text && code == ExitCode::ok)
+  if (work.context.output == Output::text && code == ExitCode::ok)
     complain(fmt::format("done in {:.1f} s", work.seconds()));
   return code;
 }
 
 // Two steps, each committed before the next: remove the lost directory, then add the new one once it has
 // caught up. In one step, a vote that the lost directory gave could be given again.
-ExitCode run(const ClusterReplace& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  Work work(**session, context);
+Result<ExitCode> replace_voter(Work& work, const ClusterReplace& options) {
   bool removed = false;
   while (true) {
-    auto quorum = work.quorum();
-    if (!quorum.ok()) return stopped_by(quorum.error());
-    const client::QuorumReplica* voter = quorum->voter(options.node);
-    const client::QuorumReplica* newcomer = quorum->observer(options.node);
+    TRY_ASSIGN(auto quorum, work.quorum());
+    const client::QuorumReplica* voter = quorum.voter(options.node);
+    const client::QuorumReplica* newcomer = quorum.observer(options.node);
     if (voter != nullptr && newcomer == nullptr) {
-      if (removed || voter->node == quorum->leader) break;
+      if (removed || voter->node == quorum.leader) break;
       // A node that votes with the directory known to the quorum appears only as a voter. A node that has
       // come back empty reports its new directory within about a second.
       if (work.seconds() > 10) {
-        if (quorum->silent_ms(*voter).value_or(INT64_MAX) < kSilentMs) break;
-        return fail(
-            Error(ErrorCode::not_found,
-                  fmt::format("node {} is a voter but does not respond: start it first", options.node)));
+        if (quorum.silent_ms(*voter).value_or(INT64_MAX) < kSilentMs) break;
+        return Error(ErrorCode::not_found,
+                     fmt::format("node {} is a voter but does not respond: start it first", options.node));
       }
     } else if (voter != nullptr) {
       if (const Status done = client::remove_voter(work.session, *voter, work.deadline_ms); !done.ok())
-        return fail_about("removing the voter with the lost directory", done.error());
+        return about("removing the voter with the lost directory", done.error());
       removed = true;
     } else if (newcomer != nullptr) {
       const Status done = client::add_voter(work.session, *newcomer, work.deadline_ms);
@@ -369,12 +293,12 @@ ExitCode run(const ClusterReplace& options, const CommandContext& context) {
         continue;
       }
       if (done.code() != ErrorCode::invalid_request || work.over())
-        return fail_about("adding the voter with the new directory", done.error());
+        return about("adding the voter with the new directory", done.error());
       // invalid_request: the new directory is still too far behind.
     } else if (!removed && work.seconds() > 10) {
-      return fail(Error(
+      return Error(
           ErrorCode::not_found,
-          fmt::format("node {} neither votes nor follows the metadata log: start it first", options.node)));
+          fmt::format("node {} neither votes nor follows the metadata log: start it first", options.node));
     }
     if (work.over()) {
       complain(fmt::format("node {} does not vote yet: repeat the command", options.node));
@@ -382,18 +306,55 @@ ExitCode run(const ClusterReplace& options, const CommandContext& context) {
     }
     progress(fmt::format("waiting for node {} to follow the metadata log, {:.0f} s", options.node,
                          work.seconds()));
-    if (const Status paused = work.session.pause(kStepMs); !paused.ok()) return stopped_by(paused.error());
+    TRY(work.session.pause(kStepMs));
   }
   progress("");
   Json json = Json::object();
   json["node"] = options.node;
   json["replaced"] = removed;
   json["seconds"] = work.seconds();
-  return say(
-      context, json,
+  return finish(say(
+      work.context, json,
       removed ? fmt::format("node {} votes with its new directory, {:.1f} s\n", options.node, work.seconds())
               : fmt::format("node {} already votes with its current directory: nothing to replace\n",
-                            options.node));
+                            options.node)));
+}
+
+}  // namespace
+
+Result<ExitCode> execute(const ClusterDrain& options, const CommandContext& context) {
+  return operate(options, context, drain);
+}
+
+Status execute(const ClusterUndrain& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  Work work(*session, context);
+  TRY(client::set_cordoned(work.session, options.node, false, work.deadline_ms));
+  return say(context, {{"node", options.node}},
+             fmt::format("broker {} takes replicas again; \"millrace cluster rebalance\" moves some to it\n",
+                         options.node));
+}
+
+Status execute(const ClusterRemoveVoter& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  Work work(*session, context);
+  TRY_ASSIGN(const auto quorum, work.quorum());
+  const client::QuorumReplica* voter = quorum.voter(options.node);
+  if (voter != nullptr) TRY(client::remove_voter(work.session, *voter, work.deadline_ms));
+  return say(context, {{"node", options.node}, {"removed", voter != nullptr}},
+             fmt::format("node {} is {} a voter\n", options.node, voter != nullptr ? "no longer" : "not"));
+}
+
+Result<ExitCode> execute(const ClusterDecommission& options, const CommandContext& context) {
+  return operate(options, context, decommission);
+}
+
+Result<ExitCode> execute(const ClusterRebalance& options, const CommandContext& context) {
+  return operate(options, context, rebalance);
+}
+
+Result<ExitCode> execute(const ClusterReplace& options, const CommandContext& context) {
+  return operate(options, context, replace_voter);
 }
 
 }  // namespace millrace::cli

@@ -35,11 +35,11 @@ struct ClusterRemoveVoter {
   int32_t node = -1;
 };
 
-ExitCode run(const ClusterDrain& options, const CommandContext& context);
-ExitCode run(const ClusterUndrain& options, const CommandContext& context);
-ExitCode run(const ClusterRemoveVoter& options, const CommandContext& context);
-ExitCode run(const ClusterDecommission& options, const CommandContext& context);
-ExitCode run(const ClusterRebalance& options, const CommandContext& context);
-ExitCode run(const ClusterReplace& options, const CommandContext& context);
+Result<ExitCode> execute(const ClusterDrain& options, const CommandContext& context);
+Status execute(const ClusterUndrain& options, const CommandContext& context);
+Status execute(const ClusterRemoveVoter& options, const CommandContext& context);
+Result<ExitCode> execute(const ClusterDecommission& options, const CommandContext& context);
+Result<ExitCode> execute(const ClusterRebalance& options, const CommandContext& context);
+Result<ExitCode> execute(const ClusterReplace& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "cli/output/json.h"
+#include "cli/output/progress_line.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
 #include "client/admin/cluster_state.h"
@@ -95,29 +96,32 @@ Table quorum_table(const client::QuorumState& quorum) {
   return table;
 }
 
+Result<client::QuorumState> wait_for_quorum(Session& session, int64_t deadline) {
+  const ProgressLine line("waiting for the leader of the metadata quorum");
+  auto quorum = with_retries(session, deadline, [&] { return read_quorum(session); });
+  if (quorum.ok() || !client::is_transient(quorum.code())) return quorum;
+  return about("no leader of the metadata quorum answers; `millrace health` on each node says why",
+               quorum.error());
+}
+
 }  // namespace
 
-ExitCode run(const ClusterStatus&, const CommandContext& context) {
-  auto opened = Session::open(context.connection);
-  if (!opened.ok()) return fail(opened.error());
-  Session& session = **opened;
+Status execute(const ClusterStatus&, const CommandContext& context) {
+  TRY_ASSIGN(const auto opened, Session::open(context.connection));
+  Session& session = *opened;
   const int64_t deadline = session.mono_ms() + context.connection.timeout_ms;
-  const auto state = with_retries(session, deadline, [&] { return read_cluster(session); });
-  if (!state.ok()) return fail(state.error());
-  const auto quorum = with_retries(session, deadline, [&] { return read_quorum(session); });
-  if (!quorum.ok()) return fail(quorum.error());
-  const auto checked = client::partition_health(session, *state);
-  if (!checked.ok()) return fail(checked.error());
-  const client::PartitionHealth& health = *checked;
+  TRY_ASSIGN(const auto quorum, wait_for_quorum(session, deadline));
+  TRY_ASSIGN(const auto state, with_retries(session, deadline, [&] { return read_cluster(session); }));
+  TRY_ASSIGN(const client::PartitionHealth health, client::partition_health(session, state));
 
   std::map<int32_t, int64_t> leads;
-  for (const auto& [name, topic] : state->view.topics()) {
+  for (const auto& [name, topic] : state.view.topics()) {
     for (const client::PartitionInfo& p : topic.partitions) ++leads[p.leader];
   }
-  std::map<int32_t, client::BrokerLoad> loads = loads_of(state->layout());
+  std::map<int32_t, client::BrokerLoad> loads = loads_of(state.layout());
   std::map<int32_t, NodeLine> nodes;
-  for (const auto& [id, b] : state->brokers) nodes[id].broker = &b;
-  for (const client::QuorumReplica& r : quorum->voters) nodes[r.node].voter = true;
+  for (const auto& [id, b] : state.brokers) nodes[id].broker = &b;
+  for (const client::QuorumReplica& r : quorum.voters) nodes[r.node].voter = true;
   Table table({{"node", "NODE"},
                {"roles", "ROLES"},
                {"state", "STATE"},
@@ -135,8 +139,8 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
   std::vector<int32_t> drained;
   for (const auto& [id, n] : nodes) {
     if (n.broker == nullptr) {
-      const client::QuorumReplica* r = quorum->voter(id);
-      const bool heard = quorum->silent_ms(*r).value_or(INT64_MAX) < 5'000;
+      const client::QuorumReplica* r = quorum.voter(id);
+      const bool heard = quorum.silent_ms(*r).value_or(INT64_MAX) < 5'000;
       table.add({int64_t{id},
                  roles_of(n),
                  std::string(heard ? "alive" : "silent"),
@@ -162,21 +166,21 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
                loads[id].replicas, room.known ? Cell(room.total - room.free) : Cell(),
                room.known ? Cell(room.free) : Cell(), room.known ? Cell(room.failed_directories) : Cell()});
   }
-  const Table voters = quorum_table(*quorum);
+  const Table voters = quorum_table(quorum);
 
   if (context.output == Output::json) {
     Json json = Json::object();
-    json["cluster_id"] = state->view.cluster_id();
-    json["controller_id"] = quorum->leader;
+    json["cluster_id"] = state.view.cluster_id();
+    json["controller_id"] = quorum.leader;
     json["nodes"] = json_of(table);
     Json q = Json::object();
-    q["leader_id"] = quorum->leader;
-    q["epoch"] = quorum->epoch;
-    q["committed"] = quorum->committed;
+    q["leader_id"] = quorum.leader;
+    q["epoch"] = quorum.epoch;
+    q["committed"] = quorum.committed;
     q["replicas"] = json_of(voters);
     json["quorum"] = std::move(q);
     Json p = Json::object();
-    p["topics"] = state->view.topics().size();
+    p["topics"] = state.view.topics().size();
     p["partitions"] = health.partitions;
     p["under_replicated"] = health.under_replicated;
     p["under_min_isr"] = health.under_min_isr;
@@ -184,26 +188,30 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
     p["leaderless"] = health.leaderless;
     p["offline"] = health.offline;
     p["led_by_others_than_preferred"] = health.not_preferred;
-    p["being_moved"] = state->moves.size();
+    p["being_moved"] = state.moves.size();
     p["damaged_replicas"] = health.damaged;
     json["partitions"] = std::move(p);
     json["drained_brokers"] = drained;
     json["topics_refusing_acks_all"] = health.refusing;
     json["directories_refusing_writes"] = full;
     json["deletion_suspended"] = suspended;
-    const Status printed = print(render_json(json));
-    return printed.ok() ? ExitCode::ok : fail(printed.error());
+    return print(render_json(json));
   }
   std::string text = fmt::format(
       "cluster {}  controller {} (epoch {})\n\n{}\nmetadata quorum\n{}\n"
       "{}  {}: {} under-replicated, {} under min ISR, {} at min ISR, {} without leader, {} "
       "offline, {} not led by the preferred replica, {} being moved\n",
-      printable(state->view.cluster_id()), quorum->leader, quorum->epoch, table.text(), voters.text(),
-      counted(state->view.topics().size(), "topic"), counted(health.partitions, "partition"),
+      printable(state.view.cluster_id()), quorum.leader, quorum.epoch, table.text(), voters.text(),
+      counted(state.view.topics().size(), "topic"), counted(health.partitions, "partition"),
       health.under_replicated, health.under_min_isr, health.at_min_isr, health.leaderless, health.offline,
-      health.not_preferred, state->moves.size());
+      health.not_preferred, state.moves.size());
   if (health.leaderless > 0)
     text += "\"millrace partition elect --unclean --all --dry-run\" shows why partitions have no leader\n";
+  for (const client::QuorumReplica& voter : quorum.voters) {
+    if (quorum.observer(voter.node) == nullptr) continue;
+    text += fmt::format("node {0} has a new directory, and no vote until \"millrace cluster replace {0}\"\n",
+                        voter.node);
+  }
   if (!drained.empty())
     text += fmt::format("drained, taking no new replicas: {}\n", fmt::join(drained, ", "));
   if (!health.damaged.empty())
@@ -215,8 +223,7 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
   if (!full.empty()) text += fmt::format("nearly full, refusing writes: {}\n", fmt::join(full, ", "));
   if (!suspended.empty())
     text += fmt::format("deletion is suspended, see /health: {}\n", fmt::join(suspended, ", "));
-  const Status printed = print(text);
-  return printed.ok() ? ExitCode::ok : fail(printed.error());
+  return print(text);
 }
 
 }  // namespace millrace::cli

@@ -8,6 +8,6 @@ namespace millrace::cli {
 struct ClusterStatus {};
 
 /// Shows the nodes, the metadata quorum, the health of partitions and the free space in data directories.
-ExitCode run(const ClusterStatus& options, const CommandContext& context);
+Status execute(const ClusterStatus& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -7,9 +7,8 @@
 #include "meta/format_level.h"
 
 namespace millrace::cli {
-namespace {
 
-Status show_features(const CommandContext& context) {
+Status execute(const ClusterFeatures&, const CommandContext& context) {
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY_ASSIGN(const auto features, client::describe_features(*session));
   Table table({{"feature", "FEATURE"},
@@ -24,7 +23,7 @@ Status show_features(const CommandContext& context) {
   return print(table.render(context.output));
 }
 
-Status finalize_format(const ClusterFinalize& options, const CommandContext& context) {
+Status execute(const ClusterFinalize& options, const CommandContext& context) {
   if (!options.dry_run) TRY(confirm(options.yes, "finalizing the upgrade"));
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY(client::upgrade_feature(*session, meta::kFormatFeature, meta::kFormatLatest, options.dry_run));
@@ -32,18 +31,6 @@ Status finalize_format(const ClusterFinalize& options, const CommandContext& con
   table.add({std::string(meta::kFormatFeature), int64_t{meta::kFormatLatest},
              std::string(options.dry_run ? "possible" : "in force")});
   return print(table.render(context.output));
-}
-
-}  // namespace
-
-ExitCode run(const ClusterFeatures&, const CommandContext& context) {
-  const Status shown = show_features(context);
-  return shown.ok() ? ExitCode::ok : fail(shown.error());
-}
-
-ExitCode run(const ClusterFinalize& options, const CommandContext& context) {
-  const Status done = finalize_format(options, context);
-  return done.ok() ? ExitCode::ok : fail(done.error());
 }
 
 }  // namespace millrace::cli

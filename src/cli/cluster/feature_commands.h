@@ -12,8 +12,8 @@ struct ClusterFinalize {
 };
 
 /// Shows the level of each feature (KIP-584), the highest supported level, and the brokers that lack it.
-ExitCode run(const ClusterFeatures& options, const CommandContext& context);
+Status execute(const ClusterFeatures& options, const CommandContext& context);
 /// Raises millrace.version to the highest level of this release.
-ExitCode run(const ClusterFinalize& options, const CommandContext& context);
+Status execute(const ClusterFinalize& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -102,7 +102,7 @@ ExitCode complain_about(const client::MoveReport& report, int64_t timeout_ms) {
   size_t told = 0;
   for (const auto& [partition, error] : report.failed) {
     if (code == ExitCode::ok) code = exit_code_of(error);
-    if (told++ < kComplaintsMax) (void)fail_about(client::to_string(partition), error);
+    if (told++ < kComplaintsMax) (void)fail(about(client::to_string(partition), error));
   }
   if (told > kComplaintsMax) complain(fmt::format("and {} more failed", told - kComplaintsMax));
   if (report.unfinished > 0) {

@@ -30,14 +30,10 @@
 namespace millrace::cli {
 namespace {
 
+constexpr io::PosixDiskOptions kOfflineDisk{.descriptors_max = 256, .threads = 1};
 constexpr size_t kVerifyThreadsMax = 8;
 constexpr size_t kPropertiesMax = 4 << 20;
 constexpr uint64_t kProgressBytes = 64 << 20;  // between two lines of progress
-
-std::string without_slash(std::string path) {
-  while (path.size() > 1 && path.back() == '/') path.pop_back();
-  return path;
-}
 
 std::string last_name(const std::string& path) {
   return path.substr(path.rfind('/') + 1);  // npos + 1 is 0
@@ -60,7 +56,7 @@ Result<std::vector<std::string>> log_dirs_of(io::Disk& disk, const std::string& 
   }
   std::vector<std::string> out;
   for (const std::string_view directory : split_list(value))
-    out.push_back(without_slash(std::string(directory)));
+    out.push_back(io::without_trailing_slash(directory));
   if (out.empty()) return Error(ErrorCode::not_found, file + " does not set log.dirs");
   return out;
 }
@@ -94,7 +90,7 @@ class DiskVerification {
 
   Status run() {
     std::vector<std::string> paths;
-    for (const std::string& p : options_.paths) paths.push_back(without_slash(p));
+    for (const std::string& p : options_.paths) paths.push_back(io::without_trailing_slash(p));
     if (!options_.config.empty()) {
       TRY_ASSIGN(const std::vector<std::string> dirs, log_dirs_of(disk_, options_.config));
       paths.insert(paths.end(), dirs.begin(), dirs.end());
@@ -203,7 +199,7 @@ class DiskVerification {
       if (last_name(job.path) != ledger::kMetadataLogDirectory) sorted.push_back(&job);
     }
     const auto key = [](const Job* j) { return std::pair(j->name.topic, j->name.partition); };
-    std::sort(sorted.begin(), sorted.end(), [&](const Job* a, const Job* b) { return key(a) < key(b); });
+    std::ranges::sort(sorted, [&](const Job* a, const Job* b) { return key(a) < key(b); });
     for (size_t i = 1; i < sorted.size(); ++i) {
       if (key(sorted[i - 1]) == key(sorted[i]))
         add(log::Severity::damage, sorted[i]->path, "the partition also exists in " + sorted[i - 1]->path);
@@ -346,57 +342,54 @@ class DiskVerification {
 
 // --- repair and adopt ---
 
-struct PartitionPlace {
-  std::string path;
-  std::string data_directory;
-  log::PartitionKey key;
-  log::DirectoryVerdict directory;
-  log::PartitionCheck check;
-  std::unique_ptr<io::DirectoryLock> lock;
-
-  std::string name() const { return last_name(path); }
-};
-
-/// `changes`: the command will change files, so the records in the directory's journal and tail buffer are first
-/// written to their place, as the next start would do.
-Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, bool changes) {
-  PartitionPlace place;
-  place.path = without_slash(path_given);
-  const std::optional<log::PartitionName> name = partition_name_of(place.path);
-  if (!name)
-    return Error(ErrorCode::invalid_argument, place.path + " is not a partition directory (TOPIC-N)");
-  if (!disk.exists(place.path)) return Error(ErrorCode::not_found, "no such directory: " + place.path);
-  place.data_directory = io::parent_path(place.path);
-  TRY_ASSIGN(place.lock, lock_against_broker(disk, place.data_directory, "stop the broker first"));
-  if (changes) TRY(log::complete_segments(disk, place.data_directory));
-  place.key.name = {name->topic, name->partition};
-  const Result<std::optional<log::PartitionMetadata>> metadata =
-      log::read_partition_metadata(disk, place.path);
-  if (metadata.ok() && *metadata) place.key.topic_id = (*metadata)->topic_id;
-  TRY_ASSIGN(place.directory, log::verify_directory(disk, place.data_directory));
-  for (const log::PartitionDirectory& p : place.directory.partitions) {
-    if (p.path == place.path) place.check = log::check_of(place.directory, p);
-  }
-  return place;
-}
-
-/// Writes pending records to the partition directories that are back in `directory`. Returns the files of those
-/// that are still away. All files stay until the next start.
-Result<std::vector<std::string>> restore_returned(io::Disk& disk, const log::DirectoryVerdict& directory) {
+/// Writes the pending records of the data directories to the partition directories that are in one of them. Returns
+/// the files of those that are still away. All files stay until the next start.
+Result<std::vector<std::string>> restore_returned(io::Disk& disk,
+                                                  std::span<const log::DirectoryVerdict> directories) {
   std::vector<std::string> waiting;
-  for (const std::string& file : directory.pending) {
-    TRY_ASSIGN(log::PendingRecords pending, log::read_pending(disk, file));
-    const std::string partition = io::join_path(directory.path, pending.partition);
-    const auto is_theirs = [&](const log::PartitionDirectory& p) {
-      return p.path == partition && p.may_be_of(pending.topic_id);
-    };
-    if (std::ranges::any_of(directory.partitions, is_theirs)) {
-      TRY(log::restore_pending(disk, std::move(pending), partition));
-    } else {
-      waiting.push_back(file);
+  for (const log::DirectoryVerdict& from : directories) {
+    for (const log::PendingFile& file : from.pending) {
+      std::vector<std::string> places;
+      for (const log::DirectoryVerdict& to : directories) {
+        for (const log::PartitionDirectory& p : to.partitions)
+          if (last_name(p.path) == file.partition && p.may_be_of(file.topic_id)) places.push_back(p.path);
+      }
+      if (places.empty()) waiting.push_back(file.path);
+      for (const std::string& place : places) {
+        TRY_ASSIGN(log::PendingRecords records, log::read_pending(disk, file.path));
+        TRY(log::restore_pending(disk, std::move(records), place));
+      }
     }
   }
   return waiting;
+}
+
+struct PartitionPlace {
+  log::DirectoryVerdict directory;
+  log::PartitionDirectory partition;
+  std::unique_ptr<io::DirectoryLock> lock;
+
+  std::string name() const { return last_name(partition.path); }
+  log::PartitionKey key() const { return {{partition.topic, partition.partition}, partition.topic_id}; }
+  /// Reads the data directory, and finds the partition in it.
+  Status read(io::Disk& disk) {
+    TRY_ASSIGN(directory, log::verify_directory(disk, io::parent_path(partition.path)));
+    for (const log::PartitionDirectory& p : directory.partitions) {
+      if (last_name(p.path) == name()) partition = p;
+    }
+    return {};
+  }
+};
+
+Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given) {
+  const std::string path = io::without_trailing_slash(path_given);
+  const std::optional<log::PartitionName> name = partition_name_of(path);
+  if (!name) return Error(ErrorCode::invalid_argument, path + " is not a partition directory (TOPIC-N)");
+  if (!disk.exists(path)) return Error(ErrorCode::not_found, "no such directory: " + path);
+  PartitionPlace place{{}, {path, name->topic, name->partition, std::nullopt}, nullptr};
+  TRY_ASSIGN(place.lock, lock_against_broker(disk, io::parent_path(path), "stop the broker first"));
+  TRY(place.read(disk));
+  return place;
 }
 
 std::vector<std::string> notes_on_transactions(const log::RepairPlan& plan) {
@@ -446,147 +439,22 @@ std::string text_of_loss(const log::Loss& loss) {
                      loss.path, loss.why);
 }
 
-}  // namespace
-
-Result<ExitCode> verify_disk(io::Disk& disk, const VerifyDisk& options, Output output, std::string& out) {
-  DiskVerification verification(disk, options);
-  TRY(verification.run());
-  out = verification.render(output);
-  return verification.code();
-}
-
-Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Output output,
-                                  std::string& out) {
-  if (options.drop_from_damage == options.skip_damaged) {
-    return Error(ErrorCode::invalid_argument,
-                 "specify what to remove: --drop-from-damage (everything from the first damage on) or "
-                 "--skip-damaged (only the damaged parts)");
-  }
-  TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path, !options.dry_run));
-  const log::RepairMode mode =
-      options.drop_from_damage ? log::RepairMode::drop_from_damage : log::RepairMode::skip_damaged;
-  TRY_ASSIGN(const log::TxnDecisions decisions, decisions_of(options));
-  TRY_ASSIGN(const log::RepairPlan plan, log::plan_repair(disk, place.path, mode, place.check, decisions));
-  if (!options.dry_run && !plan.undecided.empty()) return ask_for_decisions(plan);
-  if (output == Output::json) {
-    Json j = Json::object();
-    Json losses = Json::array();
-    for (const log::Loss& loss : plan.losses) {
-      losses.push_back({{"path", loss.path},
-                        {"position", loss.position},
-                        {"bytes", loss.bytes},
-                        {"first_offset", loss.from.v},
-                        {"end_offset", loss.to.v},
-                        {"why", loss.why}});
-    }
-    j["losses"] = std::move(losses);
-    j["transactions"] = notes_on_transactions(plan);
-    j["log_end_offset"] = plan.log_end().v;
-    j["done"] = !options.dry_run && !plan.losses.empty();
-    out = render_json(j);
-  } else if (plan.losses.empty()) {
-    out = fmt::format("{}: no record is damaged or missing, and the log was not changed\n", place.path);
-  } else {
-    out = fmt::format("{}: {}\n", place.path,
-                      options.dry_run ? "would be removed from the log" : "removed from the log");
-    for (const log::Loss& loss : plan.losses) out += "  " + text_of_loss(loss);
-    for (const std::string& note : notes_on_transactions(plan)) out += note + "\n";
-    out += fmt::format("the log {} at offset {}; the bytes {} in {}/*.lost\n",
-                       options.dry_run ? "would end" : "ends", plan.log_end().v,
-                       options.dry_run ? "would be kept" : "are kept", place.path);
-    if (place.directory.journaled.contains(place.name()) || !place.check.buffered.empty()) {
-      out += fmt::format(
-          "The journal may restore some of these records. For the exact loss, run `millrace disk "
-          "replay-journal {}` and repeat this command.\n",
-          place.data_directory);
-    }
-  }
-  // The manifest also counts segments below the log start, whose loss costs no record.
-  if (plan.losses.empty() && options.yes && !options.dry_run)
-    TRY(log::leave_manifest(disk, place.data_directory, place.key.name));
-  if (options.dry_run || plan.losses.empty()) return ExitCode::ok;
-  if (!options.yes) {
-    return Error(ErrorCode::invalid_argument,
-                 "nothing was changed: --dry-run shows what would be lost, and --yes carries out the repair");
-  }
-  TRY(log::carry_out(disk, plan));
-  TRY(log::record_end(disk, place.data_directory, place.key, plan.log_end(), plan.start, plan.end));
-  return ExitCode::ok;
-}
-
-Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Output output, std::string& out) {
-  const Result<Uuid> topic_id = Uuid::parse(options.topic_id);
-  if (!topic_id.ok()) return Error(ErrorCode::invalid_argument, options.topic_id + " is not a topic id");
-  if (options.leader_epoch < 0)
-    return Error(ErrorCode::invalid_argument, "the leader epoch must not be negative");
-  TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path, false));
-  TRY(confirm(options.yes, "rewriting the identity of " + place.path));
-  TRY(log::complete_segments(disk, place.data_directory, place.name()));
-  TRY(restore_returned(disk, place.directory));
-  const log::CommitKey key{*topic_id, place.key.name.partition};
-  const log::PartitionDirectory partition{place.path, place.key.name.topic, key.partition,
-                                          place.key.topic_id};
-  log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch),
-                         log::recorded_log_start(place.directory, partition, *topic_id)};
-  if (options.log_start_offset) adoption.log_start = Offset(*options.log_start_offset);
-  TRY_ASSIGN(const log::Adopted adopted, log::adopt(disk, place.path, adoption));
-  TRY(log::record_end(disk, place.data_directory, place.key, std::nullopt));
-  TRY(log::record_end(disk, place.data_directory, {place.key.name, *topic_id}, std::nullopt));
-  TRY(log::vouch(disk, place.data_directory, key, adopted.end,
-                 adoption.log_start ? std::optional(adopted.start) : std::nullopt));
-  if (const Offset end = log::offset_in(place.directory.durable_ends, key).value_or(Offset(0));
-      end > adopted.end) {
-    complain(
-        fmt::format("offsets {} to {} were written to this partition, but are not in the adopted directory",
-                    adopted.end.v, end.v - 1));
-  }
-  if (output == Output::json) {
-    Json j = Json::object();
-    j["path"] = place.path;
-    j["topic_id"] = topic_id->to_string();
-    j["start_offset"] = adopted.start.v;
-    j["end_offset"] = adopted.end.v;
-    j["batches"] = adopted.batches;
-    j["batches_rewritten"] = adopted.rewritten;
-    out = render_json(j);
-  } else {
-    out = fmt::format("{}: topic id {}, offsets {} to {}, {} ({} got leader epoch {})\n", place.path,
-                      topic_id->to_string(), adopted.start.v, adopted.end.v,
-                      counted(adopted.batches, "batch", "batches"), adopted.rewritten, options.leader_epoch);
-  }
-  return ExitCode::ok;
-}
-
-namespace {
-
 // --- replay-journal ---
 
-Status replay_journal(io::Disk& disk, const std::string& path, Json& rows, std::string& out) {
-  if (!disk.exists(io::join_path(path, "meta.properties")) &&
-      !disk.exists(io::join_path(path, log::kCommitFileName)))
-    return Error(ErrorCode::invalid_argument,
-                 path + " is not a data directory: name the directories of log.dirs");
-  TRY_ASSIGN(const auto lock, lock_against_broker(disk, path, "stop the broker first"));
-  TRY_ASSIGN(const log::Redone redone, log::complete_segments(disk, path));
-  const uint64_t bytes = redone.bytes + redone.tail_bytes;
-  out += fmt::format("{}: {} written from the journal and the tail buffer\n", path, counted(bytes, "byte"));
-  // A partition directory does not contain its log start, so the operator has to carry it along.
-  Json starts = Json::object();
-  TRY_ASSIGN(const log::DirectoryVerdict directory, log::verify_directory(disk, path));
+/// The log start of each partition in `directory`, by the name of its directory, if it is above 0. It may still be
+/// recorded in another one of `all`.
+std::map<std::string, int64_t> log_starts_of(const log::DirectoryVerdict& directory,
+                                             std::span<const log::DirectoryVerdict> all) {
+  std::map<std::string, int64_t> starts;
   for (const log::PartitionDirectory& partition : directory.partitions) {
-    const Offset start = log::recorded_log_start(directory, partition);
-    if (start == Offset(0)) continue;
-    starts[last_name(partition.path)] = start.v;
-    out += fmt::format("  {} has the log start offset {}\n", last_name(partition.path), start.v);
+    Offset start{0};
+    for (const log::DirectoryVerdict& other : all) {
+      if (const auto recorded = log::recorded_of(other, partition))
+        start = std::max(start, recorded->log_start.value_or(start));
+    }
+    if (start > Offset(0)) starts[last_name(partition.path)] = start.v;
   }
-  rows.push_back({{"path", path}, {"bytes", bytes}, {"log_start_offsets", std::move(starts)}});
-  TRY_ASSIGN(const std::vector<std::string> waiting, restore_returned(disk, directory));
-  if (waiting.empty()) return {};
-  return Error(
-      ErrorCode::not_found,
-      waiting.front() +
-          " has the newest records of a partition directory that was moved away. Move that "
-          "directory back and repeat this command, or remove the file if you do not need the records");
+  return starts;
 }
 
 // --- recover-quorum and accept-backup ---
@@ -613,7 +481,7 @@ struct StoredMetadata {
 };
 
 Result<StoredMetadata> read_metadata(io::Disk& disk, const std::string& directory) {
-  const std::string path = without_slash(directory);
+  const std::string path = io::without_trailing_slash(directory);
   const std::string log = io::join_path(path, ledger::kMetadataLogDirectory);
   if (!disk.exists(io::join_path(path, ledger::kFoundingFile)) || !disk.exists(log))
     return Error(ErrorCode::not_found, path + " has no metadata log: name the first directory of log.dirs");
@@ -634,13 +502,193 @@ constexpr const char* kAfterNewQuorum =
     "Start it, and then the other nodes. The partitions get their leaders when all brokers\n"
     "are back; `millrace cluster status` shows which are missing.\n";
 
-Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options, Output output,
-                                std::string& out) {
+}  // namespace
+
+Result<ExitCode> execute(const VerifyDisk& options, const CommandContext& context) {
+  io::PosixDisk disk(kOfflineDisk);
+  DiskVerification verification(disk, options);
+  TRY(verification.run());
+  TRY(print(verification.render(context.output)));
+  return verification.code();
+}
+
+Status execute(const DiskRepair& options, const CommandContext& context) {
+  io::PosixDisk disk(kOfflineDisk);
+  if (options.drop_from_damage == options.skip_damaged) {
+    return Error(ErrorCode::invalid_argument,
+                 "specify what to remove: --drop-from-damage (everything from the first damage on) or "
+                 "--skip-damaged (only the damaged parts)");
+  }
+  TRY_ASSIGN(PartitionPlace place, place_of(disk, options.path));
+  if (!options.force && !log::recorded_of(place.directory, place.partition)) {
+    return Error(
+        ErrorCode::invalid_argument,
+        fmt::format(
+            "nothing was changed, because {} was moved or copied here. The data directory that it came "
+            "from has its log start, and after a crash its newest records. Repair it there, or start and "
+            "stop the broker first. If that data directory is lost, add --force",
+            place.partition.path));
+  }
+  if (!options.dry_run) {  // as the next start would do
+    TRY(log::complete_segments(disk, place.directory.path));
+    TRY(place.read(disk));
+    TRY(restore_returned(disk, {&place.directory, 1}));
+    place.directory.buffered.clear();
+  }
+  const log::PartitionCheck check = log::check_of(place.directory, place.partition);
+  const log::RepairMode mode =
+      options.drop_from_damage ? log::RepairMode::drop_from_damage : log::RepairMode::skip_damaged;
+  TRY_ASSIGN(const log::TxnDecisions decisions, decisions_of(options));
+  TRY_ASSIGN(const log::RepairPlan plan,
+             log::plan_repair(disk, place.partition.path, mode, check, decisions));
+  if (!options.dry_run && !plan.undecided.empty()) return ask_for_decisions(plan);
+  std::string out;
+  if (context.output == Output::json) {
+    Json j = Json::object();
+    Json losses = Json::array();
+    for (const log::Loss& loss : plan.losses) {
+      losses.push_back({{"path", loss.path},
+                        {"position", loss.position},
+                        {"bytes", loss.bytes},
+                        {"first_offset", loss.from.v},
+                        {"end_offset", loss.to.v},
+                        {"why", loss.why}});
+    }
+    j["losses"] = std::move(losses);
+    j["transactions"] = notes_on_transactions(plan);
+    j["log_end_offset"] = plan.log_end().v;
+    j["done"] = !options.dry_run && !plan.losses.empty();
+    out = render_json(j);
+  } else if (plan.losses.empty()) {
+    out = fmt::format("{}: no record is damaged or missing, and the log was not changed\n",
+                      place.partition.path);
+  } else {
+    out = fmt::format("{}: {}\n", place.partition.path,
+                      options.dry_run ? "would be removed from the log" : "removed from the log");
+    for (const log::Loss& loss : plan.losses) out += "  " + text_of_loss(loss);
+    for (const std::string& note : notes_on_transactions(plan)) out += note + "\n";
+    out += fmt::format("the log {} at offset {}; the bytes {} in {}/*.lost\n",
+                       options.dry_run ? "would end" : "ends", plan.log_end().v,
+                       options.dry_run ? "would be kept" : "are kept", place.partition.path);
+    if (place.directory.journaled.contains(place.name()) || !check.buffered.empty()) {
+      out += fmt::format(
+          "The journal may restore some of these records. For the exact loss, run `millrace disk "
+          "replay-journal {}` and repeat this command.\n",
+          place.directory.path);
+    }
+  }
+  // The manifest also counts segments below the log start, whose loss costs no record.
+  if (plan.losses.empty() && options.yes && !options.dry_run)
+    TRY(log::leave_manifest(disk, place.directory.path, place.key().name));
+  if (options.dry_run || plan.losses.empty()) return print(out);
+  if (!options.yes) {
+    return Error(ErrorCode::invalid_argument,
+                 "nothing was changed: --dry-run shows what would be lost, and --yes carries out the repair");
+  }
+  TRY(log::carry_out(disk, plan));
+  TRY(log::record_end(disk, place.directory.path, place.key(), plan.log_end(), plan.start, plan.end));
+  return print(out);
+}
+
+Status execute(const DiskAdopt& options, const CommandContext& context) {
+  io::PosixDisk disk(kOfflineDisk);
+  const Result<Uuid> topic_id = Uuid::parse(options.topic_id);
+  if (!topic_id.ok()) return Error(ErrorCode::invalid_argument, options.topic_id + " is not a topic id");
+  if (options.leader_epoch < 0)
+    return Error(ErrorCode::invalid_argument, "the leader epoch must not be negative");
+  TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path));
+  TRY(confirm(options.yes, "rewriting the identity of " + place.partition.path));
+  TRY(log::complete_segments(disk, place.directory.path, place.name()));
+  TRY(restore_returned(disk, {&place.directory, 1}));
+  const log::CommitKey key{*topic_id, place.partition.partition};
+  const std::optional<log::PartitionCheck> recorded =
+      log::recorded_of(place.directory, place.partition, *topic_id);
+  log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch)};
+  if (recorded && recorded->log_start) adoption.recorded_start = *recorded->log_start;
+  if (options.log_start_offset) adoption.log_start = Offset(*options.log_start_offset);
+  TRY_ASSIGN(const log::Adopted adopted, log::adopt(disk, place.partition.path, adoption));
+  TRY(log::record_end(disk, place.directory.path, place.key(), std::nullopt));
+  TRY(log::record_end(disk, place.directory.path, {place.key().name, *topic_id}, std::nullopt));
+  TRY(log::vouch(disk, place.directory.path, key, adopted.end,
+                 adoption.log_start ? std::optional(adopted.start) : std::nullopt));
+  if (!recorded && !options.log_start_offset) {
+    complain(fmt::format(
+        "the log starts at offset {}. If it had a later log start in its old data directory, repeat this "
+        "command with --log-start-offset, or the deleted records are served again",
+        adopted.start.v));
+  }
+  if (const Offset end = log::offset_in(place.directory.durable_ends, key).value_or(Offset(0));
+      end > adopted.end) {
+    complain(
+        fmt::format("offsets {} to {} were written to this partition, but are not in the adopted directory",
+                    adopted.end.v, end.v - 1));
+  }
+  std::string out;
+  if (context.output == Output::json) {
+    Json j = Json::object();
+    j["path"] = place.partition.path;
+    j["topic_id"] = topic_id->to_string();
+    j["start_offset"] = adopted.start.v;
+    j["end_offset"] = adopted.end.v;
+    j["batches"] = adopted.batches;
+    j["batches_rewritten"] = adopted.rewritten;
+    out = render_json(j);
+  } else {
+    out = fmt::format("{}: topic id {}, offsets {} to {}, {} ({} got leader epoch {})\n",
+                      place.partition.path, topic_id->to_string(), adopted.start.v, adopted.end.v,
+                      counted(adopted.batches, "batch", "batches"), adopted.rewritten, options.leader_epoch);
+  }
+  return print(out);
+}
+
+Status execute(const DiskReplayJournal& options, const CommandContext& context) {
+  io::PosixDisk disk(kOfflineDisk);
+  std::vector<std::unique_ptr<io::DirectoryLock>> locks;
+  std::vector<log::DirectoryVerdict> directories;
+  std::vector<uint64_t> bytes;
+  for (const std::string& given : options.paths) {
+    const std::string path = io::without_trailing_slash(given);
+    if (!disk.exists(io::join_path(path, log::kMetaPropertiesName)) &&
+        !disk.exists(io::join_path(path, log::kCommitFileName)))
+      return Error(ErrorCode::invalid_argument,
+                   path + " is not a data directory: name the directories of log.dirs");
+    TRY_ASSIGN(locks.emplace_back(), lock_against_broker(disk, path, "stop the broker first"));
+    TRY_ASSIGN(const log::Redone redone, log::complete_segments(disk, path));
+    bytes.push_back(redone.bytes + redone.tail_bytes);
+    TRY_ASSIGN(directories.emplace_back(), log::verify_directory(disk, path));
+  }
+  TRY_ASSIGN(const std::vector<std::string> waiting, restore_returned(disk, directories));
+  if (!waiting.empty()) {
+    return Error(
+        ErrorCode::not_found,
+        waiting.front() +
+            " has the newest records of a partition directory that was moved away. Move that "
+            "directory back and repeat this command, or remove the file if you do not need the records");
+  }
+  Json rows = Json::array();
+  std::string out;
+  for (size_t i = 0; i < directories.size(); ++i) {
+    const std::string& path = directories[i].path;
+    out +=
+        fmt::format("{}: {} written from the journal and the tail buffer\n", path, counted(bytes[i], "byte"));
+    // A partition directory does not contain its log start, so the operator has to carry it along.
+    const std::map<std::string, int64_t> starts = log_starts_of(directories[i], directories);
+    for (const auto& [name, start] : starts)
+      out += fmt::format("  {} has the log start offset {}\n", name, start);
+    rows.push_back({{"path", path}, {"bytes", bytes[i]}, {"log_start_offsets", starts}});
+  }
+  if (context.output == Output::json) out = render_json(rows);
+  return print(out);
+}
+
+Status execute(const DiskRecoverQuorum& options, const CommandContext& context) {
+  io::PosixDisk disk(kOfflineDisk);
   TRY_ASSIGN(const StoredMetadata stored, read_metadata(disk, options.path));
-  if (output == Output::text) {
+  if (context.output == Output::text) {
     TRY(print(stored.text() + "what may be lost:\n" + kLostMetadata +
               "  - records that are on no remaining disk; each partition continues from its best replica\n"));
   }
+  std::string out;
   if (options.yes) {
     TRY(ledger::recover_quorum(disk, io::PosixClock(), stored.directory, stored.node,
                                io::PosixRandom().uuid()));
@@ -655,16 +703,16 @@ Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options
         "Then repeat it with --yes on ONE of them: the one with the highest term,\n"
         "and in that term the highest entry\n";
   }
-  if (output == Output::json) out = render_json(stored.json(options.yes));
-  return ExitCode::ok;
+  if (context.output == Output::json) out = render_json(stored.json(options.yes));
+  return print(out);
 }
 
-Result<ExitCode> accept_backup(io::Disk& disk, const DiskAcceptBackup& options, Output output,
-                               std::string& out) {
+Status execute(const DiskAcceptBackup& options, const CommandContext& context) {
+  io::PosixDisk disk(kOfflineDisk);
   TRY_ASSIGN(const StoredMetadata stored, read_metadata(disk, options.path));
   TRY_ASSIGN(const ledger::StoredIdentity identity, ledger::read_stored_identity(disk, stored.directory));
   const bool only_voter = identity.votes_alone(stored.node);
-  if (output == Output::text) {
+  if (context.output == Output::text) {
     std::string losses =
         "  - records that were written after the backup, unless another replica still has them\n";
     if (only_voter) {
@@ -680,7 +728,8 @@ Result<ExitCode> accept_backup(io::Disk& disk, const DiskAcceptBackup& options, 
     TRY(log::mark_new_directory(disk, stored.directory));  // the disk may have been replaced since the backup
   }
 
-  if (output == Output::json) {
+  std::string out;
+  if (context.output == Output::json) {
     out = render_json(stored.json(options.yes));
   } else if (!options.yes) {
     out = "nothing was changed; repeat the command with --yes to accept the backup\n";
@@ -695,64 +744,23 @@ Result<ExitCode> accept_backup(io::Disk& disk, const DiskAcceptBackup& options, 
         "on ONE node: the one with the highest term, and in that term the highest entry.\n",
         stored.node.v);
   }
-  return ExitCode::ok;
+  return print(out);
 }
 
-template <class Work>
-ExitCode on_this_disk(const CommandContext& context, Work work) {
-  io::PosixDisk disk({.descriptors_max = 256, .threads = 1});
+Status execute(const DiskAcceptNew& options, const CommandContext& context) {
+  io::PosixDisk disk(kOfflineDisk);
   std::string out;
-  const Result<ExitCode> code = work(disk, context.output, out);
-  if (!code.ok()) return fail(code.error());
-  if (const Status printed = print(out); !printed.ok()) return fail(printed.error());
-  return *code;
-}
-
-}  // namespace
-
-ExitCode run(const VerifyDisk& options, const CommandContext& context) {
-  return on_this_disk(context,
-                      [&](io::Disk& d, Output o, std::string& s) { return verify_disk(d, options, o, s); });
-}
-ExitCode run(const DiskAcceptNew& options, const CommandContext& context) {
-  return on_this_disk(context, [&](io::Disk& disk, Output output, std::string& out) -> Result<ExitCode> {
-    for (const std::string& path : options.paths) {
-      if (!disk.exists(path))
-        out += fmt::format(
-            "{} did not exist, and was created. Check the path, and that its disk is mounted.\n", path);
-      TRY(log::mark_new_directory(disk, path));
-      out += fmt::format(
-          "The next start accepts {} in place of the data directory that was there. Nothing was deleted.\n",
-          path);
-    }
-    if (output == Output::json) out = render_json({{"accepted", options.paths}});
-    return ExitCode::ok;
-  });
-}
-ExitCode run(const DiskReplayJournal& options, const CommandContext& context) {
-  return on_this_disk(context, [&](io::Disk& disk, Output output, std::string& out) -> Result<ExitCode> {
-    Json rows = Json::array();
-    for (const std::string& path : options.paths) TRY(replay_journal(disk, without_slash(path), rows, out));
-    if (output == Output::json) out = render_json(rows);
-    return ExitCode::ok;
-  });
-}
-ExitCode run(const DiskRepair& options, const CommandContext& context) {
-  return on_this_disk(
-      context, [&](io::Disk& d, Output o, std::string& s) { return repair_partition(d, options, o, s); });
-}
-ExitCode run(const DiskAdopt& options, const CommandContext& context) {
-  return on_this_disk(
-      context, [&](io::Disk& d, Output o, std::string& s) { return adopt_partition(d, options, o, s); });
-}
-ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context) {
-  return on_this_disk(
-      context, [&](io::Disk& d, Output o, std::string& s) { return recover_quorum(d, options, o, s); });
-}
-
-ExitCode run(const DiskAcceptBackup& options, const CommandContext& context) {
-  return on_this_disk(context,
-                      [&](io::Disk& d, Output o, std::string& s) { return accept_backup(d, options, o, s); });
+  for (const std::string& path : options.paths) {
+    if (!disk.exists(path))
+      out += fmt::format("{} did not exist, and was created. Check the path, and that its disk is mounted.\n",
+                         path);
+    TRY(log::mark_new_directory(disk, path));
+    out += fmt::format(
+        "The next start accepts {} in place of the data directory that was there. Nothing was deleted.\n",
+        path);
+  }
+  if (context.output == Output::json) out = render_json({{"accepted", options.paths}});
+  return print(out);
 }
 
 }  // namespace millrace::cli

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "io/disk.h"
 
 namespace millrace::cli {
 
@@ -27,6 +26,7 @@ struct DiskRepair {
   bool skip_damaged = false;
   std::vector<int64_t> commit;  // offsets of transactions whose outcome is not known
   std::vector<int64_t> abort;
+  bool force = false;  // although the data directory has no record of the partition
   bool dry_run = false;
   bool yes = false;
 };
@@ -58,18 +58,12 @@ struct DiskAcceptBackup {
 };
 
 /// Exit code `damaged` if any damage is found.
-ExitCode run(const VerifyDisk& options, const CommandContext& context);
-ExitCode run(const DiskAcceptNew& options, const CommandContext& context);
-ExitCode run(const DiskRepair& options, const CommandContext& context);
-ExitCode run(const DiskReplayJournal& options, const CommandContext& context);
-ExitCode run(const DiskAdopt& options, const CommandContext& context);
-ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context);
-ExitCode run(const DiskAcceptBackup& options, const CommandContext& context);
-
-// These functions run three of the commands on a given io::Disk, so that tests can call them. `out` gets the
-// text for standard output.
-Result<ExitCode> verify_disk(io::Disk& disk, const VerifyDisk& options, Output output, std::string& out);
-Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Output output, std::string& out);
-Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Output output, std::string& out);
+Result<ExitCode> execute(const VerifyDisk& options, const CommandContext& context);
+Status execute(const DiskAcceptNew& options, const CommandContext& context);
+Status execute(const DiskRepair& options, const CommandContext& context);
+Status execute(const DiskReplayJournal& options, const CommandContext& context);
+Status execute(const DiskAdopt& options, const CommandContext& context);
+Status execute(const DiskRecoverQuorum& options, const CommandContext& context);
+Status execute(const DiskAcceptBackup& options, const CommandContext& context);
 
 }  // namespace millrace::cli

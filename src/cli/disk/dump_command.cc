@@ -388,19 +388,17 @@ Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, O
   return dump_index(job, file->kind, file->offset);
 }
 
-ExitCode run(const Dump& options, Output output) {
+Result<ExitCode> execute(const Dump& options, const CommandContext& context) {
   io::PosixDisk disk({.descriptors_max = 16, .threads = 1});
   ExitCode code = ExitCode::ok;
   for (const std::string& path : options.paths) {
     std::string out;
     std::vector<std::string> problems;
-    const Status s = dump_path(disk, path, options, output, out, problems);
-    if (const Status printed = print(out); !printed.ok()) return fail(printed.error());
+    const Status s = dump_path(disk, path, options, context.output, out, problems);
+    TRY(print(out));
     for (const std::string& p : problems) complain(p);
     if (!problems.empty() && code == ExitCode::ok) code = ExitCode::failed;
-    if (s.ok()) continue;
-    const ExitCode one = fail(s.error());
-    if (code == ExitCode::ok) code = one;
+    if (!s.ok()) report_failure(s.error(), code);
   }
   return code;
 }

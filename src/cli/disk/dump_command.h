@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/output/terminal.h"
+#include "cli/context.h"
 #include "io/disk.h"
 
 namespace millrace::cli {
@@ -17,7 +17,7 @@ struct Dump {
 };
 
 /// Exit code `failed` if anything was damaged.
-ExitCode run(const Dump& options, Output output);
+Result<ExitCode> execute(const Dump& options, const CommandContext& context);
 /// Dumps one path: the content is appended to `out`, problems to `problems`. Errors: not_found, io_error,
 /// invalid_argument (not a kind of file that belongs in a data directory).
 Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, Output output,

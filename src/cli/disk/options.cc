@@ -10,7 +10,7 @@ namespace {
 void add_verify_disk(CommandTable& table, CLI::App& verify) {
   auto& o = table.make_options<VerifyDisk>();
   CLI::App* c = table.command(verify, "disk", "Check all files in the data directories of a stopped broker",
-                              [&table, &o] { return cli::run(o, table.context()); });
+                              table.runner(o));
   c->add_option("directories", o.paths, "Data directories, or partitions in them")->type_name("DIR...");
   c->add_option("--config", o.config, "Also check the log.dirs of this properties file")->type_name("FILE");
   c->add_flag("--records", o.records, "Also decompress and decode every record");
@@ -28,7 +28,7 @@ void add_dump(CommandTable& table) {
   auto& o = table.make_options<Dump>();
   CLI::App* c =
       table.command(table.app(), "dump", "Show the contents of segments, indexes, snapshots and checkpoints",
-                    [&table, &o] { return cli::run(o, table.context().output); });
+                    table.runner(o));
   c->add_option("paths", o.paths, "Files, or a partition's directory")->required()->type_name("PATH...");
   c->add_flag("--records", o.records, "Also show the records");
   c->add_option("--decode", o.decode,
@@ -42,9 +42,8 @@ void add_verify(CommandTable& table) {
   CLI::App* verify = table.family("verify", "Check data directories and recorded client histories");
   add_verify_disk(table, *verify);
   auto& o = table.make_options<VerifyHistory>();
-  CLI::App* c =
-      table.command(*verify, "history", "Check a history of client operations for violated guarantees",
-                    [&table, &o] { return cli::run(o, table.context().output); });
+  CLI::App* c = table.command(
+      *verify, "history", "Check a history of client operations for violated guarantees", table.runner(o));
   c->add_option("file", o.path, "A history: one JSON object per line")->required()->type_name("FILE");
   c->add_option("--timelines", o.timelines, "Number of violations that are shown with a timeline")
       ->type_name("N")
@@ -57,9 +56,8 @@ void add_disk(CommandTable& table) {
   CLI::App* disk = table.family("disk", "Change the data directories of a stopped broker");
   {
     auto& o = table.make_options<DiskAcceptNew>();
-    CLI::App* c =
-        table.command(*disk, "accept-new", "Let the node start on a disk that was replaced or emptied",
-                      [&table, &o] { return cli::run(o, table.context()); });
+    CLI::App* c = table.command(*disk, "accept-new",
+                                "Let the node start on a disk that was replaced or emptied", table.runner(o));
     c->add_option("directories", o.paths, "Directories of log.dirs")->required()->type_name("DIR...");
     table.add_output(c);
   }
@@ -67,7 +65,7 @@ void add_disk(CommandTable& table) {
     auto& o = table.make_options<DiskRepair>();
     CLI::App* c = table.command(*disk, "repair",
                                 "Move the damaged bytes of a partition out of its log, into .lost files",
-                                [&table, &o] { return cli::run(o, table.context()); });
+                                table.runner(o));
     c->add_option("directory", o.path, "The partition's directory")->required()->type_name("DIR/TOPIC-N");
     c->add_flag("--drop-from-damage", o.drop_from_damage, "Truncate the log at the first damage");
     c->add_flag("--skip-damaged", o.skip_damaged,
@@ -80,15 +78,15 @@ void add_disk(CommandTable& table) {
         ->delimiter(',')
         ->allow_extra_args(false)
         ->type_name("OFFSET,...");
+    c->add_flag("--force", o.force, "Repair a directory that was moved here from a lost data directory");
     c->add_flag("--dry-run", o.dry_run, "Only show what would be lost");
     add_yes(c, o.yes);
     table.add_output(c);
   }
   {
     auto& o = table.make_options<DiskReplayJournal>();
-    CLI::App* c =
-        table.command(*disk, "replay-journal", "Write the newest records to their segments after a crash",
-                      [&table, &o] { return cli::run(o, table.context()); });
+    CLI::App* c = table.command(*disk, "replay-journal",
+                                "Write the newest records to their segments after a crash", table.runner(o));
     c->add_option("directories", o.paths, "Directories of log.dirs")->required()->type_name("DIR...");
     table.add_output(c);
   }
@@ -96,16 +94,16 @@ void add_disk(CommandTable& table) {
     auto& o = table.make_options<DiskRecoverQuorum>();
     CLI::App* c = table.command(*disk, "recover-quorum",
                                 "Make this node the only voter, after most voters have lost their disks",
-                                [&table, &o] { return cli::run(o, table.context()); });
+                                table.runner(o));
     c->add_option("directory", o.path, "The first directory of log.dirs")->required()->type_name("DIR");
     c->add_flag("-y,--yes", o.yes, "Apply the change; otherwise only show what may be lost");
     table.add_output(c);
   }
   {
     auto& o = table.make_options<DiskAcceptBackup>();
-    CLI::App* c = table.command(*disk, "accept-backup",
-                                "Let a node start from directories that were restored from a backup",
-                                [&table, &o] { return cli::run(o, table.context()); });
+    CLI::App* c =
+        table.command(*disk, "accept-backup",
+                      "Let a node start from directories that were restored from a backup", table.runner(o));
     c->add_option("directory", o.path, "The first directory of log.dirs")->required()->type_name("DIR");
     c->add_flag("-y,--yes", o.yes, "Apply the change; otherwise only show what may be lost");
     table.add_output(c);
@@ -113,7 +111,7 @@ void add_disk(CommandTable& table) {
   auto& o = table.make_options<DiskAdopt>();
   CLI::App* c =
       table.command(*disk, "adopt", "Assign a partition directory that was copied from elsewhere to a topic",
-                    [&table, &o] { return cli::run(o, table.context()); });
+                    table.runner(o));
   c->add_option("directory", o.path, "The partition's directory, in its new place")
       ->required()
       ->type_name("DIR/TOPIC-N");

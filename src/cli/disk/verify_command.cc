@@ -92,13 +92,12 @@ std::string render_verdict(const check::History& history, const check::Verdict& 
   return out;
 }
 
-ExitCode run(const VerifyHistory& options, Output output) {
+Result<ExitCode> execute(const VerifyHistory& options, const CommandContext& context) {
   io::PosixDisk disk({.descriptors_max = 4, .threads = 1});
   const Result<check::History> history = read_history(disk, options.path);
-  if (!history.ok()) return fail_about(options.path, history.error());
+  if (!history.ok()) return about(options.path, history.error());
   const check::Verdict verdict = check::check(*history);
-  const Status printed = print(render_verdict(*history, verdict, options, output));
-  if (!printed.ok()) return fail(printed.error());
+  TRY(print(render_verdict(*history, verdict, options, context.output)));
   return verdict.ok() ? ExitCode::ok : ExitCode::failed;
 }
 

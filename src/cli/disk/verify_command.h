@@ -4,7 +4,7 @@
 #include <string>
 
 #include "check/rules.h"
-#include "cli/output/terminal.h"
+#include "cli/context.h"
 #include "io/disk.h"
 
 namespace millrace::cli {
@@ -15,7 +15,7 @@ struct VerifyHistory {
 };
 
 /// Exit code `failed` if a rule is broken.
-ExitCode run(const VerifyHistory& options, Output output);
+Result<ExitCode> execute(const VerifyHistory& options, const CommandContext& context);
 /// Reads the file in pieces. Errors: not_found, io_error, parse_error (with the line), limit_exceeded,
 /// unsupported_version.
 Result<check::History> read_history(io::Disk& disk, const std::string& path);

@@ -21,17 +21,15 @@ using client::TopicPartition;
 
 }  // namespace
 
-ExitCode run(const GroupDescribe& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
+Result<ExitCode> execute(const GroupDescribe& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
   ExitCode code = ExitCode::ok;
   Json all = Json::array();
   std::string text;
   for (const std::string& name : options.groups) {
-    const auto described = describe_group(**session, name);
+    const auto described = describe_group(*session, name);
     if (!described.ok()) {
-      const ExitCode one = fail(described.error());
-      if (code == ExitCode::ok) code = one;
+      report_failure(described.error(), code);
       continue;
     }
     const client::GroupOffsets& committed = described->offsets;
@@ -45,8 +43,7 @@ ExitCode run(const GroupDescribe& options, const CommandContext& context) {
       }
     }
     for (const auto& [where, offset] : committed) wanted[where] = client::kLatest;
-    const auto ends = offsets_of_existing(**session, wanted);
-    if (!ends.ok()) return fail(ends.error());
+    TRY_ASSIGN(const auto ends, offsets_of_existing(*session, wanted));
     Table table({{"topic", "TOPIC"},
                  {"partition", "PARTITION"},
                  {"committed_offset", "COMMITTED"},
@@ -62,9 +59,9 @@ ExitCode run(const GroupDescribe& options, const CommandContext& context) {
       Cell end;
       Cell lag;
       const auto c = committed.find(where);
-      const auto e = ends->find(where);
+      const auto e = ends.find(where);
       if (c != committed.end() && c->second.offset >= 0) offset = c->second.offset;
-      if (e != ends->end() && e->second.error == ErrorCode::none) end = e->second.offset;
+      if (e != ends.end() && e->second.error == ErrorCode::none) end = e->second.offset;
       if (std::holds_alternative<int64_t>(offset) && std::holds_alternative<int64_t>(end)) {
         const int64_t behind = described->lag(where, std::get<int64_t>(end));
         lag = behind;
@@ -119,28 +116,24 @@ ExitCode run(const GroupDescribe& options, const CommandContext& context) {
     if (table.size() > 0) text += table.text();
   }
   if (all.empty()) return code;
-  const Status printed = print(context.output == Output::json ? render_json(all) : text);
-  return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
+  return finish(print(context.output == Output::json ? render_json(all) : text), code);
 }
 
-ExitCode run(const GroupDelete& options, const CommandContext& context) {
-  if (const Status s = confirm(options.yes, "deleting groups"); !s.ok()) return fail(s.error());
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
+Result<ExitCode> execute(const GroupDelete& options, const CommandContext& context) {
+  TRY(confirm(options.yes, "deleting groups"));
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
   ExitCode code = ExitCode::ok;
   Table table({{"group", "GROUP"}, {"deleted", "DELETED"}});
   for (const std::string& name : options.groups) {
-    const Status deleted = client::delete_group(**session, name);
+    const Status deleted = client::delete_group(*session, name);
     if (deleted.ok()) {
       table.add({name, true});
       continue;
     }
-    const ExitCode one = fail_about("group " + name, deleted.error());
-    if (code == ExitCode::ok) code = one;
+    report_failure(about("group " + name, deleted.error()), code);
   }
   if (table.size() == 0) return code;
-  const Status printed = print(table.render(context.output));
-  return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
+  return finish(print(table.render(context.output)), code);
 }
 
 namespace {
@@ -205,31 +198,24 @@ Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const Gr
 
 }  // namespace
 
-ExitCode run(const GroupResetOffsets& options, const CommandContext& context) {
+Result<ExitCode> execute(const GroupResetOffsets& options, const CommandContext& context) {
   const int ways = (options.to_earliest ? 1 : 0) + (options.to_latest ? 1 : 0) +
                    (options.to_offset >= 0 ? 1 : 0) + (options.to_timestamp.empty() ? 0 : 1) +
                    (options.shifts ? 1 : 0) + (options.set.empty() ? 0 : 1);
   if (ways != 1) {
-    return fail(
-        Error(ErrorCode::invalid_argument,
-              "specify one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by, --set"));
+    return Error(ErrorCode::invalid_argument,
+                 "specify one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by, --set");
   }
-  if (options.execute) {
-    if (const Status s = confirm(options.yes, "resetting offsets"); !s.ok()) return fail(s.error());
-  }
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto committed = committed_of(**session, options.group);
-  if (!committed.ok()) return fail(committed.error());
-  const auto offsets = new_offsets(**session, options, *committed);
-  if (!offsets.ok()) return fail(offsets.error());
+  if (options.execute) TRY(confirm(options.yes, "resetting offsets"));
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto committed, committed_of(*session, options.group));
+  TRY_ASSIGN(const auto offsets, new_offsets(*session, options, committed));
 
   ExitCode code = ExitCode::ok;
   std::map<TopicPartition, ErrorCode> outcome;
   if (options.execute) {
-    const auto done = client::set_group_offsets(**session, options.group, *offsets);
-    if (!done.ok()) return fail(done.error());
-    outcome = *done;
+    TRY_ASSIGN(const auto done, client::set_group_offsets(*session, options.group, offsets));
+    outcome = done;
   }
   Table table({{"topic", "TOPIC"},
                {"partition", "PARTITION"},
@@ -237,19 +223,17 @@ ExitCode run(const GroupResetOffsets& options, const CommandContext& context) {
                {"new_offset", "NEW"},
                {"reset", "RESET"}});
   ErrorCode first_error = ErrorCode::none;
-  for (const auto& [where, offset] : *offsets) {
-    const auto before = committed->find(where);
+  for (const auto& [where, offset] : offsets) {
+    const auto before = committed.find(where);
     const auto result = outcome.find(where);
     const bool reset = result != outcome.end() && result->second == ErrorCode::none;
     if (result != outcome.end() && !reset && first_error == ErrorCode::none) first_error = result->second;
-    table.add(
-        {where.topic, int64_t{where.partition},
-         before != committed->end() && before->second.offset >= 0 ? Cell(before->second.offset) : Cell(),
-         offset, reset});
+    table.add({where.topic, int64_t{where.partition},
+               before != committed.end() && before->second.offset >= 0 ? Cell(before->second.offset) : Cell(),
+               offset, reset});
   }
-  if (first_error != ErrorCode::none) code = fail_about("group " + options.group, Error(first_error));
-  const Status printed = print(table.render(context.output));
-  if (!printed.ok()) return fail(printed.error());
+  if (first_error != ErrorCode::none) code = fail(about("group " + options.group, Error(first_error)));
+  TRY(print(table.render(context.output)));
   if (!options.execute) complain("nothing was changed; use --execute to commit these offsets");
   return code;
 }

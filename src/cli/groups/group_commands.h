@@ -36,8 +36,8 @@ struct GroupResetOffsets {
 };
 
 Status execute(const GroupList& options, const CommandContext& context);
-ExitCode run(const GroupDescribe& options, const CommandContext& context);
-ExitCode run(const GroupDelete& options, const CommandContext& context);
-ExitCode run(const GroupResetOffsets& options, const CommandContext& context);
+Result<ExitCode> execute(const GroupDescribe& options, const CommandContext& context);
+Result<ExitCode> execute(const GroupDelete& options, const CommandContext& context);
+Result<ExitCode> execute(const GroupResetOffsets& options, const CommandContext& context);
 
 }  // namespace millrace::cli

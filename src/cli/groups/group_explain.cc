@@ -27,7 +27,9 @@ Table table_of_lag(const client::LagExplanation& found) {
   return table;
 }
 
-Status explain_group(const GroupExplain& options, const CommandContext& context) {
+}  // namespace
+
+Status execute(const GroupExplain& options, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(client::GroupReading first, client::read_group_lag(*session, options.group));
   {
@@ -54,13 +56,6 @@ Status explain_group(const GroupExplain& options, const CommandContext& context)
                   counted(second.group.members.size(), "member"), found.total, table.text());
   for (const auto& [name, meaning] : found.reasons) text += fmt::format("{}: {}\n", name, meaning);
   return print(found.reasons.empty() ? text + "No partition is behind.\n" : text);
-}
-
-}  // namespace
-
-ExitCode run(const GroupExplain& options, const CommandContext& context) {
-  const Status done = explain_group(options, context);
-  return done.ok() ? ExitCode::ok : fail(done.error());
 }
 
 }  // namespace millrace::cli

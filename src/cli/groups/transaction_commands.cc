@@ -27,23 +27,20 @@ Table table_of_hanging(const client::OpenTransactions& hanging) {
 }
 
 /// Connects and prints the table that `make` returns. In text output, `if_empty` replaces an empty table.
-ExitCode print_table_of(const CommandContext& context, std::string_view if_empty,
-                        const std::function<Result<Table>(Session&)>& make) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const Result<Table> table = make(**session);
-  if (!table.ok()) return fail(table.error());
-  if (table->size() == 0 && context.output == Output::text) {
+Status print_table_of(const CommandContext& context, std::string_view if_empty,
+                      const std::function<Result<Table>(Session&)>& make) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const Table table, make(*session));
+  if (table.size() == 0 && context.output == Output::text) {
     complain(if_empty);
-    return ExitCode::ok;
+    return {};
   }
-  const Status printed = print(table->render(context.output));
-  return printed.ok() ? ExitCode::ok : fail(printed.error());
+  return print(table.render(context.output));
 }
 
 }  // namespace
 
-ExitCode run(const TransactionList& options, const CommandContext& context) {
+Status execute(const TransactionList& options, const CommandContext& context) {
   return print_table_of(context, "there are no such transactional ids, or none that this user may see",
                         [&](Session& session) -> Result<Table> {
                           TRY_ASSIGN(const auto listed, client::list_transactions(session, options.states));
@@ -57,9 +54,8 @@ ExitCode run(const TransactionList& options, const CommandContext& context) {
                         });
 }
 
-ExitCode run(const TransactionDescribe& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
+Result<ExitCode> execute(const TransactionDescribe& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
   ExitCode code = ExitCode::ok;
   Table table({{"transactional_id", "TRANSACTIONAL ID"},
                {"state", "STATE"},
@@ -70,10 +66,9 @@ ExitCode run(const TransactionDescribe& options, const CommandContext& context) 
                {"partitions", "PARTITIONS"}});
   std::vector<Json> partitions;  // of each row: in JSON they are a list
   for (const std::string& id : options.ids) {
-    const auto t = client::describe_transaction(**session, id);
+    const auto t = client::describe_transaction(*session, id);
     if (!t.ok()) {
-      const ExitCode one = fail(t.error());
-      if (code == ExitCode::ok) code = one;
+      report_failure(t.error(), code);
       continue;
     }
     std::string names;
@@ -86,25 +81,23 @@ ExitCode run(const TransactionDescribe& options, const CommandContext& context) 
     }
     // Apache Kafka also reports a start time for a transaction that has ended.
     const bool open = t->transaction_start_time_ms >= 0 && !t->transaction_state.starts_with("Complete");
-    table.add(
-        {id, t->transaction_state, t->producer_id, int64_t{t->producer_epoch},
-         int64_t{t->transaction_timeout_ms},
-         open ? Cell(std::max<int64_t>(0, (*session)->wall_ms() - t->transaction_start_time_ms)) : Cell(),
-         names.empty() ? Cell() : Cell(names)});
+    table.add({id, t->transaction_state, t->producer_id, int64_t{t->producer_epoch},
+               int64_t{t->transaction_timeout_ms},
+               open ? Cell(std::max<int64_t>(0, session->wall_ms() - t->transaction_start_time_ms)) : Cell(),
+               names.empty() ? Cell() : Cell(names)});
   }
   if (table.size() == 0) return code;
   Json rows = json_of(table);
   for (size_t i = 0; i < partitions.size(); ++i) rows[i]["partitions"] = std::move(partitions[i]);
-  const Status printed = print(context.output == Output::json ? render_json(rows) : table.text());
-  return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
+  return finish(print(context.output == Output::json ? render_json(rows) : table.text()), code);
 }
 
-ExitCode run(const TransactionAbort& options, const CommandContext& context) {
+Status execute(const TransactionAbort& options, const CommandContext& context) {
   if (options.id.empty() == options.topic.empty()) {
-    return fail(Error(ErrorCode::invalid_argument,
-                      "specify either a transactional id, or --topic, --partition and --start-offset"));
+    return Error(ErrorCode::invalid_argument,
+                 "specify either a transactional id, or --topic, --partition and --start-offset");
   }
-  if (const Status s = confirm(options.yes, "aborting a transaction"); !s.ok()) return fail(s.error());
+  TRY(confirm(options.yes, "aborting a transaction"));
   return print_table_of(context, {}, [&](Session& session) -> Result<Table> {
     if (options.id.empty()) {
       TRY_ASSIGN(const auto aborted,
@@ -119,7 +112,7 @@ ExitCode run(const TransactionAbort& options, const CommandContext& context) {
   });
 }
 
-ExitCode run(const TransactionFindHanging& options, const CommandContext& context) {
+Status execute(const TransactionFindHanging& options, const CommandContext& context) {
   return print_table_of(context, "no transaction hangs", [&](Session& session) -> Result<Table> {
     TRY_ASSIGN(const auto hanging, client::find_hanging_transactions(session, options.topics));
     return table_of_hanging(hanging);

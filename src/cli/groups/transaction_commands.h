@@ -27,9 +27,9 @@ struct TransactionFindHanging {
   std::vector<std::string> topics;  // empty: all topics, including the internal ones
 };
 
-ExitCode run(const TransactionList& options, const CommandContext& context);
-ExitCode run(const TransactionDescribe& options, const CommandContext& context);
-ExitCode run(const TransactionAbort& options, const CommandContext& context);
-ExitCode run(const TransactionFindHanging& options, const CommandContext& context);
+Status execute(const TransactionList& options, const CommandContext& context);
+Result<ExitCode> execute(const TransactionDescribe& options, const CommandContext& context);
+Status execute(const TransactionAbort& options, const CommandContext& context);
+Status execute(const TransactionFindHanging& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -158,12 +158,7 @@ class BundleContents {
     progress(printable(name));
     const CapturedOutput out(STDOUT_FILENO);
     const CapturedOutput complaints(STDERR_FILENO);
-    ExitCode code = ExitCode::ok;
-    if constexpr (requires { run(command, context_); }) {
-      code = run(command, context_);
-    } else if (const Status done = execute(command, context_); !done.ok()) {
-      code = fail(done.error());
-    }
+    const ExitCode code = conclude(execute(command, context_));
     files_[name] = out.text();
     if (code != ExitCode::ok) note(name, complaints.text());
     interrupted_ = code == ExitCode::interrupted;
@@ -201,7 +196,7 @@ Status write_bundle(const std::string& path, const BundleContents& contents, int
 
 }  // namespace
 
-ExitCode run(const DebugBundle& options, const CommandContext& context) {
+Status execute(const DebugBundle& options, const CommandContext& context) {
   const int64_t wall_ms = io::PosixClock().now().wall_ms;
   std::string path = fmt::format("millrace-debug-{:.19}.tar.gz", utc_time(wall_ms));
   std::erase(path, ':');  // tar takes the text before a colon for a host name
@@ -211,13 +206,12 @@ ExitCode run(const DebugBundle& options, const CommandContext& context) {
   Status done = contents.collect(static_cast<int64_t>(options.seconds * 1000));
   progress("");
   if (done.ok()) done = write_bundle(path, contents, wall_ms / 1000);
-  if (!done.ok()) return fail(done.error());
+  TRY(done);
   Table table({{"file", "FILE"}, {"complete", "COMPLETE"}});
   const bool complete = !contents.files().contains("errors.txt");
   table.add({path, complete});
   if (!complete) complain("some parts are missing; errors.txt in the bundle names them");
-  done = print(table.render(context.output));
-  return done.ok() ? ExitCode::ok : fail(done.error());
+  return print(table.render(context.output));
 }
 
 }  // namespace millrace::cli

@@ -21,8 +21,8 @@ struct DebugBundle {
   double seconds = 5;  // between the two readings of the metrics
 };
 
-ExitCode run(const Top& options, const CommandContext& context);
-ExitCode run(const GroupExplain& options, const CommandContext& context);
-ExitCode run(const DebugBundle& options, const CommandContext& context);
+Status execute(const Top& options, const CommandContext& context);
+Status execute(const GroupExplain& options, const CommandContext& context);
+Status execute(const DebugBundle& options, const CommandContext& context);
 
 }  // namespace millrace::cli

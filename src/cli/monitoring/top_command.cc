@@ -183,9 +183,9 @@ Status show_top(const Top& options, const CommandContext& context) {
 
 }  // namespace
 
-ExitCode run(const Top& options, const CommandContext& context) {
+Status execute(const Top& options, const CommandContext& context) {
   const Status shown = show_top(options, context);
-  return shown.ok() || shown.code() == ErrorCode::cancelled ? ExitCode::ok : fail(shown.error());
+  return shown.code() == ErrorCode::cancelled ? Status() : shown;
 }
 
 }  // namespace millrace::cli

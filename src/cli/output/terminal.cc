@@ -95,9 +95,23 @@ ExitCode fail(const Error& error) {
   return exit_code_of(error);
 }
 
-ExitCode fail_about(std::string_view what, const Error& error) {
+void report_failure(const Error& error, ExitCode& code) {
+  const ExitCode own = fail(error);
+  if (code == ExitCode::ok) code = own;
+}
+
+Result<ExitCode> finish(const Status& printed, ExitCode code) {
+  if (code == ExitCode::ok && !printed.ok()) return printed.error();
+  return code;
+}
+
+ExitCode conclude(const Result<ExitCode>& result) {
+  return result.ok() ? *result : fail(result.error());
+}
+
+Error about(std::string_view what, const Error& error) {
   const std::string why = error.message.empty() ? std::string(error_name(error.code)) : error.message;
-  return fail(Error(error.code, fmt::format("{}: {}", what, why)));
+  return {error.code, fmt::format("{}: {}", what, why)};
 }
 
 bool progress_wanted() {

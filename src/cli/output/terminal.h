@@ -18,7 +18,17 @@ Status print(std::string_view text);
 void complain(std::string_view text);
 /// Prints the error, with a hint what to do next, and returns its exit code.
 ExitCode fail(const Error& error);
-ExitCode fail_about(std::string_view what, const Error& error);
+/// Like fail(), for a command that continues. The first failure determines the exit code `code`.
+void report_failure(const Error& error, ExitCode& code);
+/// The result of a command that has printed its output. An earlier failure in `code` takes precedence.
+Result<ExitCode> finish(const Status& printed, ExitCode code = ExitCode::ok);
+/// The exit code for the result of a command. An error is printed.
+ExitCode conclude(const Result<ExitCode>& result);
+inline ExitCode conclude(const Status& result) {
+  return conclude(finish(result));
+}
+/// The error, with `what` before its message.
+Error about(std::string_view what, const Error& error);
 /// A hint what the user can do about the error; empty if there is none.
 std::string advice(const Error& error);
 

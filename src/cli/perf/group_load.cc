@@ -158,26 +158,23 @@ Result<Json> measure(Session& session, const PerfGroup& options) {
 
 }  // namespace
 
-ExitCode run(const PerfGroup& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const Result<Json> report = measure(**session, options);
-  if (!report.ok()) return fail(report.error());
+Status execute(const PerfGroup& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const Json report, measure(*session, options));
   if (!options.json_file.empty()) {
     std::ofstream out(options.json_file, std::ios::trunc);
-    out << render_json(*report);
+    out << render_json(report);
     out.close();
-    if (!out) return fail(Error(ErrorCode::io_error, options.json_file + ": could not be written"));
+    if (!out) return Error(ErrorCode::io_error, options.json_file + ": could not be written");
   }
   std::string text = fmt::format("{:<16} {:>12} {:>8} {:>14} {:>14}\n", "PHASE", "STABLE ms", "PAUSES",
                                  "PAUSE p50 ms", "PAUSE max ms");
-  for (const Json& row : (*report)["phases"]) {
+  for (const Json& row : report["phases"]) {
     text += fmt::format("{:<16} {:>12.1f} {:>8} {:>14.1f} {:>14.1f}\n", row["phase"].get<std::string>(),
                         row["stable_ms"].get<double>(), row["pauses"].get<uint64_t>(),
                         row["pause_p50_ms"].get<double>(), row["pause_max_ms"].get<double>());
   }
-  const Status printed = print(context.output == Output::json ? render_json(*report) : text);
-  return printed.ok() ? ExitCode::ok : fail(printed.error());
+  return print(context.output == Output::json ? render_json(report) : text);
 }
 
 }  // namespace millrace::cli::perf

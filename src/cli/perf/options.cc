@@ -116,7 +116,7 @@ void add_fetch_options(CLI::App* c, perf::PerfLoad& o) {
 void add_load(CommandTable& table, CLI::App& perf, const std::string& name, const std::string& what,
               perf::LoadKind kind) {
   auto& o = table.make_options<perf::PerfLoad>(kind);
-  CLI::App* c = table.command(perf, name, what, [&table, &o] { return perf::run(o, table.context()); });
+  CLI::App* c = table.command(perf, name, what, table.runner(o));
   table.add_connection(c);
   c->add_option("--topic", o.topic, "Topic")->type_name("NAME")->capture_default_str();
   c->add_option("--create-partitions", o.create_partitions,
@@ -169,8 +169,7 @@ void add_perf(CommandTable& table) {
   add_load(table, *p, "share", "Fetch and acknowledge records in a share group", perf::LoadKind::share);
   {
     auto& o = table.make_options<perf::PerfConnections>();
-    CLI::App* c = table.command(*p, "connections", "Open connections and hold them",
-                                [&table, &o] { return perf::run(o, table.context()); });
+    CLI::App* c = table.command(*p, "connections", "Open connections and hold them", table.runner(o));
     table.add_connection(c);
     c->add_option("--count", o.count, "Number of connections")
         ->check(CLI::Range(1, 1'000'000))
@@ -185,7 +184,7 @@ void add_perf(CommandTable& table) {
   }
   auto& o = table.make_options<perf::PerfGroup>();
   CLI::App* c = table.command(*p, "group", "Measure rebalances while members join and leave a consumer group",
-                              [&table, &o] { return perf::run(o, table.context()); });
+                              table.runner(o));
   table.add_connection(c);
   c->add_option("--topic", o.topic, "Topic")->type_name("NAME")->capture_default_str();
   c->add_option("--group", o.group, "Group")->type_name("NAME")->capture_default_str();

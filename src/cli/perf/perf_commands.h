@@ -86,8 +86,8 @@ struct PerfGroup {
   std::string json_file;
 };
 
-ExitCode run(const PerfLoad& options, const CommandContext& context);
-ExitCode run(const PerfConnections& options, const CommandContext& context);
-ExitCode run(const PerfGroup& options, const CommandContext& context);
+Result<ExitCode> execute(const PerfLoad& options, const CommandContext& context);
+Status execute(const PerfConnections& options, const CommandContext& context);
+Status execute(const PerfGroup& options, const CommandContext& context);
 
 }  // namespace millrace::cli::perf

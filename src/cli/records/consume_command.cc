@@ -370,38 +370,34 @@ Result<ReadRange> range_to_read(Session& session, const Consume& options, const 
 
 }  // namespace
 
-ExitCode run(const Consume& options, const CommandContext& context) {
-  const auto render = make_renderer(options, context);
-  if (!render.ok()) return fail(render.error());
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto from =
-      parse_offset_spec(options.from.empty() ? "beginning" : options.from, (*session)->wall_ms());
-  if (!from.ok()) return fail(from.error());
-  auto range = range_to_read(**session, options, *from);
-  if (!range.ok()) return fail(range.error());
-  if (range->ends) {  // a partition with nothing to read is not fetched: its start may lie beyond its end
-    std::erase_if(range->starts,
-                  [&](const auto& start) { return start.second >= range->ends->at(start.first); });
-    std::erase_if(*range->ends, [&](const auto& end) { return !range->starts.contains(end.first); });
-    if (range->starts.empty()) return ExitCode::ok;
+Result<ExitCode> execute(const Consume& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto render, make_renderer(options, context));
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto from,
+             parse_offset_spec(options.from.empty() ? "beginning" : options.from, session->wall_ms()));
+  TRY_ASSIGN(auto range, range_to_read(*session, options, from));
+  if (range.ends) {  // a partition with nothing to read is not fetched: its start may lie beyond its end
+    std::erase_if(range.starts,
+                  [&](const auto& start) { return start.second >= range.ends->at(start.first); });
+    std::erase_if(*range.ends, [&](const auto& end) { return !range.starts.contains(end.first); });
+    if (range.starts.empty()) return ExitCode::ok;
   }
   client::ConsumerOptions c;
   c.read_committed = options.read_committed;
-  c.start = from->kind == OffsetSpec::Kind::end ? client::StartAt::end : client::StartAt::beginning;
-  if (from->kind == OffsetSpec::Kind::offset) c.start = client::StartAt::fail;
-  Reading reading(**session, c);
+  c.start = from.kind == OffsetSpec::Kind::end ? client::StartAt::end : client::StartAt::beginning;
+  if (from.kind == OffsetSpec::Kind::offset) c.start = client::StartAt::fail;
+  Reading reading(*session, c);
   if (options.group.empty()) {
-    reading.assign(range->starts);
+    reading.assign(range.starts);
   } else {
-    reading.subscribe(options.group, range->topics);
+    reading.subscribe(options.group, range.topics);
   }
-  const Status done = read_all(options, *render, **session, reading, *range);
+  const Status done = read_all(options, render, *session, reading, range);
   const Status closed = reading.close();
   // A command that follows a topic can only be ended with Ctrl-C, so that is not a failure.
   const bool interrupted = !done.ok() && done.code() == ErrorCode::cancelled;
-  if (!done.ok() && !interrupted) return fail(done.error());
-  if (!closed.ok()) return fail(closed.error());
+  if (!done.ok() && !interrupted) return done.error();
+  if (!closed.ok()) return closed.error();
   return interrupted && !options.follows() ? ExitCode::interrupted : ExitCode::ok;
 }
 

@@ -29,6 +29,6 @@ struct Consume {
   bool follows() const { return count < 0 && !exit_at_end && until.empty(); }
 };
 
-ExitCode run(const Consume& options, const CommandContext& context);
+Result<ExitCode> execute(const Consume& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -310,28 +310,24 @@ Result<client::ProducerRecord> record_of_line(const Produce& options, std::strin
   return r;
 }
 
-ExitCode run(const Produce& options, const CommandContext& context) {
-  auto p = producer_options(options, context);
-  if (!p.ok()) return fail(p.error());
-  const auto encode = make_record_encoder(options.schemas, options.topic, context);
-  if (!encode.ok()) return fail(encode.error());
-  const auto schemas = open_registry(context);
-  if (!schemas.ok()) return fail(schemas.error());
+Status execute(const Produce& options, const CommandContext& context) {
+  TRY_ASSIGN(auto p, producer_options(options, context));
+  TRY_ASSIGN(const auto encode, make_record_encoder(options.schemas, options.topic, context));
+  TRY_ASSIGN(const auto schemas, open_registry(context));
   int descriptor = STDIN_FILENO;
   if (!options.file.empty()) {
     descriptor = ::open(options.file.c_str(), O_RDONLY | O_CLOEXEC);
     if (descriptor < 0) {
-      return fail(Error(errno == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
-                        options.file + ": " + io::posix_message(errno)));
+      return Error(errno == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
+                   options.file + ": " + io::posix_message(errno));
     }
   }
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
   if (options.needs_topic) {
-    if (const auto topic = topic_named(**session, options.topic); !topic.ok()) return fail(topic.error());
-    p->create_topics = false;
+    TRY(topic_named(*session, options.topic));
+    p.create_topics = false;
   }
-  Feed feed(**session, *p, *encode);
+  Feed feed(*session, p, encode);
   std::optional<ProgressLine> line;
   if (::isatty(descriptor) != 1) {  // it would overwrite what the user types
     struct stat input{};
@@ -344,7 +340,7 @@ ExitCode run(const Produce& options, const CommandContext& context) {
   if (options.tombstone && options.has_key) {
     done = feed.add(bare_record(options));
   } else if (options.file.empty() || options.lines || !options.input.empty()) {
-    done = feed_lines(options, **session, feed, {registry::JsonLineReader(schemas->get(), options.topic)},
+    done = feed_lines(options, *session, feed, {registry::JsonLineReader(schemas.get(), options.topic)},
                       descriptor);
   } else {
     done = feed_whole(options, feed, descriptor);
@@ -382,10 +378,10 @@ ExitCode run(const Produce& options, const CommandContext& context) {
       complain(
           fmt::format("record {} of the input has failed; later records of other partitions may be stored",
                       tally.first_failed));
-    return fail(done.error());
+    return done.error();
   }
   if (progress_wanted()) complain("produced " + counted(tally.delivered, "record"));
-  return ExitCode::ok;
+  return {};
 }
 
 }  // namespace millrace::cli

@@ -35,7 +35,7 @@ struct Produce {
   RecordSchemas schemas;
 };
 
-ExitCode run(const Produce& options, const CommandContext& context);
+Status execute(const Produce& options, const CommandContext& context);
 
 /// What --input json keeps from line to line.
 struct JsonInput {

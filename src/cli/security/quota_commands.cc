@@ -2,10 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "base/contains.h"
 #include "base/strings/similar_names.h"
+#include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
@@ -27,11 +26,8 @@ Status execute(const QuotaChange& options, const CommandContext& context) {
   client::QuotaChanges changes;
   for (const std::string& text : options.set) {
     TRY_ASSIGN(const auto pair, parse_setting(text));
-    double value = 0;
-    const char* const end = pair.second.data() + pair.second.size();
-    const auto parsed = std::from_chars(pair.second.data(), end, value);
-    if (parsed.ec != std::errc() || parsed.ptr != end)
-      return Error(ErrorCode::invalid_argument, text + ": the value must be a number");
+    const std::optional<double> value = parse_real(pair.second);
+    if (!value) return Error(ErrorCode::invalid_argument, text + ": the value must be a number");
     changes.emplace_back(pair.first, value);
   }
   for (const std::string& key : options.unset) changes.emplace_back(key, std::nullopt);

@@ -13,6 +13,7 @@
 #include "cli/units.h"
 #include "client/addresses.h"
 #include "io/local_file.h"
+#include "io/network.h"
 #include "meta/options.h"
 #include "security/ip_address.h"
 #include "security/sasl/scram.h"
@@ -175,8 +176,7 @@ struct ClusterPlan {
 };
 
 std::string host_and_port(const std::string& host, int port) {
-  return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port)
-                                             : fmt::format("[{}]:{}", host, port);
+  return io::to_string(io::Endpoint{host, static_cast<uint16_t>(port)});
 }
 
 bool is_certifiable(const std::string& host) {

@@ -68,7 +68,9 @@ std::string similar_keys(const client::ConfigResource& resource, std::string_vie
   return resource.loggers ? "" : did_you_mean(similar_names(key, names));
 }
 
-Status change_log_levels(const LogLevel& options, const CommandContext& context) {
+}  // namespace
+
+Status execute(const LogLevel& options, const CommandContext& context) {
   const std::string level = upper_case(options.level);
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const auto brokers, read_brokers(*session));
@@ -91,21 +93,12 @@ Status change_log_levels(const LogLevel& options, const CommandContext& context)
   return print(table.render(context.output));
 }
 
-}  // namespace
-
-ExitCode run(const LogLevel& options, const CommandContext& context) {
-  const Status done = change_log_levels(options, context);
-  return done.ok() ? ExitCode::ok : fail(done.error());
-}
-
-ExitCode run(const ConfigGet& options, const CommandContext& context) {
-  if (const Status named = check_named_once(options.resource); !named.ok()) return fail(named.error());
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto described = describe_configs(**session, options.resource, options.keys);
-  if (!described.ok()) return fail(described.error());
-  auto configs = described->configs;
-  std::sort(configs.begin(), configs.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+Status execute(const ConfigGet& options, const CommandContext& context) {
+  TRY(check_named_once(options.resource));
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto described, describe_configs(*session, options.resource, options.keys));
+  auto configs = described.configs;
+  std::ranges::sort(configs, [](const auto& a, const auto& b) { return a.name < b.name; });
   Table table({{"key", "KEY"},
                {"value", "VALUE"},
                {"source", "SOURCE"},
@@ -118,15 +111,14 @@ ExitCode run(const ConfigGet& options, const CommandContext& context) {
     table.add({c.name, value, source_name(c.config_source), c.read_only, c.is_sensitive});
   }
   if (!options.keys.empty() && table.size() == 0) {
-    return fail(Error(ErrorCode::resource_not_found,
-                      "there is no such key" + similar_keys(options.resource, options.keys.front())));
+    return Error(ErrorCode::resource_not_found,
+                 "there is no such key" + similar_keys(options.resource, options.keys.front()));
   }
   if (table.size() == 0 && context.output == Output::text) {
     complain("all keys have their default values; --all shows them");
-    return ExitCode::ok;
+    return {};
   }
-  const Status printed = print(table.render(context.output));
-  return printed.ok() ? ExitCode::ok : fail(printed.error());
+  return print(table.render(context.output));
 }
 
 Error with_similar_keys(const Error& error, const client::ConfigResource& resource,
@@ -163,12 +155,10 @@ Status alter_configs(Session& session, const client::ConfigResource& resource,
 
 namespace {
 
-ExitCode alter_and_tell(const client::ConfigResource& resource, const std::vector<std::string>& set,
-                        const std::vector<std::string>& unset, bool dry_run, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const Status done = alter_configs(**session, resource, set, unset, dry_run);
-  return done.ok() ? ExitCode::ok : fail(done.error());
+Status alter_and_tell(const client::ConfigResource& resource, const std::vector<std::string>& set,
+                      const std::vector<std::string>& unset, bool dry_run, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  return alter_configs(*session, resource, set, unset, dry_run);
 }
 
 // Brokers also store unknown keys, so without this a misspelt key would not be noticed.
@@ -184,13 +174,13 @@ void mention_unknown_keys(const ConfigSet& options) {
 
 }  // namespace
 
-ExitCode run(const ConfigSet& options, const CommandContext& context) {
-  const ExitCode done = alter_and_tell(options.resource, options.pairs, {}, options.dry_run, context);
-  if (done == ExitCode::ok) mention_unknown_keys(options);
-  return done;
+Status execute(const ConfigSet& options, const CommandContext& context) {
+  TRY(alter_and_tell(options.resource, options.pairs, {}, options.dry_run, context));
+  mention_unknown_keys(options);
+  return {};
 }
 
-ExitCode run(const ConfigUnset& options, const CommandContext& context) {
+Status execute(const ConfigUnset& options, const CommandContext& context) {
   return alter_and_tell(options.resource, {}, options.keys, options.dry_run, context);
 }
 

@@ -31,10 +31,10 @@ struct LogLevel {
   int32_t broker = -1;  // -1: all brokers that are alive
 };
 
-ExitCode run(const LogLevel& options, const CommandContext& context);
-ExitCode run(const ConfigGet& options, const CommandContext& context);
-ExitCode run(const ConfigSet& options, const CommandContext& context);
-ExitCode run(const ConfigUnset& options, const CommandContext& context);
+Status execute(const LogLevel& options, const CommandContext& context);
+Status execute(const ConfigGet& options, const CommandContext& context);
+Status execute(const ConfigSet& options, const CommandContext& context);
+Status execute(const ConfigUnset& options, const CommandContext& context);
 
 /// If the broker has refused the configuration, adds the keys that are similar to an unknown one among `settings`
 /// (key or key=value).

@@ -35,9 +35,9 @@ struct PartitionList {
   bool leaderless = false;
 };
 
-ExitCode run(const PartitionReassign& options, const CommandContext& context);
-ExitCode run(const PartitionElect& options, const CommandContext& context);
-ExitCode run(const PartitionReset& options, const CommandContext& context);
-ExitCode run(const PartitionList& options, const CommandContext& context);
+Result<ExitCode> execute(const PartitionReassign& options, const CommandContext& context);
+Result<ExitCode> execute(const PartitionElect& options, const CommandContext& context);
+Result<ExitCode> execute(const PartitionReset& options, const CommandContext& context);
+Status execute(const PartitionList& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -18,25 +18,6 @@
 namespace millrace::cli {
 namespace {
 
-/// The first failure determines the exit code; the others are only printed.
-struct Outcome {
-  ExitCode code = ExitCode::ok;
-  void add(ExitCode c) {
-    if (code == ExitCode::ok) code = c;
-  }
-};
-
-ExitCode finish(ExitCode code, const Status& printed) {
-  if (code == ExitCode::ok && !printed.ok()) return fail(printed.error());
-  return code;
-}
-
-std::string joined(const std::vector<int32_t>& numbers) {
-  std::string out;
-  for (const int32_t n : numbers) out += (out.empty() ? "" : ",") + std::to_string(n);
-  return out;
-}
-
 int64_t replication_factor(const client::TopicInfo& topic) {
   return topic.partitions.empty() ? 0 : static_cast<int64_t>(topic.partitions[0].replicas.size());
 }
@@ -105,43 +86,41 @@ Status confirm_deletion(Session& session, const TopicAlter& options) {
 
 }  // namespace
 
-ExitCode run(const TopicCreate& options, const CommandContext& context) {
+Result<ExitCode> execute(const TopicCreate& options, const CommandContext& context) {
   std::vector<client::NewTopic> topics;
   for (const std::string& name : options.names) {
     topics.push_back({name, options.partitions, options.replication_factor});
     for (const std::string& text : options.configs) {
-      const auto pair = parse_setting(text);
-      if (!pair.ok()) return fail(pair.error());
-      topics.back().configs[pair->first] = pair->second;
+      TRY_ASSIGN(const auto pair, parse_setting(text));
+      topics.back().configs[pair.first] = pair.second;
     }
   }
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto results = client::create_topics(**session, topics, options.dry_run);
-  if (!results.ok()) return fail(results.error());
-  Outcome outcome;
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto results, client::create_topics(*session, topics, options.dry_run));
+  ExitCode exit_code = ExitCode::ok;
   Table table({{"topic", "TOPIC"},
                {"topic_id", "ID"},
                {"partitions", "PARTITIONS"},
                {"replication_factor", "REPLICATION"},
                {"created", "CREATED"}});
-  for (const client::TopicResult& t : *results) {
+  for (const client::TopicResult& t : results) {
     const ErrorCode code = t.status.code();
     if (code == ErrorCode::topic_already_exists && options.if_not_exists) {
       table.add({t.name, {}, {}, {}, false});
       continue;
     }
     if (code != ErrorCode::none) {
-      outcome.add(fail_about("topic " + t.name,
-                             with_similar_keys(t.status.error(), {.topic = t.name}, options.configs)));
+      report_failure(
+          about("topic " + t.name, with_similar_keys(t.status.error(), {.topic = t.name}, options.configs)),
+          exit_code);
       continue;
     }
     table.add({t.name, t.id.is_zero() ? Cell() : Cell(t.id.to_string()),
                t.partitions < 0 ? Cell() : Cell(int64_t{t.partitions}),
                t.replication_factor < 0 ? Cell() : Cell(int64_t{t.replication_factor}), !options.dry_run});
   }
-  if (table.size() == 0) return outcome.code;
-  return finish(outcome.code, print(table.render(context.output)));
+  if (table.size() == 0) return exit_code;
+  return finish(print(table.render(context.output)), exit_code);
 }
 
 Status execute(const TopicList& options, const CommandContext& context) {
@@ -173,16 +152,15 @@ Status execute(const TopicList& options, const CommandContext& context) {
   return {};
 }
 
-ExitCode run(const TopicDescribe& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  Outcome outcome;
+Result<ExitCode> execute(const TopicDescribe& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  ExitCode exit_code = ExitCode::ok;
   Json all = Json::array();
   std::string text;
   for (const std::string& name : options.names) {
-    const auto topic = topic_named(**session, name);
+    const auto topic = topic_named(*session, name);
     if (!topic.ok()) {
-      outcome.add(fail(topic.error()));
+      report_failure(topic.error(), exit_code);
       continue;
     }
     // Offsets are requested only for partitions with a leader.
@@ -194,11 +172,9 @@ ExitCode run(const TopicDescribe& options, const CommandContext& context) {
     for (const size_t i : {size_t{0}, size_t{1}}) {
       auto asked = with_leader;
       for (auto& [where, timestamp] : asked) timestamp = i == 0 ? client::kEarliest : client::kLatest;
-      auto found = client::offsets_at(**session, asked);
-      if (!found.ok()) return fail(found.error());
-      ends[i] = std::move(found).value();
+      TRY_ASSIGN(ends[i], client::offsets_at(*session, asked));
     }
-    const TopicDurability durability = topic_durability(**session, *topic);
+    const TopicDurability durability = topic_durability(*session, *topic);
     std::vector<Column> columns{{"partition", "PARTITION"}, {"leader", "LEADER"}, {"leader_epoch", "EPOCH"},
                                 {"replicas", "REPLICAS"},   {"isr", "ISR"},       {"start_offset", "START"},
                                 {"end_offset", "END"}};
@@ -219,8 +195,8 @@ ExitCode run(const TopicDescribe& options, const CommandContext& context) {
       std::vector<Cell> row{int64_t{p.id},
                             p.leader < 0 ? Cell() : Cell(int64_t{p.leader}),
                             int64_t{p.leader_epoch},
-                            joined(p.replicas),
-                            joined(p.isr),
+                            comma_list(p.replicas),
+                            comma_list(p.isr),
                             offsets[0],
                             offsets[1]};
       if (syncs_known) {
@@ -228,7 +204,7 @@ ExitCode run(const TopicDescribe& options, const CommandContext& context) {
         row.push_back(sync == durability.sync_micros.end() ? Cell() : Cell(sync->second));
       }
       std::string fault = error == ErrorCode::none ? std::string() : std::string(error_name(error));
-      if (p.leader < 0 && !p.offline.empty()) fault += " (offline on " + joined(p.offline) + ")";
+      if (p.leader < 0 && !p.offline.empty()) fault += " (offline on " + comma_list(p.offline) + ")";
       if (fault.empty()) fault = durability.refusal_of(p);
       row.push_back(fault.empty() ? Cell() : Cell(fault));
       table.add(std::move(row));
@@ -243,7 +219,7 @@ ExitCode run(const TopicDescribe& options, const CommandContext& context) {
     one["internal"] = is_internal(*topic);
     one["replication_factor"] = replication_factor(*topic);
     if (durability.mode) one["durability"] = *durability.mode;
-    const auto configs = own_configs(**session, name);
+    const auto configs = own_configs(*session, name);
     one["configs"] = configs ? Json(*configs) : Json();
     one["partitions"] = json_of(table);
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
@@ -263,82 +239,74 @@ ExitCode run(const TopicDescribe& options, const CommandContext& context) {
     }
     text += table.text();
   }
-  if (all.empty()) return outcome.code;
-  return finish(outcome.code, print(context.output == Output::json ? render_json(all) : text));
+  if (all.empty()) return exit_code;
+  return finish(print(context.output == Output::json ? render_json(all) : text), exit_code);
 }
 
-ExitCode run(const TopicAlter& options, const CommandContext& context) {
+Status execute(const TopicAlter& options, const CommandContext& context) {
   if (options.set.empty() && options.unset.empty()) {
-    return fail(Error(ErrorCode::invalid_argument, "specify what to change: --set key=value or --unset key"));
+    return Error(ErrorCode::invalid_argument, "specify what to change: --set key=value or --unset key");
   }
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
   client::ConfigResource resource;
   resource.topic = options.name;
-  if (const Status sure = confirm_deletion(**session, options); !sure.ok()) return fail(sure.error());
-  const Status done = alter_configs(**session, resource, options.set, options.unset, options.dry_run);
-  return done.ok() ? ExitCode::ok : fail_about("topic " + options.name, done.error());
+  TRY(confirm_deletion(*session, options));
+  const Status done = alter_configs(*session, resource, options.set, options.unset, options.dry_run);
+  return done.ok() ? done : about("topic " + options.name, done.error());
 }
 
-ExitCode run(const TopicDelete& options, const CommandContext& context) {
-  if (const Status s = confirm(options.yes, "deleting topics"); !s.ok()) return fail(s.error());
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto results = client::delete_topics(**session, options.names);
-  if (!results.ok()) return fail(results.error());
-  Outcome outcome;
+Result<ExitCode> execute(const TopicDelete& options, const CommandContext& context) {
+  TRY(confirm(options.yes, "deleting topics"));
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto results, client::delete_topics(*session, options.names));
+  ExitCode exit_code = ExitCode::ok;
   Table table({{"topic", "TOPIC"}, {"deleted", "DELETED"}});
-  for (const client::TopicResult& t : *results) {
+  for (const client::TopicResult& t : results) {
     const ErrorCode code = t.status.code();
     if (code == ErrorCode::none || (code == ErrorCode::unknown_topic_or_partition && options.if_exists)) {
       table.add({t.name, code == ErrorCode::none});
     } else {
-      outcome.add(fail_about("topic " + t.name, t.status.error()));
+      report_failure(about("topic " + t.name, t.status.error()), exit_code);
     }
   }
-  if (table.size() == 0) return outcome.code;
-  return finish(outcome.code, print(table.render(context.output)));
+  if (table.size() == 0) return exit_code;
+  return finish(print(table.render(context.output)), exit_code);
 }
 
-ExitCode run(const TopicAddPartitions& options, const CommandContext& context) {
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const Status done = client::add_partitions(**session, options.name, options.total, options.dry_run);
-  return done.ok() ? ExitCode::ok : fail_about("topic " + options.name, done.error());
+Status execute(const TopicAddPartitions& options, const CommandContext& context) {
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  const Status done = client::add_partitions(*session, options.name, options.total, options.dry_run);
+  return done.ok() ? done : about("topic " + options.name, done.error());
 }
 
-ExitCode run(const TopicDeleteRecords& options, const CommandContext& context) {
-  if (const Status s = confirm(options.yes, "deleting records"); !s.ok()) return fail(s.error());
-  auto session = Session::open(context.connection);
-  if (!session.ok()) return fail(session.error());
-  const auto before = parse_offset_spec(options.before, (*session)->wall_ms());
-  if (!before.ok()) return fail(before.error());
-  if (before->kind == OffsetSpec::Kind::beginning || before->kind == OffsetSpec::Kind::before_end) {
-    return fail(Error(ErrorCode::invalid_argument, "--before must be an offset, @TIME or \"end\""));
+Result<ExitCode> execute(const TopicDeleteRecords& options, const CommandContext& context) {
+  TRY(confirm(options.yes, "deleting records"));
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto before, parse_offset_spec(options.before, session->wall_ms()));
+  if (before.kind == OffsetSpec::Kind::beginning || before.kind == OffsetSpec::Kind::before_end) {
+    return Error(ErrorCode::invalid_argument, "--before must be an offset, @TIME or \"end\"");
   }
-  const auto topic = topic_named(**session, options.name);
-  if (!topic.ok()) return fail(topic.error());
+  TRY_ASSIGN(const auto topic, topic_named(*session, options.name));
   std::vector<int32_t> partitions;
   if (options.partitions.empty()) {
-    for (const auto& p : topic->partitions) partitions.push_back(p.id);
+    for (const auto& p : topic.partitions) partitions.push_back(p.id);
   } else {
-    auto parsed = parse_partitions(options.partitions);
-    if (!parsed.ok()) return fail(parsed.error());
-    partitions = std::move(parsed).value();
+    TRY_ASSIGN(auto parsed, parse_partitions(options.partitions));
+    partitions = std::move(parsed);
   }
-  Outcome outcome;
+  ExitCode exit_code = ExitCode::ok;
   Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"start_offset", "START"}});
   for (const int32_t partition : partitions) {
-    Result<int64_t> start = first_kept_offset(**session, {options.name, partition}, *before);
-    if (start.ok()) start = client::delete_records(**session, {options.name, partition}, *start);
+    Result<int64_t> start = first_kept_offset(*session, {options.name, partition}, before);
+    if (start.ok()) start = client::delete_records(*session, {options.name, partition}, *start);
     if (start.ok()) {
       table.add({options.name, int64_t{partition}, *start});
     } else {
-      outcome.add(fail_about(options.name + "-" + std::to_string(partition), start.error()));
+      report_failure(about(options.name + "-" + std::to_string(partition), start.error()), exit_code);
     }
   }
-  if (table.size() == 0) return outcome.code;
-  return finish(outcome.code, print(table.render(context.output)));
+  if (table.size() == 0) return exit_code;
+  return finish(print(table.render(context.output)), exit_code);
 }
 
 }  // namespace millrace::cli

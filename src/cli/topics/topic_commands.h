@@ -48,12 +48,12 @@ struct TopicDeleteRecords {
   bool yes = false;
 };
 
-ExitCode run(const TopicCreate& options, const CommandContext& context);
+Result<ExitCode> execute(const TopicCreate& options, const CommandContext& context);
 Status execute(const TopicList& options, const CommandContext& context);
-ExitCode run(const TopicDescribe& options, const CommandContext& context);
-ExitCode run(const TopicAlter& options, const CommandContext& context);
-ExitCode run(const TopicDelete& options, const CommandContext& context);
-ExitCode run(const TopicAddPartitions& options, const CommandContext& context);
-ExitCode run(const TopicDeleteRecords& options, const CommandContext& context);
+Result<ExitCode> execute(const TopicDescribe& options, const CommandContext& context);
+Status execute(const TopicAlter& options, const CommandContext& context);
+Result<ExitCode> execute(const TopicDelete& options, const CommandContext& context);
+Status execute(const TopicAddPartitions& options, const CommandContext& context);
+Result<ExitCode> execute(const TopicDeleteRecords& options, const CommandContext& context);
 
 }  // namespace millrace::cli

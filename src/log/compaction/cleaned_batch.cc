@@ -59,8 +59,7 @@ Bytes emptied(const record::BatchView& batch) {
 PassingTransactions::PassingTransactions(std::vector<AbortedTxn> aborted, Offset from)
     : aborted_(std::move(aborted)) {
   std::erase_if(aborted_, [from](const AbortedTxn& txn) { return txn.last_offset < from; });
-  std::sort(aborted_.begin(), aborted_.end(),
-            [](const AbortedTxn& a, const AbortedTxn& b) { return a.first_offset < b.first_offset; });
+  std::ranges::sort(aborted_, {}, &AbortedTxn::first_offset);
 }
 
 Result<bool> PassingTransactions::needless(const record::BatchView& batch) {

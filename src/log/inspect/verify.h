@@ -126,6 +126,13 @@ Result<PartitionVerdict> verify_partition(io::Disk& disk, const std::string& dir
 
 // --- one data directory ---
 
+/// A file with pending records (log/directory/pending_records.h).
+struct PendingFile {
+  std::string path;
+  std::string partition;  // the name of its directory
+  Uuid topic_id;
+};
+
 struct DirectoryVerdict {
   std::string path;
   std::optional<MetaProperties> meta;
@@ -140,10 +147,10 @@ struct DirectoryVerdict {
   DurableEnds recorded_starts;
   /// By partition directory: the offset from which the next start restores records from the journal.
   std::map<std::string, Offset> journaled;
-  /// By partition directory: the segments that the next start completes from the tail buffer.
+  /// By partition directory: the segments that the next start completes from the tail buffer or a pending file.
   std::map<std::string, std::set<Offset>> buffered;
-  std::vector<PartitionDirectory> partitions;
-  std::vector<std::string> pending;  // paths of files with pending records (log/directory/pending_records.h)
+  std::vector<PartitionDirectory> partitions;  // a topic id with a flipped bit is corrected
+  std::vector<PendingFile> pending;
   Findings findings;
 };
 
@@ -153,9 +160,10 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
 
 /// Collects the offsets and other facts that the data directory's files record for one partition.
 PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirectory& partition);
-/// The log start that the data directory records for a partition, or 0. If the partition's directory has lost
-/// its topic id, it counts as one of `assumed_id`, or else of the topic that the checkpoints name.
-Offset recorded_log_start(const DirectoryVerdict& directory, PartitionDirectory partition,
-                          const std::optional<Uuid>& assumed_id = {});
+/// Like check_of(), but a directory without a topic id counts as one of `assumed_id`, or else of the topic that
+/// the data directory has under its name. nullopt if no record of the partition was written to this data
+/// directory: it was moved or copied here, and what belongs to it is still in another one.
+std::optional<PartitionCheck> recorded_of(const DirectoryVerdict& directory, PartitionDirectory partition,
+                                          const std::optional<Uuid>& assumed_id = {});
 
 }  // namespace millrace::log

@@ -76,6 +76,38 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
   }
 }
 
+void add_pending(io::Disk& disk, const std::string& path, DirectoryVerdict& out) {
+  const Result<PendingRecords> records = read_pending(disk, path);
+  if (!records) return out.findings.add({Severity::damage, path, {}, kNoOffset, records.error().message});
+  out.findings.add({Severity::note,
+                    path,
+                    {},
+                    kNoOffset,
+                    "the newest records of a partition whose directory was moved away"});
+  out.pending.push_back({path, records->partition, records->topic_id});
+  for (const PendingRecords::Piece& piece : records->pieces)
+    out.buffered[records->partition].insert(piece.segment);
+}
+
+/// partition.metadata has no checksum. The next start corrects a flipped bit, too.
+void correct_topic_id(PartitionDirectory& partition, DirectoryVerdict& out) {
+  const auto correct = [&](const Uuid& id) {
+    if (!partition.topic_id || !is_flipped(*partition.topic_id, id)) return;
+    partition.topic_id = id;
+    out.findings.add({Severity::note,
+                      partition.path,
+                      {},
+                      kNoOffset,
+                      "the topic id in partition.metadata has a flipped bit"});
+  };
+  const TopicPartition name{partition.topic, partition.partition};
+  if (out.topic_ids && out.topic_ids->contains(name)) correct(out.topic_ids->at(name));
+  if (!partition.topic_id || out.durable_ends.contains({*partition.topic_id, name.partition})) return;
+  for (const auto& [key, end] : out.durable_ends) {
+    if (key.partition == name.partition) correct(key.topic_id);
+  }
+}
+
 void check_agreement(DirectoryVerdict& out) {
   const auto known = [&](const TopicPartition& key) {
     return std::ranges::any_of(out.partitions, [&](const PartitionDirectory& d) {
@@ -171,10 +203,7 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     if (!entry.is_directory) {
       if (entry.name.ends_with(".tmp") && !entry.name.ends_with("-checkpoint.tmp"))
         add(Severity::note, where, "left by an interrupted replacement");
-      if (is_pending_name(entry.name)) {
-        add(Severity::note, where, "the newest records of a partition whose directory was moved away");
-        out.pending.push_back(where);
-      }
+      if (is_pending_name(entry.name)) add_pending(disk, where, out);
       continue;
     }
     const std::optional<PartitionName> name = parse_partition_directory(entry.name);
@@ -194,6 +223,7 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     const Result<std::optional<PartitionMetadata>> metadata = read_partition_metadata(disk, where);
     if (metadata && *metadata) partition.topic_id = (*metadata)->topic_id;
     partition.metadata_error = metadata.code();
+    correct_topic_id(partition, out);
     out.partitions.push_back(std::move(partition));
   }
   check_agreement(out);
@@ -232,13 +262,21 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
   return check;
 }
 
-Offset recorded_log_start(const DirectoryVerdict& directory, PartitionDirectory partition,
-                          const std::optional<Uuid>& assumed_id) {
+std::optional<PartitionCheck> recorded_of(const DirectoryVerdict& directory, PartitionDirectory partition,
+                                          const std::optional<Uuid>& assumed_id) {
   const TopicPartition key{partition.topic, partition.partition};
+  const std::string name = partition_directory_name(key.topic, key.partition);
+  const auto pending = std::ranges::find(directory.pending, name, &PendingFile::partition);
   if (!partition.topic_id) partition.topic_id = assumed_id;
+  if (!partition.topic_id && pending != directory.pending.end()) partition.topic_id = pending->topic_id;
   if (!partition.topic_id && directory.topic_ids && directory.topic_ids->contains(key))
     partition.topic_id = directory.topic_ids->at(key);
-  return check_of(directory, partition).log_start.value_or(Offset(0));
+  PartitionCheck check = check_of(directory, partition);
+  const Offset reached =
+      std::max({check.recovery_point, check.durable_end, check.log_start.value_or(Offset(0))});
+  if (reached == Offset(0) && check.buffered.empty() && !directory.journaled.contains(name))
+    return std::nullopt;
+  return check;
 }
 
 }  // namespace millrace::log

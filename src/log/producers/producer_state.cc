@@ -207,8 +207,7 @@ std::vector<const ProducerEntry*> ProducerState::sorted() const {
   std::vector<const ProducerEntry*> all;
   all.reserve(entries_.size());
   for (const auto& [id, entry] : entries_) all.push_back(&entry);
-  std::sort(all.begin(), all.end(),
-            [](const ProducerEntry* a, const ProducerEntry* b) { return a->id < b->id; });
+  std::ranges::sort(all, [](const ProducerEntry* a, const ProducerEntry* b) { return a->id < b->id; });
   return all;
 }
 

@@ -206,6 +206,7 @@ def operate(cluster):
     node.lose_disk()
     node.spawn()
     assert eventually(node.healthy, 30), "it serves with an empty directory"
+    eventually(lambda: f"millrace cluster replace {lost}" in cluster.tool("cluster", "status")[1], 30)
     code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "30")
     assert (code, why) == (OK, ""), "replaced"
     now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}

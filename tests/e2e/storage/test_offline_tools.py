@@ -1,5 +1,6 @@
 """`disk repair`, `disk adopt` and `disk replay-journal` after a crash: they lose no record and bring back no deleted one."""
 
+import base64
 import json
 import os
 import re
@@ -14,6 +15,34 @@ from lib.harness import Broker, batch, eventually
 EXIT_USAGE = 2
 COUNT, START = 50, 15
 SEGMENT = f"t-0/{0:020}.log"
+
+
+def with_two_directories(folder):
+    return Broker(folder, settings=[f"log.dirs={folder / 'broker-data'},{folder / 'second'}"])
+
+
+def move_to_the_other_directory(folder):
+    """Returns the partition directory in its new place."""
+    (old,) = folder.glob("*/t-0")
+    return old.rename(folder / ("broker-data" if old.parent.name == "second" else "second") / "t-0")
+
+
+def leave_pending_records(broker):
+    """After a crash, the broker starts once while the partition directory is away."""
+    partition = broker.directory / "t-0"
+    away = partition.rename(broker.folder / "t-0")
+    broker.start().stop()
+    assert list(broker.directory.glob("pending-*"))
+    return away.rename(partition)
+
+
+def flip_topic_id(partition):
+    """Changes one bit of the id, which is written in Base64."""
+    file = partition / "partition.metadata"
+    head, text = file.read_text().split("topic_id: ")
+    bits = bytearray(base64.urlsafe_b64decode(text.strip() + "=="))
+    bits[5] ^= 1
+    file.write_text(f"{head}topic_id: {base64.urlsafe_b64encode(bits).decode().rstrip('=')}\n")
 
 
 def must(*arguments):
@@ -134,3 +163,80 @@ def test_a_directory_is_complete_after_replaying_the_journal(folder, was_moved_a
         shutil.rmtree(partition, ignore_errors=True)
         must("disk", "adopt", kept.rename(partition), f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
         assert served(broker) == list(range(START, COUNT))
+
+
+@pytest.mark.parametrize("ending", ["stop", "kill"])
+def test_a_moved_directory_is_repaired_only_after_its_offsets_have_followed(folder, ending):
+    with with_two_directories(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        getattr(broker, ending)()
+        partition = move_to_the_other_directory(folder)
+        flip(partition.parent / SEGMENT, 31 * len(batch([b"000"])) - 2)
+        repair = ["disk", "repair", partition, "--skip-damaged", "--yes"]
+        code, said = offline(*repair)
+        assert code == EXIT_USAGE and "was moved or copied here" in said, said
+        assert "offsets 30 to 30" in must(*repair, "--force", "--dry-run")
+        broker.start().stop()
+        must(*repair)
+        # After a crash, the journal has the damaged record.
+        assert served(broker) == [offset for offset in range(START, COUNT) if offset != 30 or ending == "kill"]
+
+
+def test_the_log_start_of_a_moved_directory_is_printed(folder):
+    with with_two_directories(folder).start() as broker:
+        topic_id = create_topic(broker)
+        write_and_delete(broker)
+        broker.kill()
+        partition = move_to_the_other_directory(folder)
+        os.truncate(partition.parent / SEGMENT, 30 * len(batch([b"000"])))
+        assert f"t-0 has the log start offset {START}" in must("disk", "replay-journal", broker.directory, folder / "second")
+        said = must("disk", "adopt", partition, f"--topic-id={topic_id}", "--yes")
+        assert f"offsets 0 to {COUNT}," in said and "repeat this command with --log-start-offset" in said, said
+
+
+def test_pending_records_are_no_damage_and_survive_a_repair(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.kill()
+        cut_like_a_power_failure(broker)
+        partition = leave_pending_records(broker)
+        must("verify", "disk", partition)
+        assert "no record is damaged or missing" in must("disk", "repair", partition, "--skip-damaged", "--yes")
+        assert served(broker) == list(range(START, COUNT))
+
+
+@pytest.mark.parametrize("replay", [False, True])
+def test_pending_records_reach_a_directory_without_a_topic_id(folder, replay):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.kill()
+        cut_like_a_power_failure(broker)
+        (leave_pending_records(broker) / "partition.metadata").unlink()
+        if replay:
+            assert f"t-0 has the log start offset {START}" in must("disk", "replay-journal", broker.directory)
+        assert served(broker) == list(range(START, COUNT))
+
+
+def test_a_flipped_bit_in_the_topic_id_does_not_hide_the_log_start(folder):
+    with Broker(folder).start() as broker:
+        topic_id = create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        flip_topic_id(broker.directory / "t-0")
+        assert f"t-0 has the log start offset {START}" in must("disk", "replay-journal", broker.directory)
+        code, said = offline("disk", "adopt", broker.directory / "t-0", f"--topic-id={topic_id}", "--yes")
+        assert code == EXIT_USAGE and f"--log-start-offset {START}" in said, said
+
+
+def test_verify_reports_lost_topic_ids(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        for file in broker.directory.glob("topic-id-checkpoint*"):
+            file.unlink()
+        code, said = offline("verify", "disk", broker.directory)
+        assert code != 0 and "topic-id-checkpoint: is lost" in said, said
