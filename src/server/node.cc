@@ -335,6 +335,7 @@ void Node::make_server() {
   environment.write_back = [this](const std::string& directory) { disk_->write_back(directory); };
   environment.on_all_directories_failed = [this] {
     trace_.error("every data directory failed: the node stops; restart it after they are repaired");
+    storage_lost_ = true;
     if (on_storage_lost_) on_storage_lost_();
   };
 
@@ -653,7 +654,9 @@ Status Node::stop() {
   if (killed_) return status;
   trace_.info("the stop took {} ms to leave the cluster and {} ms to close the logs", left_ms - begun_ms,
               clock_.now().mono_ms - left_ms);
-  if (status.ok()) {
+  if (storage_lost_) {
+    trace_.error("stopped, because every data directory has failed");
+  } else if (status.ok()) {
     trace_.info("stopped cleanly");
   } else {
     trace_.error("stopped, but not cleanly: {}", status.error().message);

@@ -128,6 +128,7 @@ class Node {
   std::unique_ptr<SchemaFollower> schemas_;
   std::atomic<bool> ending_{false};
   std::atomic<bool> killed_{false};
+  std::atomic<bool> storage_lost_{false};
   std::shared_ptr<Suspension> suspension_;  // while paused
 };
 

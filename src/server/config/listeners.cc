@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/strings/text.h"
+#include "io/network.h"
 #include "meta/options.h"
 
 namespace millrace::server {
@@ -51,8 +52,7 @@ std::string_view security_protocol_name(SecurityProtocol protocol) {
 }
 
 std::string HostPort::to_string() const {
-  return host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port)
-                                             : fmt::format("[{}]:{}", host, port);
+  return io::to_string(io::Endpoint{host, port});
 }
 
 Result<HostPort> parse_host_port(std::string_view text) {

@@ -126,6 +126,7 @@ def test_a_broker_stops_when_its_files_are_deleted_and_the_others_take_over(clus
     write(range(100, 600))
     assert node.process.wait(30) == 5
     assert "is offline" in said(node, since)
+    assert "stopped, because every data directory has failed" in said(node, since)
     if deleted != "data_directory":
         node.spawn()
         assert cluster.wait_full(topic, 40), said(node, since)[-2000:]
