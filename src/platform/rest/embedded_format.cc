@@ -159,10 +159,7 @@ Status append_embedded(EmbeddedFormat format, const client::FetchedRecord& fetch
   } else if (format == EmbeddedFormat::json) {
     return reader.append_compact(as_text(*data), out);
   } else {
-    std::optional<ByteView> tag;
-    for (const record::Header& header : fetched.headers) {
-      if (as_text(header.key) == serde::schema_header_name(part)) tag = header.value;
-    }
+    const record::OptionalBytes tag = serde::schema_header(fetched.headers, part);
     // Most producers give only the value a schema. A schema tag begins with the byte 0 or 1; text does not.
     if (part == serde::RecordPart::key && !tag && (data->empty() || data->front() > 1))
       return append_embedded(EmbeddedFormat::string, fetched, part, reader, schemas, out);

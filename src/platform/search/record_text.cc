@@ -25,7 +25,7 @@ PartText RecordText::decode_and_mask(const client::FetchedRecord& record, serde:
   const ByteView data = *(part == serde::RecordPart::key ? record.key : record.value);
   Buffers& buffers = buffers_[static_cast<size_t>(part)];
   PartText out{PartText::Kind::plain, as_text(data)};
-  const record::OptionalBytes header = schema_header(record.headers, part);
+  const record::OptionalBytes header = serde::schema_header(record.headers, part);
   if (auto redacted = redactor_ && may_have_secrets(data) ? redactor_(record, part) : std::nullopt) {
     out = {PartText::Kind::redacted, buffers.decoded = std::move(*redacted)};
   } else if (header || (!data.empty() && data.front() <= 1)) {
@@ -110,10 +110,6 @@ std::string_view RecordText::format_of(const PartText& part) {
   return format == serde::Format::avro       ? "avro"
          : format == serde::Format::protobuf ? "protobuf"
                                              : "json-schema";
-}
-
-record::OptionalBytes schema_header(record::HeaderRange headers, serde::RecordPart part) {
-  return sql::last_header(headers, serde::schema_header_name(part));
 }
 
 }  // namespace millrace::search

@@ -81,16 +81,14 @@ class RecordText {
       decoders_;
 };
 
-/// The value of the record's header that names the schema of this part.
-record::OptionalBytes schema_header(record::HeaderRange headers, serde::RecordPart part);
 /// False if neither the key nor the value can begin with a schema tag, or have one in a header.
 inline bool may_name_schema(const client::FetchedRecord& record) {
   const auto has_tag = [](const record::OptionalBytes& data) {
     return data && !data->empty() && data->front() <= 1;
   };
   return has_tag(record.key) || has_tag(record.value) ||
-         (!record.headers.empty() && (schema_header(record.headers, serde::RecordPart::key) ||
-                                      schema_header(record.headers, serde::RecordPart::value)));
+         (!record.headers.empty() && (serde::schema_header(record.headers, serde::RecordPart::key) ||
+                                      serde::schema_header(record.headers, serde::RecordPart::value)));
 }
 
 }  // namespace millrace::search

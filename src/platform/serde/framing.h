@@ -13,6 +13,7 @@
 
 #include "base/uuid.h"
 #include "platform/serde/parsed_schema.h"
+#include "record/record.h"
 
 namespace millrace::serde {
 
@@ -22,6 +23,9 @@ enum class RecordPart : uint8_t { key, value };
 std::string_view part_name(RecordPart part);
 /// "__key_schema_id" or "__value_schema_id". The last such header of a record counts.
 std::string_view schema_header_name(RecordPart part);
+inline record::OptionalBytes schema_header(const record::HeaderRange& headers, RecordPart part) {
+  return headers.last(schema_header_name(part));
+}
 
 /// A schema's id or its GUID.
 using SchemaTag = std::variant<int32_t, Uuid>;

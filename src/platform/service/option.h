@@ -30,6 +30,7 @@ struct Option {
   std::string_view url_of{};
   /// Beside a broker, the default is this folder in the first of log.dirs.
   std::string_view data_folder{};
+  bool topic = false;      ///< names the topic of a source connector
   bool address = false;    ///< of a connector's server: validation reports a failed connection at this key
   std::string_view doc{};  ///< Markdown; links are relative to docs/reference/
 };

@@ -277,12 +277,13 @@ class ConnectorReader {
     Result<TopicRules> rules = TopicRules::read(keys_behind(keys_, "topic.creation."));
     if (!rules.ok()) return out_.add_problem("", rules.error());
     out_.topic_rules = std::move(*rules);
-    // The usual keys of built-in sources. A placeholder or a transform can still make the name valid.
-    for (const char* key : {"topic", "kafka.topic", "topic.name.pattern"}) {
-      const std::string name = out_.all.text(key);
-      if (out_.connector.plugin->info.version.empty() && out_.transforms.empty() &&
-          name.find("${") == name.npos)
-        check_topic(key, trim(name));
+    // A placeholder or a transform can still make the name valid.
+    for (const service::Option& option : out_.connector.plugin->info.options) {
+      if (!option.topic || !out_.transforms.empty()) continue;
+      for (const std::string_view key : {option.name, option.older_name}) {
+        const std::string name = out_.all.text(key);
+        if (name.find("${") == name.npos) check_topic(std::string(key), trim(name));
+      }
     }
     const service::Options options = out_.kind_options();
     const std::string own_offsets = options.text("offsets.storage.topic");

@@ -55,10 +55,7 @@ class RegistryConverter final : public Converter {
   Result<Datum> read(std::string_view topic, record::OptionalBytes data, const record::HeaderRange& headers,
                      Arena& arena) override {
     if (!data) return Datum{};
-    record::OptionalBytes tag_header;
-    for (const record::Header& header : headers) {
-      if (as_text(header.key) == serde::schema_header_name(settings_.part)) tag_header = header.value;
-    }
+    const record::OptionalBytes tag_header = serde::schema_header(headers, settings_.part);
     TRY_ASSIGN(const serde::Frame frame, serde::Frame::read(*data, tag_header));
     message_.clear();
     TRY_ASSIGN(const ByteView payload, frame.payload(settings_.format, message_));

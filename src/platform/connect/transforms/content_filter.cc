@@ -9,8 +9,6 @@
 //   names       { "." NAME  |  "['" NAME "']" }
 #include <re2/re2.h>
 
-#include <charconv>
-
 #include "base/strings/text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/serde/scalar_text.h"
@@ -35,9 +33,7 @@ constexpr service::Option kContentFilterOptions[] = {
 
 /// A long double holds each int64 exactly.
 std::optional<long double> number_in(std::string_view text) {
-  long double number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number) : std::nullopt;
+  return parse_real<long double>(text);
 }
 
 struct Condition {

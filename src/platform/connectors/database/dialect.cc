@@ -1,6 +1,7 @@
 #include "platform/connectors/database/dialect.h"
 
 #include <sql.h>
+#include <sqlext.h>
 
 #include "base/contains.h"
 #include "base/strings/text.h"
@@ -38,7 +39,8 @@ constexpr Dialect kDialects[] = {
    .system_schemas = "sys,INFORMATION_SCHEMA",
    .row_errors = "220,232,241,242,244,245,248,293,294,515,547,1946,2601,2627,2628,8114,8115,8152",
    .passing_errors = "596,1204,1205,1222,3960,4221,6005,9002,10928,10929,40143,40197,40501,40540,40613,42108,42109,49918,"
-                     "49919,49920"},
+                     "49919,49920",
+   .sends_trigger_results = true},
 
   {.kind = Dialect::Kind::oracle,
    .product = "Oracle",
@@ -116,6 +118,25 @@ std::string Dialect::timestamp_literal(serde::Time time, bool is_zoned) const {
   // A string takes the type of the column. DATETIME counts in 1/300 s, so its .003 is later than that of a DATETIME2, and
   // each poll would read the last row again. A fraction has at most 7 digits.
   return fmt::format("'{:.27}{}'", text, is_zoned ? "+00:00" : "");
+}
+
+std::optional<int16_t> Dialect::parameter_type(const Column& column, size_t bytes) const {
+  constexpr size_t kShortValueBytesMax = 4000;
+  if (kind == Kind::sql_server && bytes > kShortValueBytesMax)
+    return column.type == SqlType::binary ? SQL_LONGVARBINARY : SQL_WLONGVARCHAR;
+  // A narrow parameter loses the characters of an XML value that the database's code page lacks.
+  if (kind == Kind::sql_server && column.type == SqlType::other) return SQL_WVARCHAR;
+  const bool has_date = column.type == SqlType::timestamp || column.type == SqlType::date;
+  if (has_date && kind != Kind::oracle) return SQL_VARCHAR;
+  return std::nullopt;
+}
+
+// SQL Server's DATETIME does not round a text with more than three places; it refuses it.
+std::string_view Dialect::parameter_text(const Column& column, std::string_view text) const {
+  constexpr size_t kPoint = std::string_view("2026-01-02 03:04:05").size();
+  if (kind != Kind::sql_server || column.type != SqlType::timestamp || column.scale > 3) return text;
+  const bool has_fraction = text.find_last_not_of("0123456789") == kPoint && text[kPoint] == '.';
+  return has_fraction ? text.substr(0, kPoint + 4) : text;
 }
 
 std::string_view Dialect::state_of(std::string_view reported, int32_t number) const {

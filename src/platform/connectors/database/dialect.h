@@ -41,9 +41,15 @@ struct Dialect {
   std::string_view system_schemas;
   std::string_view row_errors;
   std::string_view passing_errors;
+  /// The results of triggers come before that of a statement, and an error can follow them.
+  bool sends_trigger_results = false;
 
   std::string type_name(const Column& column, bool is_key) const;
   std::string timestamp_literal(serde::Time time, bool is_zoned) const;
+  /// The ODBC type of a parameter with `bytes` bytes; nullopt if the usual one fits.
+  std::optional<int16_t> parameter_type(const Column& column, size_t bytes) const;
+  /// The part of a parameter's text that the product accepts.
+  std::string_view parameter_text(const Column& column, std::string_view text) const;
   /// The SQLSTATE by which an error is handled.
   std::string_view state_of(std::string_view reported, int32_t number) const;
   /// Corrects a column that has the driver's own type code, or a standard one that does not fit it.

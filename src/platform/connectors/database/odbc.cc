@@ -251,9 +251,6 @@ class Odbc final : public Connection {
   static constexpr size_t kCellBytesMax = 128 << 20;
   /// Of a statement with many rows. Snowflake allows 16,384 rows in VALUES.
   static constexpr size_t kMarkersMax = 10'000;
-  /// Beyond this size SQL Server needs the type of a long value.
-  static constexpr size_t kShortValueBytesMax = 4000;
-  static constexpr size_t kFractionPoint = std::string_view("2026-01-02 03:04:05").size();
 
   bool is(Dialect::Kind kind) const { return dialect_ != nullptr && dialect_->kind == kind; }
 
@@ -411,25 +408,18 @@ class Odbc final : public Connection {
 
   /// Drivers convert a text to other types by their own rules, and cut what does not fit. The database is stricter.
   SQLSMALLINT parameter_type(const Column& column, size_t bytes) const {
-    const bool is_binary = column.type == SqlType::binary;
-    if (is(Dialect::Kind::sql_server) && bytes > kShortValueBytesMax)
-      return is_binary ? SQL_LONGVARBINARY : SQL_WLONGVARCHAR;
-    // A narrow parameter loses the characters of an XML value that the database's code page lacks.
-    if (is(Dialect::Kind::sql_server) && column.type == SqlType::other) return SQL_WVARCHAR;
-    // Other products read the text of a date by the session's language.
-    const bool reads_dates = is(Dialect::Kind::sql_server) || is(Dialect::Kind::snowflake);
-    const bool has_date = column.type == SqlType::timestamp || column.type == SqlType::date;
-    if (!is_binary && column.type != SqlType::text && (!has_date || reads_dates)) return SQL_VARCHAR;
+    if (const auto own = dialect_ != nullptr ? dialect_->parameter_type(column, bytes) : std::nullopt)
+      return *own;
+    // The text of a date would be read by the session's language.
+    using enum SqlType;
+    if (!contains(std::array{binary, text, timestamp, date}, column.type)) return SQL_VARCHAR;
     return parse_integer<SQLSMALLINT>(column.native_type).value_or(SQL_VARCHAR);
   }
 
   /// `sizes_` has room for all markers, because the driver keeps the address.
   Status bind(size_t marker, const Column& column, const Parameter& value) {
-    std::string_view data = value.data;
-    // DATETIME does not round a text with more than three places; it refuses it.
-    if (is(Dialect::Kind::sql_server) && column.type == SqlType::timestamp && column.scale <= 3 &&
-        data.find_last_not_of("0123456789") == kFractionPoint && data[kFractionPoint] == '.')
-      data = data.substr(0, kFractionPoint + 4);
+    const std::string_view data =
+        dialect_ != nullptr ? dialect_->parameter_text(column, value.data) : value.data;
     sizes_[marker] = value.kind == Parameter::Kind::null ? SQL_NULL_DATA : static_cast<SQLLEN>(data.size());
     return check(odbc_.BindParameter(statement_, static_cast<SQLUSMALLINT>(marker + 1), SQL_PARAM_INPUT,
                                      column.type == SqlType::binary ? SQL_C_BINARY : SQL_C_CHAR,
@@ -447,12 +437,12 @@ class Odbc final : public Connection {
     return check(odbc_.Execute(statement_));
   }
 
-  /// Negative if unknown. SQL Server first sends the results of triggers, and an error can follow them.
+  /// Negative if unknown.
   Result<SQLLEN> changed_rows() {
     while (true) {
       SQLLEN count = 0;
       odbc_.RowCount(statement_, &count);
-      if (!is(Dialect::Kind::sql_server)) return count;
+      if (dialect_ == nullptr || !dialect_->sends_trigger_results) return count;
       const SQLRETURN more = odbc_.MoreResults(statement_);
       TRY(check(more));
       if (more == SQL_NO_DATA) return count;

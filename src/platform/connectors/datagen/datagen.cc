@@ -13,7 +13,7 @@ namespace millrace::connectors::datagen {
 namespace {
 
 constexpr service::Option kDatagenOptions[] = {
-    {.name = "kafka.topic", .required = true, .doc = "Gets the records."},
+    {.name = "kafka.topic", .required = true, .topic = true, .doc = "Gets the records."},
     {.name = "quickstart",
      .type = service::OptionType::choice,
      .allowed = "ratings,stock_trades,orders,users,pageviews,widgets,sales,stock_movements,network_flows,"

@@ -21,7 +21,10 @@ namespace {
 
 constexpr service::Option kFileSourceOptions[] = {
     {.name = "file", .required = true, .doc = "The file to read. It need not exist yet."},
-    {.name = "topic", .required = true, .doc = "Gets one record for each line, with a string as its value."},
+    {.name = "topic",
+     .required = true,
+     .topic = true,
+     .doc = "Gets one record for each line, with a string as its value."},
     {.name = "batch.size",
      .type = service::OptionType::number,
      .default_value = "2000",

@@ -21,10 +21,9 @@ std::optional<Value> integer_or_nothing(std::optional<int64_t> number) {
 
 template <class Real>
 std::optional<Value> real_of(std::string_view text) {
-  Real number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return Value::real(static_cast<double>(number));
+  const std::optional<Real> number = parse_real<Real>(text);
+  if (!number) return std::nullopt;
+  return Value::real(static_cast<double>(*number));
 }
 
 /// SQLite's Java driver stores dates and times as milliseconds.

@@ -12,6 +12,7 @@ inline constexpr service::Option kOptions[] = {
      .doc = "The topic filters, separated by commas: `sensors/+/heat,alarms/#`."},
     {.name = "kafka.topic",
      .default_value = "mqtt",
+     .topic = true,
      .doc =
          "Gets one record for each message. The key is the MQTT topic, and the value the payload as bytes."},
     {.name = "mqtt.clean.session.enabled",

@@ -7,7 +7,7 @@ namespace millrace::connectors::spooldir {
 
 /// First those of all formats, then those of the formats with schemas, then those of CSV alone.
 inline constexpr service::Option kCsvOptions[] = {
-    {.name = "topic", .required = true, .doc = "Gets one record for each row."},
+    {.name = "topic", .required = true, .topic = true, .doc = "Gets one record for each row."},
     {.name = "input.path",
      .required = true,
      .doc = "The folder to watch. Every worker that may run a task must see the same one."},

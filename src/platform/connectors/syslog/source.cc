@@ -17,6 +17,7 @@ constexpr service::Option kOptions[] = {
     {.name = "topic",
      .default_value = "syslog",
      .older_name = "kafka.topic",
+     .topic = true,
      .doc = "Gets one record for each message."},
     {.name = "syslog.listener",
      .type = OptionType::choice,

@@ -77,7 +77,7 @@ inline constexpr service::Option kSourceOptions[] = {
      .doc = "The URL. It, the parameters and the body can have `${offset}` and `${entityName}`."},
     {.name = "entity.names",
      .doc = "Names, separated by commas. Each is read with an offset of its own, and the tasks divide them."},
-    {.name = "topic.name.pattern", .default_value = "${entityName}", .doc = "The topic."},
+    {.name = "topic.name.pattern", .default_value = "${entityName}", .topic = true, .doc = "The topic."},
     {.name = "http.request.method",
      .type = service::OptionType::choice,
      .default_value = "GET",

@@ -29,6 +29,7 @@ inline constexpr service::Option kSalesforceOptions[] = {
      .doc = "The objects, separated by commas: `Lead,Account`. The tasks divide them."},
     {.name = "kafka.topic",
      .required = true,
+     .topic = true,
      .doc = "The topic. `${_ObjectType}` is the name of the object."},
     {.name = "salesforce.since",
      .default_value = "1970-01-01",

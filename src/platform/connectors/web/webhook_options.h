@@ -12,7 +12,7 @@ inline constexpr service::Option kWebhookOptions[] = {
      .doc = "Where the task listens: `http://localhost:8200`, or `https://`. On an address other than "
             "loopback it needs a login, a signature or client certificates."},
     {.name = "http.path", .default_value = "/", .doc = "The path for POST and PUT."},
-    {.name = "topic", .required = true, .doc = "The topic."},
+    {.name = "topic", .required = true, .topic = true, .doc = "The topic."},
     {.name = "auth.type",
      .type = service::OptionType::choice,
      .default_value = "NONE",

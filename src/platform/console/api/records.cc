@@ -77,7 +77,7 @@ Json record_json(RecordSearch& chosen, const FoundRecord& found, bool whole) {
     const PartText part = text.of(record, which);
     Json& json = out[serde::part_name(which)] = part_json(text, part, data.size(), whole);
     if (whole && !text.masked() && part.kind == PartText::Kind::decoded)
-      add_editable(part, data, search::schema_header(record.headers, which), json);
+      add_editable(part, data, serde::schema_header(record.headers, which), json);
   }
   for (const record::Header& header : record.headers) {
     if (!whole && out["headers"].size() == kShownHeadersMax) break;

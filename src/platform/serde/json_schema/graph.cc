@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
@@ -202,10 +201,8 @@ class Compiler {
       if (is_new) entry->second = sorted_members(*parent);
       return find_sorted(entry->second, token);
     }
-    size_t position = SIZE_MAX;
-    const char* end = token.data() + token.size();
-    if (parent->kind() != Kind::array || std::from_chars(token.data(), end, position).ptr != end)
-      return nullptr;
+    if (parent->kind() != Kind::array) return nullptr;
+    const size_t position = parse_integer<size_t>(token).value_or(SIZE_MAX);
     return position < parent->items().size() ? &parent->items()[position] : nullptr;
   }
 

@@ -110,7 +110,7 @@ std::vector<Member> sorted_members(Value object) {
   members.reserve(items.size() / 2);
   for (size_t i = 0; i < items.size(); i += 2) members.push_back({items[i].as_string(), &items[i + 1]});
   // Of several members with one name the last sorts first, and is the one that is kept.
-  std::sort(members.begin(), members.end(), [](const Member& a, const Member& b) {
+  std::ranges::sort(members, [](const Member& a, const Member& b) {
     return a.name != b.name ? a.name < b.name : a.value > b.value;
   });
   members.erase(std::ranges::unique(members, {}, &Member::name).begin(), members.end());

@@ -267,7 +267,7 @@ class ModelReader {
         if (seen.insert(name).second) declared.emplace_back(name, node->object.properties.at(name));
       }
     }
-    std::stable_sort(declared.begin(), declared.end(), [](const Declared& a, const Declared& b) {
+    std::ranges::stable_sort(declared, [](const Declared& a, const Declared& b) {
       return connect_index(a.second) < connect_index(b.second);
     });
     // `defaults_` keeps pointers to the fields.

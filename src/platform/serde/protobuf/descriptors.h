@@ -34,6 +34,8 @@ inline Error editions_unsupported() {
 }
 
 // from_descriptor.cc
+/// The contents of all length-delimited fields with this number.
+std::vector<std::string> strings_in(const pb::UnknownFieldSet& fields, int number);
 /// As in Confluent's registry, custom options other than Confluent's are left out.
 SourceFile source_of(const pb::FileDescriptorProto& file);
 /// The text for an encoded FileDescriptorProto. Errors: PARSE_ERROR, LIMIT_EXCEEDED.

@@ -20,16 +20,6 @@ constexpr std::string_view kOptionOrder =
     "cc_enable_arenas,objc_class_prefix,csharp_namespace,swift_prefix,php_class_prefix,php_namespace,"
     "php_metadata_namespace,ruby_package";
 
-std::vector<std::string> strings_in(const pb::UnknownFieldSet& fields, int number) {
-  std::vector<std::string> found;
-  for (int i = 0; i < fields.field_count(); ++i) {
-    const pb::UnknownField& field = fields.field(i);
-    if (field.number() == number && field.type() == field.TYPE_LENGTH_DELIMITED)
-      found.push_back(field.length_delimited());
-  }
-  return found;
-}
-
 /// An encoded message of strings that have these names and the numbers from 1 on.
 SourceOption string_members(const std::string& encoded, std::string_view names, bool keeps_empty) {
   SourceOption literal{.kind = SourceOption::Kind::map};
@@ -199,6 +189,16 @@ class DescriptorReader {
 };
 
 }  // namespace
+
+std::vector<std::string> strings_in(const pb::UnknownFieldSet& fields, int number) {
+  std::vector<std::string> found;
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const pb::UnknownField& field = fields.field(i);
+    if (field.number() == number && field.type() == field.TYPE_LENGTH_DELIMITED)
+      found.push_back(field.length_delimited());
+  }
+  return found;
+}
 
 SourceFile source_of(const pb::FileDescriptorProto& given) {
   SourceFile file{.syntax = given.syntax(), .package = given.package()};

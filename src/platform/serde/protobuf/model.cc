@@ -1,11 +1,10 @@
 #include "platform/serde/protobuf/model.h"
 
-#include <google/protobuf/descriptor.pb.h>
-
 #include <charconv>
 
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
+#include "platform/serde/protobuf/descriptors.h"
 
 namespace millrace::serde::protobuf {
 namespace {
@@ -28,9 +27,8 @@ std::vector<Property> option_properties(const File& file, const pb::Message& opt
 // The content of the option (confluent.field_meta) and its siblings, which all have the same number.
 struct ConfluentMeta {
   explicit ConfluentMeta(const pb::Message& options) {
-    constexpr int kExtensionNumber = 1088;
     const std::string encoded = options.SerializePartialAsString();
-    for (const std::string& meta : strings(encoded, kExtensionNumber)) {
+    for (const std::string& meta : strings(encoded, kMetaOptionNumber)) {
       for (const std::string& text : strings(meta, 1)) doc = text;
       for (const std::string& entry : strings(meta, 2)) {
         const std::vector<std::string> keys = strings(entry, 1);
@@ -42,15 +40,8 @@ struct ConfluentMeta {
 
   // The contents of all fields with this number in an encoded message.
   static std::vector<std::string> strings(const std::string& encoded, int number) {
-    std::vector<std::string> found;
     pb::UnknownFieldSet fields;
-    if (!fields.ParseFromString(encoded)) return found;
-    for (int i = 0; i < fields.field_count(); ++i) {
-      const pb::UnknownField& field = fields.field(i);
-      if (field.number() == number && field.type() == field.TYPE_LENGTH_DELIMITED)
-        found.push_back(field.length_delimited());
-    }
-    return found;
+    return fields.ParseFromString(encoded) ? strings_in(fields, number) : std::vector<std::string>();
   }
 
   std::optional<int16_t> digits(const std::string& key) {

@@ -43,7 +43,7 @@ Value header_value(record::OptionalBytes bytes) {
 }
 
 Value header_column(const Column& column, record::HeaderRange headers, Arena& arena) {
-  if (column.role == ast::ColumnRole::header) return header_value(last_header(headers, column.header_key));
+  if (column.role == ast::ColumnRole::header) return header_value(headers.last(column.header_key));
   const std::span<Value> items = arena.values(static_cast<size_t>(headers.size()));
   for (size_t i = 0; const record::Header& header : headers)
     items[i++] = arena.record({Value::string(as_text(header.key)), header_value(header.value)});
@@ -128,8 +128,8 @@ class InputReader {
   }
 
   [[gnu::noinline]] static bool has_schema_header(record::HeaderRange headers) {
-    return last_header(headers, serde::schema_header_name(serde::RecordPart::key)) ||
-           last_header(headers, serde::schema_header_name(serde::RecordPart::value));
+    return serde::schema_header(headers, serde::RecordPart::key) ||
+           serde::schema_header(headers, serde::RecordPart::value);
   }
 
   /// False for the format's own null.

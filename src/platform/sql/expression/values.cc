@@ -30,7 +30,7 @@ std::span<Value> keep_distinct_entries(std::span<Value> items, size_t width, Are
   const auto places = arena.values(count);
   for (size_t i = 0; i < count; ++i) places[i] = Value::integer(static_cast<int64_t>(i * width));
   const auto at = [](Value place) { return static_cast<size_t>(place.as_integer()); };
-  std::sort(places.begin(), places.end(), [&](Value a, Value b) {
+  std::ranges::sort(places, [&](Value a, Value b) {
     const int order = compare_values(items[at(a)], items[at(b)]);
     return order != 0 ? order < 0 : at(a) < at(b);
   });
@@ -182,7 +182,7 @@ std::span<Value> join_items(Value a, Value b, Arena& arena) {
 }
 
 void sort_values(std::span<Value> items) {
-  std::sort(items.begin(), items.end(), [](Value a, Value b) { return compare_values(a, b) < 0; });
+  std::ranges::sort(items, [](Value a, Value b) { return compare_values(a, b) < 0; });
 }
 
 }  // namespace millrace::sql

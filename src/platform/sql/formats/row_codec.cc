@@ -202,12 +202,4 @@ Error row_too_large() {
   return {ErrorCode::invalid_record, "the row is too large"};
 }
 
-record::OptionalBytes last_header(record::HeaderRange headers, std::string_view key) {
-  record::OptionalBytes value;
-  for (const record::Header& header : headers) {
-    if (as_text(header.key) == key) value = header.value;
-  }
-  return value;
-}
-
 }  // namespace millrace::sql

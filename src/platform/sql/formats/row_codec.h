@@ -46,9 +46,6 @@ inline constexpr size_t kEncodedBytesMax = 128 << 20;
 /// have none.
 std::optional<size_t> index_of_same_field(const SqlType& within, const SqlType& type, size_t index);
 
-/// The value of the last header with this key.
-record::OptionalBytes last_header(record::HeaderRange headers, std::string_view key);
-
 // The codecs behind make_codec(). Their values have Encoding::type().
 std::unique_ptr<RowCodec> make_internal_codec(SqlType type);
 std::unique_ptr<RowCodec> make_reordering_codec(const SqlType& type, const SqlType& stored_type);

@@ -71,7 +71,7 @@ class SchemaRowCodec final : public RowCodec {
     serde::SchemaTag tag;
     if (const std::optional<serde::Format> format = encoding_.registry_format()) {
       TRY_ASSIGN(const serde::Frame frame,
-                 serde::Frame::read(data, last_header(headers, serde::schema_header_name(encoding_.part))));
+                 serde::Frame::read(data, serde::schema_header(headers, encoding_.part)));
       tag = frame.tag();
       message_.clear();
       TRY_ASSIGN(data, frame.payload(*format, message_));

@@ -1,7 +1,6 @@
 // Functions of URLs (RFC 3986) and of their parameters (application/x-www-form-urlencoded).
 #include <fmt/format.h>
 #include <algorithm>
-#include <charconv>
 #include "base/strings/text.h"
 #include "platform/http/message.h"
 #include "platform/sql/functions/built_in.h"
@@ -43,10 +42,9 @@ void read_authority(std::string_view authority, UrlParts& parts) {
   const size_t colon = authority.find(':', authority.starts_with('[') ? authority.find(']') : 0);
   if (!is_host(authority.substr(0, colon))) return;
   if (colon != authority.npos && colon + 1 < authority.size()) {
-    int32_t port = -1;
-    const char* end = authority.data() + authority.size();
-    if (std::from_chars(&authority[colon + 1], end, port).ptr != end || port < 0) return;
-    parts.port = Value::integer(port);
+    const std::optional<int32_t> port = parse_integer<int32_t>(authority.substr(colon + 1), 0);
+    if (!port) return;
+    parts.port = Value::integer(*port);
   }
   parts.host = Value::string(authority.substr(0, colon));
 }

@@ -18,8 +18,8 @@ struct SortItem {
 /// miss the processor's cache at each comparison.
 void sort_by_key(const EntryCache& cache, std::span<SortItem> items, size_t depth) {
   if (items.size() <= 8 || depth >= 64) {
-    std::sort(items.begin(), items.end(),
-              [&](const SortItem& a, const SortItem& b) { return cache.key(a.id) < cache.key(b.id); });
+    std::ranges::sort(
+        items, [&](const SortItem& a, const SortItem& b) { return cache.key(a.id) < cache.key(b.id); });
     return;
   }
   for (SortItem& item : items) {

@@ -38,10 +38,9 @@ int infinity_sign(std::string_view text) {
 
 template <class Real>
 Result<Value> real_of(std::string_view text) {
-  Real number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return malformed_text();
-  return Value::real(static_cast<double>(number));
+  const std::optional<Real> number = parse_real<Real>(text);
+  if (!number) return malformed_text();
+  return Value::real(static_cast<double>(*number));
 }
 
 Result<Value> in_scale(Value decimal, std::optional<int16_t> scale, Arena& arena) {

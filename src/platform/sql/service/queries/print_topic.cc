@@ -66,7 +66,7 @@ class DataPrinter {
  private:
   PrintedData guess(ByteView data, record::HeaderRange headers) {
     constexpr int kMissesMax = 20;  // numbers look like schema ids, and each miss is a request
-    const auto header = last_header(headers, serde::schema_header_name(part_));
+    const auto header = serde::schema_header(headers, part_);
     std::string text;
     if (schemas_ != nullptr && misses_ < kMissesMax && serde::Frame::read(data, header).ok()) {
       const auto written = registry::record_to_json(*schemas_, data, header, text, registry::AvroJson::plain);

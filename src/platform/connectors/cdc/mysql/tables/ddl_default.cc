@@ -45,10 +45,8 @@ MaybeText rounded_numeral(std::string_view text, int32_t scale) {
 }
 
 MaybeText real_numeral(const ColumnDefinition& column, std::string_view text) {
-  text = trim(text);
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || !std::isfinite(number)) return std::nullopt;
+  const double number = parse_real(trim(text)).value_or(NAN);
+  if (!std::isfinite(number)) return std::nullopt;
   if (column.scale) return fmt::format("{:.{}f}", number, *column.scale);
   // SHOW CREATE TABLE has six digits of a FLOAT.
   return column.type->kind == ColumnKind::float32 ? fmt::format("{:.6g}", number) : fmt::format("{}", number);
