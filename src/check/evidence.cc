@@ -77,7 +77,7 @@ void Evidence::gather_reads() {
       v->several_places = true;
     }
   }
-  std::sort(sightings_.begin(), sightings_.end(), [](const Sighting& a, const Sighting& b) {
+  std::ranges::sort(sightings_, [](const Sighting& a, const Sighting& b) {
     return std::tie(a.partition, a.offset, a.value, a.operation) <
            std::tie(b.partition, b.offset, b.value, b.operation);
   });

@@ -262,18 +262,4 @@ std::string encode_operation(const History& history, const Operation& o) {
   return out;
 }
 
-std::string encode_history(const History& history) {
-  std::string out = encode_history_start();
-  for (uint32_t p = 0; p < history.facts.size(); ++p) {
-    if (!history.facts[p].compacted) continue;
-    out.append("{\"compacted\":[" + Json(history.partitions.name(p)).dump() + "]");
-    if (const int64_t kept = history.facts[p].tombstones_kept; kept != kUnknown)
-      out.append(",\"tombstones_kept\":" + std::to_string(kept));
-    out.append("}\n");
-  }
-  for (const Operation& o : history.operations) out.append(encode_operation(history, o));
-  if (history.final_reads_complete) out.append("{\"final_reads\":true}\n");
-  return out;
-}
-
 }  // namespace millrace::check

@@ -61,7 +61,5 @@ class HistoryReader {
 std::string encode_operation(const History& history, const Operation& operation);
 /// The first line.
 std::string encode_history_start();
-/// The whole history as one string; meant for small histories.
-std::string encode_history(const History& history);
 
 }  // namespace millrace::check

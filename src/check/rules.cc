@@ -64,8 +64,7 @@ Verdict check(const History& history) {
   check_fenced_transactions(e, out);
   check_member_epochs(e, out);
   check_share_groups(e, out);
-  std::stable_sort(verdict.violations.begin(), verdict.violations.end(),
-                   [](const Violation& a, const Violation& b) { return a.rule < b.rule; });
+  std::ranges::stable_sort(verdict.violations, {}, &Violation::rule);
   return verdict;
 }
 

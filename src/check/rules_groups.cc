@@ -191,10 +191,8 @@ void check_group_offsets(const Evidence& e, Findings& out) {
     // The newest value that a read must know: among the operations that returned before the read began, the
     // one that began last. So the writes are sorted by their return.
     std::vector<Write> by_return = r.writes;
-    std::sort(by_return.begin(), by_return.end(),
-              [](const Write& a, const Write& b) { return a.returned < b.returned; });
-    std::sort(r.reads.begin(), r.reads.end(),
-              [](const Read& a, const Read& b) { return a.invoked < b.invoked; });
+    std::ranges::sort(by_return, {}, &Write::returned);
+    std::ranges::sort(r.reads, {}, &Read::invoked);
     std::multimap<int64_t, const Write*> by_offset;
     std::vector<const Write*> expiring;
     for (const Write& w : r.writes) {
@@ -375,8 +373,7 @@ void check_ends(const Evidence& e, Findings& out) {
                        o.kind != Kind::send && o.isolation == Isolation::read_committed});
     }
   }
-  std::sort(known.begin(), known.end(),
-            [](const Known& a, const Known& b) { return a.returned < b.returned; });
+  std::ranges::sort(known, {}, &Known::returned);
   struct Highest {
     const Known* of_all = nullptr;
     std::map<int32_t, const Known*> told;     // by epoch

@@ -212,9 +212,9 @@ void check_send_order(const Evidence& e, Findings& out) {
     std::vector<Sent>& sent = by_partition[p];
     std::vector<uint32_t> by_return(sent.size());
     for (uint32_t n = 0; n < sent.size(); ++n) by_return[n] = n;
-    std::sort(sent.begin(), sent.end(), [](const Sent& a, const Sent& b) { return a.invoked < b.invoked; });
-    std::sort(by_return.begin(), by_return.end(),
-              [&sent](uint32_t a, uint32_t b) { return sent[a].returned < sent[b].returned; });
+    std::ranges::sort(sent, {}, &Sent::invoked);
+    std::ranges::sort(by_return,
+                      [&sent](uint32_t a, uint32_t b) { return sent[a].returned < sent[b].returned; });
     size_t next = 0;
     const Sent* highest = nullptr;
     for (const Sent& s : sent) {
@@ -299,8 +299,7 @@ std::vector<std::vector<KeyedRecord>> keyed_records(const Evidence& e) {
     const auto place = [](const ValueFacts* v) {
       return v->offset == kUnknown || v->several_places ? INT64_MAX : v->offset;
     };
-    std::sort(values.begin(), values.end(),
-              [&](const ValueFacts* a, const ValueFacts* b) { return place(a) > place(b); });
+    std::ranges::sort(values, [&](const ValueFacts* a, const ValueFacts* b) { return place(a) > place(b); });
     int64_t replaced_from = INT64_MAX;
     for (const ValueFacts* v : values) {
       if (place(v) != INT64_MAX && e.committed(v->txn) == Fate::certain)
@@ -309,8 +308,7 @@ std::vector<std::vector<KeyedRecord>> keyed_records(const Evidence& e) {
     }
   }
   for (std::vector<KeyedRecord>& all : records) {
-    std::sort(all.begin(), all.end(),
-              [](const KeyedRecord& a, const KeyedRecord& b) { return a.offset < b.offset; });
+    std::ranges::sort(all, {}, &KeyedRecord::offset);
   }
   return records;
 }

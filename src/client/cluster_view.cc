@@ -49,8 +49,7 @@ void ClusterView::update(const wire::MetadataResponse& response, bool all) {
       out.offline = p.offline_replicas;
       info.partitions.push_back(std::move(out));
     }
-    std::sort(info.partitions.begin(), info.partitions.end(),
-              [](const PartitionInfo& a, const PartitionInfo& b) { return a.id < b.id; });
+    std::ranges::sort(info.partitions, {}, &PartitionInfo::id);
     topics_[*t.name] = std::move(info);
   }
 }

@@ -205,7 +205,7 @@ int32_t Consumer::fetch_wait_ms(const Partitions& asked) const {
 
 void Consumer::fetch_from(int32_t leader, Partitions asked) {
   // The leader fills the response in the order of the request.
-  std::sort(asked.begin(), asked.end(), [this](const TopicPartition& a, const TopicPartition& b) {
+  std::ranges::sort(asked, [this](const TopicPartition& a, const TopicPartition& b) {
     return std::tie(partitions_[a].taken_ms, a) < std::tie(partitions_[b].taken_ms, b);
   });
   wire::FetchRequest request;

@@ -51,7 +51,7 @@ Assignment assign_range(std::vector<MemberSubscription> members,
                         const std::map<std::string, int32_t>& partition_counts) {
   Assignment out;
   // Static members come first, ordered by their permanent instance id, so that a restart moves no partitions.
-  std::sort(members.begin(), members.end(), [](const MemberSubscription& a, const MemberSubscription& b) {
+  std::ranges::sort(members, [](const MemberSubscription& a, const MemberSubscription& b) {
     if (a.instance_id.has_value() != b.instance_id.has_value()) return a.instance_id.has_value();
     if (a.instance_id && *a.instance_id != *b.instance_id) return *a.instance_id < *b.instance_id;
     return a.member_id < b.member_id;

@@ -99,8 +99,7 @@ Result<std::vector<ActiveProducer>> LogLookup::producers() {
                        p.txn_first_offset, p.last_offset()});
     });
   }
-  std::sort(found.begin(), found.end(),
-            [](const ActiveProducer& a, const ActiveProducer& b) { return a.id < b.id; });
+  std::ranges::sort(found, {}, &ActiveProducer::id);
   return found;
 }
 

@@ -41,8 +41,7 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
       insert_node(next.voters, node);
       if (!directory.is_zero()) {
         next.directories.emplace_back(node, directory);
-        std::sort(next.directories.begin(), next.directories.end(),
-                  [](const auto& a, const auto& b) { return a.first < b.first; });
+        std::ranges::sort(next.directories, [](const auto& a, const auto& b) { return a.first < b.first; });
       }
       break;
     }

@@ -21,7 +21,7 @@ void State::merge(const State& changes) {
   std::vector<StateBatch> all;
   all.swap(batches);
   all.insert(all.end(), changes.batches.begin(), changes.batches.end());
-  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::ranges::sort(all, [](const auto& a, const auto& b) { return a.first < b.first; });
 
   // Sweeps over the offsets. `begun` has the batches that begin at or before `at`.
   std::priority_queue<StateBatch, std::vector<StateBatch>, LessAdvanced> begun;

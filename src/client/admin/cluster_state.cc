@@ -125,8 +125,7 @@ Result<QuorumState> read_quorum(Session& session) {
   const auto add = [](const auto& from, std::vector<QuorumReplica>& to) {
     for (const auto& r : from)
       to.push_back({r.replica_id, r.replica_directory_id, r.log_end_offset, r.last_fetch_timestamp});
-    std::sort(to.begin(), to.end(),
-              [](const QuorumReplica& a, const QuorumReplica& b) { return a.node < b.node; });
+    std::ranges::sort(to, {}, &QuorumReplica::node);
   };
   add(p.current_voters, out.voters);
   add(p.observers, out.observers);

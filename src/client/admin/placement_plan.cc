@@ -121,8 +121,7 @@ struct Hop {
 /// distance. Empty if nothing can be balanced.
 std::vector<Hop> chain(const std::vector<int32_t>& brokers, const Count& count, const Edge& edge) {
   std::vector<int32_t> by_count = brokers;
-  std::stable_sort(by_count.begin(), by_count.end(),
-                   [&](int32_t a, int32_t b) { return count(a) > count(b); });
+  std::ranges::stable_sort(by_count, [&](int32_t a, int32_t b) { return count(a) > count(b); });
   std::vector<int32_t> emptiest(by_count.rbegin(), by_count.rend());
   for (const int32_t start : by_count) {
     if (count(start) <= count(emptiest.front()) + 1) break;
@@ -219,8 +218,8 @@ void even_replicas(Board& board) {
 // This is for partitions with one replica, where a different order does not help.
 bool exchange(Board& board) {
   std::vector<int32_t> brokers = board.living();
-  std::stable_sort(brokers.begin(), brokers.end(),
-                   [&](int32_t a, int32_t b) { return board.preferred(a) > board.preferred(b); });
+  std::ranges::stable_sort(brokers,
+                           [&](int32_t a, int32_t b) { return board.preferred(a) > board.preferred(b); });
   for (const int32_t from : brokers) {
     for (auto at = brokers.rbegin(); at != brokers.rend(); ++at) {
       const int32_t to = *at;

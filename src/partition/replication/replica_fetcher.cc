@@ -235,8 +235,8 @@ bool ReplicaFetcher::fill(wire::FetchRequest& request) {
       if (e.out) asked.push_back(tag);
   }
   arm(next_ms);
-  std::sort(asked.begin(), asked.end(),
-            [this](uint64_t a, uint64_t b) { return entries_.at(a).key < entries_.at(b).key; });
+  std::ranges::sort(asked,
+                    [this](uint64_t a, uint64_t b) { return entries_.at(a).key < entries_.at(b).key; });
   for (const uint64_t tag : asked) {
     Entry& e = entries_.at(tag);
     add(request, e, true);
@@ -392,8 +392,7 @@ void ReplicaFetcher::nudge() {
   request.min_bytes = 0;
   request.max_wait_ms = 0;
   std::vector<uint64_t> tags(owing_.begin(), owing_.end());
-  std::sort(tags.begin(), tags.end(),
-            [this](uint64_t a, uint64_t b) { return entries_.at(a).key < entries_.at(b).key; });
+  std::ranges::sort(tags, [this](uint64_t a, uint64_t b) { return entries_.at(a).key < entries_.at(b).key; });
   owing_.clear();
   for (const uint64_t tag : tags) {
     Entry& e = entries_.at(tag);

@@ -12,53 +12,50 @@ namespace {
 constexpr uint64_t kOperationsMin = 200;
 constexpr uint64_t kOperationsSpread = 80;
 
+template <class Bugs>
 struct BugName {
   std::string_view name;
-  bool StorageBugs::* flag;
+  bool Bugs::* flag;
 };
-constexpr std::array kProgramBugs{
-    BugName{"checkpoint-ahead", &StorageBugs::checkpoint_ahead},
-    BugName{"always-clean", &StorageBugs::always_clean},
-    BugName{"ack-early", &StorageBugs::ack_early},
-    BugName{"forget-retry", &StorageBugs::forget_retry},
-    BugName{"forget-checkpoints", &StorageBugs::forget_checkpoints},
-    BugName{"forget-log-start", &StorageBugs::forget_log_start},
-    BugName{"forget-swaps", &StorageBugs::forget_swaps},
-    BugName{"heal-by-emptying", &StorageBugs::heal_by_emptying},
-    BugName{"serve-uncommitted", &StorageBugs::serve_uncommitted},
-    BugName{"serve-open-transactions", &StorageBugs::serve_open_transactions},
-    BugName{"cut-to-mark", &StorageBugs::cut_to_mark},
-    BugName{"forget-tombstones", &StorageBugs::forget_tombstones},
-    BugName{"count-from-writing", &StorageBugs::count_from_writing},
-    BugName{"halve-retention-ms", &StorageBugs::halve_retention_ms},
-    BugName{"halve-retention-bytes", &StorageBugs::halve_retention_bytes},
+constexpr BugName<StorageBugs> kProgramBugs[] = {
+    {"checkpoint-ahead", &StorageBugs::checkpoint_ahead},
+    {"always-clean", &StorageBugs::always_clean},
+    {"ack-early", &StorageBugs::ack_early},
+    {"forget-retry", &StorageBugs::forget_retry},
+    {"forget-checkpoints", &StorageBugs::forget_checkpoints},
+    {"forget-log-start", &StorageBugs::forget_log_start},
+    {"forget-swaps", &StorageBugs::forget_swaps},
+    {"heal-by-emptying", &StorageBugs::heal_by_emptying},
+    {"serve-uncommitted", &StorageBugs::serve_uncommitted},
+    {"serve-open-transactions", &StorageBugs::serve_open_transactions},
+    {"cut-to-mark", &StorageBugs::cut_to_mark},
+    {"forget-tombstones", &StorageBugs::forget_tombstones},
+    {"count-from-writing", &StorageBugs::count_from_writing},
+    {"halve-retention-ms", &StorageBugs::halve_retention_ms},
+    {"halve-retention-bytes", &StorageBugs::halve_retention_bytes},
 };
-struct DiskBugName {
-  std::string_view name;
-  bool DiskBugs::* flag;
-};
-constexpr std::array kDiskBugs{
-    DiskBugName{"skip-directory-sync", &DiskBugs::skip_directory_sync},
-    DiskBugName{"skip-file-sync", &DiskBugs::skip_file_sync},
-    DiskBugName{"skip-small-file-sync", &DiskBugs::skip_small_file_sync},
-    DiskBugName{"sync-before-write", &DiskBugs::sync_before_write},
-    DiskBugName{"swallow-sync-error", &DiskBugs::swallow_sync_error},
-    DiskBugName{"skip-truncate", &DiskBugs::skip_truncate},
-    DiskBugName{"keep-clean-marker", &DiskBugs::keep_clean_marker},
-    DiskBugName{"misdirected-write", &DiskBugs::misdirected_write},
-    DiskBugName{"stale-read", &DiskBugs::stale_read},
-    DiskBugName{"swallow-no-space", &DiskBugs::swallow_no_space},
-    DiskBugName{"swallow-write-error", &DiskBugs::swallow_write_error},
-    DiskBugName{"flip-on-write", &DiskBugs::flip_on_write},
-    DiskBugName{"forget-caps", &DiskBugs::forget_caps},
-    DiskBugName{"forget-starts", &DiskBugs::forget_starts},
-    DiskBugName{"keep-old-epochs", &DiskBugs::keep_old_epochs},
-    DiskBugName{"cold-unverified", &DiskBugs::cold_unverified},
-    DiskBugName{"keep-old-checkpoints", &DiskBugs::keep_old_checkpoints},
-    DiskBugName{"private-mapping", &DiskBugs::private_mapping},
-    DiskBugName{"skip-durable-write", &DiskBugs::skip_durable_write},
-    DiskBugName{"false-reservation", &DiskBugs::false_reservation},
-    DiskBugName{"keep-zeros", &DiskBugs::keep_zeros},
+constexpr BugName<DiskBugs> kDiskBugs[] = {
+    {"skip-directory-sync", &DiskBugs::skip_directory_sync},
+    {"skip-file-sync", &DiskBugs::skip_file_sync},
+    {"skip-small-file-sync", &DiskBugs::skip_small_file_sync},
+    {"sync-before-write", &DiskBugs::sync_before_write},
+    {"swallow-sync-error", &DiskBugs::swallow_sync_error},
+    {"skip-truncate", &DiskBugs::skip_truncate},
+    {"keep-clean-marker", &DiskBugs::keep_clean_marker},
+    {"misdirected-write", &DiskBugs::misdirected_write},
+    {"stale-read", &DiskBugs::stale_read},
+    {"swallow-no-space", &DiskBugs::swallow_no_space},
+    {"swallow-write-error", &DiskBugs::swallow_write_error},
+    {"flip-on-write", &DiskBugs::flip_on_write},
+    {"forget-caps", &DiskBugs::forget_caps},
+    {"forget-starts", &DiskBugs::forget_starts},
+    {"keep-old-epochs", &DiskBugs::keep_old_epochs},
+    {"cold-unverified", &DiskBugs::cold_unverified},
+    {"keep-old-checkpoints", &DiskBugs::keep_old_checkpoints},
+    {"private-mapping", &DiskBugs::private_mapping},
+    {"skip-durable-write", &DiskBugs::skip_durable_write},
+    {"false-reservation", &DiskBugs::false_reservation},
+    {"keep-zeros", &DiskBugs::keep_zeros},
 };
 
 }  // namespace
@@ -366,10 +363,10 @@ StorageSimOutcome StorageSim::run() {
 }
 
 bool plant(StorageBugs& bugs, std::string_view name) {
-  for (const BugName& b : kProgramBugs) {
+  for (const auto& b : kProgramBugs) {
     if (b.name == name) return bugs.*(b.flag) = true;
   }
-  for (const DiskBugName& b : kDiskBugs) {
+  for (const auto& b : kDiskBugs) {
     if (b.name == name) return bugs.disk.*(b.flag) = true;
   }
   return false;
@@ -377,8 +374,8 @@ bool plant(StorageBugs& bugs, std::string_view name) {
 
 std::vector<std::string_view> plantable_bugs() {
   std::vector<std::string_view> out;
-  for (const DiskBugName& b : kDiskBugs) out.push_back(b.name);
-  for (const BugName& b : kProgramBugs) out.push_back(b.name);
+  for (const auto& b : kDiskBugs) out.push_back(b.name);
+  for (const auto& b : kProgramBugs) out.push_back(b.name);
   return out;
 }
 

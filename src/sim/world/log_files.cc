@@ -24,7 +24,7 @@ std::vector<SegmentFile> segment_files(const SimDisk& disk, const std::string& d
     if (!name || name->kind != log::FileKind::log || name->stage != log::FileStage::live) continue;
     out.push_back({name->offset.v, path});
   }
-  std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.base < b.base; });
+  std::ranges::sort(out, [](const auto& a, const auto& b) { return a.base < b.base; });
   return out;
 }
 

@@ -135,15 +135,6 @@ bool SimNetwork::cut_one() {
   return true;
 }
 
-size_t SimNetwork::open_connections() const {
-  size_t open = 0;
-  for (const auto& [number, weak] : connections_) {
-    const std::shared_ptr<Connection> c = weak.lock();
-    open += c && c->is_open() ? size_t{1} : size_t{0};
-  }
-  return open;
-}
-
 // --- one host ---
 
 void SimHost::drop_connections(bool tell) {

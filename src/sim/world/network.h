@@ -70,7 +70,6 @@ class SimNetwork {
   /// Breaks one of the open connections, at once or after some further byte. Both ends detect it, or at first
   /// only one of them. False: no connection is open.
   bool cut_one();
-  size_t open_connections() const;
 
   NetworkCounters counters;
   /// The initial value of every link().
@@ -120,7 +119,6 @@ class SimHost final : public io::Network {
   /// The machine loses power. on() switches it on again, without a process.
   void off();
   void on() { on_ = true; }
-  bool is_on() const { return on_; }
 
   // --- io::Network ---
   Result<std::unique_ptr<io::Listener>> listen(

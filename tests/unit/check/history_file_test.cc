@@ -1,6 +1,7 @@
 #include "check/history_file.h"
 
 #include "support/catch.h"
+#include "support/history_text.h"
 #include "unit/check/history_rig.h"
 
 namespace millrace::check {

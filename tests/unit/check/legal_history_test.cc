@@ -7,6 +7,7 @@
 #include "check/history_file.h"
 #include "check/rules.h"
 #include "support/catch.h"
+#include "support/history_text.h"
 #include "unit/check/history_rig.h"
 
 namespace millrace::check {

@@ -4,6 +4,7 @@
 #include "check/history_file.h"
 #include "check/timeline.h"
 #include "support/catch.h"
+#include "support/history_text.h"
 #include "unit/check/history_rig.h"
 
 namespace millrace::check {
