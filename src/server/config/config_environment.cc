@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
+#include <span>
 
 #include <fmt/format.h>
 
+#include "base/contains.h"
 #include "base/strings/properties.h"
 #include "io/posix_error.h"
 #include "server/config/config.h"
@@ -51,24 +53,19 @@ bool is_service_link(std::string_view rest) {
   return digits > 0 && (rest.starts_with("_TCP") || rest.starts_with("_UDP"));
 }
 
-template <size_t N>
-bool contains(const std::string_view (&names)[N], std::string_view name) {
-  return std::find(std::begin(names), std::end(names), name) != std::end(names);
-}
-
 }  // namespace
 
 std::optional<std::string> property_of_variable(std::string_view variable, std::string_view image_prefix) {
   std::string_view rest = variable;
   if (rest.starts_with(image_prefix)) {
     rest.remove_prefix(image_prefix.size());
-    if (contains(kImageVariables, rest) || names_secret_file(variable)) return std::nullopt;
+    if (contains(std::span(kImageVariables), rest) || names_secret_file(variable)) return std::nullopt;
     for (const std::string_view prefix : kImagePrefixes) {
       if (rest.starts_with(prefix)) return std::nullopt;
     }
   } else if (rest.starts_with("MILLRACE_")) {
     rest.remove_prefix(9);
-    if (contains(kMillraceVariables, rest)) return std::nullopt;
+    if (contains(std::span(kMillraceVariables), rest)) return std::nullopt;
   } else {
     return std::nullopt;
   }
