@@ -1,6 +1,5 @@
 """`disk repair`, `disk adopt` and `disk replay-journal` after a crash: they lose no record and bring back no deleted one."""
 
-import base64
 import json
 import os
 import re
@@ -37,12 +36,13 @@ def leave_pending_records(broker):
 
 
 def flip_topic_id(partition):
-    """Changes one bit of the id, which is written in Base64."""
+    """Flips one bit of partition.metadata, so that the file still has a valid id."""
     file = partition / "partition.metadata"
-    head, text = file.read_text().split("topic_id: ")
-    bits = bytearray(base64.urlsafe_b64decode(text.strip() + "=="))
-    bits[5] ^= 1
-    file.write_text(f"{head}topic_id: {base64.urlsafe_b64encode(bits).decode().rstrip('=')}\n")
+    text = bytearray(file.read_bytes())
+    first = text.index(b"topic_id: ") + len("topic_id: ")
+    at = next(i for i in range(first, first + 21) if chr(text[i] ^ 1).isalnum())
+    text[at] ^= 1
+    file.write_bytes(text)
 
 
 def must(*arguments):
