@@ -98,6 +98,8 @@ Table quorum_table(const client::QuorumState& quorum) {
 
 Result<client::QuorumState> wait_for_quorum(Session& session, int64_t deadline) {
   const ProgressLine line("waiting for the leader of the metadata quorum");
+  // Any broker answers this, so the quorum is not blamed for a wrong address.
+  TRY(with_retries(session, deadline, [&] { return session.metadata(std::vector<std::string>()); }));
   auto quorum = with_retries(session, deadline, [&] { return read_quorum(session); });
   if (quorum.ok() || !client::is_transient(quorum.code())) return quorum;
   return about("no leader of the metadata quorum answers; `millrace health` on each node says why",

@@ -448,10 +448,8 @@ std::map<std::string, int64_t> log_starts_of(const log::DirectoryVerdict& direct
   std::map<std::string, int64_t> starts;
   for (const log::PartitionDirectory& partition : directory.partitions) {
     Offset start{0};
-    for (const log::DirectoryVerdict& other : all) {
-      if (const auto recorded = log::recorded_of(other, partition))
-        start = std::max(start, recorded->log_start.value_or(start));
-    }
+    for (const log::DirectoryVerdict& other : all)
+      start = std::max(start, log::recorded_of(other, partition).log_start.value_or(start));
     if (start > Offset(0)) starts[last_name(partition.path)] = start.v;
   }
   return starts;
@@ -520,15 +518,7 @@ Status execute(const DiskRepair& options, const CommandContext& context) {
                  "--skip-damaged (only the damaged parts)");
   }
   TRY_ASSIGN(PartitionPlace place, place_of(disk, options.path));
-  if (!options.force && !log::recorded_of(place.directory, place.partition)) {
-    return Error(
-        ErrorCode::invalid_argument,
-        fmt::format(
-            "nothing was changed, because {} was moved or copied here. The data directory that it came "
-            "from has its log start, and after a crash its newest records. Repair it there, or start and "
-            "stop the broker first. If that data directory is lost, add --force",
-            place.partition.path));
-  }
+  const bool was_moved = !log::recorded_of(place.directory, place.partition).written_here;
   if (!options.dry_run) {  // as the next start would do
     TRY(log::complete_segments(disk, place.directory.path));
     TRY(place.read(disk));
@@ -541,6 +531,15 @@ Status execute(const DiskRepair& options, const CommandContext& context) {
   TRY_ASSIGN(const log::TxnDecisions decisions, decisions_of(options));
   TRY_ASSIGN(const log::RepairPlan plan,
              log::plan_repair(disk, place.partition.path, mode, check, decisions));
+  if (was_moved && !options.force && !plan.losses.empty()) {
+    return Error(
+        ErrorCode::invalid_argument,
+        fmt::format(
+            "nothing was changed, because {} was moved or copied here. The data directory that it came "
+            "from has its log start, and after a crash its newest records. Repair it there, or start and "
+            "stop the broker first. If that data directory is lost, add --force",
+            place.partition.path));
+  }
   if (!options.dry_run && !plan.undecided.empty()) return ask_for_decisions(plan);
   std::string out;
   if (context.output == Output::json) {
@@ -585,6 +584,12 @@ Status execute(const DiskRepair& options, const CommandContext& context) {
     return Error(ErrorCode::invalid_argument,
                  "nothing was changed: --dry-run shows what would be lost, and --yes carries out the repair");
   }
+  // The repair moves batches, so the next start would write pending records to the wrong place.
+  for (const log::PendingFile& file : place.directory.pending) {
+    if (file.partition == place.name() && place.partition.may_be_of(file.topic_id))
+      TRY(disk.remove(file.path));
+  }
+  TRY(disk.sync_directory(place.directory.path));
   TRY(log::carry_out(disk, plan));
   TRY(log::record_end(disk, place.directory.path, place.key(), plan.log_end(), plan.start, plan.end));
   return print(out);
@@ -601,22 +606,21 @@ Status execute(const DiskAdopt& options, const CommandContext& context) {
   TRY(log::complete_segments(disk, place.directory.path, place.name()));
   TRY(restore_returned(disk, {&place.directory, 1}));
   const log::CommitKey key{*topic_id, place.partition.partition};
-  const std::optional<log::PartitionCheck> recorded =
-      log::recorded_of(place.directory, place.partition, *topic_id);
-  log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch)};
-  if (recorded && recorded->log_start) adoption.recorded_start = *recorded->log_start;
+  const log::PartitionCheck recorded = log::recorded_of(place.directory, place.partition, *topic_id);
+  log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch),
+                         recorded.log_start.value_or(Offset(0))};
   if (options.log_start_offset) adoption.log_start = Offset(*options.log_start_offset);
+  if (!recorded.written_here && !options.log_start_offset) {
+    complain(
+        "this data directory does not know the current log start. If the old one has a later log start (see "
+        "`millrace disk replay-journal`), "
+        "repeat this command with --log-start-offset, or deleted records are served again");
+  }
   TRY_ASSIGN(const log::Adopted adopted, log::adopt(disk, place.partition.path, adoption));
   TRY(log::record_end(disk, place.directory.path, place.key(), std::nullopt));
   TRY(log::record_end(disk, place.directory.path, {place.key().name, *topic_id}, std::nullopt));
   TRY(log::vouch(disk, place.directory.path, key, adopted.end,
                  adoption.log_start ? std::optional(adopted.start) : std::nullopt));
-  if (!recorded && !options.log_start_offset) {
-    complain(fmt::format(
-        "the log starts at offset {}. If it had a later log start in its old data directory, repeat this "
-        "command with --log-start-offset, or the deleted records are served again",
-        adopted.start.v));
-  }
   if (const Offset end = log::offset_in(place.directory.durable_ends, key).value_or(Offset(0));
       end > adopted.end) {
     complain(

@@ -101,6 +101,9 @@ struct PartitionCheck {
   std::optional<Uuid> topic_id;     // from the cluster metadata
   bool holes_are_damage = false;    // the cluster metadata say that the topic is not compacted
   std::set<Offset> buffered;        // segments whose last bytes may be only in the tail buffer
+  /// False if the data directory knows of no record of the partition: it was moved or copied here, and its log
+  /// start and newest records may still be in another one. A log start alone can be left from an earlier stay.
+  bool written_here = false;
   /// Called after each segment with its size in bytes (progress).
   std::function<void(uint64_t)> on_bytes;
 };
@@ -161,9 +164,8 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
 /// Collects the offsets and other facts that the data directory's files record for one partition.
 PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirectory& partition);
 /// Like check_of(), but a directory without a topic id counts as one of `assumed_id`, or else of the topic that
-/// the data directory has under its name. nullopt if no record of the partition was written to this data
-/// directory: it was moved or copied here, and what belongs to it is still in another one.
-std::optional<PartitionCheck> recorded_of(const DirectoryVerdict& directory, PartitionDirectory partition,
-                                          const std::optional<Uuid>& assumed_id = {});
+/// the data directory has under its name.
+PartitionCheck recorded_of(const DirectoryVerdict& directory, PartitionDirectory partition,
+                           const std::optional<Uuid>& assumed_id = {});
 
 }  // namespace millrace::log

@@ -257,13 +257,15 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
   if (const auto it = directory.buffered.find(name); it != directory.buffered.end())
     check.buffered = it->second;
   const auto journaled = directory.journaled.find(name);
+  check.written_here = std::max(check.recovery_point, check.durable_end) > Offset(0) ||
+                       !check.buffered.empty() || journaled != directory.journaled.end();
   if (journaled != directory.journaled.end())
     check.durable_end = std::min(check.durable_end, journaled->second);
   return check;
 }
 
-std::optional<PartitionCheck> recorded_of(const DirectoryVerdict& directory, PartitionDirectory partition,
-                                          const std::optional<Uuid>& assumed_id) {
+PartitionCheck recorded_of(const DirectoryVerdict& directory, PartitionDirectory partition,
+                           const std::optional<Uuid>& assumed_id) {
   const TopicPartition key{partition.topic, partition.partition};
   const std::string name = partition_directory_name(key.topic, key.partition);
   const auto pending = std::ranges::find(directory.pending, name, &PendingFile::partition);
@@ -271,12 +273,7 @@ std::optional<PartitionCheck> recorded_of(const DirectoryVerdict& directory, Par
   if (!partition.topic_id && pending != directory.pending.end()) partition.topic_id = pending->topic_id;
   if (!partition.topic_id && directory.topic_ids && directory.topic_ids->contains(key))
     partition.topic_id = directory.topic_ids->at(key);
-  PartitionCheck check = check_of(directory, partition);
-  const Offset reached =
-      std::max({check.recovery_point, check.durable_end, check.log_start.value_or(Offset(0))});
-  if (reached == Offset(0) && check.buffered.empty() && !directory.journaled.contains(name))
-    return std::nullopt;
-  return check;
+  return check_of(directory, partition);
 }
 
 }  // namespace millrace::log

@@ -9,9 +9,10 @@ import pytest
 
 from lib.clients.disk_client import flip
 from lib.clusters.site import offline
-from lib.harness import Broker, batch, eventually
+from lib.harness import Broker, array, batch, eventually, i32, text
 
 EXIT_USAGE = 2
+ALTER_REPLICA_LOG_DIRS = 34
 COUNT, START = 50, 15
 SEGMENT = f"t-0/{0:020}.log"
 
@@ -38,11 +39,11 @@ def leave_pending_records(broker):
 def flip_topic_id(partition):
     """Flips one bit of partition.metadata, so that the file still has a valid id."""
     file = partition / "partition.metadata"
-    text = bytearray(file.read_bytes())
-    first = text.index(b"topic_id: ") + len("topic_id: ")
-    at = next(i for i in range(first, first + 21) if chr(text[i] ^ 1).isalnum())
-    text[at] ^= 1
-    file.write_bytes(text)
+    content = bytearray(file.read_bytes())
+    first = content.index(b"topic_id: ") + len("topic_id: ")
+    at = next(i for i in range(first, first + 21) if chr(content[i] ^ 1).isalnum())
+    content[at] ^= 1
+    file.write_bytes(content)
 
 
 def must(*arguments):
@@ -181,6 +182,50 @@ def test_a_moved_directory_is_repaired_only_after_its_offsets_have_followed(fold
         must(*repair)
         # After a crash, the journal has the damaged record.
         assert served(broker) == [offset for offset in range(START, COUNT) if offset != 30 or ending == "kill"]
+
+
+def test_a_log_start_from_an_earlier_stay_is_not_trusted(folder):
+    with with_two_directories(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        (first,) = folder.glob("*/t-0")
+        target = folder / ("broker-data" if first.parent.name == "second" else "second")
+        with broker.connect() as c:
+            c.request(ALTER_REPLICA_LOG_DIRS, 1, array([text(str(target)) + array([text("t") + array([i32(0)])])]))
+        eventually(lambda: list(folder.glob("*/t-0*")) == [target / "t-0"], 30)
+        must("topic", "delete-records", "t", "--before", 25, "--yes", "-b", f"127.0.0.1:{broker.port}")
+        broker.stop()
+        partition = move_to_the_other_directory(folder)
+        flip(partition.parent / SEGMENT, 31 * len(batch([b"000"])) - 2)
+        code, said = offline("disk", "repair", partition, "--skip-damaged", "--yes")
+        assert code == EXIT_USAGE and "was moved or copied here" in said, said
+
+
+def test_a_repair_that_leaves_nothing_can_be_repeated(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        with broker.connect() as c:
+            assert c.produce("t", batch([b"000"]))[0] == 0
+        broker.stop()
+        flip(broker.directory / SEGMENT, len(batch([b"000"])) - 2)
+        repair = ["disk", "repair", broker.directory / "t-0", "--drop-from-damage", "--yes"]
+        assert "the log ends at offset 0" in must(*repair)
+        assert "no record is damaged or missing" in must(*repair)
+
+
+def test_pending_records_are_not_written_again_after_a_repair(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        with broker.start().connect() as c:
+            eventually(lambda: c.produce("t", batch([b"new"]))[0] == 0)
+        broker.kill()
+        partition = leave_pending_records(broker)
+        # After the repair, the segment ends exactly where the pending batch was.
+        flip(broker.directory / SEGMENT, COUNT * len(batch([b"000"])) - 2)
+        must("disk", "repair", partition, "--skip-damaged", "--yes")
+        assert served(broker) == [*range(START, COUNT - 1), COUNT]
 
 
 def test_the_log_start_of_a_moved_directory_is_printed(folder):
