@@ -196,7 +196,7 @@ def test_a_log_start_from_an_earlier_stay_is_not_trusted(folder):
         must("topic", "delete-records", "t", "--before", 25, "--yes", "-b", f"127.0.0.1:{broker.port}")
         broker.stop()
         partition = move_to_the_other_directory(folder)
-        flip(partition.parent / SEGMENT, 31 * len(batch([b"000"])) - 2)
+        flip(partition / f"{START:020}.log", (31 - START) * len(batch([b"000"])) - 2)  # the copy began at the log start
         code, said = offline("disk", "repair", partition, "--skip-damaged", "--yes")
         assert code == EXIT_USAGE and "was moved or copied here" in said, said
 
