@@ -349,16 +349,14 @@ Result<std::vector<std::string>> restore_returned(io::Disk& disk,
   std::vector<std::string> waiting;
   for (const log::DirectoryVerdict& from : directories) {
     for (const log::PendingFile& file : from.pending) {
+      TRY_ASSIGN(const log::PendingRecords records, log::read_pending(disk, file.path));
       std::vector<std::string> places;
       for (const log::DirectoryVerdict& to : directories) {
         for (const log::PartitionDirectory& p : to.partitions)
           if (last_name(p.path) == file.partition && p.may_be_of(file.topic_id)) places.push_back(p.path);
       }
       if (places.empty()) waiting.push_back(file.path);
-      for (const std::string& place : places) {
-        TRY_ASSIGN(log::PendingRecords records, log::read_pending(disk, file.path));
-        TRY(log::restore_pending(disk, std::move(records), place));
-      }
+      for (const std::string& place : places) TRY(log::restore_pending(disk, records, place));
     }
   }
   return waiting;

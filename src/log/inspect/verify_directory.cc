@@ -78,7 +78,11 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
 
 void add_pending(io::Disk& disk, const std::string& path, DirectoryVerdict& out) {
   const Result<PendingRecords> records = read_pending(disk, path);
-  if (!records) return out.findings.add({Severity::damage, path, {}, kNoOffset, records.error().message});
+  if (!records) {
+    out.findings.add({Severity::damage, path, {}, kNoOffset, records.error().message});
+    out.pending.push_back({path, {}, {}});  // so that a command that needs its records fails
+    return;
+  }
   out.findings.add({Severity::note,
                     path,
                     {},

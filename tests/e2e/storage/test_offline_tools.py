@@ -265,6 +265,18 @@ def test_pending_records_reach_a_directory_without_a_topic_id(folder, replay):
         assert served(broker) == list(range(START, COUNT))
 
 
+def test_replaying_the_journal_stops_at_a_damaged_pending_file(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.kill()
+        leave_pending_records(broker)
+        (pending,) = broker.directory.glob("pending-*")
+        flip(pending, 100)
+        code, said = offline("disk", "replay-journal", broker.directory)
+        assert code != 0 and f"{pending.name} is damaged" in said, said
+
+
 def test_a_flipped_bit_in_the_topic_id_does_not_hide_the_log_start(folder):
     with Broker(folder).start() as broker:
         topic_id = create_topic(broker)
