@@ -5,6 +5,7 @@
 #include "platform/serde/avro/printer.h"
 #include "platform/serde/delimited.h"
 #include "platform/serde/json/codec.h"
+#include "support/avro_canonical_form.h"
 
 using namespace millrace;
 using namespace millrace::serde;

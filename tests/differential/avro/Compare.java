@@ -11,7 +11,7 @@ import org.apache.avro.io.*;
 import org.apache.avro.util.Utf8;
 
 /**
- * Puts the same questions to Apache Avro and to probe_main.cc: whether a schema is valid, its texts and fingerprints, whether a
+ * Puts the same questions to Apache Avro and to probe_main.cc: whether a schema is valid, its texts, whether a
  * reader is compatible with a writer, and the values of three records of each compatible pair.
  */
 public final class Compare {
@@ -83,10 +83,7 @@ public final class Compare {
             count("schemas refused by both");
             return null;
         }
-        String form = SchemaNormalization.toParsingForm(schema), expected = schema + "\t" + form;
-        for (String algorithm : List.of("CRC-64-AVRO", "MD5", "SHA-256")) {
-            expected += "\t" + Base64.getEncoder().encodeToString(SchemaNormalization.fingerprint(algorithm, form.getBytes(UTF_8)));
-        }
+        String expected = schema + "\t" + SchemaNormalization.toParsingForm(schema);
         // Java drops the dot that marks a name without a namespace, which changes its meaning. Millrace keeps it.
         expect("texts", expected, answer.replace("\".T", "\"T"));
         return schema;

@@ -1,6 +1,6 @@
 // Answers the questions of Compare.java, a line for a line. Columns are separated by tabs; bytes are base64.
 //
-//   reader SCHEMA, writer SCHEMA   the registry's text, the canonical form and its three fingerprints
+//   reader SCHEMA, writer SCHEMA   the registry's text and the canonical form
 //   verdict                        the broken rules, one in each column
 //   record BINARY JSON             one datum of the writer in both encodings. The answer has it in the
 //                                  reader's binary and JSON encodings, and JSON in the writer's binary one.
@@ -12,6 +12,7 @@
 #include "platform/serde/avro/printer.h"
 #include "platform/serde/json/codec.h"
 #include "security/crypto.h"
+#include "support/avro_canonical_form.h"
 
 namespace millrace::serde {
 namespace {
@@ -30,13 +31,7 @@ class Probe {
  private:
   static Result<std::string> load(std::string_view text, ParsedSchemaPtr& schema) {
     TRY_ASSIGN(schema, parse_avro(text, {}));
-    const std::string form = avro::parsing_canonical_form(**schema->model());
-    std::string line = schema->canonical_text() + '\t' + form;
-    for (const auto algorithm :
-         {avro::Fingerprint::crc64, avro::Fingerprint::md5, avro::Fingerprint::sha256}) {
-      line += '\t' + security::to_base64(*avro::fingerprint(algorithm, form));
-    }
-    return line;
+    return schema->canonical_text() + '\t' + avro::parsing_canonical_form(**schema->model());
   }
 
   Result<std::string> convert(std::string_view line) const {

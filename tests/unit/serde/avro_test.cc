@@ -3,6 +3,7 @@
 
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/printer.h"
+#include "support/avro_canonical_form.h"
 #include "unit/serde/results.h"
 
 namespace millrace::serde::testing {

@@ -1,11 +1,9 @@
 #include "platform/serde/avro/printer.h"
 
 #include <fmt/format.h>
-#include <openssl/evp.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include <variant>
 
 #include "platform/serde/avro/names.h"
 #include "platform/serde/json/codec.h"
@@ -205,34 +203,6 @@ class RegistryPrinter {
   std::string out_;
 };
 
-/// Text, or a type that is still to be written.
-using CanonicalPiece = std::variant<std::string, const Schema*>;
-
-std::vector<CanonicalPiece> canonical_pieces(const Schema& schema) {
-  const std::string_view keyword = keyword_of(schema.type);
-  if (schema.element != nullptr) {
-    return {fmt::format(R"({{"type":"{}","{}":)", keyword, schema.type == Type::array ? "items" : "values"),
-            schema.element, "}"};
-  }
-  const std::string head = fmt::format(R"({{"name":"{}","type":"{}")", schema.name, keyword);
-  if (schema.type == Type::fixed) return {fmt::format(R"({},"size":{}}})", head, schema.size)};
-  const bool is_union = schema.type == Type::variant, is_record = schema.type == Type::record;
-  std::vector<CanonicalPiece> pieces = {is_union ? "["
-                                                 : head + (is_record ? R"(,"fields":[)" : R"(,"symbols":[)")};
-  for (const Field& field : schema.fields) {
-    if (pieces.size() > 1) pieces.emplace_back(",");
-    if (is_record) {
-      pieces.insert(pieces.end(), {fmt::format(R"({{"name":"{}","type":)", field.name), field.schema, "}"});
-    } else if (is_union) {
-      pieces.emplace_back(field.schema);
-    } else {
-      pieces.emplace_back(fmt::format("\"{}\"", field.name));
-    }
-  }
-  pieces.emplace_back(is_union ? "]" : "]}");
-  return pieces;
-}
-
 }  // namespace
 
 std::string registry_text(const Document& document) {
@@ -253,49 +223,6 @@ std::string property_text(const Json& json) {
   std::string text;
   append_property(json, false, text);
   return text;
-}
-
-// Not recursive: a chain of imported types can be of any length.
-std::string parsing_canonical_form(const Schema& schema) {
-  std::string out;
-  std::set<std::string_view> defined;
-  std::vector<CanonicalPiece> stack = {&schema};
-  while (!stack.empty()) {
-    const CanonicalPiece piece = std::move(stack.back());
-    stack.pop_back();
-    if (const auto* text = std::get_if<std::string>(&piece)) {
-      out += *text;
-      continue;
-    }
-    const Schema& type = *std::get<const Schema*>(piece);
-    if (is_named(type.type) ? defined.insert(type.name).second : !primitive_named(label_of(type))) {
-      const auto pieces = canonical_pieces(type);
-      stack.insert(stack.end(), pieces.rbegin(), pieces.rend());
-    } else {
-      append_json_string(label_of(type), out);
-    }
-  }
-  return out;
-}
-
-Result<Bytes> fingerprint(Fingerprint algorithm, std::string_view canonical_form) {
-  Bytes out(EVP_MAX_MD_SIZE);
-  unsigned size = 0;
-  if (algorithm == Fingerprint::crc64) {
-    constexpr uint64_t kPolynomial = 0xc15d213aa4d7a795;  // also the start value
-    uint64_t crc = kPolynomial;
-    for (const uint8_t byte : as_bytes(canonical_form)) {
-      crc ^= byte;
-      for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) * kPolynomial);
-    }
-    // Little-endian, as in Avro's single-object encoding.
-    for (; size < sizeof(crc); ++size) out[size] = static_cast<uint8_t>(crc >> (8 * size));
-  } else if (EVP_Digest(canonical_form.data(), canonical_form.size(), out.data(), &size,
-                        algorithm == Fingerprint::md5 ? EVP_md5() : EVP_sha256(), nullptr) != 1) {
-    return Error(ErrorCode::internal, "OpenSSL does not offer this hash function");
-  }
-  out.resize(size);
-  return out;
 }
 
 }  // namespace millrace::serde::avro

@@ -1,4 +1,4 @@
-// The texts and fingerprints of an Avro schema.
+// The texts of an Avro schema.
 #pragma once
 
 #include "platform/serde/avro/parser.h"
@@ -14,12 +14,5 @@ std::string normalized_registry_text(const Document& document);
 Result<std::string> resolved_text(const Document& document, bool normalize);
 /// Compact JSON with Java's escapes and numbers.
 std::string property_text(const Json& json);
-
-/// The specification's Parsing Canonical Form, which includes imported types.
-std::string parsing_canonical_form(const Schema& schema);
-
-enum class Fingerprint : uint8_t { crc64, md5, sha256 };
-/// CRC-64-AVRO is little-endian, as in the single-object encoding. Fails if OpenSSL has the hash disabled.
-Result<Bytes> fingerprint(Fingerprint algorithm, std::string_view canonical_form);
 
 }  // namespace millrace::serde::avro
