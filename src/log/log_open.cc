@@ -325,7 +325,8 @@ Status LogOpener::scan_segments() {
     }
     if (!is_active) {
       segment.finish_time_index();
-      TRY(segment.replace_index_files());
+      if (const Status replaced = segment.replace_index_files(); replaced.code() != ErrorCode::no_space)
+        TRY(replaced);  // run() tries again
       TRY(segment.write_indexes(files_.unsynced()));
       segments_.note_index_use(segment);
       if (complete || may_be_hole) continue;

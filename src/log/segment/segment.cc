@@ -664,8 +664,14 @@ Result<Segment::ScanResult> Segment::scan(const ScanParams& params, Bytes& scrat
     TRY_ASSIGN(start, adopt_indexes(trusted, scratch));
   }
   Result<ScanResult> result = walk(params, start, scratch, epoch_before, each);
-  // If nothing below the recovery point is indexed, the files have no entry that must be kept.
-  if (index_files_ == FileState::unknown && !offset_index_.floor_offset(trusted - 1)) {
+  // If nothing below the recovery point is indexed, the files have no entry that must be kept. Without a recovery
+  // point that is not known: this start may have failed to read a checkpoint that the next one trusts.
+  const auto has_entries = [this](FileKind kind) {
+    return disk_.read_file(path_of(kind), 0).code() == ErrorCode::limit_exceeded;
+  };
+  const bool may_be_trusted = params.checksums_from == Offset(0) &&
+                              (has_entries(FileKind::time_index) || has_entries(FileKind::offset_index));
+  if (index_files_ == FileState::unknown && !offset_index_.floor_offset(trusted - 1) && !may_be_trusted) {
     index_files_ = FileState::longer;
   }
   return result;

@@ -323,6 +323,27 @@ TEST_CASE("a time index that ends early hides no record") {
   CHECK((*found)->offset == Offset(15));
 }
 
+TEST_CASE("a start without a recovery point does not rewrite indexes in place") {
+  Fixture f;
+  f.config.index_interval_bytes = 150;
+  f.open();
+  for (int i = 0; i < 20; ++i) {
+    f.append(BatchSpec());
+    if (i == 9) REQUIRE(f.log->roll(at_ms(0)).ok());
+  }
+  REQUIRE(f.log->sync().flush().ok());
+  f.reopen_clean();
+  std::vector<std::string> changed;
+  f.disk.fault = [&](test::DiskOp op, const std::string& path) {
+    if ((op == test::DiskOp::truncate || op == test::DiskOp::write) && path.ends_with("index"))
+      changed.push_back(path);
+    return ErrorCode::none;
+  };
+  f.reopen_unclean(Offset(0));
+  f.disk.fault = nullptr;
+  CHECK(changed == std::vector<std::string>());
+}
+
 TEST_CASE("an offset index that reached the disk alone does not hide the greatest timestamp") {
   Fixture f;
   f.config.index_interval_bytes = 150;
