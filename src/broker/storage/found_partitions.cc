@@ -162,9 +162,11 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   std::for_each(rival, end, [&](auto& r) { sort(r.second); });
   if (unknown != nullptr && mine.size() == unsynced && !spec.expendable) {
     TRY(directories_.state(unknown->directory).usable());
-    return Error(ErrorCode::corrupt, unknown->path +
-                                         ": partition.metadata cannot be read; if the directory belongs to "
-                                         "this topic, run `millrace disk adopt`");
+    return Error(ErrorCode::corrupt,
+                 unknown->path +
+                     ": partition.metadata cannot be read; if the directory belongs to "
+                     "this topic, run `millrace disk adopt`; if it is left from a deleted "
+                     "topic with the same name, move it away");
   }
   if (unsynced > 1 && unsynced == mine.size()) {  // they cannot be told apart
     for (const Found& f : std::exchange(mine, {})) stale.push_back(f.path);
@@ -234,14 +236,6 @@ void FoundPartitions::forget(const log::TopicPartition& key, const Uuid& topic_i
   if (found != found_.end() && found->second.claimed &&
       (!found->second.topic_id || *found->second.topic_id == topic_id))
     found_.erase(found);
-}
-
-const std::string* FoundPartitions::other_than(const std::set<log::TopicPartition>& open,
-                                               size_t directory) const {
-  for (const auto& [key, f] : found_) {
-    if (f.directory == directory && !open.contains(key)) return &f.path;
-  }
-  return nullptr;
 }
 
 std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Image& image) {

@@ -72,8 +72,6 @@ class FoundPartitions {
   void forget(const log::TopicPartition& key, const Uuid& topic_id);
   /// Whether the last stop interrupted the deletion of the partition.
   bool was_being_deleted(const log::CommitKey& key) const { return being_deleted_.contains(key); }
-  /// The path of a partition in this data directory that is not one of `open`; null if there is none.
-  const std::string* other_than(const std::set<log::TopicPartition>& open, size_t directory) const;
 
   std::vector<FutureCopy> take_future_copies() { return std::exchange(future_copies_, {}); }
   void add_leftovers(const std::vector<std::string>& paths) {

@@ -6,8 +6,30 @@
 #include "broker/storage/data_directories.h"
 #include "broker/storage/recorded_offsets.h"
 #include "log/directory/pending_records.h"
+#include "log/segment/file_names.h"
 
 namespace millrace::broker {
+namespace {
+
+Status write_records(io::Disk& disk, const Trace& trace, log::PendingRecords records, const std::string& file,
+                     const std::string& directory) {
+  uint64_t wanted = 0;
+  for (const log::PendingRecords::Piece& piece : records.pieces) {
+    if (disk.exists(io::join_path(directory, log::file_name(piece.segment, log::FileKind::log))))
+      wanted += piece.bytes.size();
+  }
+  TRY_ASSIGN(const uint64_t bytes, log::restore_pending(disk, std::move(records), directory));
+  trace.info("{}: {} bytes restored from {}", directory, bytes, file);
+  if (bytes < wanted) {
+    trace.error(
+        "{} was replaced or repaired after a crash. {} bytes of the records that were written last do not "
+        "fit it, and are not restored from {}",
+        directory, wanted - bytes, file);
+  }
+  return {};
+}
+
+}  // namespace
 
 Status MovedPartitions::follow(const std::vector<log::DirectoryListing>& listings) {
   for (size_t i = 0; i < listings.size(); ++i) {
@@ -64,7 +86,9 @@ Status MovedPartitions::restore(const std::vector<log::DirectoryListing>& listin
   Result<log::PendingRecords> records = log::read_pending(disk_, path);
   if (records.code() == ErrorCode::io_error) return directories_.give_up(from, records.error());
   if (!records.ok()) {
-    trace_.error("{}; its records are not used", records.error().message);
+    trace_.error("{}", records.error().message);
+    // Its partition does not open while the file is there.
+    if (const std::optional<log::CommitKey> key = log::pending_key(path)) waiting_.emplace_back(*key, path);
     return {};
   }
   const log::PartitionName name = *log::parse_partition_directory(records->partition);
@@ -77,10 +101,9 @@ Status MovedPartitions::restore(const std::vector<log::DirectoryListing>& listin
     waiting_.emplace_back(key, path);
     return {};
   }
-  const std::string& directory = places.front().partition->path;
-  const Result<uint64_t> bytes = log::restore_pending(disk_, std::move(*records), directory);
-  if (!bytes.ok()) return directories_.give_up(places.front().directory, bytes.error());
-  trace_.info("{}: {} bytes restored from {}", directory, *bytes, path);
+  const Status written =
+      write_records(disk_, trace_, std::move(*records), path, places.front().partition->path);
+  if (!written.ok()) return directories_.give_up(places.front().directory, written.error());
   const Status removed = remove_file(path);
   return removed.ok() ? removed : directories_.give_up(from, removed.error());
 }
@@ -106,8 +129,7 @@ Status MovedPartitions::restore_waiting(const log::CommitKey& key, const std::st
     Result<log::PendingRecords> records = log::read_pending(disk_, path);
     if (records.code() == ErrorCode::not_found) continue;  // the partition was opened before
     if (!records.ok()) return records.error();
-    TRY_ASSIGN(const uint64_t bytes, log::restore_pending(disk_, std::move(*records), directory));
-    trace_.info("{}: {} bytes restored from {}", directory, bytes, path);
+    TRY(write_records(disk_, trace_, std::move(*records), path, directory));
     TRY(remove_file(path));
   }
   return {};

@@ -15,6 +15,20 @@ bool is_incomplete_at_start(partition::Partition& partition, const PartitionSpec
   return log && log->incomplete();
 }
 
+/// The path of a partition directory in `root` that is not one of `closed`. The disk is asked, because a directory
+/// that could not be renamed or put aside is known nowhere else. Errors: those of listing.
+Result<std::optional<std::string>> other_partition(io::Disk& disk, const std::string& root,
+                                                   const std::set<std::string>& closed) {
+  TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk.list(root));
+  for (const io::DirectoryEntry& entry : entries) {
+    const std::optional<log::PartitionName> name = log::parse_partition_directory(entry.name);
+    if (!entry.is_directory || !name || name->being_deleted || name->future) continue;
+    std::string path = io::join_path(root, entry.name);
+    if (name->topic != kMetadataTopic && !closed.contains(path)) return std::optional(std::move(path));
+  }
+  return std::optional<std::string>();
+}
+
 // A partition that this broker does not lead opens its log and gets its leader later.
 Status begin_role(partition::Partition& partition, const PartitionSpec& spec) {
   if (spec.leads && !is_incomplete_at_start(partition, spec)) return partition.lead(spec.leadership);
@@ -59,10 +73,10 @@ Status PartitionHost::recover_directories() {
 Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& partitions, BrokerEpoch epoch) {
   std::vector<log::Manifest> manifests(directories_.size());
   std::vector<std::unordered_map<Uuid, size_t>> rows(directories_.size());  // topic -> index in the manifest
-  std::set<log::TopicPartition> vouched;
+  std::set<std::string> vouched;
   std::set<std::string> with_failed_log;  // damage can stop one log although its data directory works
   for (const PartitionRef& p : partitions) {
-    vouched.insert({p->name().topic, p->name().partition});
+    vouched.insert(io::join_path(p->directory(), p->name().text()));
     const std::optional<log::RestingLog> rest = p->resting();
     if (!rest) with_failed_log.insert(p->directory());
     if (!rest || !rest->on_disk()) continue;
@@ -84,7 +98,8 @@ Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& parti
       continue;
     }
     if (with_failed_log.contains(home.path)) continue;
-    if (const std::string* other = found_.other_than(vouched, i)) {
+    TRY_ASSIGN(const std::optional<std::string> other, other_partition(disk_, home.path, vouched));
+    if (other) {
       // The recovery points of the other partitions are their log ends, so the scan at the next start is
       // short.
       trace_.info("{}: no clean-shutdown marker, {} was not open", directories_.state(i).path(), *other);
@@ -200,7 +215,9 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (!plan.create) TRY(moved_.restore_waiting({plan.spec.topic_id, plan.spec.name.partition}, plan.path));
   // Only now, because no directory of another topic is left at this path.
   directories_.recorder(plan.directory)->note_served({plan.spec.topic_id, plan.spec.name.partition});
-  if (plan.create && plan.log_start > Offset(0)) {
+  const auto synced_in = recorded_.lost({plan.spec.topic_id, plan.spec.name.partition});
+  const bool was_moved = synced_in && synced_in->first != plan.directory;
+  if ((plan.create || was_moved) && plan.log_start > Offset(0)) {
     // The directory that had the partition before has the log start recorded. The next start reads it from
     // the new one.
     TRY(directories_.recorder(plan.directory)

@@ -230,6 +230,13 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
   plan.durable_end = offsets.durable_end;
   plan.log_start = offsets.log_start.value_or(plan.log_start);
   plan.log_start_exact = offsets.log_start_exact;
+  // A moved directory without partition.metadata is identified only now, so its log start has not followed it.
+  if (const auto from = lost(commit_key); from && plan.durable_end == Offset(0) && plan.stale.empty()) {
+    const log::RecoveryOffsets there =
+        log::recovery_offsets(entry_of(checkpoints_[from->first], key, spec.topic_id),
+                              directories_.recorder(from->first)->known(commit_key), false);
+    plan.log_start = std::max(plan.log_start, there.log_start.value_or(Offset(0)));
+  }
   if (c.is_of(key, spec.topic_id)) {
     if (const auto e = c.cleaned_ends.find(key); e != c.cleaned_ends.end()) plan.cleaned_end = e->second;
     if (const auto h = c.high_watermarks.find(key); h != c.high_watermarks.end())

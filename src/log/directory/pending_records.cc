@@ -8,6 +8,7 @@
 
 #include "base/binary/crc32c.h"
 #include "base/binary/endian.h"
+#include "base/strings/text.h"
 #include "log/inspect/verify.h"
 #include "log/segment/file_names.h"
 
@@ -59,23 +60,32 @@ std::optional<PendingRecords> parse_pending(ByteView file) {
   return out;
 }
 
-/// Whether `piece` differs from the bytes that are `present` in its place only where the segment has no valid
-/// batch.
-bool fits_segment(const PendingRecords::Piece& piece, ByteView present, const SegmentWalk& walk) {
+/// What to write in place of the bytes that are `present`: `piece`, with the leader epochs that the segment has. Nullopt
+/// if that would change a valid batch. `epochs`: the positions of those fields, ascending.
+std::optional<Bytes> fit_to_segment(const PendingRecords::Piece& piece, ByteView present,
+                                    const SegmentWalk& walk, const std::vector<uint64_t>& epochs) {
+  Bytes out = piece.bytes;
   for (size_t i = 0; i < present.size(); ++i) {
     const uint64_t at = piece.position + i;
     const auto holds = [at](const DamagedSpan& s) { return s.position <= at && at < s.position + s.bytes; };
-    if (present[i] != piece.bytes[i] && std::ranges::none_of(walk.damaged, holds)) return false;
+    if (present[i] == out[i] || std::ranges::any_of(walk.damaged, holds)) continue;
+    const auto next = std::ranges::upper_bound(epochs, at);
+    if (next == epochs.begin() || at >= next[-1] + sizeof(LeaderEpoch)) return std::nullopt;
+    out[i] = present[i];
   }
-  return true;
+  return out;
 }
 
 /// `pieces` are of one segment, ordered by position.
 Result<uint64_t> restore_segment(io::Disk& disk, const std::string& path,
                                  std::span<const PendingRecords::Piece> pieces) {
   if (!disk.exists(path)) return uint64_t{0};  // it was removed after all of it was on disk
+  std::vector<uint64_t> epochs;
+  const auto note_epoch = [&](const WalkedBatch& batch) {
+    epochs.push_back(batch.position + kEpochPosition);
+  };
   TRY_ASSIGN(const SegmentWalk walk,
-             walk_segment(disk, path, pieces.front().segment, Offset(INT64_MAX), nullptr));
+             walk_segment(disk, path, pieces.front().segment, Offset(INT64_MAX), note_epoch));
   TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
   uint64_t written = 0;
   for (const PendingRecords::Piece& piece : pieces) {
@@ -83,8 +93,9 @@ Result<uint64_t> restore_segment(io::Disk& disk, const std::string& path,
     if (piece.position > size) break;
     Bytes present(static_cast<size_t>(std::min<uint64_t>(piece.bytes.size(), size - piece.position)));
     TRY(file->read_at(piece.position, present));
-    if (!fits_segment(piece, present, walk)) break;
-    TRY(file->write_at(piece.position, piece.bytes));
+    const std::optional<Bytes> bytes = fit_to_segment(piece, present, walk, epochs);
+    if (!bytes) break;
+    TRY(file->write_at(piece.position, *bytes));
     written += piece.bytes.size();
   }
   TRY(file->sync());
@@ -95,6 +106,16 @@ Result<uint64_t> restore_segment(io::Disk& disk, const std::string& path,
 
 bool is_pending_name(std::string_view name) {
   return name.starts_with(kPendingPrefix) && !name.ends_with(".tmp");
+}
+
+std::optional<CommitKey> pending_key(std::string_view path) {
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  if (!is_pending_name(name)) return std::nullopt;
+  const size_t dash = name.rfind('-');
+  const Result<Uuid> topic_id = Uuid::parse(name.substr(kPendingPrefix.size(), dash - kPendingPrefix.size()));
+  const std::optional<int32_t> partition = parse_integer<int32_t>(name.substr(dash + 1));
+  if (!topic_id.ok() || !partition) return std::nullopt;
+  return CommitKey{*topic_id, PartitionId(*partition)};
 }
 
 Status keep_pending(io::Disk& disk, const std::string& data_directory, const PendingRecords& records) {
@@ -114,8 +135,11 @@ Status keep_pending(io::Disk& disk, const std::string& data_directory, const Pen
 Result<PendingRecords> read_pending(io::Disk& disk, const std::string& path) {
   TRY_ASSIGN(const Bytes file, disk.read_file(path, kPendingBytesMax));
   std::optional<PendingRecords> records = parse_pending(file);
-  if (!records) return Error(ErrorCode::corrupt, path + " is damaged");
-  return std::move(*records);
+  if (records) return std::move(*records);
+  return Error(ErrorCode::corrupt,
+               path +
+                   " is damaged. It has the newest records of a partition: remove the file "
+                   "to continue without them");
 }
 
 Result<uint64_t> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory) {

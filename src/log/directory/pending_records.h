@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "io/disk.h"
+#include "log/directory/commit_file.h"
 
 namespace millrace::log {
 
@@ -34,13 +35,16 @@ struct PendingRecords {
 
 /// Whether a file in a data directory has pending records.
 bool is_pending_name(std::string_view name);
+/// The partition that the name of such a file stands for, which is known even if the content is damaged.
+std::optional<CommitKey> pending_key(std::string_view path);
 /// Adds the records to their file. Durable on return. Errors: those of reading and writing.
 Status keep_pending(io::Disk& disk, const std::string& data_directory, const PendingRecords& records);
 /// Errors: corrupt, those of reading.
 Result<PendingRecords> read_pending(io::Disk& disk, const std::string& path);
 /// Writes the records to the segments in `directory` and syncs them. Returns the number of bytes written. The
 /// directory may hold another copy of the partition than the one that the records were written to, so a
-/// segment is only continued: no gap is left, and no valid batch is changed. Errors: io_error, no_space.
+/// segment is only continued: no gap is left, and no valid batch is changed. A batch may have another leader epoch,
+/// because `millrace disk adopt` rewrites those. Errors: io_error, no_space.
 Result<uint64_t> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory);
 
 }  // namespace millrace::log

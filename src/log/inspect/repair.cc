@@ -23,7 +23,6 @@ namespace {
 
 constexpr size_t kCopyPiece = 1 << 20;
 constexpr size_t kRepairFileBytesMax = 256u << 20;
-constexpr size_t kEpochPosition = 12;  // of the leader epoch in a batch
 
 struct Names {
   std::vector<Offset> segments;

@@ -64,6 +64,8 @@ struct DamagedSpan {
   bool zeros_to_end = false;  // the rest of the file is zeros
 };
 
+inline constexpr size_t kEpochPosition = 12;  // of the leader epoch in a batch
+
 struct WalkedBatch {
   BatchHeader header;
   uint64_t position = 0;

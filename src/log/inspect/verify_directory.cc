@@ -76,6 +76,7 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
   }
 }
 
+/// Call it when the partition directories are known.
 void add_pending(io::Disk& disk, const std::string& path, DirectoryVerdict& out) {
   const Result<PendingRecords> records = read_pending(disk, path);
   if (!records) {
@@ -89,8 +90,16 @@ void add_pending(io::Disk& disk, const std::string& path, DirectoryVerdict& out)
                     kNoOffset,
                     "the newest records of a partition whose directory was moved away"});
   out.pending.push_back({path, records->partition, records->topic_id});
-  for (const PendingRecords::Piece& piece : records->pieces)
-    out.buffered[records->partition].insert(piece.segment);
+  const std::string directory = io::join_path(out.path, records->partition);
+  const auto partition = std::ranges::find(out.partitions, directory, &PartitionDirectory::path);
+  if (partition == out.partitions.end() || !partition->may_be_of(records->topic_id)) return;
+  for (const PendingRecords::Piece& piece : records->pieces) {
+    // The records explain an incomplete segment only if they continue it without a gap.
+    const auto file =
+        disk.open(io::join_path(directory, file_name(piece.segment, FileKind::log)), io::OpenMode::read);
+    const Result<uint64_t> size = file ? (*file)->size() : file.error();
+    if (size && piece.position <= *size) out.buffered[records->partition].insert(piece.segment);
+  }
 }
 
 /// partition.metadata has no checksum. The next start corrects a flipped bit, too.
@@ -207,7 +216,6 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     if (!entry.is_directory) {
       if (entry.name.ends_with(".tmp") && !entry.name.ends_with("-checkpoint.tmp"))
         add(Severity::note, where, "left by an interrupted replacement");
-      if (is_pending_name(entry.name)) add_pending(disk, where, out);
       continue;
     }
     const std::optional<PartitionName> name = parse_partition_directory(entry.name);
@@ -229,6 +237,10 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     partition.metadata_error = metadata.code();
     correct_topic_id(partition, out);
     out.partitions.push_back(std::move(partition));
+  }
+  for (const io::DirectoryEntry& entry : entries) {
+    if (!entry.is_directory && is_pending_name(entry.name))
+      add_pending(disk, io::join_path(path, entry.name), out);
   }
   check_agreement(out);
   if (marker) check_manifest(disk, marker_broker_epoch(as_text(*marker)), out);

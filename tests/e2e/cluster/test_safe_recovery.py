@@ -325,7 +325,7 @@ def test_a_repair_does_not_trust_an_index_that_was_lost_and_has_grown_again(fold
             next(partition.glob("*.txnindex")).unlink()
     damage_batch(partition, 1)
     assert "may have lost their markers: 0." in offline("disk", "repair", partition, "--skip-damaged", "--yes")[1]
-    assert "nothing was changed" in offline("disk", "repair", partition, "--skip-damaged", "--abort=0")[1]
+    assert "no record was removed" in offline("disk", "repair", partition, "--skip-damaged", "--abort=0")[1]
 
 
 @pytest.mark.parametrize("mode", ["--skip-damaged", "--drop-from-damage"])

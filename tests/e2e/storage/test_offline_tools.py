@@ -277,6 +277,45 @@ def test_replaying_the_journal_stops_at_a_damaged_pending_file(folder):
         assert code != 0 and f"{pending.name} is damaged" in said, said
 
 
+def test_a_damaged_pending_file_keeps_its_partition_offline(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.kill()
+        leave_pending_records(broker)
+        (pending,) = broker.directory.glob("pending-*")
+        flip(pending, 100)
+        with broker.start().connect() as c:
+            assert c.list_offset("t", -2)[0] != 0
+        broker.stop()
+        pending.unlink()
+        assert served(broker) == list(range(START, COUNT))
+
+
+def test_the_newest_records_reach_a_directory_that_was_adopted_elsewhere(folder):
+    with with_two_directories(folder).start() as broker:
+        topic_id = create_topic(broker)
+        broker.stop()
+        assert served(broker) == []  # in the next leader epoch
+        write_and_delete(broker)
+        broker.kill()
+        partition = move_to_the_other_directory(folder)
+        os.truncate(partition.parent / SEGMENT, 30 * len(batch([b"000"])))
+        must("disk", "adopt", partition, f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
+        assert served(broker) == list(range(START, COUNT))
+
+
+def test_the_log_start_follows_a_moved_directory_without_a_topic_id(folder):
+    with with_two_directories(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        (move_to_the_other_directory(folder) / "partition.metadata").unlink()
+        for stop in broker.kill, broker.stop, broker.stop:
+            assert served(broker) == list(range(START, COUNT))
+            stop()
+
+
 def test_a_flipped_bit_in_the_topic_id_does_not_hide_the_log_start(folder):
     with Broker(folder).start() as broker:
         topic_id = create_topic(broker)

@@ -516,6 +516,28 @@ TEST_CASE("a new partition whose directory fails as it is opened finds another",
   }
 }
 
+TEST_CASE("a data directory with a partition that could not be put aside gets no clean-shutdown marker",
+          "[broker]") {
+  HostRig r;
+  (void)r.populate();
+  REQUIRE(r.open().ok());
+  REQUIRE(r.host->data_directories().begin_serving().ok());
+  std::vector<PartitionRef> served;
+  for (int32_t i = 1; i < 4; ++i) served.push_back(*r.place(i, true));
+  r.topic = r.random.uuid();
+  r.files.fault = [](test::DiskOp op, const std::string& path) {
+    return op == test::DiskOp::rename && path.starts_with("/a/t-0") ? ErrorCode::no_space : ErrorCode::none;
+  };
+  REQUIRE(r.place(0).code() == ErrorCode::no_space);
+  for (const PartitionRef& p : served) {
+    p->stop(ErrorCode::not_leader_or_follower);
+    REQUIRE(p->close().ok());
+  }
+  REQUIRE(r.host->write_clean_markers(served, BrokerEpoch(1)).ok());
+  CHECK_FALSE(r.files.exists(io::join_path("/a", log::kCleanMarkerName)));
+  CHECK(r.files.exists(io::join_path("/b", log::kCleanMarkerName)));
+}
+
 TEST_CASE("what was being deleted when the broker died is not missed", "[broker]") {
   HostRig r;
   (void)r.populate();

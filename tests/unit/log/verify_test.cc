@@ -4,6 +4,7 @@
 #include "compaction_fixture.h"
 #include "log/directory/manifest.h"
 #include "log/directory/partition_metadata.h"
+#include "log/directory/pending_records.h"
 #include "log/segment/file_names.h"
 
 namespace millrace::log {
@@ -397,6 +398,34 @@ TEST_CASE("a cap of the recovery point makes the log start exact, and a negative
   const PartitionCheck check = check_of(verdict, verdict.partitions.at(0));
   CHECK(check.recovery_point == Offset(0));
   CHECK(check.log_start_exact == (cap == Offset(0)));
+}
+
+TEST_CASE("pending records explain an incomplete segment only if they are its topic's and continue it") {
+  Fixture f;
+  write_verified(f);
+  const bool same_topic = GENERATE(true, false);
+  const uint64_t position = GENERATE(100u, 1'000'000u);
+  const Uuid topic = same_topic ? kVerifiedTopic : Uuid{std::array<uint8_t, 16>{1, 2, 3}};
+  REQUIRE(keep_pending(f.disk, "/data", {"orders-0", topic, {{Offset(0), position, Bytes(8)}}}).ok());
+  const DirectoryVerdict verdict = verify_directory(f.disk, "/data").value();
+  const PartitionCheck check = check_of(verdict, verdict.partitions.at(0));
+  CHECK(check.buffered.contains(Offset(0)) == (same_topic && position == 100));
+  CHECK(check.written_here == !check.buffered.empty());
+}
+
+TEST_CASE(
+    "pending records leave the leader epochs of a segment as they are, and change no other valid byte") {
+  Fixture f;
+  write_verified(f);
+  const std::string path = f.path(Offset(0), FileKind::log);
+  const Bytes before = f.disk.content(path);
+  const size_t at = GENERATE(kEpochPosition - 1, kEpochPosition, kEpochPosition + 3, kEpochPosition + 4);
+  Bytes other = before;
+  other[at] ^= 1;
+  const uint64_t restored =
+      restore_pending(f.disk, {"orders-0", kVerifiedTopic, {{Offset(0), 0, other}}}, kDirectory).value();
+  CHECK(restored == (at >= kEpochPosition && at < kEpochPosition + 4 ? before.size() : 0));
+  CHECK(f.disk.content(path) == before);
 }
 
 TEST_CASE("a partition that no checkpoint knows counts as not closed cleanly") {
