@@ -99,8 +99,27 @@ void StorageSim::clean_stop() {
   });
   auto closed = std::make_shared<Status>();
   auto open = std::make_shared<size_t>(all->size());
+  for (const auto& slot : slots_) {
+    if (!slot->ref) continue;
+    disk_.run(
+        loop_,
+        [this, &slot, closed] {
+          const Status s = slot->ref->close();
+          if (s.ok()) return;
+          *closed = s;
+          (void)faults_.judge_error(*slot, s.error(), "closing");
+        },
+        [open] { --*open; });
+  }
+  const int64_t deadline = scheduler_.now_us() + 600'000'000;
+  const auto run_until = [&](const auto& done) {
+    while (!done() && !disk_.power_is_out() && scheduler_.run_one(deadline) && report_.ok()) {
+    }
+    return done() && !disk_.power_is_out();
+  };
   auto finished = std::make_shared<bool>(false);
-  const auto finish = [this, all, closed, finished] {
+  // As in the broker, a checkpoint that is running ends first: it writes the same files, with older contents.
+  if (run_until([&] { return *open == 0 && !checkpointing_; })) {
     disk_.run(
         loop_,
         [this, all, closed] {
@@ -113,24 +132,7 @@ void StorageSim::clean_stop() {
             report_.fail("a stop without faults was not clean: {}", written.error().message);
         },
         [finished] { *finished = true; });
-  };
-  for (const auto& slot : slots_) {
-    if (!slot->ref) continue;
-    disk_.run(
-        loop_,
-        [this, &slot, closed] {
-          const Status s = slot->ref->close();
-          if (s.ok()) return;
-          *closed = s;
-          (void)faults_.judge_error(*slot, s.error(), "closing");
-        },
-        [open, finish] {
-          if (--*open == 0) finish();
-        });
-  }
-  if (all->empty()) finish();
-  const int64_t deadline = scheduler_.now_us() + 600'000'000;
-  while (!*finished && !disk_.power_is_out() && scheduler_.run_one(deadline) && report_.ok()) {
+    run_until([&] { return *finished; });
   }
   if (!*finished && !disk_.power_is_out()) {
     report_.fail("a clean stop did not end");
@@ -364,6 +366,14 @@ void StorageSim::open_slot(Slot& slot) {
     const bool at_home = disk_.exists(slot.path) && slot.moved_from.is_zero() && slot.model.promised > 0 &&
                          (slot.model.promised > slot.model.log_start || (named.ok() && named->has_value()));
     report_.say("  {}: {}", slot.name(), plan.error().message);
+    // A damaged partition.metadata may have outlived its topic. Nothing tells the broker that it is not of this one.
+    const auto is_blamed = [&](const std::string& root) {
+      const std::string path = io::join_path(root, slot.name());
+      return plan.error().message.starts_with(path + ": partition.metadata cannot be read") &&
+             faults_.was_damaged(io::join_path(path, log::kPartitionMetadataName));
+    };
+    slot.allowed.refusal |=
+        slot.model.promised <= slot.model.log_start && std::ranges::any_of(roots_, is_blamed);
     if (!faults_.excused(slot, plan.error(), at_home ? std::vector{slot.path} : roots_))
       report_.fail("{}: no plan: {}", slot.name(), plan.error().message);
     return;

@@ -316,7 +316,9 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
   const bool unreadable =
       slot.allowed.refusal && host_->data_directories().state_of(slot.path)->is_unreadable(slot.name());
   if ((faults_.faulty(slot) || unreadable) && end == before) {
-    if (!slot.failed) slot.cutting_to = INT64_MAX;
+    // If the files are cut, a truncation has stopped half-way, and the next start ends there.
+    const bool files_are_cut = unreadable && replica_bytes(disk_, slot.path, before - 1, before).empty();
+    if (!slot.failed && !files_are_cut) slot.cutting_to = INT64_MAX;
     return;
   }
   // With a damaged leader-epoch-checkpoint the logs seem to diverge earlier: the truncated records are copied
