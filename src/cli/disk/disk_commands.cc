@@ -369,13 +369,6 @@ struct PartitionPlace {
 
   std::string name() const { return last_name(partition.path); }
   log::PartitionKey key() const { return {{partition.topic, partition.partition}, partition.topic_id}; }
-  /// For a command that changes batches after restore_returned(): the next start would write the old ones again.
-  Status remove_pending(io::Disk& disk) const {
-    for (const log::PendingFile& file : directory.pending) {
-      if (file.partition == name() && partition.may_be_of(file.topic_id)) TRY(disk.remove(file.path));
-    }
-    return disk.sync_directory(directory.path);
-  }
   /// Reads the data directory, and finds the partition in it.
   Status read(io::Disk& disk) {
     TRY_ASSIGN(directory, log::verify_directory(disk, io::parent_path(partition.path)));
@@ -429,9 +422,8 @@ Error ask_for_decisions(const log::RepairPlan& plan) {
       ErrorCode::invalid_argument,
       fmt::format(
           "no record was removed, because the transactions at these offsets may have lost their markers: "
-          "{0}. "
-          "Name each offset with --commit or --abort. No .txnindex file lists them as aborted, so if they "
-          "had ended and no such file was lost or deleted, use --commit {0}",
+          "{0}. Name each offset with --commit or --abort. No .txnindex file lists them as aborted, so if "
+          "they had ended and no such file was lost or deleted, use --commit {0}",
           fmt::join(offsets, ",")));
 }
 
@@ -592,7 +584,12 @@ Status execute(const DiskRepair& options, const CommandContext& context) {
         ErrorCode::invalid_argument,
         "no record was removed: --dry-run shows what would be lost, and --yes carries out the repair");
   }
-  TRY(place.remove_pending(disk));  // the repair moves batches
+  // The repair moves batches, so the next start would write pending records to the wrong place.
+  for (const log::PendingFile& file : place.directory.pending) {
+    if (file.partition == place.name() && place.partition.may_be_of(file.topic_id))
+      TRY(disk.remove(file.path));
+  }
+  TRY(disk.sync_directory(place.directory.path));
   TRY(log::carry_out(disk, plan));
   TRY(log::record_end(disk, place.directory.path, place.key(), plan.log_end(), plan.start, plan.end));
   return print(out);
@@ -620,7 +617,6 @@ Status execute(const DiskAdopt& options, const CommandContext& context) {
         "repeat this command with --log-start-offset, or deleted records are served again");
   }
   TRY_ASSIGN(const log::Adopted adopted, log::adopt(disk, place.partition.path, adoption));
-  TRY(place.remove_pending(disk));
   TRY(log::record_end(disk, place.directory.path, place.key(), std::nullopt));
   TRY(log::record_end(disk, place.directory.path, {place.key().name, *topic_id}, std::nullopt));
   TRY(log::vouch(disk, place.directory.path, key, adopted.end,

@@ -137,6 +137,8 @@ def test_adopting_uses_pending_records(folder):
         offline("disk", "replay-journal", broker.directory)
         said = must("disk", "adopt", away.rename(partition), f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
         assert f"offsets {START} to {COUNT}," in said
+        assert served(broker) == list(range(START, COUNT))
+        assert not list(broker.directory.glob("pending-*"))
 
 
 @pytest.mark.parametrize("was_moved_away", [False, True])
