@@ -372,8 +372,7 @@ void StorageSim::open_slot(Slot& slot) {
       return plan.error().message.starts_with(path + ": partition.metadata cannot be read") &&
              faults_.was_damaged(io::join_path(path, log::kPartitionMetadataName));
     };
-    slot.allowed.refusal |=
-        slot.model.promised <= slot.model.log_start && std::ranges::any_of(roots_, is_blamed);
+    if (slot.model.promised <= slot.model.log_start && std::ranges::any_of(roots_, is_blamed)) return;
     if (!faults_.excused(slot, plan.error(), at_home ? std::vector{slot.path} : roots_))
       report_.fail("{}: no plan: {}", slot.name(), plan.error().message);
     return;
