@@ -155,7 +155,8 @@ bool StorageFaults::may_damage(const std::string& file) const {
   if (file.ends_with("-checkpoint.tmp") && still_damaged(file.substr(0, file.rfind('.')))) return false;
   // A directory that was full at its first start has no topic ids yet. Without its commit file it counts as emptied.
   const std::string topic_ids = io::join_path(io::parent_path(file), log::kTopicIdCheckpoint);
-  if (file.ends_with(log::kCommitFileName) && !disk_.exists(topic_ids)) return false;
+  if (file.ends_with(log::kCommitFileName) && !disk_.exists(topic_ids) && !was_damaged(topic_ids))
+    return false;
   if (file.ends_with(log::kPartitionMetadataName) && still_damaged(file)) return false;
   if (!file.ends_with(log::kPartitionMetadataName)) return !file.ends_with("meta.properties");
   const Slot* slot = slot_of(file);

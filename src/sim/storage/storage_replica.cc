@@ -284,6 +284,8 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
     slot.restarting = true;
     model.promised = model.promised_start = 0;
   }
+  const auto has_last_batch = [&] { return !replica_bytes(disk_, slot.path, before - 1, before).empty(); };
+  const bool had_last_batch = slot.allowed.refusal && has_last_batch();
   slot.ref->as_follower().cut_log(clock_.now());
   if (disk_.power_is_out()) {
     if (given.empty()) return;
@@ -317,7 +319,7 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
       slot.allowed.refusal && host_->data_directories().state_of(slot.path)->is_unreadable(slot.name());
   if ((faults_.faulty(slot) || unreadable) && end == before) {
     // If the files are cut, a truncation has stopped half-way, and the next start ends there.
-    const bool files_are_cut = unreadable && replica_bytes(disk_, slot.path, before - 1, before).empty();
+    const bool files_are_cut = unreadable && had_last_batch && !has_last_batch();
     if (!slot.failed && !files_are_cut) slot.cutting_to = INT64_MAX;
     return;
   }
