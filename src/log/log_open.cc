@@ -15,6 +15,12 @@ namespace {
 
 constexpr size_t kOpenWindow = 256 * 1024;
 
+/// If the disk is full the old files stay, and are found to be wrong again later.
+Status replace_indexes_unless_full(Segment& segment) {
+  const Status replaced = segment.replace_index_files();
+  return replaced.code() == ErrorCode::no_space ? Status() : replaced;
+}
+
 class LogOpener {
  public:
   LogOpener(Log& log, LogEpochs& epochs, const OpenParams& params, RecoveryStats& stats)
@@ -106,11 +112,7 @@ Status LogOpener::run() {
   TRY(producers_.rebuild(params_.clean_shutdown ? segments_.log_end_offset() : trusted, params_.now.mono_ms,
                          &stats_));
   for (const auto& segment : segments_) {
-    // Done now, because there is no time for it while the log serves. If the disk is full the old files stay,
-    // and are found to be wrong again later.
-    if (const Status replaced = segment->replace_index_files();
-        !replaced.ok() && replaced.code() != ErrorCode::no_space)
-      return replaced;
+    TRY(replace_indexes_unless_full(*segment));  // there is no time for it while the log serves
     if (segment.get() != &segments_.active()) TRY(segment->write_txn_index(files_.unsynced()));
   }
   if (!params_.clean_shutdown) TRY(producers_.sync_snapshots());
@@ -325,8 +327,7 @@ Status LogOpener::scan_segments() {
     }
     if (!is_active) {
       segment.finish_time_index();
-      if (const Status replaced = segment.replace_index_files(); replaced.code() != ErrorCode::no_space)
-        TRY(replaced);  // run() tries again
+      TRY(replace_indexes_unless_full(segment));
       TRY(segment.write_indexes(files_.unsynced()));
       segments_.note_index_use(segment);
       if (complete || may_be_hole) continue;
