@@ -17,8 +17,11 @@ void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
   for (const log::PartitionDirectory& d : listing.partitions) {
     if (d.topic == kMetadataTopic) continue;
     const log::TopicPartition key{d.topic, d.partition};
-    Found found{
-        .directory = index, .path = d.path, .topic_id = d.topic_id, .metadata_error = d.metadata_error};
+    Found found{.directory = index,
+                .path = d.path,
+                .topic_id = d.topic_id,
+                .identified_late = !d.topic_id,
+                .metadata_error = d.metadata_error};
     const auto [it, added] = found_.emplace(key, found);
     if (added) continue;
     trace_.warn("{} and {} hold partitions with the same name", it->second.path, d.path);
@@ -82,7 +85,9 @@ void FoundPartitions::drop_unconfirmed_copies() {
 
 void FoundPartitions::recognise(const log::TopicPartition& key, const Uuid& topic_id) {
   const auto mend = [&](Found& f) {
-    if (f.topic_id && log::is_flipped(*f.topic_id, topic_id)) f.topic_id = topic_id;
+    if (!f.topic_id || !log::is_flipped(*f.topic_id, topic_id)) return;
+    f.topic_id = topic_id;
+    f.identified_late = true;
   };
   if (const auto found = found_.find(key); found != found_.end()) mend(found->second);
   const auto [rival, end] = rivals_.equal_range(key);
@@ -200,6 +205,8 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
     }
     std::for_each(mine.begin() + 1, mine.end(), [&](const Found& f) { stale.push_back(f.path); });
     mine.resize(1);
+    // The offsets in other data directories are those of the other copies, and must not follow this one.
+    mine.front().identified_late = false;
   }
   rivals_.erase(rival, end);
   plan.stale.insert(plan.stale.end(), stale.begin(), stale.end());
@@ -227,6 +234,7 @@ bool FoundPartitions::claim(const log::TopicPartition& key, const Uuid& topic_id
   f.topic_id = topic_id;  // written when the partition is opened, even if that fails
   plan.directory = f.directory;
   plan.path = f.path;
+  plan.identified_late = f.identified_late;
   return true;
 }
 

@@ -65,7 +65,7 @@ class FoundPartitions {
   Result<bool> choose_directory(const log::TopicPartition& key, OpenPlan& plan);
   /// Discards the directory that choose_directory() chose: adds it to plan.stale, to be renamed.
   void give_up(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
-  /// Sets plan.directory and plan.path to the chosen directory. False if there is none.
+  /// Sets plan.directory, plan.path and plan.identified_late for the chosen directory. False if there is none.
   bool claim(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
   void opened(const log::TopicPartition& key) { found_.erase(key); }
   /// Drops the claimed directory of a partition that is removed.
@@ -97,6 +97,7 @@ class FoundPartitions {
     std::string path;
     std::optional<Uuid> topic_id;
     bool claimed = false;
+    bool identified_late = false;                // see OpenPlan
     ErrorCode metadata_error = ErrorCode::none;  // see log::PartitionDirectory
     // All segments are empty. Only determined if another directory has a partition of the same name.
     bool empty = false;

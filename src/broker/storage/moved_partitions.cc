@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "broker/storage/data_directories.h"
+#include "broker/storage/open_plan.h"
 #include "broker/storage/recorded_offsets.h"
 #include "log/directory/pending_records.h"
 #include "log/segment/file_names.h"
@@ -13,19 +14,9 @@ namespace {
 
 Status write_records(io::Disk& disk, const Trace& trace, log::PendingRecords records, const std::string& file,
                      const std::string& directory) {
-  uint64_t wanted = 0;
-  for (const log::PendingRecords::Piece& piece : records.pieces) {
-    if (disk.exists(io::join_path(directory, log::file_name(piece.segment, log::FileKind::log))))
-      wanted += piece.bytes.size();
-  }
-  TRY_ASSIGN(const uint64_t bytes, log::restore_pending(disk, std::move(records), directory));
-  trace.info("{}: {} bytes restored from {}", directory, bytes, file);
-  if (bytes < wanted) {
-    trace.error(
-        "{} was replaced or repaired after a crash. {} bytes of the records that were written last do not "
-        "fit it, and are not restored from {}",
-        directory, wanted - bytes, file);
-  }
+  TRY_ASSIGN(const log::Restored restored, log::restore_pending(disk, std::move(records), directory));
+  trace.info("{}: {} bytes restored from {}", directory, restored.bytes, file);
+  if (restored.bytes_left_out > 0) trace.error("{}", restored.text_of_loss(directory, file));
   return {};
 }
 
@@ -35,33 +26,38 @@ Status MovedPartitions::follow(const std::vector<log::DirectoryListing>& listing
   for (size_t i = 0; i < listings.size(); ++i) {
     for (const std::string& path : listings[i].pending) TRY(restore(listings, i, path));
   }
+  const auto give_up = [this](size_t i, const Error& error) { return directories_.give_up(i, error); };
   for (size_t i = 0; i < listings.size() && listings.size() > 1; ++i) {
     for (const log::PartitionDirectory& d : listings[i].partitions) {
       if (!d.topic_id || directories_.files(i) == nullptr) continue;
-      if (places_of(listings, {d.topic, d.partition}, *d.topic_id).size() == 1) TRY(move_offsets(i, d));
+      const log::TopicPartition name{d.topic, d.partition};
+      if (places_of(listings, name, *d.topic_id).size() != 1) continue;
+      TRY(move_offsets(i, d.path, {*d.topic_id, d.partition}, recorded_.take_over(i, name, *d.topic_id),
+                       give_up));
     }
   }
   return {};
 }
 
-Status MovedPartitions::move_offsets(size_t to, const log::PartitionDirectory& partition) {
-  const log::TopicPartition name{partition.topic, partition.partition};
-  const log::CommitKey key{*partition.topic_id, partition.partition};
-  const std::optional<size_t> from = recorded_.recorded_elsewhere(to, name, key.topic_id);
-  if (from) {
-    trace_.info("{} was moved here from {}", partition.path, directories_.state(*from).path());
-    const Status copied = recorded_.copy_offsets(*from, to, name, key.topic_id);
-    if (!copied.ok()) return directories_.give_up(to, copied.error());
+Status MovedPartitions::move_offsets(size_t to, const std::string& path, const log::CommitKey& key,
+                                     const std::optional<MovedOffsets>& moved,
+                                     const std::function<Status(size_t, const Error&)>& failed) const {
+  if (moved) {
+    trace_.info("{} was moved here from {}", path, directories_.state(moved->from).path());
+    const Status copied =
+        directories_.recorder(to)->adopt(key, moved->entry.durable_end, moved->entry.log_start);
+    if (!copied.ok()) return failed(to, copied.error());
   }
   for (size_t i = 0; i < directories_.size(); ++i) {
     if (i == to || directories_.recorder(i) == nullptr) continue;
     // A durable end elsewhere is left by a start that ended between the copy above and this step.
     const auto known = directories_.recorder(i)->known(key);
-    if (i != from && (!known || known->durable_end == Offset(0))) continue;
+    const bool is_source = moved && moved->from == i;
+    if (!is_source && (!known || known->durable_end == Offset(0))) continue;
     // Also caps the recovery point there: the partition may be moved back before the next checkpoint.
     const Status left = directories_.recorder(i)->lower(key, Offset(0));
     directories_.recorder(i)->forget(key);
-    if (!left.ok()) TRY(directories_.give_up(i, left.error()));
+    if (!left.ok()) TRY(failed(i, left.error()));
   }
   return {};
 }
@@ -123,16 +119,19 @@ Status MovedPartitions::check_none_pending(const log::CommitKey& key) const {
   return {};
 }
 
-Status MovedPartitions::restore_waiting(const log::CommitKey& key, const std::string& directory) const {
+Status MovedPartitions::follow_late(const OpenPlan& plan) const {
+  const log::CommitKey key{plan.spec.topic_id, plan.spec.name.partition};
   for (const auto& [waiting, path] : waiting_) {
     if (waiting != key || directories_.state_of(path)->failed()) continue;
     Result<log::PendingRecords> records = log::read_pending(disk_, path);
     if (records.code() == ErrorCode::not_found) continue;  // the partition was opened before
     if (!records.ok()) return records.error();
-    TRY(write_records(disk_, trace_, std::move(*records), path, directory));
+    TRY(write_records(disk_, trace_, std::move(*records), path, plan.path));
     TRY(remove_file(path));
   }
-  return {};
+  if (!plan.identified_late) return {};
+  return move_offsets(plan.directory, plan.path, key, plan.moved,
+                      [](size_t, const Error& error) { return Status(error); });
 }
 
 Status MovedPartitions::drop_pending(const log::CommitKey& key) const {

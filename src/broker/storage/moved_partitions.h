@@ -4,6 +4,8 @@
 // it now. If none has it, they wait for a later start.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +19,8 @@ namespace millrace::broker {
 
 class DataDirectories;
 class RecordedOffsets;
+struct MovedOffsets;
+struct OpenPlan;
 
 class MovedPartitions {
  public:
@@ -28,9 +32,10 @@ class MovedPartitions {
   Status follow(const std::vector<log::DirectoryListing>& listings);
   /// Checks a partition that was not found. Error: corrupt, if records of it are pending.
   Status check_none_pending(const log::CommitKey& key) const;
-  /// Restores the records that follow() could not place, once `directory` is known to hold their partition. Call it
-  /// before that is opened. Blocking, any thread. Errors: those of reading and writing.
-  Status restore_waiting(const log::CommitKey& key, const std::string& directory) const;
+  /// Does for one partition what follow() could not, because its directory was not identified yet: restores its pending
+  /// records and moves its offsets. Call it before the log is opened. Blocking, any thread. Errors: those of reading and
+  /// writing.
+  Status follow_late(const OpenPlan& plan) const;
   /// Removes the pending records of a replica that is rebuilt. Blocking, any thread.
   Status drop_pending(const log::CommitKey& key) const;
   /// The files with pending records of partitions that this broker does not have in `image`.
@@ -44,8 +49,11 @@ class MovedPartitions {
   /// The data directories that are online and have a directory of this partition.
   std::vector<Place> places_of(const std::vector<log::DirectoryListing>& listings,
                                const log::TopicPartition& key, const Uuid& topic_id) const;
-  /// Makes `to`, the only data directory that has the partition, the only one with offsets recorded for it.
-  Status move_offsets(size_t to, const log::PartitionDirectory& partition);
+  /// Makes `to`, the only data directory that has the partition, the only one whose commit file has offsets of it.
+  /// `failed` is called with a directory that cannot be written; if it returns ok, that directory is left out.
+  Status move_offsets(size_t to, const std::string& path, const log::CommitKey& key,
+                      const std::optional<MovedOffsets>& moved,
+                      const std::function<Status(size_t, const Error&)>& failed) const;
   Status restore(const std::vector<log::DirectoryListing>& listings, size_t from, const std::string& path);
   Status remove_file(const std::string& path) const;
 

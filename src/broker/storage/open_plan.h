@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/uuid.h"
+#include "log/directory/recovery_offsets.h"
 #include "log/resting_log.h"
 #include "partition/partition.h"
 
@@ -34,6 +35,12 @@ struct PartitionSpec {
   bool was_reset = false;          // at any time, by `millrace partition reset`
 };
 
+/// The offsets that another data directory has recorded for a partition that was moved by hand.
+struct MovedOffsets {
+  size_t from = 0;  // position in log.dirs
+  log::CommitEntry entry;
+};
+
 /// Everything that PartitionHost::open() needs, so that many partitions can be opened at the same time.
 struct OpenPlan {
   PartitionSpec spec;
@@ -44,6 +51,9 @@ struct OpenPlan {
   bool rebuild = false;  // discard the local data and copy them again from the leader
   bool create = false;
   bool clean = false;
+  /// The directory did not name its topic at the start, so its offsets could not follow it then if it was moved.
+  bool identified_late = false;
+  std::optional<MovedOffsets> moved;    // only with identified_late
   std::optional<log::RestingLog> rest;  // offsets of a log that may stay closed until it is needed
   Offset recovery_point{0};
   Offset log_start{0};

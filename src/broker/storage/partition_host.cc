@@ -22,7 +22,7 @@ Result<std::optional<std::string>> other_partition(io::Disk& disk, const std::st
   TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk.list(root));
   for (const io::DirectoryEntry& entry : entries) {
     const std::optional<log::PartitionName> name = log::parse_partition_directory(entry.name);
-    if (!entry.is_directory || !name || name->being_deleted || name->future) continue;
+    if (!entry.is_directory || !name || !name->is_current()) continue;
     std::string path = io::join_path(root, entry.name);
     if (name->topic != kMetadataTopic && !closed.contains(path)) return std::optional(std::move(path));
   }
@@ -152,6 +152,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
   }
   if (found_.claim(key, spec.topic_id, plan)) {
     missing_.forget(key, spec.topic_id);
+    if (plan.identified_late) plan.moved = recorded_.take_over(plan.directory, key, spec.topic_id);
     recorded_.fill_in_found(plan);
     const Status adopted = missing_.check_may_adopt(plan);
     if (adopted.code() == ErrorCode::unknown_topic_id && !plan.clean &&
@@ -212,12 +213,10 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   }
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.rebuild));
   if (plan.create && left_behind_.contains(plan.path)) TRY(put_aside(plan.path, plan.rebuild));
-  if (!plan.create) TRY(moved_.restore_waiting({plan.spec.topic_id, plan.spec.name.partition}, plan.path));
+  if (!plan.create) TRY(moved_.follow_late(plan));
   // Only now, because no directory of another topic is left at this path.
   directories_.recorder(plan.directory)->note_served({plan.spec.topic_id, plan.spec.name.partition});
-  const auto synced_in = recorded_.lost({plan.spec.topic_id, plan.spec.name.partition});
-  const bool was_moved = synced_in && synced_in->first != plan.directory;
-  if ((plan.create || was_moved) && plan.log_start > Offset(0)) {
+  if (plan.create && plan.log_start > Offset(0)) {
     // The directory that had the partition before has the log start recorded. The next start reads it from
     // the new one.
     TRY(directories_.recorder(plan.directory)

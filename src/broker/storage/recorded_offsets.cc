@@ -191,13 +191,14 @@ std::optional<size_t> RecordedOffsets::recorded_elsewhere(size_t directory, cons
 
 // The recovery point becomes a part of the durable end: the log is scanned as a whole, and the clean-shutdown
 // marker of `to` does not count for it.
-Status RecordedOffsets::copy_offsets(size_t from, size_t to, const log::TopicPartition& key,
-                                     const Uuid& topic_id) {
-  const log::CommitKey commit_key{topic_id, key.partition};
-  const auto recorded = directories_.recorder(from)->known(commit_key);
+std::optional<MovedOffsets> RecordedOffsets::take_over(size_t to, const log::TopicPartition& key,
+                                                       const Uuid& topic_id) {
+  const std::optional<size_t> from = recorded_elsewhere(to, key, topic_id);
+  if (!from) return std::nullopt;
+  const auto recorded = directories_.recorder(*from)->known({topic_id, key.partition});
   const bool left = recorded && recorded->durable_end == Offset(0);
   auto known = recorded.value_or(log::CommitEntry());
-  const Checkpoints& source = checkpoints_[from];
+  const Checkpoints& source = checkpoints_[*from];
   Checkpoints& target = checkpoints_[to];
   const bool listed = source.is_of(key, topic_id);
   if (const auto point = source.recovery_points.find(key);
@@ -213,7 +214,7 @@ Status RecordedOffsets::copy_offsets(size_t from, size_t to, const log::TopicPar
     if (const auto it = (source.*sheet).find(key); listed && it != (source.*sheet).end())
       (target.*sheet).insert(*it);
   }
-  return directories_.recorder(to)->adopt(commit_key, known.durable_end, known.log_start);
+  return MovedOffsets{*from, {known.durable_end, std::nullopt, known.log_start}};
 }
 
 void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
@@ -222,7 +223,8 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
   const log::CommitKey commit_key{spec.topic_id, spec.name.partition};
   if (const log::RestingLog* rest = at_rest(plan.directory, spec)) plan.rest = *rest;
   const Checkpoints& c = checkpoints_[plan.directory];
-  const auto known = directories_.recorder(plan.directory)->known(commit_key);
+  const auto known =
+      plan.moved ? plan.moved->entry : directories_.recorder(plan.directory)->known(commit_key);
   const log::RecoveryOffsets offsets = log::recovery_offsets(entry_of(c, key, spec.topic_id), known,
                                                              directories_.files(plan.directory)->was_clean());
   plan.clean = offsets.clean;
@@ -230,13 +232,6 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
   plan.durable_end = offsets.durable_end;
   plan.log_start = offsets.log_start.value_or(plan.log_start);
   plan.log_start_exact = offsets.log_start_exact;
-  // A moved directory without partition.metadata is identified only now, so its log start has not followed it.
-  if (const auto from = lost(commit_key); from && plan.durable_end == Offset(0) && plan.stale.empty()) {
-    const log::RecoveryOffsets there =
-        log::recovery_offsets(entry_of(checkpoints_[from->first], key, spec.topic_id),
-                              directories_.recorder(from->first)->known(commit_key), false);
-    plan.log_start = std::max(plan.log_start, there.log_start.value_or(Offset(0)));
-  }
   if (c.is_of(key, spec.topic_id)) {
     if (const auto e = c.cleaned_ends.find(key); e != c.cleaned_ends.end()) plan.cleaned_end = e->second;
     if (const auto h = c.high_watermarks.find(key); h != c.high_watermarks.end())

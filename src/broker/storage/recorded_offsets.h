@@ -16,6 +16,7 @@
 namespace millrace::broker {
 
 class DataDirectories;
+struct MovedOffsets;
 struct OpenPlan;
 struct PartitionSpec;
 
@@ -56,12 +57,9 @@ class RecordedOffsets {
   Status write_checkpoints(const std::vector<PartitionRef>& partitions,
                            const std::vector<Checkpoints>& known) const;
 
-  /// Another data directory that has recorded offsets of the partition, if `directory` has recorded none.
-  std::optional<size_t> recorded_elsewhere(size_t directory, const log::TopicPartition& key,
-                                           const Uuid& topic_id) const;
-  /// Records the partition's offsets from directory `from` in directory `to`. Blocking. Errors: io_error,
-  /// no_space.
-  Status copy_offsets(size_t from, size_t to, const log::TopicPartition& key, const Uuid& topic_id);
+  /// If the partition is in directory `to`, but its offsets are recorded in another one: copies its entries of
+  /// checkpoints() to `to`, and returns what the commit file of `to` must get.
+  std::optional<MovedOffsets> take_over(size_t to, const log::TopicPartition& key, const Uuid& topic_id);
 
   /// Sets the offsets in the plan of a partition that was found in plan.directory.
   void fill_in_found(OpenPlan& plan) const;
@@ -87,6 +85,9 @@ class RecordedOffsets {
   void forget_manifests();
 
  private:
+  /// Another data directory that has recorded offsets of the partition, if `directory` has recorded none.
+  std::optional<size_t> recorded_elsewhere(size_t directory, const log::TopicPartition& key,
+                                           const Uuid& topic_id) const;
   const log::RestingLog* at_rest(size_t directory, const PartitionSpec& spec) const;
   void keep_absent(size_t directory, const Checkpoints& known, Checkpoints& sheet) const;
 

@@ -41,7 +41,7 @@ std::string last_name(const std::string& path) {
 
 std::optional<log::PartitionName> partition_name_of(const std::string& path) {
   std::optional<log::PartitionName> name = log::parse_partition_directory(last_name(path));
-  if (name && (name->being_deleted || name->future)) name.reset();
+  if (name && !name->is_current()) name.reset();
   return name;
 }
 
@@ -342,24 +342,13 @@ class DiskVerification {
 
 // --- repair and adopt ---
 
-/// Writes the pending records of the data directories to the partition directories that are in one of them. Returns
-/// the files of those that are still away. All files stay until the next start.
-Result<std::vector<std::string>> restore_returned(io::Disk& disk,
-                                                  std::span<const log::DirectoryVerdict> directories) {
-  std::vector<std::string> waiting;
-  for (const log::DirectoryVerdict& from : directories) {
-    for (const log::PendingFile& file : from.pending) {
-      TRY_ASSIGN(const log::PendingRecords records, log::read_pending(disk, file.path));
-      std::vector<std::string> places;
-      for (const log::DirectoryVerdict& to : directories) {
-        for (const log::PartitionDirectory& p : to.partitions)
-          if (last_name(p.path) == file.partition && p.may_be_of(file.topic_id)) places.push_back(p.path);
-      }
-      if (places.empty()) waiting.push_back(file.path);
-      for (const std::string& place : places) TRY(log::restore_pending(disk, records, place));
-    }
-  }
-  return waiting;
+/// Writes the pending records in `file` to the partition. The file stays until the next start.
+Status restore_records(io::Disk& disk, const log::PendingFile& file,
+                       const log::PartitionDirectory& partition) {
+  TRY_ASSIGN(log::PendingRecords records, log::read_pending(disk, file.path));
+  TRY_ASSIGN(const log::Restored restored, log::restore_pending(disk, std::move(records), partition.path));
+  if (restored.bytes_left_out > 0) complain(restored.text_of_loss(partition.path, file.path));
+  return {};
 }
 
 struct PartitionPlace {
@@ -374,6 +363,12 @@ struct PartitionPlace {
     TRY_ASSIGN(directory, log::verify_directory(disk, io::parent_path(partition.path)));
     for (const log::PartitionDirectory& p : directory.partitions) {
       if (last_name(p.path) == name()) partition = p;
+    }
+    return {};
+  }
+  Status restore_pending(io::Disk& disk) const {
+    for (const log::PendingFile& file : directory.pending) {
+      if (file.may_belong_to(partition)) TRY(restore_records(disk, file, partition));
     }
     return {};
   }
@@ -438,6 +433,25 @@ std::string text_of_loss(const log::Loss& loss) {
 }
 
 // --- replay-journal ---
+
+/// Writes the pending records of the data directories to the partition directories that are in one of them. Returns
+/// the files of those that are still away.
+Result<std::vector<std::string>> restore_returned(io::Disk& disk,
+                                                  std::span<const log::DirectoryVerdict> directories) {
+  std::vector<std::string> waiting;
+  for (const log::DirectoryVerdict& from : directories) {
+    for (const log::PendingFile& file : from.pending) {
+      std::vector<log::PartitionDirectory> places;
+      for (const log::DirectoryVerdict& to : directories) {
+        std::ranges::copy_if(to.partitions, std::back_inserter(places),
+                             [&](const auto& p) { return file.may_belong_to(p); });
+      }
+      if (places.empty()) waiting.push_back(file.path);
+      for (const log::PartitionDirectory& place : places) TRY(restore_records(disk, file, place));
+    }
+  }
+  return waiting;
+}
 
 /// The log start of each partition in `directory`, by the name of its directory, if it is above 0. It may still be
 /// recorded in another one of `all`.
@@ -520,7 +534,7 @@ Status execute(const DiskRepair& options, const CommandContext& context) {
   if (!options.dry_run) {  // as the next start would do
     TRY(log::complete_segments(disk, place.directory.path));
     TRY(place.read(disk));
-    TRY(restore_returned(disk, {&place.directory, 1}));
+    TRY(place.restore_pending(disk));
     place.directory.buffered.clear();
   }
   // Not recorded_of(): its guess of the topic may refuse a repair, but must not decide what is removed.
@@ -586,8 +600,7 @@ Status execute(const DiskRepair& options, const CommandContext& context) {
   }
   // The repair moves batches, so the next start would write pending records to the wrong place.
   for (const log::PendingFile& file : place.directory.pending) {
-    if (file.partition == place.name() && place.partition.may_be_of(file.topic_id))
-      TRY(disk.remove(file.path));
+    if (file.may_belong_to(place.partition)) TRY(disk.remove(file.path));
   }
   TRY(disk.sync_directory(place.directory.path));
   TRY(log::carry_out(disk, plan));
@@ -604,7 +617,7 @@ Status execute(const DiskAdopt& options, const CommandContext& context) {
   TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path));
   TRY(confirm(options.yes, "rewriting the identity of " + place.partition.path));
   TRY(log::complete_segments(disk, place.directory.path, place.name()));
-  TRY(restore_returned(disk, {&place.directory, 1}));
+  TRY(place.restore_pending(disk));
   const log::CommitKey key{*topic_id, place.partition.partition};
   const log::PartitionCheck recorded = log::recorded_of(place.directory, place.partition, *topic_id);
   log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch),

@@ -311,8 +311,9 @@ Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directo
     }
     // Several directories may have been copied in at once. One without a topic id is recognised by its content.
     if (partition == adopted || (adopted && journal.unidentified.contains(partition))) {
-      TRY_ASSIGN(const uint64_t fitting, restore_pending(disk, pending_of(partition, frames), directory));
-      if (partition != adopted && fitting > 0) TRY(name_topic(disk, directory, frames.back().topic_id));
+      TRY_ASSIGN(const Restored restored, restore_pending(disk, pending_of(partition, frames), directory));
+      if (partition != adopted && restored.bytes > 0)
+        TRY(name_topic(disk, directory, frames.back().topic_id));
       continue;
     }
     TRY(name_topic(disk, directory, frames.back().topic_id));

@@ -77,9 +77,9 @@ std::optional<Bytes> fit_to_segment(const PendingRecords::Piece& piece, ByteView
 }
 
 /// `pieces` are of one segment, ordered by position.
-Result<uint64_t> restore_segment(io::Disk& disk, const std::string& path,
-                                 std::span<const PendingRecords::Piece> pieces) {
-  if (!disk.exists(path)) return uint64_t{0};  // it was removed after all of it was on disk
+Status restore_segment(io::Disk& disk, const std::string& path, std::span<const PendingRecords::Piece> pieces,
+                       Restored& out) {
+  if (!disk.exists(path)) return {};  // it was removed after all of it was on disk
   std::vector<uint64_t> epochs;
   const auto note_epoch = [&](const WalkedBatch& batch) {
     epochs.push_back(batch.position + kEpochPosition);
@@ -87,8 +87,8 @@ Result<uint64_t> restore_segment(io::Disk& disk, const std::string& path,
   TRY_ASSIGN(const SegmentWalk walk,
              walk_segment(disk, path, pieces.front().segment, Offset(INT64_MAX), note_epoch));
   TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
-  uint64_t written = 0;
-  for (const PendingRecords::Piece& piece : pieces) {
+  for (; !pieces.empty(); pieces = pieces.subspan(1)) {
+    const PendingRecords::Piece& piece = pieces.front();
     TRY_ASSIGN(const uint64_t size, file->size());
     if (piece.position > size) break;
     Bytes present(static_cast<size_t>(std::min<uint64_t>(piece.bytes.size(), size - piece.position)));
@@ -96,10 +96,10 @@ Result<uint64_t> restore_segment(io::Disk& disk, const std::string& path,
     const std::optional<Bytes> bytes = fit_to_segment(piece, present, walk, epochs);
     if (!bytes) break;
     TRY(file->write_at(piece.position, *bytes));
-    written += piece.bytes.size();
+    out.bytes += piece.bytes.size();
   }
-  TRY(file->sync());
-  return written;
+  for (const PendingRecords::Piece& piece : pieces) out.bytes_left_out += piece.bytes.size();
+  return file->sync();
 }
 
 }  // namespace
@@ -142,17 +142,23 @@ Result<PendingRecords> read_pending(io::Disk& disk, const std::string& path) {
                    "to continue without them");
 }
 
-Result<uint64_t> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory) {
+std::string Restored::text_of_loss(std::string_view directory, std::string_view file) const {
+  return fmt::format(
+      "{} was replaced or repaired after a crash. {} bytes of the records that were written last do not "
+      "fit it, and are not restored from {}",
+      directory, bytes_left_out, file);
+}
+
+Result<Restored> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory) {
   std::vector<PendingRecords::Piece>& pieces = records.pieces;
   std::ranges::stable_sort(pieces, {}, [](const auto& p) { return std::tuple(p.segment, p.position); });
-  uint64_t written = 0;
+  Restored restored;
   for (auto first = pieces.begin(), end = first; first != pieces.end(); first = end) {
     end = std::find_if(first, pieces.end(), [&](const auto& p) { return p.segment != first->segment; });
     const std::string path = io::join_path(directory, file_name(first->segment, FileKind::log));
-    TRY_ASSIGN(const uint64_t bytes, restore_segment(disk, path, {first, end}));
-    written += bytes;
+    TRY(restore_segment(disk, path, {first, end}, restored));
   }
-  return written;
+  return restored;
 }
 
 }  // namespace millrace::log

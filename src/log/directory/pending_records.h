@@ -41,10 +41,18 @@ std::optional<CommitKey> pending_key(std::string_view path);
 Status keep_pending(io::Disk& disk, const std::string& data_directory, const PendingRecords& records);
 /// Errors: corrupt, those of reading.
 Result<PendingRecords> read_pending(io::Disk& disk, const std::string& path);
-/// Writes the records to the segments in `directory` and syncs them. Returns the number of bytes written. The
-/// directory may hold another copy of the partition than the one that the records were written to, so a
-/// segment is only continued: no gap is left, and no valid batch is changed. A batch may have another leader epoch,
-/// because `millrace disk adopt` rewrites those. Errors: io_error, no_space.
-Result<uint64_t> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory);
+
+struct Restored {
+  uint64_t bytes = 0;
+  uint64_t bytes_left_out = 0;  // because they do not continue their segment
+
+  /// Tells an operator of `bytes_left_out`. `file` is the one with the pending records.
+  std::string text_of_loss(std::string_view directory, std::string_view file) const;
+};
+/// Writes the records to the segments in `directory` and syncs them. The directory may hold another copy of the
+/// partition than the one that the records were written to, so a segment is only continued: no gap is left, and no
+/// valid batch is changed. A batch may have another leader epoch, because `millrace disk adopt` rewrites those.
+/// Errors: io_error, no_space.
+Result<Restored> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory);
 
 }  // namespace millrace::log

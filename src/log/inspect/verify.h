@@ -134,8 +134,10 @@ Result<PartitionVerdict> verify_partition(io::Disk& disk, const std::string& dir
 /// A file with pending records (log/directory/pending_records.h).
 struct PendingFile {
   std::string path;
-  std::string partition;  // the name of its directory
-  Uuid topic_id;
+  std::string partition;  // the name of its directory; empty if the file is damaged
+  CommitKey key;
+
+  bool may_belong_to(const PartitionDirectory& directory) const;
 };
 
 struct DirectoryVerdict {

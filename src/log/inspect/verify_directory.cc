@@ -81,7 +81,8 @@ void add_pending(io::Disk& disk, const std::string& path, DirectoryVerdict& out)
   const Result<PendingRecords> records = read_pending(disk, path);
   if (!records) {
     out.findings.add({Severity::damage, path, {}, kNoOffset, records.error().message});
-    out.pending.push_back({path, {}, {}});  // so that a command that needs its records fails
+    // A command that needs its records must fail.
+    if (const std::optional<CommitKey> key = pending_key(path)) out.pending.push_back({path, {}, *key});
     return;
   }
   out.findings.add({Severity::note,
@@ -89,16 +90,23 @@ void add_pending(io::Disk& disk, const std::string& path, DirectoryVerdict& out)
                     {},
                     kNoOffset,
                     "the newest records of a partition whose directory was moved away"});
-  out.pending.push_back({path, records->partition, records->topic_id});
-  const std::string directory = io::join_path(out.path, records->partition);
-  const auto partition = std::ranges::find(out.partitions, directory, &PartitionDirectory::path);
-  if (partition == out.partitions.end() || !partition->may_be_of(records->topic_id)) return;
+  const PartitionId number = parse_partition_directory(records->partition)->partition;
+  const PendingFile file{path, records->partition, {records->topic_id, number}};
+  out.pending.push_back(file);
+  const auto partition =
+      std::ranges::find_if(out.partitions, [&](const auto& p) { return file.may_belong_to(p); });
+  if (partition == out.partitions.end()) return;
+  std::map<Offset, uint64_t> first_positions;  // by segment
   for (const PendingRecords::Piece& piece : records->pieces) {
+    uint64_t& first = first_positions.try_emplace(piece.segment, piece.position).first->second;
+    first = std::min(first, piece.position);
+  }
+  for (const auto& [base, position] : first_positions) {
     // The records explain an incomplete segment only if they continue it without a gap.
-    const auto file =
-        disk.open(io::join_path(directory, file_name(piece.segment, FileKind::log)), io::OpenMode::read);
-    const Result<uint64_t> size = file ? (*file)->size() : file.error();
-    if (size && piece.position <= *size) out.buffered[records->partition].insert(piece.segment);
+    const auto segment =
+        disk.open(io::join_path(partition->path, file_name(base, FileKind::log)), io::OpenMode::read);
+    const Result<uint64_t> size = segment ? (*segment)->size() : segment.error();
+    if (size && position <= *size) out.buffered[records->partition].insert(base);
   }
 }
 
@@ -149,6 +157,11 @@ void check_agreement(DirectoryVerdict& out) {
 }
 
 }  // namespace
+
+bool PendingFile::may_belong_to(const PartitionDirectory& directory) const {
+  if (directory.partition != key.partition || !directory.may_be_of(key.topic_id)) return false;
+  return partition.empty() || partition == partition_directory_name(directory.topic, directory.partition);
+}
 
 Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& path) {
   DirectoryVerdict out;
@@ -286,7 +299,7 @@ PartitionCheck recorded_of(const DirectoryVerdict& directory, PartitionDirectory
   const std::string name = partition_directory_name(key.topic, key.partition);
   const auto pending = std::ranges::find(directory.pending, name, &PendingFile::partition);
   if (!partition.topic_id) partition.topic_id = assumed_id;
-  if (!partition.topic_id && pending != directory.pending.end()) partition.topic_id = pending->topic_id;
+  if (!partition.topic_id && pending != directory.pending.end()) partition.topic_id = pending->key.topic_id;
   if (!partition.topic_id && directory.topic_ids && directory.topic_ids->contains(key))
     partition.topic_id = directory.topic_ids->at(key);
   return check_of(directory, partition);

@@ -53,6 +53,9 @@ struct PartitionName {
   PartitionId partition;
   bool being_deleted = false;
   bool future = false;
+
+  /// Whether the directory has the log that is served under this name.
+  bool is_current() const { return !being_deleted && !future; }
 };
 
 std::string partition_directory_name(std::string_view topic, PartitionId partition);

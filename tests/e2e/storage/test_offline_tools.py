@@ -36,6 +36,10 @@ def leave_pending_records(broker):
     return away.rename(partition)
 
 
+def remove_topic_id(partition):
+    (partition / "partition.metadata").unlink()
+
+
 def flip_topic_id(partition):
     """Flips one bit of partition.metadata, so that the file still has a valid id."""
     file = partition / "partition.metadata"
@@ -261,7 +265,7 @@ def test_pending_records_reach_a_directory_without_a_topic_id(folder, replay):
         write_and_delete(broker)
         broker.kill()
         cut_like_a_power_failure(broker)
-        (leave_pending_records(broker) / "partition.metadata").unlink()
+        remove_topic_id(leave_pending_records(broker))
         if replay:
             assert f"t-0 has the log start offset {START}" in must("disk", "replay-journal", broker.directory)
         assert served(broker) == list(range(START, COUNT))
@@ -307,15 +311,62 @@ def test_the_newest_records_reach_a_directory_that_was_adopted_elsewhere(folder)
         assert served(broker) == list(range(START, COUNT))
 
 
-def test_the_log_start_follows_a_moved_directory_without_a_topic_id(folder):
+@pytest.mark.parametrize("hide_topic", [remove_topic_id, flip_topic_id])
+def test_the_log_start_follows_a_moved_directory_without_a_topic_id(folder, hide_topic):
     with with_two_directories(folder).start() as broker:
         create_topic(broker)
         write_and_delete(broker)
         broker.stop()
-        (move_to_the_other_directory(folder) / "partition.metadata").unlink()
+        hide_topic(move_to_the_other_directory(folder))
         for stop in broker.kill, broker.stop, broker.stop:
             assert served(broker) == list(range(START, COUNT))
             stop()
+
+
+@pytest.mark.parametrize("hide_topic", [remove_topic_id, flip_topic_id])
+def test_a_shortened_log_is_noticed_in_a_moved_directory_without_a_topic_id(folder, hide_topic):
+    with with_two_directories(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        partition = move_to_the_other_directory(folder)
+        hide_topic(partition)
+        os.truncate(partition.parent / SEGMENT, 30 * len(batch([b"000"])))
+        for stop in broker.kill, broker.stop:
+            with broker.start().connect() as c:
+                assert c.list_offset("t", -2)[0] != 0
+            stop()
+        assert f"offsets 30 to {COUNT - 1}" in must("disk", "repair", partition, "--skip-damaged", "--yes")
+
+
+def test_the_tools_report_pending_records_that_do_not_fit(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        with broker.start().connect() as c:
+            eventually(lambda: c.produce("t", batch([b"new"]))[0] == 0)
+        broker.kill()
+        partition = leave_pending_records(broker)
+        os.truncate(broker.directory / SEGMENT, 30 * len(batch([b"000"])))
+        assert "are not restored from" in must("disk", "replay-journal", broker.directory)
+        assert "are not restored from" in must("disk", "repair", partition, "--skip-damaged", "--yes")
+
+
+def test_a_damaged_pending_file_stops_the_repair_of_its_own_partition_only(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        with broker.connect() as c:
+            assert c.create_topic("other") == 0
+            eventually(lambda: c.produce("other", batch([b"000"]))[0] == 0)
+        broker.kill()
+        partition = leave_pending_records(broker)
+        (pending,) = broker.directory.glob("pending-*")
+        flip(pending, 100)
+        must("disk", "repair", broker.directory / "other-0", "--skip-damaged", "--yes")
+        code, said = offline("disk", "repair", partition, "--skip-damaged", "--yes")
+        assert code != 0 and f"{pending.name} is damaged" in said, said
 
 
 def test_a_flipped_bit_in_the_topic_id_does_not_hide_the_log_start(folder):

@@ -257,7 +257,7 @@ TEST_CASE("journal: records whose partition is gone wait for it") {
       read_pending(r.disk, kRoot + "/pending-" + kTopic.to_string() + "-0");
   REQUIRE(pending.ok());
   r.disk.put(JournalRig::segment("a-0"), {});
-  CHECK(*restore_pending(r.disk, *pending, kRoot + "/a-0") == 4);
+  CHECK(restore_pending(r.disk, *pending, kRoot + "/a-0")->bytes == 4);
   CHECK(r.content("a-0") == "lost");
 }
 

@@ -422,9 +422,10 @@ TEST_CASE(
   const size_t at = GENERATE(kEpochPosition - 1, kEpochPosition, kEpochPosition + 3, kEpochPosition + 4);
   Bytes other = before;
   other[at] ^= 1;
-  const uint64_t restored =
+  const Restored restored =
       restore_pending(f.disk, {"orders-0", kVerifiedTopic, {{Offset(0), 0, other}}}, kDirectory).value();
-  CHECK(restored == (at >= kEpochPosition && at < kEpochPosition + 4 ? before.size() : 0));
+  CHECK(restored.bytes == (at >= kEpochPosition && at < kEpochPosition + 4 ? before.size() : 0));
+  CHECK(restored.bytes_left_out == before.size() - restored.bytes);
   CHECK(f.disk.content(path) == before);
 }
 
