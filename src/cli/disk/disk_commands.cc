@@ -432,6 +432,18 @@ std::string text_of_loss(const log::Loss& loss) {
                      loss.path, loss.why);
 }
 
+/// A damaged end of the log does not show its offsets. They are those of the loss that follows it.
+std::string text_of_losses(std::vector<log::Loss> losses) {
+  if (const size_t n = losses.size();
+      n > 1 && losses[n - 1].path.empty() && losses[n - 2].to == losses[n - 1].from) {
+    losses[n - 2].to = losses[n - 1].to;
+    losses.pop_back();
+  }
+  std::string out;
+  for (const log::Loss& loss : losses) out += "  " + text_of_loss(loss);
+  return out;
+}
+
 // --- replay-journal ---
 
 /// Writes the pending records of the data directories to the partition directories that are in one of them. Returns
@@ -577,7 +589,7 @@ Status execute(const DiskRepair& options, const CommandContext& context) {
   } else {
     out = fmt::format("{}: {}\n", place.partition.path,
                       options.dry_run ? "would be removed from the log" : "removed from the log");
-    for (const log::Loss& loss : plan.losses) out += "  " + text_of_loss(loss);
+    out += text_of_losses(plan.losses);
     for (const std::string& note : notes_on_transactions(plan)) out += note + "\n";
     out += fmt::format("the log {} at offset {}; the bytes {} in {}/*.lost\n",
                        options.dry_run ? "would end" : "ends", plan.log_end().v,

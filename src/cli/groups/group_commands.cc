@@ -210,6 +210,11 @@ Result<ExitCode> execute(const GroupResetOffsets& options, const CommandContext&
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const auto committed, committed_of(*session, options.group));
   TRY_ASSIGN(const auto offsets, new_offsets(*session, options, committed));
+  for (const auto& [partition, offset] : offsets) {
+    if (options.to_offset < 0 || offset == options.to_offset) continue;
+    complain(fmt::format("offset {} is outside the log of {}-{}; the nearest one, {}, is used",
+                         options.to_offset, partition.topic, partition.partition, offset));
+  }
 
   ExitCode code = ExitCode::ok;
   std::map<TopicPartition, ErrorCode> outcome;

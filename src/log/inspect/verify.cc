@@ -121,6 +121,7 @@ class PartitionVerifier {
   std::string walking_;            // path of the segment
   bool rebuilt_at_start_ = false;  // the next start rebuilds the index files of this segment
   std::optional<Offset> end_;
+  uint64_t end_position_ = 0;  // of the last valid batch in the segment
   ProducerState producers_;
   std::set<ProducerId> has_data_;  // with data in the transaction that is open at this point
   record::Codecs codecs_;
@@ -222,6 +223,7 @@ Status PartitionVerifier::walk_one(size_t at) {
   Indexes indexes;
   load_indexes(base, file_bytes, indexes);
   end_ = base;
+  end_position_ = 0;
   const size_t damages_before = verdict_.findings.damages;
   TRY_ASSIGN(const SegmentWalk walk,
              walk_segment(disk_, path, base, closed ? bases_[at + 1] : Offset(INT64_MAX),
@@ -243,8 +245,10 @@ Status PartitionVerifier::walk_one(size_t at) {
 void PartitionVerifier::see_batch(const WalkedBatch& batch, Indexes& indexes) {
   const BatchHeader& h = batch.header;
   compare_snapshots(h.base_offset);
-  if (h.base_offset > *end_) note_hole(walking_, *end_, h.base_offset);
+  // Offsets that were in skipped bytes are reported with that damage.
+  if (h.base_offset > *end_ && batch.position == end_position_) note_hole(walking_, *end_, h.base_offset);
   end_ = h.next_offset();
+  end_position_ = batch.position + batch.bytes.size();
   see_epoch(batch);
   if (h.is_transactional() && h.record_count > 0 && !h.is_control()) has_data_.insert(h.producer_id);
   if (const std::optional<AbortedTxn> aborted = apply_batch(producers_, h, batch.bytes, 0)) {

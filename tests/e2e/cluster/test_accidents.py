@@ -508,6 +508,27 @@ def test_old_copy(site):
     site.judge_traffic()
 
 
+def test_a_copy_from_just_before_the_recovery_is_old(site):
+    site.up()
+    site.write()
+    site.down()
+    for node in site.nodes.values():
+        back_up(node)
+    chosen = recover_on_newest(*site.nodes.values())
+    site.up()
+    for node in site.nodes.values():
+        if node is not chosen:
+            site.replace(node)
+    site.write("late")
+    site.in_sync("late")
+    site.down(chosen)
+    restore(chosen)
+    site.refuses(chosen, "is an old copy")
+    assert offline("disk", "accept-backup", chosen.directory, "--yes")[0] == 0
+    site.up()
+    site.has_all("after the copy was accepted")
+
+
 @section("Restoring a backup")
 def test_backup(site):
     one, two, three = site.nodes.values()

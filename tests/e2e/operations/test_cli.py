@@ -408,6 +408,8 @@ def test_groups(topics):
     assert all(rows[p]["new_offset"] == ends[p] for p in rows), f"a shift stops at the end: {rows}"
     rows = reset("--to-offset", "1", "--execute", topic="cli-p:1")
     assert list(rows) == [1] and rows[1]["new_offset"] == 1, f"--to-offset for one partition: {rows}"
+    r = run("group", "reset-offsets", "cli-g", "--topic", "cli-p:1", "--to-offset", "1000")
+    assert f"the nearest one, {ends[1]}, is used" in r.err, f"an offset beyond the end is reported: {r}"
     rows = reset("--to-timestamp", "2001-01-01")
     assert all(p["new_offset"] == 0 for p in rows.values()), f"--to-timestamp in the past: {rows}"
     rows = reset("--to-timestamp", "2100-01-01T00:00:00Z")

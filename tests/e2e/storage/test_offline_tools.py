@@ -219,6 +219,19 @@ def test_a_repair_that_leaves_nothing_can_be_repeated(folder):
         assert "no record is damaged or missing" in must(*repair)
 
 
+def test_each_damaged_batch_is_reported_once(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        for offset in 30, COUNT - 1:
+            flip(broker.directory / SEGMENT, (offset + 1) * len(batch([b"000"])) - 2)
+        code, said = offline("verify", "disk", broker.directory)
+        assert code != 0 and "compacted" not in said, said
+        said = must("disk", "repair", broker.directory / "t-0", "--skip-damaged", "--dry-run")
+        assert re.findall(r"^  (.*?):", said, re.M) == [f"offsets {n} to {n} (1 offset)" for n in (30, COUNT - 1)], said
+
+
 def test_pending_records_are_not_written_again_after_a_repair(folder):
     with Broker(folder).start() as broker:
         create_topic(broker)
