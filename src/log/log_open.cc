@@ -262,7 +262,8 @@ Status LogOpener::finish_swap(Offset offset) {
 Status LogOpener::check_may_be_empty() const {
   if (known_durable() > params_.log_start_offset) {
     return Error(ErrorCode::corrupt,
-                 fmt::format("{}: no segments, but everything below offset {} was synced: files are missing",
+                 fmt::format("{}: no segments, but everything below offset {} was synced: files are missing. "
+                             "Move them back, or see docs/operating/recovery.md",
                              files_.path(), known_durable().v));
   }
   return {};

@@ -121,8 +121,9 @@ FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::Topi
   if (f.topic_id) return *f.topic_id == topic_id ? Owner::this_topic : Owner::other;
   // A file that cannot be read may be intact, and the records may have been acknowledged.
   if (f.metadata_error == ErrorCode::corrupt && existed_at_start) return Owner::unknown;
-  // The first sync writes partition.metadata, so no record was acknowledged as synced if that file is torn.
-  if (f.metadata_error != ErrorCode::none) return Owner::other;
+  // The first sync writes partition.metadata, so no record was acknowledged as synced here if that file is torn.
+  const bool may_be_moved = recorded_.lost({topic_id, key.partition}).has_value();
+  if (f.metadata_error != ErrorCode::none) return may_be_moved ? Owner::unknown : Owner::other;
 
   // Without the file, the directory is this topic's only if another file says so (decision 156).
   const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
@@ -130,15 +131,15 @@ FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::Topi
   const std::optional<log::Presence> presence = recorder.presence({topic_id, key.partition});
   const bool listed = recorded.topic_ids && recorded.topic_ids->contains(key);
   // The checkpoints can be a minute older than the commit file.
-  if (listed && recorded.is_of(key, topic_id) && presence != log::Presence::left) {
+  if (listed && recorded.is_of(key, topic_id)) {
+    if (presence == log::Presence::left) return may_be_moved ? Owner::unsynced : Owner::other;  // moved back
     const bool synced = directories_.files(f.directory)->was_clean() || recorded.reached_disk(key, topic_id);
     return synced ? Owner::this_topic : Owner::unsynced;
   }
   if (presence == log::Presence::served) return Owner::unsynced;
   if (listed || recorded.topic_ids_damaged) return Owner::other;
   const bool entry_may_be_lost = !presence && recorder.was_incomplete() && existed_at_start;
-  const bool was_moved_here = recorded_.lost({topic_id, key.partition}).has_value();
-  return was_moved_here || entry_may_be_lost ? Owner::unsynced : Owner::other;
+  return may_be_moved || entry_may_be_lost ? Owner::unsynced : Owner::other;
 }
 
 Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, OpenPlan& plan) {

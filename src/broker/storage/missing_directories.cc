@@ -1,5 +1,7 @@
 #include "broker/storage/missing_directories.h"
 
+#include <algorithm>
+
 #include "broker/storage/data_directories.h"
 #include "broker/storage/open_plan.h"
 
@@ -43,16 +45,20 @@ Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offlin
                    : "the partition is not in any readable directory; it may be in " + unreadable);
 }
 
-Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
+Status MissingDirectories::check_may_adopt(const OpenPlan& plan) {
   const PartitionSpec& spec = plan.spec;
-  if (spec.expendable || spec.directory.is_zero() || directories_.has(spec.directory)) return {};
+  if (spec.expendable) return {};
+  // A broker without peers does not keep spec.directory up to date, so the log may come from any directory.
+  const bool named_is_missing = !spec.directory.is_zero() && !directories_.has(spec.directory);
+  if (!named_is_missing && (spec.has_peers || was_served_there(plan))) return {};
   // Recovered metadata may name a disk that was replaced long ago. The controller compares this log with the others.
   if (spec.awaits_comparison && unreadable_paths().empty()) return {};
+  // Without another replica to copy from, only a reset makes a second log.
+  const bool only_log = (!spec.has_peers || spec.leadership.replicas == 1) && !spec.was_reset;
   // A directory that was moved by hand has no durable end in its new place. This one was served here, before the
   // replica was rebuilt to the directory that is missing now.
   if (plan.durable_end > Offset(0)) {
-    // Without another replica to copy from, only a reset makes a second log.
-    if ((!spec.has_peers || spec.leadership.replicas == 1) && !spec.was_reset) return {};
+    if (only_log) return {};
     if (spec.existing)
       return Error(ErrorCode::unknown_topic_id, "the metadata name another directory, but may be outdated");
     return Error(
@@ -61,10 +67,26 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
             ", which is missing. Restore that directory, or elect another replica with an unclean election");
   }
   const std::string unreadable = unreadable_paths();
-  if (unreadable.empty()) return {};
-  return Error(ErrorCode::kafka_storage_error,
-               plan.path + " was moved here, and its newest records may still be in " + unreadable +
-                   ": repair that directory, or remove it from log.dirs to continue without them");
+  if (!unreadable.empty()) {
+    return Error(ErrorCode::kafka_storage_error,
+                 plan.path + " seems to have been moved here, and its newest records may still be in " +
+                     unreadable + ": repair that directory, or remove it from log.dirs if it is lost");
+  }
+  if (!only_log || was_served_there(plan) || (!named_is_missing && missing_ids_.empty())) return {};
+  // A data directory gets no clean-shutdown marker while a partition in it is offline, so a restart changes nothing.
+  if (directories_.files(plan.directory)->was_clean()) return {};
+  if (!spec.has_peers) note_not_found({spec.name.topic, spec.name.partition}, spec.topic_id);
+  return Error(
+      ErrorCode::kafka_storage_error,
+      plan.path +
+          " seems to have been moved here after a crash, and its newest records may still be in a missing "
+          "data directory. Restore that directory, or run `millrace disk adopt` to continue without them");
+}
+
+bool MissingDirectories::was_served_there(const OpenPlan& plan) const {
+  const log::CommitKey key{plan.spec.topic_id, plan.spec.name.partition};
+  return plan.clean || std::max(plan.durable_end, plan.recovery_point) > Offset(0) ||
+         directories_.recorder(plan.directory)->presence(key) == log::Presence::served;
 }
 
 void MissingDirectories::note_not_found(const log::TopicPartition& key, const Uuid& topic_id) {

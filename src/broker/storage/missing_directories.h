@@ -31,10 +31,10 @@ class MissingDirectories {
   /// `in_offline_directory`: an offline directory is known to have records of it. Error: kafka_storage_error;
   /// the partition is then missed.
   Status check_may_create(const OpenPlan& plan, bool in_offline_directory);
-  /// Checks a partition that was found although the metadata name a missing directory. It may be an older copy;
+  /// Checks a partition that was found while a directory is missing. It may be an older copy;
   /// or it was moved from there, and its newest records may have stayed behind. Errors:
   /// kafka_storage_error; unknown_topic_id, if only newer metadata can decide.
-  Status check_may_adopt(const OpenPlan& plan) const;
+  Status check_may_adopt(const OpenPlan& plan);
   /// Reports that the partition was not found on disk. It then counts as missed if any directory is missing.
   void note_not_found(const log::TopicPartition& key, const Uuid& topic_id);
   bool is_missed(const log::TopicPartition& key, const Uuid& topic_id) const {
@@ -44,6 +44,8 @@ class MissingDirectories {
   void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }
 
  private:
+  /// Whether plan.directory has any record of the partition. It has none of one that was moved there by hand.
+  bool was_served_there(const OpenPlan& plan) const;
   /// The paths of the directories that could not be opened, separated by commas.
   std::string unreadable_paths() const;
 

@@ -1,6 +1,7 @@
 #include "broker/storage/moved_partitions.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/contains.h"
 #include "broker/storage/data_directories.h"
@@ -22,7 +23,8 @@ Status write_records(io::Disk& disk, const Trace& trace, log::PendingRecords rec
 
 }  // namespace
 
-Status MovedPartitions::follow(const std::vector<log::DirectoryListing>& listings) {
+Status MovedPartitions::follow(std::vector<log::DirectoryListing>& listings) {
+  remove_empty(listings);
   for (size_t i = 0; i < listings.size(); ++i) {
     for (const std::string& path : listings[i].pending) TRY(restore(listings, i, path));
   }
@@ -37,6 +39,25 @@ Status MovedPartitions::follow(const std::vector<log::DirectoryListing>& listing
     }
   }
   return {};
+}
+
+// Some ways to move files leave their directory behind. It must not be taken for the partition, or for a second copy.
+void MovedPartitions::remove_empty(std::vector<log::DirectoryListing>& listings) const {
+  for (size_t i = 0; i < listings.size(); ++i) {
+    if (directories_.files(i) == nullptr) continue;
+    std::set<std::string> empty;
+    for (const log::PartitionDirectory& d : listings[i].partitions) {
+      // The topic id may be from the manifest. Listing every directory would slow the start down.
+      if (d.topic_id && places_of(listings, {d.topic, d.partition}, *d.topic_id).size() == 1) continue;
+      const Result<std::vector<io::DirectoryEntry>> entries = disk_.list(d.path);
+      if (!entries.ok() || !entries->empty() || d.topic == kMetadataTopic) continue;
+      trace_.info("{} is empty, and is removed", d.path);
+      if (const Status removed = disk_.remove_tree(d.path); !removed.ok())
+        trace_.warn("{}", removed.error().message);
+      empty.insert(d.path);
+    }
+    std::erase_if(listings[i].partitions, [&](const auto& d) { return empty.contains(d.path); });
+  }
 }
 
 Status MovedPartitions::move_offsets(size_t to, const std::string& path, const log::CommitKey& key,
@@ -90,7 +111,10 @@ Status MovedPartitions::restore(const std::vector<log::DirectoryListing>& listin
   const log::PartitionName name = *log::parse_partition_directory(records->partition);
   const log::CommitKey key{records->topic_id, name.partition};
   std::vector<Place> places = places_of(listings, {name.topic, name.partition}, key.topic_id);
-  std::erase_if(places, [](const Place& p) { return !p.partition->topic_id; });
+  std::erase_if(places, [this](const Place& p) {
+    const Result<bool> away = log::was_moved_away(disk_, p.partition->path);
+    return !p.partition->topic_id || !away.ok() || *away;
+  });
   if (places.size() != 1) {
     trace_.warn("{} has the newest records of {}; they are restored when its directory is identified", path,
                 records->partition);
@@ -109,12 +133,13 @@ Status MovedPartitions::remove_file(const std::string& path) const {
   return disk_.sync_directory(io::parent_path(path));
 }
 
-Status MovedPartitions::check_none_pending(const log::CommitKey& key) const {
+Status MovedPartitions::check_none_pending(const PartitionSpec& spec) const {
   for (const auto& [waiting, path] : waiting_) {
-    if (waiting != key) continue;
-    return Error(ErrorCode::corrupt,
-                 "the partition's directory is missing, but " + path +
-                     " has its newest records: move the directory back, or remove that file");
+    if (waiting != log::CommitKey{spec.topic_id, spec.name.partition}) continue;
+    return Error(ErrorCode::corrupt, "the segments of " +
+                                         io::join_path(io::parent_path(path), spec.name.text()) +
+                                         " are missing, but " + path +
+                                         " has their newest records: move them back, or remove that file");
   }
   return {};
 }
@@ -126,6 +151,8 @@ Status MovedPartitions::follow_late(const OpenPlan& plan) const {
     Result<log::PendingRecords> records = log::read_pending(disk_, path);
     if (records.code() == ErrorCode::not_found) continue;  // the partition was opened before
     if (!records.ok()) return records.error();
+    TRY_ASSIGN(const bool away, log::was_moved_away(disk_, plan.path));
+    if (away) return check_none_pending(plan.spec);
     TRY(write_records(disk_, trace_, std::move(*records), path, plan.path));
     TRY(remove_file(path));
   }

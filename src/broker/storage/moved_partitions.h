@@ -21,17 +21,19 @@ class DataDirectories;
 class RecordedOffsets;
 struct MovedOffsets;
 struct OpenPlan;
+struct PartitionSpec;
 
 class MovedPartitions {
  public:
   MovedPartitions(io::Disk& disk, DataDirectories& directories, RecordedOffsets& recorded, Trace trace)
       : disk_(disk), directories_(directories), recorded_(recorded), trace_(std::move(trace)) {}
 
-  /// `listings`: the contents of each data directory, by position in log.dirs. A directory that fails goes
-  /// offline. Blocking; call once, before a partition is opened. Errors: those of DataDirectories::give_up.
-  Status follow(const std::vector<log::DirectoryListing>& listings);
+  /// `listings`: the contents of each data directory, by position in log.dirs. Empty partition directories
+  /// are removed from it and from the disk. A directory that fails goes offline.
+  /// Blocking; call once, before a partition is opened. Errors: those of DataDirectories::give_up.
+  Status follow(std::vector<log::DirectoryListing>& listings);
   /// Checks a partition that was not found. Error: corrupt, if records of it are pending.
-  Status check_none_pending(const log::CommitKey& key) const;
+  Status check_none_pending(const PartitionSpec& spec) const;
   /// Does for one partition what follow() could not, because its directory was not identified yet: restores its pending
   /// records and moves its offsets. Call it before the log is opened. Blocking, any thread. Errors: those of reading and
   /// writing.
@@ -49,6 +51,7 @@ class MovedPartitions {
   /// The data directories that are online and have a directory of this partition.
   std::vector<Place> places_of(const std::vector<log::DirectoryListing>& listings,
                                const log::TopicPartition& key, const Uuid& topic_id) const;
+  void remove_empty(std::vector<log::DirectoryListing>& listings) const;
   /// Makes `to`, the only data directory that has the partition, the only one whose commit file has offsets of it.
   /// `failed` is called with a directory that cannot be written; if it returns ok, that directory is left out.
   Status move_offsets(size_t to, const std::string& path, const log::CommitKey& key,

@@ -170,12 +170,15 @@ Status PartitionHost::complete(OpenPlan& plan) {
     plan.create = true;
     plan.clean = directories_.files(plan.directory)->was_clean();
     recorded_.fill_in_lost(plan);
-    // All its records were deleted, so it would open. But it may have been moved to a missing directory.
-    if (plan.durable_end <= plan.log_start) TRY(missing_.check_may_create(plan, false));
+    // All its records were deleted, so it would open. But it may have been moved away with newer ones.
+    if (plan.durable_end <= plan.log_start) {
+      TRY(missing_.check_may_create(plan, false));
+      TRY(moved_.check_none_pending(spec));
+    }
   } else {
     TRY(missing_.check_may_create(plan, recorded_.in_offline_directory(spec)));
     TRY(recorded_.check_never_written(spec));
-    if (!plan.rebuild) TRY(moved_.check_none_pending(commit_key));
+    if (!plan.rebuild) TRY(moved_.check_none_pending(spec));
     TRY_ASSIGN(plan.directory, placement_.place(key));
     // The new log is not damaged. If it cannot be opened, keep_for_later() restores the mark.
     damaged_.erase(commit_key);

@@ -453,13 +453,16 @@ Result<std::vector<std::string>> restore_returned(io::Disk& disk,
   std::vector<std::string> waiting;
   for (const log::DirectoryVerdict& from : directories) {
     for (const log::PendingFile& file : from.pending) {
-      std::vector<log::PartitionDirectory> places;
+      bool found = false;
       for (const log::DirectoryVerdict& to : directories) {
-        std::ranges::copy_if(to.partitions, std::back_inserter(places),
-                             [&](const auto& p) { return file.may_belong_to(p); });
+        for (const log::PartitionDirectory& partition : to.partitions) {
+          if (!file.may_belong_to(partition)) continue;
+          TRY_ASSIGN(const bool away, log::was_moved_away(disk, partition.path));
+          if (!away) TRY(restore_records(disk, file, partition));
+          found = found || !away;
+        }
       }
-      if (places.empty()) waiting.push_back(file.path);
-      for (const log::PartitionDirectory& place : places) TRY(restore_records(disk, file, place));
+      if (!found) waiting.push_back(file.path);
     }
   }
   return waiting;

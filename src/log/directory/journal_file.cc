@@ -305,7 +305,8 @@ Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directo
   Redone done;
   for (const auto& [partition, frames] : journal.partitions) {
     const std::string directory = io::join_path(data_directory, partition);
-    if (!disk.exists(directory)) {
+    TRY_ASSIGN(const bool away, was_moved_away(disk, directory));
+    if (away) {
       TRY(keep_pending(disk, data_directory, pending_of(partition, frames)));
       continue;
     }

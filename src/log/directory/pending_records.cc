@@ -118,6 +118,13 @@ std::optional<CommitKey> pending_key(std::string_view path) {
   return CommitKey{*topic_id, PartitionId(*partition)};
 }
 
+Result<bool> was_moved_away(io::Disk& disk, const std::string& directory) {
+  if (!disk.exists(directory)) return true;
+  TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk.list(directory));
+  return std::ranges::none_of(entries,
+                              [](const auto& e) { return e.name.ends_with(suffix_of(FileKind::log)); });
+}
+
 Status keep_pending(io::Disk& disk, const std::string& data_directory, const PendingRecords& records) {
   const std::optional<PartitionName> name = parse_partition_directory(records.partition);
   ASSERT(name.has_value());

@@ -1,5 +1,5 @@
 // Records that only the journal or the tail buffer had, and whose partition directory was not in that data
-// directory at the start: an operator had moved it. They wait in the file `pending-<topic id>-<partition>`
+// directory at the start, or had no segment: an operator had moved it. They wait in the file `pending-<topic id>-<partition>`
 // until a start finds the partition directory in any data directory. File (big-endian):
 //
 //   0 CRC-32C u32 of all that follows | 4 topic id | 20 partition directory u16 + bytes
@@ -37,6 +37,8 @@ struct PendingRecords {
 bool is_pending_name(std::string_view name);
 /// The partition that the name of such a file stands for, which is known even if the content is damaged.
 std::optional<CommitKey> pending_key(std::string_view path);
+/// Whether a partition directory is missing or has no segment, so that its records must wait. Errors: those of listing.
+Result<bool> was_moved_away(io::Disk& disk, const std::string& directory);
 /// Adds the records to their file. Durable on return. Errors: those of reading and writing.
 Status keep_pending(io::Disk& disk, const std::string& data_directory, const PendingRecords& records);
 /// Errors: corrupt, those of reading.

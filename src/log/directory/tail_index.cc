@@ -10,6 +10,7 @@
 #include "log/directory/data_directory.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"
+#include "log/directory/recovery_offsets.h"
 #include "log/segment/file_names.h"
 
 namespace millrace::log {
@@ -84,7 +85,20 @@ Result<uint64_t> continue_segment(const io::File& buffer, std::span<const TailEn
   return restored;
 }
 
-/// `entries` are of one segment, whose partition directory is not there.
+/// Whether the files of the segment's partition were moved away. A power cut can take those of a log that was never
+/// synced, but not its directory.
+Result<bool> must_wait(io::Disk& disk, const std::string& data_directory, const SegmentName& segment) {
+  const std::string directory = io::join_path(data_directory, segment.partition);
+  TRY_ASSIGN(const bool away, was_moved_away(disk, directory));
+  const std::string commit_file = io::join_path(data_directory, kCommitFileName);
+  if (!away || !disk.exists(directory)) return away;
+  if (!disk.exists(commit_file)) return false;
+  TRY_ASSIGN(const Bytes content, disk.read_file(commit_file, kCommitFileMaxBytes));
+  const CommitKey key{segment.topic_id, parse_partition_directory(segment.partition)->partition};
+  return offset_in(CommitFile::replay(content).ends, key) > Offset(0);
+}
+
+/// `entries` are of one segment, whose partition directory was moved away.
 Status keep_tail(io::Disk& disk, const std::string& data_directory, const io::File& buffer,
                  std::span<const TailEntry> entries) {
   const SegmentName& segment = entries.front().segment;
@@ -145,7 +159,8 @@ Result<uint64_t> restore_tails(io::Disk& disk, const std::string& data_directory
     for (auto first = entries.begin(), end = first; first != entries.end(); first = end) {
       end = std::find_if(first, entries.end(),
                          [&](const TailEntry& e) { return segment_key(e) != segment_key(*first); });
-      if (!disk.exists(io::join_path(data_directory, first->segment.partition))) {
+      TRY_ASSIGN(const bool away, must_wait(disk, data_directory, first->segment));
+      if (away) {
         TRY(keep_tail(disk, data_directory, *buffer, {first, end}));
         continue;
       }

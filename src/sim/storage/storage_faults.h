@@ -54,6 +54,8 @@ class StorageFaults {
   SimDisk::Device& device_of(const std::string& path) const;
   /// Whether a sync has failed since the process started. Pages marked clean may then not be on the medium.
   bool page_cache_lies() const { return disk_.counters.sync_errors > sync_errors_at_start_; }
+  /// The durable end that the commit file of `root` has for the partition; 0 if it has none.
+  int64_t recorded_end(const Slot& slot, const std::string& root) const;
 
  private:
   void flip_on_the_way(SimDisk::Device& device);
@@ -63,7 +65,6 @@ class StorageFaults {
   void charge_commit_file(ByteView before, ByteView after);
   bool may_damage(const std::string& file) const;
   Slot* slot_of(const std::string& file) const;
-  int64_t recorded_end(const Slot& slot, const std::string& root) const;
 
   SimDisk& disk_;
   Dice& dice_;

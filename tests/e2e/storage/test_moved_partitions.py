@@ -100,6 +100,15 @@ def test_moved_out_and_returned_later(folder, durability):
         assert list(folder.glob("*/pending-*")) == [], "nothing is pending"
 
 
+def test_the_tail_buffer_follows_files_that_were_moved_without_their_directory(folder):
+    with broker_in(folder) as broker:
+        count = write_and_kill(broker, "fsync")
+        here, there = place_of(folder)
+        here.rename(there)
+        here.mkdir()
+        check_served("moved", broker.start(), 0, count)
+
+
 def test_removed_for_good(folder):
     with broker_in(folder) as broker:
         write_and_kill(broker, "fsync")

@@ -27,6 +27,12 @@ def move_to_the_other_directory(folder):
     return old.rename(folder / ("broker-data" if old.parent.name == "second" else "second") / "t-0")
 
 
+def move_online(broker, target):
+    with broker.connect() as c:
+        c.request(ALTER_REPLICA_LOG_DIRS, 1, array([text(str(target)) + array([text("t") + array([i32(0)])])]))
+    eventually(lambda: list(broker.folder.glob("*/t-0*")) == [target / "t-0"], 30)
+
+
 def leave_pending_records(broker):
     """After a crash, the broker starts once while the partition directory is away."""
     partition = broker.directory / "t-0"
@@ -196,9 +202,7 @@ def test_a_log_start_from_an_earlier_stay_is_not_trusted(folder):
         write_and_delete(broker)
         (first,) = folder.glob("*/t-0")
         target = folder / ("broker-data" if first.parent.name == "second" else "second")
-        with broker.connect() as c:
-            c.request(ALTER_REPLICA_LOG_DIRS, 1, array([text(str(target)) + array([text("t") + array([i32(0)])])]))
-        eventually(lambda: list(folder.glob("*/t-0*")) == [target / "t-0"], 30)
+        move_online(broker, target)
         must("topic", "delete-records", "t", "--before", 25, "--yes", "-b", f"127.0.0.1:{broker.port}")
         broker.stop()
         partition = move_to_the_other_directory(folder)
@@ -350,6 +354,123 @@ def test_a_shortened_log_is_noticed_in_a_moved_directory_without_a_topic_id(fold
                 assert c.list_offset("t", -2)[0] != 0
             stop()
         assert f"offsets 30 to {COUNT - 1}" in must("disk", "repair", partition, "--skip-damaged", "--yes")
+
+
+def is_offline(broker):
+    """Starts and stops the broker."""
+    with broker.start().connect() as c:
+        error = c.list_offset("t", -2)[0]
+    broker.stop()
+    return error != 0
+
+
+@pytest.mark.parametrize("ending", ["stop", "kill"])
+def test_an_empty_directory_that_a_move_leaves_behind_is_ignored(folder, ending):
+    with with_two_directories(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        getattr(broker, ending)()
+        (old,) = folder.glob("*/t-0")
+        partition = move_to_the_other_directory(folder)
+        old.mkdir()
+        if ending == "kill":
+            os.truncate(partition.parent / SEGMENT, 30 * len(batch([b"000"])))
+        assert served(broker) == list(range(START, COUNT))
+        assert list(folder.glob("*/t-0*")) == [partition]
+
+
+@pytest.mark.parametrize("topic_id_stays", [False, True])
+def test_the_newest_records_wait_for_files_that_were_moved_out_of_their_directory(folder, topic_id_stays):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.kill()
+        cut_like_a_power_failure(broker)
+        partition = broker.directory / "t-0"
+        away = partition.rename(folder / "t-0")
+        partition.mkdir()
+        if topic_id_stays:
+            shutil.copy(away / "partition.metadata", partition)
+        assert "Move that directory back" in offline("disk", "replay-journal", broker.directory)[1]
+        assert is_offline(broker)
+        shutil.copytree(away, partition, dirs_exist_ok=True)
+        assert served(broker) == list(range(START, COUNT))
+
+
+def test_a_partition_whose_records_were_all_deleted_waits_for_its_directory(folder):
+    with Broker(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        must("topic", "delete-records", "t", "--before", COUNT, "--yes", "-b", f"127.0.0.1:{broker.port}")
+        broker.stop()
+        commit_file = (broker.directory / "commit-file").read_bytes()
+        with broker.start().connect() as c:
+            eventually(lambda: c.produce("t", batch([b"new"]))[0] == 0)
+        broker.kill()
+        (broker.directory / "commit-file").write_bytes(commit_file)  # it may be 50 ms behind
+        away = (broker.directory / "t-0").rename(folder / "t-0")
+        assert is_offline(broker)
+        away.rename(broker.directory / "t-0")
+        assert served(broker) == [COUNT]
+
+
+@pytest.mark.parametrize("ending", ["stop", "kill"])
+def test_a_moved_directory_whose_old_disk_is_lost_needs_consent_after_a_crash(folder, ending):
+    with with_two_directories(folder).start() as broker:
+        topic_id = create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        assert served(broker) == list(range(START, COUNT))
+        getattr(broker, ending)()
+        partition = move_to_the_other_directory(folder)
+        shutil.rmtree(folder / "second")
+        if ending == "kill":
+            assert is_offline(broker) and is_offline(broker)
+            assert "moved here after a crash" in broker.log()
+            must("disk", "adopt", partition, f"--topic-id={topic_id}", "--yes")
+        assert served(broker)[-1] == COUNT - 1
+
+
+def test_a_moved_directory_waits_while_its_old_disk_cannot_be_read(folder):
+    with with_two_directories(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        assert (folder / "second/t-0").exists()  # the metadata log is in the other directory
+        broker.kill()
+        os.truncate(move_to_the_other_directory(folder).parent / SEGMENT, 30 * len(batch([b"000"])))
+        unmounted = (folder / "second").rename(folder / "unmounted")
+        (folder / "second").touch()
+        assert is_offline(broker)
+        (folder / "second").unlink()
+        unmounted.rename(folder / "second")
+        assert served(broker) == list(range(START, COUNT))
+
+
+def test_a_moved_directory_with_a_torn_topic_id_stays_in_its_place(folder):
+    with with_two_directories(folder).start() as broker:
+        topic_id = create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        partition = move_to_the_other_directory(folder)
+        os.truncate(partition / "partition.metadata", 20)
+        assert is_offline(broker) and "run `millrace disk adopt`" in broker.log()
+        must("disk", "adopt", partition, f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
+        assert served(broker) == list(range(START, COUNT))
+
+
+def test_a_directory_without_a_topic_id_can_be_moved_back(folder):
+    with with_two_directories(folder).start() as broker:
+        create_topic(broker)
+        write_and_delete(broker)
+        broker.stop()
+        move_to_the_other_directory(folder)
+        assert served(broker) == list(range(START, COUNT))
+        with broker.connect() as c:  # this makes the old directory write its commit file, but not its checkpoints
+            assert c.create_topic("other", 2) == 0
+        eventually(lambda: "removed" in must("dump", folder / "second/commit-file"))
+        broker.kill()
+        remove_topic_id(move_to_the_other_directory(folder))
+        assert served(broker) == list(range(START, COUNT))
 
 
 def test_the_tools_report_pending_records_that_do_not_fit(folder):
