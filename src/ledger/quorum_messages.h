@@ -34,6 +34,8 @@ inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPriv
 inline constexpr std::string_view kFoundingFile = "quorum-founding";
 /// In each data directory (GenerationFile).
 inline constexpr std::string_view kGenerationFile = "generation";
+inline constexpr size_t kGenerationFileMax = size_t{4} << 20;
+inline constexpr int64_t kGenerationMs = 10'000;  // between two numbers
 
 /// Compares the texts: two names of one host are different.
 inline bool same_address(const io::Endpoint& a, const io::Endpoint& b) {
@@ -116,7 +118,7 @@ struct GenerationFile {
   Uuid directory;  // the data directory that holds the file
   // Only in the first data directory:
   std::vector<std::pair<Uuid, int64_t>> directories{};  // the numbers that the node's other directories have
-  std::vector<Generation> others{};                     // the highest numbers of other nodes
+  std::vector<Generation> others{};                     // of other nodes, and of this node's other series
 };
 
 struct HelloRequest {

@@ -83,10 +83,26 @@ bool ends_with_recovery(const raft::EntryLog& log) {
          log.term_at(at - 1) != log.last_term();
 }
 
-// The node begins a new series of generations, so the other nodes do not reject it as an old copy.
-Status forget_generation(io::Disk& disk, const std::string& data_directory) {
-  TRY(disk.remove_if_exists(io::join_path(data_directory, kGenerationFile)));
-  return disk.sync_directory(data_directory);
+// The node begins a new series of generations, so the other nodes do not reject it as an old copy. It tells them a
+// number of its old series that no directory has reached, so that they do reject all its other states from now on.
+Status retire_generation(io::Disk& disk, const io::Clock& clock, const std::string& data_directory,
+                         const Uuid& series) {
+  constexpr int64_t kMargin = 60;  // each start adds a number, so a series can be ahead of the time of day
+  const std::string path = io::join_path(data_directory, kGenerationFile);
+  const Result<Bytes> bytes = disk.read_file(path, kGenerationFileMax);
+  Result<GenerationFile> file = bytes.ok() ? decode_generation_file(*bytes) : bytes.error();
+  if (!file.ok()) {
+    TRY(disk.remove_if_exists(path));
+    return disk.sync_directory(data_directory);
+  }
+  const BrokerId node = file->own.node;
+  const int64_t last =
+      std::max(std::min(file->own.number, INT64_MAX / 2), clock.now().wall_ms / kGenerationMs) + kMargin;
+  std::erase_if(file->others, [node](const Generation& g) { return g.node != node; });
+  file->others.push_back({node, file->own.series, series, last});
+  file->own = {node, series, {}, last + 1};
+  file->directories.clear();
+  return disk.replace_file(path, encode(*file));
 }
 
 // Until the identity is written, the log names a voter whose directory id no node has, so nothing is elected.
@@ -123,7 +139,7 @@ Status begin_quorum(io::Disk& disk, const io::Clock& clock, const std::string& d
   TRY(store.close());
   TRY(disk.replace_file(io::join_path(data_directory, kFoundingFile),
                         encode(StoredIdentity{founding, voter.directory, true, false})));
-  return forget_generation(disk, data_directory);
+  return restored ? Status() : retire_generation(disk, clock, data_directory, voter.directory);
 }
 
 }  // namespace
@@ -152,7 +168,7 @@ Status accept_backup(io::Disk& disk, const io::Clock& clock, const std::string& 
     identity.restored = true;
     TRY(disk.replace_file(io::join_path(data_directory, kFoundingFile), encode(identity)));
   }
-  return forget_generation(disk, data_directory);
+  return retire_generation(disk, clock, data_directory, voter_directory);
 }
 
 }  // namespace millrace::ledger

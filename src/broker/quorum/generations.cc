@@ -11,8 +11,9 @@
 namespace millrace::broker {
 namespace {
 
-constexpr int64_t kGenerationMs = 10'000;
-constexpr size_t kGenerationFileMax = size_t{4} << 20;
+using ledger::kGenerationFileMax;
+using ledger::kGenerationMs;
+
 // A node that ran on empty directories for a while has a second series, and may return to the first.
 constexpr ptrdiff_t kSeriesPerNode = 3;
 constexpr size_t kSeriesMax = 3'000;
@@ -70,7 +71,12 @@ void Generations::adopt(std::optional<ledger::GenerationFile> stored, const Uuid
 
 std::vector<ledger::Generation> Generations::known() const {
   std::vector<ledger::Generation> all = file_.others;
-  if (file_.own.process == process_) all.push_back(file_.own);
+  if (file_.own.process == process_) {
+    all.push_back(file_.own);
+  } else {
+    // A clone on which a backup was accepted must not end the original before it has been admitted itself.
+    std::erase_if(all, [this](const ledger::Generation& g) { return g.node == config_.node_id; });
+  }
   return all;
 }
 

@@ -8,7 +8,8 @@
 // another process has stored was started from a copy. So was a directory whose number does not fit the node's
 // other directories. A copy that is younger than the last stored number is not recognised.
 //
-// Without the file a node begins a new series of numbers, which is compared with no earlier one.
+// Without the file a node begins a new series of numbers, which is compared with no earlier one. So does one on which
+// a backup was accepted or the quorum was recovered; it also ends its old series with a number that no copy has.
 // Runs on the control loop.
 #pragma once
 

@@ -189,29 +189,19 @@ void Quorum::follow_recovery() {
   const raft::EntryLog& log = ledger_.runner().core()->log();
   const ledger::Recovery& from = *recovered->recovery;
   const BrokerId survivor = recovered->voters.front().node;
-  if (std::pair(log.last_term(), log.last_index()) > std::pair(from.term, from.index)) {
-    refusal_ = fmt::format(
-        "the metadata quorum was recovered on node {} from entry {} of term {}, but this node has entry {} "
-        "of "
-        "term {}. To keep the later metadata, follow \"The quorum was recovered on the wrong node\" in "
-        "docs/operating/recovery.md. Or, "
-        "to give up the later metadata with their topics, settings and moves, rename {} in {} and start this "
-        "node again",
-        survivor.v, from.index.v, from.term.v, log.last_index().v, log.last_term().v,
-        ledger::kMetadataLogDirectory, config_.log_dirs.front());
-  } else if (survivor == config_.node_id && log.last_index() > LogIndex(0) && !identity_.restored()) {
-    // The recovery began a new series of generations, so they do not reveal a copy that was taken just before it.
-    refusal_ = fmt::format(
-        "{} is an old copy: it was taken before the metadata quorum was recovered on this node, so records "
-        "may be missing "
-        "here. Start this node with its current directories, or see \"Restoring a backup\" in "
-        "docs/operating/recovery.md",
-        config_.log_dirs.front());
-  } else {
+  if (std::pair(log.last_term(), log.last_index()) <= std::pair(from.term, from.index)) {
     trace_.warn("the metadata quorum was recovered on node {}: this node follows it, without a vote",
                 survivor.v);
     return identity_.move_to(*recovered);
   }
+  refusal_ = fmt::format(
+      "the metadata quorum was recovered on node {} from entry {} of term {}, but this node has entry {} of "
+      "term {}. To keep the later metadata, follow \"The quorum was recovered on the wrong node\" in "
+      "docs/operating/recovery.md. Or, "
+      "to give up the later metadata with their topics, settings and moves, rename {} in {} and start this "
+      "node again",
+      survivor.v, from.index.v, from.term.v, log.last_index().v, log.last_term().v,
+      ledger::kMetadataLogDirectory, config_.log_dirs.front());
   if (!had_leader_) refuse(Error(ErrorCode::inconsistent_cluster_id, refusal_));
 }
 

@@ -168,11 +168,18 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
   std::for_each(rival, end, [&](auto& r) { sort(r.second); });
   if (unknown != nullptr && mine.size() == unsynced && !spec.expendable) {
     TRY(directories_.state(unknown->directory).usable());
-    return Error(ErrorCode::corrupt,
-                 unknown->path +
-                     ": partition.metadata cannot be read; if the directory belongs to "
-                     "this topic, run `millrace disk adopt`; if it is left from a deleted "
-                     "topic with the same name, move it away");
+    // The command sees only one data directory, and the log start may be recorded in another.
+    const log::CommitKey commit_key{topic_id, key.partition};
+    const auto from = recorded_.lost(commit_key);
+    const auto start = from ? directories_.recorder(from->first)->known(commit_key)->log_start : std::nullopt;
+    const std::string option =
+        start > Offset(0) ? " with --log-start-offset " + std::to_string(start->v) : "";
+    return Error(ErrorCode::corrupt, unknown->path +
+                                         ": partition.metadata cannot be read; if the directory belongs to "
+                                         "this topic, run `millrace disk adopt`" +
+                                         option +
+                                         "; if it is left from a deleted "
+                                         "topic with the same name, move it away");
   }
   if (unsynced > 1 && unsynced == mine.size()) {  // they cannot be told apart
     for (const Found& f : std::exchange(mine, {})) stale.push_back(f.path);
@@ -201,7 +208,7 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
       } else if (spec.has_peers && assigned != used) {
         std::iter_swap(mine.begin(), assigned);
       } else {
-        return Error(ErrorCode::corrupt, both);
+        return Error(ErrorCode::corrupt, both + "; move the outdated one out of its data directory");
       }
     }
     std::for_each(mine.begin() + 1, mine.end(), [&](const Found& f) { stale.push_back(f.path); });

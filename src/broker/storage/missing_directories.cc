@@ -6,6 +6,15 @@
 #include "broker/storage/open_plan.h"
 
 namespace millrace::broker {
+namespace {
+
+// A log that was moved by hand has no offsets in its new data directory. The commit file's "opened here" proves
+// nothing: a partition that was never written is placed anew at each start.
+bool was_synced_there(const OpenPlan& plan) {
+  return plan.clean || std::max(plan.durable_end, plan.recovery_point) > Offset(0);
+}
+
+}  // namespace
 
 void MissingDirectories::expect(const std::vector<Uuid>& registered) {
   missing_ids_.clear();
@@ -50,7 +59,7 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) {
   if (spec.expendable) return {};
   // A broker without peers does not keep spec.directory up to date, so the log may come from any directory.
   const bool named_is_missing = !spec.directory.is_zero() && !directories_.has(spec.directory);
-  if (!named_is_missing && (spec.has_peers || was_served_there(plan))) return {};
+  if (!named_is_missing && (spec.has_peers || was_synced_there(plan))) return {};
   // Recovered metadata may name a disk that was replaced long ago. The controller compares this log with the others.
   if (spec.awaits_comparison && unreadable_paths().empty()) return {};
   // Without another replica to copy from, only a reset makes a second log.
@@ -72,7 +81,7 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) {
                  plan.path + " seems to have been moved here, and its newest records may still be in " +
                      unreadable + ": repair that directory, or remove it from log.dirs if it is lost");
   }
-  if (!only_log || was_served_there(plan) || (!named_is_missing && missing_ids_.empty())) return {};
+  if (!only_log || was_synced_there(plan) || (!named_is_missing && missing_ids_.empty())) return {};
   // A data directory gets no clean-shutdown marker while a partition in it is offline, so a restart changes nothing.
   if (directories_.files(plan.directory)->was_clean()) return {};
   if (!spec.has_peers) note_not_found({spec.name.topic, spec.name.partition}, spec.topic_id);
@@ -81,12 +90,6 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) {
       plan.path +
           " seems to have been moved here after a crash, and its newest records may still be in a missing "
           "data directory. Restore that directory, or run `millrace disk adopt` to continue without them");
-}
-
-bool MissingDirectories::was_served_there(const OpenPlan& plan) const {
-  const log::CommitKey key{plan.spec.topic_id, plan.spec.name.partition};
-  return plan.clean || std::max(plan.durable_end, plan.recovery_point) > Offset(0) ||
-         directories_.recorder(plan.directory)->presence(key) == log::Presence::served;
 }
 
 void MissingDirectories::note_not_found(const log::TopicPartition& key, const Uuid& topic_id) {

@@ -44,8 +44,6 @@ class MissingDirectories {
   void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }
 
  private:
-  /// Whether plan.directory has any record of the partition. It has none of one that was moved there by hand.
-  bool was_served_there(const OpenPlan& plan) const;
   /// The paths of the directories that could not be opened, separated by commas.
   std::string unreadable_paths() const;
 

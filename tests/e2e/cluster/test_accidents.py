@@ -124,7 +124,7 @@ def test_not_mounted(site):
     site.down(empty)
     rescued = empty.folder / "rescued"
     rescued.mkdir()
-    for name in "meta.properties", f"single-{single}":
+    for name in "meta.properties", "commit-file", f"single-{single}":
         (empty.directory / name).rename(rescued / name)
     mount()
     site.up(empty, other)
@@ -511,6 +511,7 @@ def test_old_copy(site):
 def test_a_copy_from_just_before_the_recovery_is_old(site):
     site.up()
     site.write()
+    eventually(lambda: all((n.directory / "generation").exists() for n in site.nodes.values()), 25, 0.1)
     site.down()
     for node in site.nodes.values():
         back_up(node)
@@ -521,12 +522,32 @@ def test_a_copy_from_just_before_the_recovery_is_old(site):
             site.replace(node)
     site.write("late")
     site.in_sync("late")
+    generation_passed_on(site, chosen)
     site.down(chosen)
     restore(chosen)
     site.refuses(chosen, "is an old copy")
     assert offline("disk", "accept-backup", chosen.directory, "--yes")[0] == 0
     site.up()
     site.has_all("after the copy was accepted")
+
+
+def test_a_backup_must_be_accepted_each_time_it_is_restored(site):
+    node = site.nodes[2]
+    site.up()
+    site.write()
+    eventually((node.directory / "generation").exists, 25, 0.1)
+    site.down(node)
+    back_up(node)
+    assert offline("disk", "accept-backup", node.directory, "--yes")[0] == 0
+    site.up()
+    site.replace(node)
+    generation_passed_on(site, node)
+    site.down(node)
+    restore(node)
+    site.refuses(node, "is an old copy")
+    assert offline("disk", "accept-backup", node.directory, "--yes")[0] == 0
+    site.up()
+    site.has_all("after the second restore")
 
 
 @section("Restoring a backup")

@@ -453,7 +453,7 @@ def test_a_moved_directory_with_a_torn_topic_id_stays_in_its_place(folder):
         broker.stop()
         partition = move_to_the_other_directory(folder)
         os.truncate(partition / "partition.metadata", 20)
-        assert is_offline(broker) and "run `millrace disk adopt`" in broker.log()
+        assert is_offline(broker) and f"run `millrace disk adopt` with --log-start-offset {START}" in broker.log()
         must("disk", "adopt", partition, f"--topic-id={topic_id}", "--log-start-offset", START, "--yes")
         assert served(broker) == list(range(START, COUNT))
 
