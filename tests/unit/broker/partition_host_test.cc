@@ -80,6 +80,7 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
   HostRig r;
   const std::vector<Uuid> ids = r.populate();
   REQUIRE(ids.size() == 2);
+  r.host->data_directories().flush_commit_files();
   r.fail_reads_below("/b");
   REQUIRE(r.open().ok());
   REQUIRE(r.host->data_directories().begin_serving().ok());
@@ -105,6 +106,20 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
   const Result<PartitionRef> fresh = r.place(4);
   REQUIRE(fresh.ok());
   CHECK((*fresh)->directory() == "/a");
+}
+
+TEST_CASE("a log of which its directory has no offsets waits for a directory that cannot be read",
+          "[broker]") {
+  HostRig r;
+  const std::vector<Uuid> ids = r.populate();  // the commit files have not been written
+  r.fail_reads_below("/b");
+  REQUIRE(r.open().ok());
+  r.host->missing().expect(ids);
+  for (int32_t i = 0; i < 4; ++i) CHECK(r.place(i, true).code() == ErrorCode::kafka_storage_error);
+  r.files.fault = nullptr;
+  REQUIRE(r.open().ok());
+  r.host->missing().expect(ids);
+  for (int32_t i = 0; i < 4; ++i) CHECK(r.place(i, true).ok());
 }
 
 TEST_CASE("an empty log goes back to an older start only if a truncation was recorded", "[broker]") {
@@ -207,6 +222,7 @@ TEST_CASE("without the metadata log's directory nothing starts, and it says so",
 TEST_CASE("an empty disk in the place of a full one: its partitions are missed, not empty", "[broker]") {
   HostRig r;
   const std::vector<Uuid> ids = r.populate();
+  r.host->data_directories().flush_commit_files();
   r.host = nullptr;
   REQUIRE(r.files.remove_tree("/b").ok());
   REQUIRE(r.open().ok());
