@@ -15,6 +15,14 @@ def resize(path, pages):
     loop_image.run("mount", "-o", f"remount,size={pages * 4096}", path)
 
 
+def has_saved_state(disk):
+    """An empty table file does not count: RocksDB creates it before the write that may fail, and then removes it."""
+    try:
+        return any(table.stat().st_size > 0 for table in pathlib.Path(disk).rglob("*.sst"))
+    except FileNotFoundError:
+        return False
+
+
 @pytest.mark.disks
 def test_a_query_outlives_a_full_disk(folder, loop_devices):
     with millrace_brokers(folder, 1) as brokers, Deployment(folder, brokers, "full") as sql:
@@ -29,9 +37,9 @@ def test_a_query_outlives_a_full_disk(folder, loop_devices):
 
         def outcome():
             errors.update(e["errorMessage"] for e in sql.explain(server, "n")["queryErrors"])
-            return (
-                sql.explain(server, "n")["state"] == "ERROR" and "failed" or list(pathlib.Path(disk).rglob("*.sst")) and "saved"
-            )
+            if sql.explain(server, "n")["state"] == "ERROR":
+                return "failed"
+            return has_saved_state(disk) and "saved"
 
         # One more page each time, until the first checkpoint fits.
         for pages in range(1, 40):
