@@ -9,7 +9,7 @@ namespace millrace::broker {
 namespace {
 
 // A log that was moved by hand has no offsets in its new data directory. The commit file's "opened here" proves
-// nothing: a partition that was never written is placed anew at each start.
+// nothing: a partition that was never written is placed again at each start.
 bool was_synced_there(const OpenPlan& plan) {
   return plan.clean || std::max(plan.durable_end, plan.recovery_point) > Offset(0);
 }

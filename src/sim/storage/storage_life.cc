@@ -51,7 +51,8 @@ void StorageSim::probe() {
     promise(*slot, std::min(usage.durable_end.v, slot->cutting_to));
     if (slot->config->fsync && !slot->follows) promise(*slot, slot->high_watermark);
     // A follower does not sync at its start, so an earlier sync stays unrecorded until its next one.
-    const bool still_unrecorded = slot->first_sync_may_be_unrecorded && usage.durable_end == Offset(0);
+    const bool still_unrecorded =
+        slot->follows && slot->first_sync_may_be_unrecorded && usage.durable_end == Offset(0);
     slot->first_sync_may_be_unrecorded =
         still_unrecorded || faults_.commit_file_may_lag(*slot, scheduler_.now_us() - slot->synced_since_us);
   }
