@@ -48,7 +48,7 @@ void update_schema_policies(const meta::Delta& delta, View& view) {
 // One step of the metadata on its way to the loops: the partitions to open, to remove or to lead in a new
 // epoch, and the contents of the next view.
 struct ImageApplier::Change {
-  std::shared_ptr<const meta::Image> image;
+  std::shared_ptr<const meta::Image> image;  // null until it begins, if the metadata did not cause it
   meta::Delta delta;
   std::function<void()> published;
 
@@ -119,6 +119,11 @@ void ImageApplier::next_change() {
   changing_ = true;
   std::shared_ptr<Change> change = std::move(changes_.front());
   changes_.pop_front();
+  if (!change->image) {
+    // Not earlier: the changes before this one may have brought newer metadata, which it must not take back.
+    change->image = views_.newest().image;
+    std::erase_if(change->delta.topics, [&](const Uuid& id) { return change->image->topic(id) == nullptr; });
+  }
   events_.on_begin(*change->image);
   // The configuration of a broker can contain the default of any topic.
   bool every_topic = false;
@@ -249,7 +254,7 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
       trace_.error("{}-{}: {}", topic->name, i, plan.error().message);
       if (plan.code() == ErrorCode::corrupt) {
         host_.found_damaged(key);
-        if (may_recreate) unopened_[id].insert(key.partition.v);
+        if (may_recreate) unopened_.insert(id);
       }
       continue;
     }
@@ -294,7 +299,7 @@ void ImageApplier::put_aside(Change& change, PartitionRef& partition) {
   change.tombstones.push_back(log::stray_path(path, env_.random->uuid()));
   host_.forget(*partition);
   host_.found_damaged({partition->topic_id(), partition->name().partition});
-  unopened_[partition->topic_id()].insert(partition->name().partition.v);
+  unopened_.insert(partition->topic_id());
   partition = nullptr;
 }
 
@@ -332,7 +337,7 @@ void ImageApplier::settle_role(const PartitionRef& partition, const meta::Partit
 }
 
 void ImageApplier::retry_role_of(const partition::Partition& partition) {
-  if (partition.waits_for_room()) unopened_[partition.topic_id()].insert(partition.name().partition.v);
+  if (partition.waits_for_room()) unopened_.insert(partition.topic_id());
 }
 
 // Tells the leaders which brokers may join an ISR, and with which broker epoch.
@@ -440,15 +445,14 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
       if (change->opened[i].code() == ErrorCode::corrupt) {
         host_.found_damaged({spec.topic_id, spec.name.partition});
         // Other replicas have the data: the next try starts from empty.
-        if (spec.expendable && !change->to_open[i].rebuild)
-          unopened_[spec.topic_id].insert(spec.name.partition.v);
+        if (spec.expendable && !change->to_open[i].rebuild) unopened_.insert(spec.topic_id);
       }
       // Try again later: there was no space, or the metadata that are known here are too old. A new partition
       // may also get a place in another directory.
       const ErrorCode code = change->opened[i].code();
       const bool unplaced = change->to_open[i].create && code == ErrorCode::io_error;
       if (code == ErrorCode::no_space || code == ErrorCode::unknown_leader_epoch || unplaced)
-        unopened_[spec.topic_id].insert(spec.name.partition.v);
+        unopened_.insert(spec.topic_id);
       continue;
     }
     const PartitionRef& opened = change->topics[spec.topic_id][static_cast<size_t>(spec.name.partition.v)] =
@@ -528,23 +532,18 @@ void ImageApplier::note_addresses(const Change& change) {
 }
 
 void ImageApplier::retry_unopened() {
-  if (unopened_.empty() || changing_ || stopped_) return;
-  auto change = std::make_shared<Change>();
-  change->image = views_.newest().image;
-  for (const auto& [id, partitions] : std::exchange(unopened_, {})) {
-    if (views_.image().topic(id) != nullptr) change->delta.topics.insert(id);
-  }
-  changes_.push_back(std::move(change));
-  next_change();
+  if (!unopened_.empty() && !changing_) plan_again(std::exchange(unopened_, {}));
 }
 
 // The change makes BrokerRegistration::on_applied() tell the controller where the replica is now.
 void ImageApplier::on_moved(const partition::Partition& partition) {
-  auto change = std::make_shared<Change>();
-  change->image = views_.newest().image;
-  change->delta.topics.insert(partition.topic_id());
-  changes_.push_back(std::move(change));
-  resume();
+  plan_again({partition.topic_id()});
+}
+
+void ImageApplier::plan_again(std::set<Uuid> topics) {
+  meta::Delta delta;
+  delta.topics = std::move(topics);
+  on_committed(nullptr, std::move(delta), nullptr);
 }
 
 partition::PartitionConfig ImageApplier::partition_config(const meta::Image& image,

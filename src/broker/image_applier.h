@@ -5,7 +5,6 @@
 
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <string_view>
@@ -66,6 +65,8 @@ class ImageApplier {
  private:
   struct Change;
 
+  /// Queues a change of these topics without new metadata.
+  void plan_again(std::set<Uuid> topics);
   void next_change();
   void plan_topic(Change& change, const Uuid& id);
   partition::Partition::Leadership leadership_of(const meta::Image& image,
@@ -103,8 +104,8 @@ class ImageApplier {
   bool changing_ = false;
   std::set<Uuid> withheld_;  // topics whose roles wait for the registration
   bool strays_reported_ = false;
-  // Partitions for retry_unopened(): they lacked disk space, or their damaged log was renamed ("put aside").
-  std::map<Uuid, std::set<int32_t>> unopened_;
+  // Topics for retry_unopened(): a partition lacked disk space, or its damaged log was renamed.
+  std::set<Uuid> unopened_;
   bool partitions_gone_ = false;
   std::function<void()> stop_wanted_;  // continues stop() after the running change
   bool stopped_ = false;

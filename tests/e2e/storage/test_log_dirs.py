@@ -136,14 +136,11 @@ def test_moves_on_one_broker(folder):
             assert [v for _, v in c.read_values("t", 40 + len(values))] == found, "with everything"
 
         with broker.connect() as c:
-            c.create_topic(
-                "compacted", configs={"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
-            )
-
-            assert eventually(lambda: c.produce("compacted", batch([b"v"], [b"k"]))[0] == 0, 60), "its partition is opened"
+            eager = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
+            assert c.create_topic("compacted", configs=eager) == 0
 
             def first_offset():
-                c.produce("compacted", batch([b"v"], [b"k"]))
+                assert c.produce("compacted", batch([b"v"], [b"k"]))[0] == 0
                 return batches_of(c.fetch("compacted", 0)["records"])[0]["base"]
 
             assert eventually(first_offset, 60, 0.1), "compaction removes the first batch of a topic"
@@ -154,6 +151,20 @@ def test_moves_on_one_broker(folder):
             assert list(other.glob("compacted-0/compacted-*")), "and its compaction horizon"
 
         assert broker.stop() == 0, "SIGTERM ends it"
+
+
+def test_the_end_of_a_move_does_not_undo_newer_metadata(folder):
+    """A topic that was created while a replica changed its directory vanished again, until the next metadata change."""
+    directories = [folder / "a", folder / "b"]
+    with Broker(folder, directory=",".join(map(str, directories))).start() as broker, broker.connect() as c:
+        assert c.create_topic("t") == 0
+        assert c.produce("t", batch([b"v"]))[0] == 0
+        for turn in range(60):
+            assert move(broker, directories[turn % 2], "t") == 0
+            time.sleep(turn / 5000)  # so that the creation meets each step of the move
+            assert c.create_topic(f"new-{turn}") == 0
+            assert lies_in(broker, directories[turn % 2], "t") is True
+            assert c.produce(f"new-{turn}", batch([b"v"]))[0] == 0, f"the topic of turn {turn} exists"
 
 
 def test_moves_in_a_cluster(folder):
