@@ -34,7 +34,6 @@ inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPriv
 inline constexpr std::string_view kFoundingFile = "quorum-founding";
 /// In each data directory (GenerationFile).
 inline constexpr std::string_view kGenerationFile = "generation";
-inline constexpr size_t kGenerationFileMax = size_t{4} << 20;
 inline constexpr int64_t kGenerationMs = 10'000;  // between two numbers
 
 /// Compares the texts: two names of one host are different.

@@ -12,6 +12,7 @@ namespace millrace::ledger {
 namespace {
 
 constexpr size_t kIdentityFileMax = 64 * 1024;
+constexpr size_t kGenerationFileMax = size_t{4} << 20;
 constexpr size_t kRecoveryRecordsPerEntry = 1'000;
 
 // A term or epoch above all that were used in the history which is lost. A fixed step would give the same number
@@ -89,9 +90,8 @@ Status retire_generation(io::Disk& disk, const io::Clock& clock, const std::stri
                          const Uuid& series) {
   constexpr int64_t kMargin = 60;  // each start adds a number, so a series can be ahead of the time of day
   const std::string path = io::join_path(data_directory, kGenerationFile);
-  const Result<Bytes> bytes = disk.read_file(path, kGenerationFileMax);
-  Result<GenerationFile> file = bytes.ok() ? decode_generation_file(*bytes) : bytes.error();
-  if (!file.ok()) {
+  std::optional<GenerationFile> file = read_generation_file(disk, data_directory);
+  if (!file) {
     TRY(disk.remove_if_exists(path));
     return disk.sync_directory(data_directory);
   }
@@ -137,9 +137,10 @@ Status begin_quorum(io::Disk& disk, const io::Clock& clock, const std::string& d
   TRY(store.write_hard_state({term, kNoBroker}));
   TRY(store.append(entries));
   TRY(store.close());
-  TRY(disk.replace_file(io::join_path(data_directory, kFoundingFile),
-                        encode(StoredIdentity{founding, voter.directory, true, false})));
-  return restored ? Status() : retire_generation(disk, clock, data_directory, voter.directory);
+  // Before the identity, because a recovery that finds its identity written is not repeated.
+  if (!restored) TRY(retire_generation(disk, clock, data_directory, voter.directory));
+  return disk.replace_file(io::join_path(data_directory, kFoundingFile),
+                           encode(StoredIdentity{founding, voter.directory, true, false}));
 }
 
 }  // namespace
@@ -150,6 +151,13 @@ Result<StoredIdentity> read_stored_identity(io::Disk& disk, const std::string& d
   Result<StoredIdentity> identity = decode_stored_identity(bytes);
   if (!identity.ok()) return Error(ErrorCode::corrupt, path + ": " + identity.error().message);
   return identity;
+}
+
+std::optional<GenerationFile> read_generation_file(io::Disk& disk, const std::string& data_directory) {
+  const Result<Bytes> bytes =
+      disk.read_file(io::join_path(data_directory, kGenerationFile), kGenerationFileMax);
+  Result<GenerationFile> file = bytes.ok() ? decode_generation_file(*bytes) : bytes.error();
+  return file.ok() ? std::optional(std::move(*file)) : std::nullopt;
 }
 
 Status recover_quorum(io::Disk& disk, const io::Clock& clock, const std::string& data_directory,

@@ -10,6 +10,7 @@
 // vote (broker/quorum/quorum.h).
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "base/uuid.h"
@@ -23,6 +24,9 @@ inline constexpr std::string_view kMetadataLogDirectory = "__cluster_metadata-0"
 
 /// The identity file of a data directory. Errors: not_found, corrupt, io_error.
 Result<StoredIdentity> read_stored_identity(io::Disk& disk, const std::string& data_directory);
+
+/// The generation file of a data directory; nullopt if it is missing, damaged or unreadable. Blocking.
+std::optional<GenerationFile> read_generation_file(io::Disk& disk, const std::string& data_directory);
 
 /// Makes `node` the only voter, with the new directory id `voter_directory`. `data_directory` is the first of
 /// its log.dirs; no broker may use it. Blocking. If it is interrupted, call it again. Errors: not_found (no

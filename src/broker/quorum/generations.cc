@@ -7,24 +7,16 @@
 #include <utility>
 
 #include "broker/storage/data_directories.h"
+#include "ledger/quorum_recovery.h"
 
 namespace millrace::broker {
 namespace {
 
-using ledger::kGenerationFileMax;
 using ledger::kGenerationMs;
 
 // A node that ran on empty directories for a while has a second series, and may return to the first.
 constexpr ptrdiff_t kSeriesPerNode = 3;
 constexpr size_t kSeriesMax = 3'000;
-
-// Errors count as no file: opening the directory reports those of the disk.
-std::optional<ledger::GenerationFile> generation_in(io::Disk& disk, const std::string& directory) {
-  const Result<Bytes> bytes = disk.read_file(io::join_path(directory, kGenerationFile), kGenerationFileMax);
-  if (!bytes.ok()) return std::nullopt;
-  Result<ledger::GenerationFile> file = ledger::decode_generation_file(*bytes);
-  return file.ok() ? std::optional(std::move(*file)) : std::nullopt;
-}
 
 Error old_copy(const std::string& directory, int64_t behind, const std::string& witness) {
   return Error(
@@ -43,9 +35,9 @@ Error old_copy(const std::string& directory, int64_t behind, const std::string& 
 Result<std::optional<ledger::GenerationFile>> read_generation(io::Disk& disk,
                                                               const std::vector<std::string>& log_dirs) {
   std::optional<ledger::GenerationFile> first;
-  if (!log_dirs.empty()) first = generation_in(disk, log_dirs.front());
+  if (!log_dirs.empty()) first = ledger::read_generation_file(disk, log_dirs.front());
   for (size_t i = 1; first && i < log_dirs.size(); ++i) {
-    const std::optional<ledger::GenerationFile> other = generation_in(disk, log_dirs[i]);
+    const std::optional<ledger::GenerationFile> other = ledger::read_generation_file(disk, log_dirs[i]);
     if (!other || other->own.series != first->own.series) continue;
     const int64_t number = other->own.number;
     if (number > first->own.number + 1)

@@ -227,8 +227,14 @@ def test_lost_majority(site):
     assert code == 0 and "what may be lost" in said and files_of(one.directory) == before, (
         f"without --yes the command says what may be lost, and changes nothing: {said}"
     )
+    generation, obstacle = (one.directory / "generation").read_bytes(), one.directory / "generation.tmp"
+    obstacle.unlink(missing_ok=True)
+    obstacle.mkdir()
+    assert offline("disk", "recover-quorum", one.directory, "--yes")[0] != 0, "a first attempt fails near its end"
+    obstacle.rmdir()
     code, said = offline("disk", "recover-quorum", one.directory, "--yes")
     assert code == 0 and "only voter" in said, f"with --yes node 1 becomes the only voter: {said}"
+    assert (one.directory / "generation").read_bytes() != generation, "its earlier directories now count as old copies"
     assert offline("disk", "recover-quorum", one.directory, "--yes")[0] == 0, "the command can be repeated"
     site.up(one)
     disk_of_three_returns()
