@@ -41,7 +41,15 @@ void SimShareConsumer::drop() {
   sessions_.clear();
 }
 
+// A fetch ends with its segment, and those are tiny here. A consumer that paused after each one, and waited at the
+// other brokers, could need longer for its backlog than the run lasts.
+bool SimShareConsumer::is_draining() const {
+  const auto last = sessions_.find(exchange_.broker);
+  return !world_.producing && last != sessions_.end() && !last->second.held.empty();
+}
+
 void SimShareConsumer::next() {
+  if (is_draining()) return later(1, [this] { step(); });
   const bool stalls = !world_.healed && dice_.percent(2);
   later(dice_.between(1, stalls ? 2 * world_.knobs.coordinated.share_lock_ms : 150), [this] { step(); });
 }
@@ -88,6 +96,7 @@ void SimShareConsumer::step() {
   const client::Target leaders = client::Target::leader(kTopic, 0);
   if (by_leader.erase(-1) > 0) client().invalidate(leaders, ErrorCode::leader_not_available);
   if (by_leader.empty()) return next();
+  if (is_draining()) --turn_;  // the same broker again
   const auto chosen = *std::next(by_leader.begin(), static_cast<std::ptrdiff_t>(turn_++ % by_leader.size()));
   // Connects first: the rules have to count every recorded fetch without a response as a possible delivery.
   client().reach(client::Target::broker(chosen.first, client::Purpose::fetch), client().deadline_after(2'000),

@@ -51,6 +51,8 @@ class SimShareConsumer final : public ClientProcess {
   void begin() override;
   void drop() override;
   void heartbeat();
+  /// Whether the producers have stopped, and the last fetch has brought records.
+  bool is_draining() const;
   void next();
   void step();
   void begin_exchange(int32_t broker, const std::set<int32_t>& partitions);
