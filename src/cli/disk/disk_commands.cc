@@ -446,26 +446,20 @@ std::string text_of_losses(std::vector<log::Loss> losses) {
 
 // --- replay-journal ---
 
-/// Writes the pending records of the data directories to the partition directories that are in one of them. Returns
-/// the files of those that are still away.
-Result<std::vector<std::string>> restore_returned(io::Disk& disk,
-                                                  std::span<const log::DirectoryVerdict> directories) {
-  std::vector<std::string> waiting;
-  for (const log::DirectoryVerdict& from : directories) {
-    for (const log::PendingFile& file : from.pending) {
-      bool found = false;
-      for (const log::DirectoryVerdict& to : directories) {
-        for (const log::PartitionDirectory& partition : to.partitions) {
-          if (!file.may_belong_to(partition)) continue;
-          TRY_ASSIGN(const bool away, log::was_moved_away(disk, partition.path));
-          if (!away) TRY(restore_records(disk, file, partition));
-          found = found || !away;
-        }
-      }
-      if (!found) waiting.push_back(file.path);
+/// Writes the records of `file` to their partition, if one of the data directories has it. Returns whether one has.
+Result<bool> restore_if_returned(io::Disk& disk, const log::PendingFile& file,
+                                 std::span<const log::DirectoryVerdict> directories) {
+  bool found = false;
+  for (const log::DirectoryVerdict& directory : directories) {
+    for (const log::PartitionDirectory& partition : directory.partitions) {
+      if (!file.may_belong_to(partition)) continue;
+      TRY_ASSIGN(const bool away, log::was_moved_away(disk, partition.path));
+      if (away) continue;
+      TRY(restore_records(disk, file, partition));
+      found = true;
     }
   }
-  return waiting;
+  return found;
 }
 
 /// The log start of each partition in `directory`, by the name of its directory, if it is above 0. It may still be
@@ -689,7 +683,13 @@ Status execute(const DiskReplayJournal& options, const CommandContext& context) 
     bytes.push_back(redone.bytes + redone.tail_bytes);
     TRY_ASSIGN(directories.emplace_back(), log::verify_directory(disk, path));
   }
-  TRY_ASSIGN(const std::vector<std::string> waiting, restore_returned(disk, directories));
+  std::vector<std::string> waiting;
+  for (const log::DirectoryVerdict& directory : directories) {
+    for (const log::PendingFile& file : directory.pending) {
+      TRY_ASSIGN(const bool restored, restore_if_returned(disk, file, directories));
+      if (!restored) waiting.push_back(file.path);
+    }
+  }
   if (!waiting.empty()) {
     return Error(
         ErrorCode::not_found,
