@@ -15,9 +15,9 @@ import time
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicCollection, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, poll_until
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, eventually, poll_until
 from lib.peers.apache_kafka import JAVA, Kafka
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -295,6 +295,15 @@ def compacted_by_kafka(kafka):
     return poll_until(cleaned, 20, 0.5)
 
 
+def end_compaction(kafka, topic):
+    """Otherwise another round of the cleaner may remove records that the test has just read."""
+    client = admin(kafka)
+    policy = ConfigEntry("cleanup.policy", "delete", incremental_operation=AlterConfigOpType.SET)
+    resource = ConfigResource("topic", topic, incremental_configs=[policy])
+    client.incremental_alter_configs([resource])[resource].result(30)
+    eventually(lambda: client.describe_configs([resource])[resource].result(30)[policy.name].value == policy.value, 30)
+
+
 @pytest.mark.kafka
 @pytest.mark.clients("java-tools")
 @pytest.mark.timeout(600)
@@ -325,6 +334,7 @@ def test_partitions_move_to_kafka_and_back(folder):
         )
         theirs["theirs-empty"] = {0: []}
         assert compacted_by_kafka(kafka), "Kafka's cleaner has removed records"
+        end_compaction(kafka, "theirs-compact")
         theirs_txn_all = read(kafka, "theirs-txn", 2, "read_uncommitted")
         compact_rows = read(kafka, "theirs-compact", 1)
         ids_there, ids_here = topic_ids(kafka, OURS), topic_ids(millrace, THEIRS)
