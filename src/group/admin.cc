@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/strings/text.h"
 #include "group/classic/classic_protocol.h"
 #include "group/shard.h"
 
@@ -14,15 +15,9 @@ namespace {
 
 constexpr int16_t kNotFoundInsteadOfDeadFrom = 6;
 
-bool same_ignoring_case(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [&](char x, char y) { return lower(x) == lower(y); });
-}
-
 bool passes(const std::vector<std::string>& filter, std::string_view what) {
   return filter.empty() ||
-         std::ranges::any_of(filter, [&](const std::string& f) { return same_ignoring_case(f, what); });
+         std::ranges::any_of(filter, [&](const std::string& f) { return lower_case(f) == lower_case(what); });
 }
 
 }  // namespace

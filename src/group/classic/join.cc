@@ -63,18 +63,23 @@ size_t join_weight(const JoinGroupRequest& request, const ClientContext& client)
   return bytes;
 }
 
-}  // namespace
-
-Member joining_member(const JoinGroupRequest& request, const ClientContext& client,
-                      const GroupLimits& limits) {
-  Member member;
-  member.group_instance_id = request.group_instance_id;
+void set_client_and_timeouts(Member& member, const JoinGroupRequest& request, const ClientContext& client,
+                             const GroupLimits& limits) {
   member.client_id = client.client_id;
   member.client_host = client.client_host;
   member.session_timeout_ms = request.session_timeout_ms;
   member.rebalance_timeout_ms =
       std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
                  1, limits.rebalance_timeout_ms_max);
+}
+
+}  // namespace
+
+Member joining_member(const JoinGroupRequest& request, const ClientContext& client,
+                      const GroupLimits& limits) {
+  Member member;
+  member.group_instance_id = request.group_instance_id;
+  set_client_and_timeouts(member, request, client, limits);
   member.protocols = protocols_of(request);
   return member;
 }
@@ -278,12 +283,7 @@ void ClassicProtocol::update_and_rebalance(Token token, const JoinGroupRequest& 
   answer(group.take_join(member), std::nullopt, ErrorCode::rebalance_in_progress, member.member_id, out);
   group.set_protocols(member, protocols_of(request));
   member.charge = charge_for(request, client);
-  member.client_id = client.client_id;
-  member.client_host = client.client_host;
-  member.session_timeout_ms = request.session_timeout_ms;
-  member.rebalance_timeout_ms =
-      std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
-                 1, shard_.limits.rebalance_timeout_ms_max);
+  set_client_and_timeouts(member, request, client, shard_.limits);
   member.touch(now);
   answer(std::nullopt, std::exchange(member.sync, std::nullopt), ErrorCode::rebalance_in_progress,
          member.member_id, out);
@@ -317,12 +317,7 @@ void ClassicProtocol::replace_static_member(Token token, const JoinGroupRequest&
   }
 
   // The assignment stays valid: only the member's id changes, which is written as a new record.
-  member.client_id = client.client_id;
-  member.client_host = client.client_host;
-  member.session_timeout_ms = request.session_timeout_ms;
-  member.rebalance_timeout_ms =
-      std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
-                 1, shard_.limits.rebalance_timeout_ms_max);
+  set_client_and_timeouts(member, request, client, shard_.limits);
   member.must_sync = false;
   member.touch(now);
   arm(group, member.session_deadline_ms);
