@@ -16,25 +16,23 @@ constexpr OptionDef kClientMetricsOptions[] = {
      .default_value = "300000",
      .doc = "Time between two reports of a client.",
      .min = 100,
-     .max = 3'600'000,
-     .scope = OptionScope::client_metrics},
+     .max = 3'600'000},
     {.name = "match",
      .type = ConfigType::list,
      .default_value = "",
      .doc = "Selects clients by PROPERTY=PATTERN, such as client_id=orders-.*. Empty: all clients.",
-     .check = check_client_match,
-     .scope = OptionScope::client_metrics},
+     .check = check_client_match},
     {.name = "metrics",
      .type = ConfigType::list,
      .default_value = "",
-     .doc = "Prefixes of the names of the metrics that clients report, or * for all.",
-     .scope = OptionScope::client_metrics},
+     .doc = "Prefixes of the names of the metrics that clients report, or * for all."},
 };
 
 }  // namespace
 
 std::span<const OptionDef> client_metrics_options() {
-  return kClientMetricsOptions;
+  static constexpr auto kOptions = with_scope(kClientMetricsOptions, OptionScope::client_metrics);
+  return kOptions;
 }
 
 }  // namespace millrace::meta

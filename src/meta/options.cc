@@ -14,22 +14,8 @@
 namespace millrace::meta {
 namespace {
 
-bool equals_ignoring_case(std::string_view a, std::string_view lower) {
-  if (a.size() != lower.size()) return false;
-  for (size_t i = 0; i < a.size(); ++i) {
-    const char c = a[i] >= 'A' && a[i] <= 'Z' ? static_cast<char>(a[i] - 'A' + 'a') : a[i];
-    if (c != lower[i]) return false;
-  }
-  return true;
-}
-
 bool is_allowed(std::string_view allowed, std::string_view item) {
-  while (true) {
-    const size_t comma = allowed.find(',');
-    if (allowed.substr(0, comma) == item) return true;
-    if (comma == std::string_view::npos) return false;
-    allowed.remove_prefix(comma + 1);
-  }
+  return contains(split_list(allowed), item);
 }
 
 const OptionDef* find_option(std::span<const OptionDef> table, std::string_view name) {
@@ -159,9 +145,9 @@ Status check_option_value(const OptionDef& option, std::string_view value) {
 }
 
 Result<bool> parse_config_bool(std::string_view text) {
-  const std::string_view t = trim(text);
-  if (equals_ignoring_case(t, "true")) return true;
-  if (equals_ignoring_case(t, "false")) return false;
+  const std::string word = lower_case(trim(text));
+  if (word == "true") return true;
+  if (word == "false") return false;
   return Error(ErrorCode::invalid_config, "must be true or false");
 }
 

@@ -7,6 +7,7 @@
 // that order. If none is set, the default applies.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -39,8 +40,6 @@ enum class OptionScope : uint8_t { topic, broker, group, client_metrics };
 /// be changed.
 enum class OptionMode : uint8_t { read_only, cluster_wide };
 
-enum class Importance : uint8_t { high, medium, low };
-
 /// A broker key that sets a topic or group key to its own value times `scale` (hours to ms: 3,600,000).
 struct OptionSynonym {
   std::string_view name;
@@ -64,7 +63,6 @@ struct OptionDef {
   OptionCheck check = nullptr;
   OptionScope scope = OptionScope::broker;
   OptionMode mode = OptionMode::read_only;
-  Importance importance = Importance::medium;
   /// For a topic or group key: the broker keys that supply its default. For a broker key: alternative keys
   /// that apply if it is not set (log.retention.minutes for log.retention.ms). Highest precedence first.
   std::span<const OptionSynonym> synonyms = {};
@@ -78,6 +76,13 @@ struct OptionDef {
   /// MirrorMaker does not copy it: a Kafka cluster would refuse to create a topic with this key.
   bool millrace_only = false;
 };
+
+template <size_t N>
+constexpr std::array<OptionDef, N> with_scope(const OptionDef (&table)[N], OptionScope scope) {
+  std::array<OptionDef, N> options = std::to_array(table);
+  for (OptionDef& option : options) option.scope = scope;
+  return options;
+}
 
 /// All keys of a scope, sorted by name.
 std::span<const OptionDef> topic_options();

@@ -1,7 +1,5 @@
 // Topic keys, sorted by name. Defaults are Kafka's, except for min.insync.replicas, which depends on the
 // number of replicas here. Kafka does not have `durability`, `validation` and `confluent.*`.
-#include <iterator>
-
 #include "meta/options.h"
 
 namespace millrace::meta {
@@ -71,16 +69,13 @@ std::string check_subject_strategy(std::string_view value) {
   return "must be TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy";
 }
 
-constexpr OptionScope kTopic = OptionScope::topic;
-
-const OptionDef kTopicOptions[] = {
+constexpr OptionDef kTopicOptions[] = {
     {.name = "cleanup.policy",
      .type = ConfigType::list,
      .default_value = "delete",
      .doc = "How old records are removed: delete drops segments by age and size, compact keeps the newest "
             "record of each key. Both may be given; an empty list keeps everything for ever.",
      .allowed = "compact,delete",
-     .scope = kTopic,
      .synonyms = kCleanupPolicy},
     {.name = "compression.gzip.level",
      .type = ConfigType::int32,
@@ -90,7 +85,6 @@ const OptionDef kTopicOptions[] = {
      .min = -1,
      .max = 9,
      .check = check_gzip_level,
-     .scope = kTopic,
      .synonyms = kGzipLevel},
     {.name = "compression.lz4.level",
      .type = ConfigType::int32,
@@ -98,7 +92,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "Level used when the broker itself compresses with lz4.",
      .min = 1,
      .max = 17,
-     .scope = kTopic,
      .synonyms = kLz4Level},
     {.name = "compression.type",
      .type = ConfigType::string,
@@ -106,7 +99,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "Codec in which batches are stored. producer keeps each batch as it was sent; any other value "
             "makes the broker recompress batches that came in another codec.",
      .allowed = "uncompressed,zstd,lz4,snappy,gzip,producer",
-     .scope = kTopic,
      .synonyms = kCompressionType},
     {.name = "compression.zstd.level",
      .type = ConfigType::int32,
@@ -114,7 +106,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "Level used when the broker itself compresses with zstd.",
      .min = -131072,
      .max = 22,
-     .scope = kTopic,
      .synonyms = kZstdLevel},
     {.name = "confluent.key.schema.validation",
      .type = ConfigType::string,
@@ -122,7 +113,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "true refuses a record whose key does not name a schema that is registered under its subject. "
             "strict also refuses a key that is not valid for that schema.",
      .allowed = "false,true,strict",
-     .scope = kTopic,
      .millrace_only = true},
     {.name = "confluent.key.subject.name.strategy",
      .type = ConfigType::string,
@@ -130,13 +120,11 @@ const OptionDef kTopicOptions[] = {
      .doc = "How schema validation derives the subject of a key: TopicNameStrategy, RecordNameStrategy or "
             "TopicRecordNameStrategy, with or without the Java package.",
      .check = check_subject_strategy,
-     .scope = kTopic,
      .millrace_only = true},
     {.name = "confluent.schema.validation.context.name",
      .type = ConfigType::string,
      .default_value = "default",
      .doc = "The context of the schema registry in which schema validation looks up ids and subjects.",
-     .scope = kTopic,
      .millrace_only = true},
     {.name = "confluent.value.schema.validation",
      .type = ConfigType::string,
@@ -144,7 +132,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "true refuses a record whose value does not name a schema that is registered under its subject. "
             "strict also refuses a value that is not valid for that schema.",
      .allowed = "false,true,strict",
-     .scope = kTopic,
      .millrace_only = true},
     {.name = "confluent.value.subject.name.strategy",
      .type = ConfigType::string,
@@ -152,7 +139,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "How schema validation derives the subject of a value: TopicNameStrategy, RecordNameStrategy or "
             "TopicRecordNameStrategy, with or without the Java package.",
      .check = check_subject_strategy,
-     .scope = kTopic,
      .millrace_only = true},
     {.name = "delete.retention.ms",
      .type = ConfigType::int64,
@@ -160,7 +146,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "How long a compacted topic keeps tombstones, so that a reader that started before them still "
             "sees them.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kDeleteRetention},
     {.name = "durability",
      .type = ConfigType::string,
@@ -169,22 +154,18 @@ const OptionDef kTopicOptions[] = {
             "replicated: it counts as committed when every in-sync replica has written it; disks are synced "
             "in the background.",
      .allowed = "fsync,replicated",
-     .scope = kTopic,
-     .importance = Importance::high,
      .synonyms = kDurability,
      .millrace_only = true},
     {.name = "errors.deadletterqueue.group.enable",
      .type = ConfigType::boolean,
      .default_value = "false",
      .doc = "Whether share groups may use this topic as their dead letter topic (KIP-1191).",
-     .scope = kTopic,
      .millrace_only = true},  // Kafka has it since 4.4, so tools must not copy it to older clusters
     {.name = "file.delete.delay.ms",
      .type = ConfigType::int64,
      .default_value = "60000",
      .doc = "Time between marking a file as deleted and removing it from the disk.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kFileDeleteDelay},
     {.name = "flush.messages",
      .type = ConfigType::int64,
@@ -192,7 +173,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "When this many records are unsynced, the produce response waits until they are synced, "
             "regardless of acks and durability.",
      .min = 1,
-     .scope = kTopic,
      .synonyms = kFlushMessages},
     {.name = "flush.ms",
      .type = ConfigType::int64,
@@ -201,33 +181,28 @@ const OptionDef kTopicOptions[] = {
          "Unsynced records are synced when they are this old. With durability=fsync they are synced within "
          "10 ms in any case; with durability=replicated, once a minute unless this key sets a shorter time.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kFlushMs},
     {.name = "follower.replication.throttled.replicas",
      .type = ConfigType::list,
      .default_value = "",
      .doc = "Replicas whose incoming replication is throttled: partition:broker pairs, or * for all.",
-     .check = check_throttled_replicas,
-     .scope = kTopic},
+     .check = check_throttled_replicas},
     {.name = "index.interval.bytes",
      .type = ConfigType::int32,
      .default_value = "4096",
      .doc = "Bytes of records between two entries of the sparse offset index.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kIndexInterval},
     {.name = "leader.replication.throttled.replicas",
      .type = ConfigType::list,
      .default_value = "",
      .doc = "Replicas whose outgoing replication is throttled: partition:broker pairs, or * for all.",
-     .check = check_throttled_replicas,
-     .scope = kTopic},
+     .check = check_throttled_replicas},
     {.name = "local.retention.bytes",
      .type = ConfigType::int64,
      .default_value = "-2",
      .doc = "With tiered storage, bytes of a partition kept on local disks; -2 means retention.bytes.",
      .min = -2,
-     .scope = kTopic,
      .synonyms = kLocalRetentionBytes,
      .used = false},
     {.name = "local.retention.ms",
@@ -235,7 +210,6 @@ const OptionDef kTopicOptions[] = {
      .default_value = "-2",
      .doc = "With tiered storage, age up to which records stay on local disks; -2 means retention.ms.",
      .min = -2,
-     .scope = kTopic,
      .synonyms = kLocalRetentionMs,
      .used = false},
     {.name = "max.compaction.lag.ms",
@@ -243,14 +217,12 @@ const OptionDef kTopicOptions[] = {
      .default_value = kInt64Max,
      .doc = "Longest time until a record of a compacted topic becomes eligible for compaction.",
      .min = 1,
-     .scope = kTopic,
      .synonyms = kMaxCompactionLag},
     {.name = "max.message.bytes",
      .type = ConfigType::int32,
      .default_value = "1048588",
      .doc = "Largest record batch accepted, as it is stored (after compression).",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kMaxMessageBytes},
     {.name = "message.timestamp.after.max.ms",
      .type = ConfigType::int64,
@@ -258,7 +230,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "How far a producer's timestamp may be ahead of the broker's clock; batches with later "
             "timestamps are refused. Ignored with LogAppendTime.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kTimestampAfter},
     {.name = "message.timestamp.before.max.ms",
      .type = ConfigType::int64,
@@ -266,7 +237,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "How far a producer's timestamp may be behind the broker's clock; batches with earlier "
             "timestamps are refused. Ignored with LogAppendTime.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kTimestampBefore},
     {.name = "message.timestamp.type",
      .type = ConfigType::string,
@@ -274,7 +244,6 @@ const OptionDef kTopicOptions[] = {
      .doc = "Which clock sets a record's timestamp: the producer's (CreateTime) or the broker's at append "
             "(LogAppendTime).",
      .allowed = "CreateTime,LogAppendTime",
-     .scope = kTopic,
      .synonyms = kTimestampType},
     {.name = "min.cleanable.dirty.ratio",
      .type = ConfigType::float64,
@@ -282,14 +251,12 @@ const OptionDef kTopicOptions[] = {
      .doc = "Share of a compacted log that must be uncompacted before compaction runs.",
      .min = 0,
      .max = 1,
-     .scope = kTopic,
      .synonyms = kDirtyRatio},
     {.name = "min.compaction.lag.ms",
      .type = ConfigType::int64,
      .default_value = "0",
      .doc = "A record of a compacted topic is not compacted before it has this age.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kMinCompactionLag},
     {.name = "min.insync.replicas",
      .type = ConfigType::int32,
@@ -297,59 +264,50 @@ const OptionDef kTopicOptions[] = {
      .doc = "Minimum number of in-sync replicas for acks=all, limited to the replication factor. 0: half of "
             "the replicas, rounded up (1, 1, 2, 2, 3 for one to five).",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kMinInsync},
     {.name = "preallocate",
      .type = ConfigType::boolean,
      .default_value = "false",
      .doc = "Whether disk blocks of a new segment are reserved when it is opened.",
-     .scope = kTopic,
      .synonyms = kPreallocate},
     {.name = "remote.log.copy.disable",
      .type = ConfigType::boolean,
      .default_value = "false",
      .doc = "With tiered storage, stops copying further segments to the remote tier.",
-     .scope = kTopic,
      .used = false},
     {.name = "remote.log.delete.on.disable",
      .type = ConfigType::boolean,
      .default_value = "false",
      .doc = "With tiered storage, whether switching it off for the topic deletes what the remote tier holds.",
-     .scope = kTopic,
      .used = false},
     {.name = "remote.storage.enable",
      .type = ConfigType::boolean,
      .default_value = "false",
      .doc = "Whether closed segments are copied to a remote tier. Millrace has none, and rejects true.",
-     .scope = kTopic,
      .used = false},
     {.name = "retention.bytes",
      .type = ConfigType::int64,
      .default_value = "-1",
      .doc = "Size of one partition above which its oldest segments are dropped; -1 for no limit.",
      .min = -1,
-     .scope = kTopic,
      .synonyms = kRetentionBytes},
     {.name = "retention.ms",
      .type = ConfigType::int64,
      .default_value = "604800000",
      .doc = "Age of a segment's newest record after which the segment is dropped; -1 for no limit.",
      .min = -1,
-     .scope = kTopic,
      .synonyms = kRetentionMs},
     {.name = "segment.bytes",
      .type = ConfigType::int32,
      .default_value = "1073741824",
      .doc = "Size at which a segment file is closed and a new one is started.",
      .min = 1 << 20,
-     .scope = kTopic,
      .synonyms = kSegmentBytes},
     {.name = "segment.index.bytes",
      .type = ConfigType::int32,
      .default_value = "10485760",
      .doc = "Size of an index at which its segment is closed.",
      .min = 4,
-     .scope = kTopic,
      .synonyms = kSegmentIndexBytes},
     {.name = "segment.jitter.ms",
      .type = ConfigType::int64,
@@ -357,22 +315,18 @@ const OptionDef kTopicOptions[] = {
      .doc =
          "Largest random amount by which segment.ms is shortened, so that many segments do not roll at once.",
      .min = 0,
-     .scope = kTopic,
      .synonyms = kSegmentJitter},
     {.name = "segment.ms",
      .type = ConfigType::int64,
      .default_value = "604800000",
      .doc = "Age of a segment at which it is closed even if it is not full.",
      .min = 1,
-     .scope = kTopic,
      .synonyms = kSegmentMs},
     {.name = "unclean.leader.election.enable",
      .type = ConfigType::boolean,
      .default_value = "false",
      .doc = "Whether a replica that is not in sync may become leader when no other is left. This can lose "
             "committed records.",
-     .scope = kTopic,
-     .importance = Importance::high,
      .synonyms = kUnclean},
     {.name = "validation",
      .type = ConfigType::string,
@@ -382,7 +336,6 @@ const OptionDef kTopicOptions[] = {
             "checked; this costs less CPU and trusts producers to write valid records and timestamps. "
             "strict: the same as standard.",
      .allowed = "standard,checksum,strict",
-     .scope = kTopic,
      .synonyms = kValidation,
      .millrace_only = true},
 };
@@ -390,7 +343,8 @@ const OptionDef kTopicOptions[] = {
 }  // namespace
 
 std::span<const OptionDef> topic_options() {
-  return kTopicOptions;
+  static constexpr auto kOptions = with_scope(kTopicOptions, OptionScope::topic);
+  return kOptions;
 }
 
 }  // namespace millrace::meta

@@ -35,9 +35,6 @@ ordered_json describe(const OptionDef& option) {
       option.max == std::numeric_limits<int64_t>::max() ? ordered_json(nullptr) : ordered_json(option.max);
   j["allowed"] = millrace::meta::parse_config_list(option.allowed);
   j["mode"] = option.mode == OptionMode::read_only ? "read-only" : "cluster-wide";
-  j["importance"] = option.importance == millrace::meta::Importance::high     ? "high"
-                    : option.importance == millrace::meta::Importance::medium ? "medium"
-                                                                              : "low";
   j["synonyms"] = ordered_json::array();
   for (const auto& s : option.synonyms) j["synonyms"].push_back({{"name", s.name}, {"scale", s.scale}});
   j["sensitive"] = option.sensitive;

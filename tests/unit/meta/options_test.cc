@@ -105,6 +105,7 @@ TEST_CASE("values are checked by type, range, choice and special rule") {
   CHECK_FALSE(accepts("min.cleanable.dirty.ratio", "1.5"));
   CHECK_FALSE(accepts("min.cleanable.dirty.ratio", "nan"));
   CHECK_FALSE(accepts("compression.gzip.level", "0"));
+  CHECK_FALSE(accepts("compression.gzip.level", "0", true));
   CHECK(accepts("compression.gzip.level", "-1"));
   CHECK_FALSE(accepts("compression.type", "none"));
   CHECK(accepts("durability", "replicated"));
