@@ -200,6 +200,8 @@ Status LogOpener::clean_up_names() {
       if (const std::optional<LostRange> lost = parse_lost_name(entry.name)) log_.damage().note_lost(*lost);
       if (const auto horizon = parse_horizon_name(entry.name)) horizon_ = horizon_.raised_to(*horizon);
       if (entry.name.ends_with(".tmp")) TRY(remove_leftover(entry.name));  // of an interrupted replace_file
+      // This copy is about to get records that the original, if it ever returns, does not have.
+      if (entry.name == kUnconfirmedCopyName && !params_.clean_shutdown) TRY(remove_leftover(entry.name));
       continue;
     }
     if (name->stage == FileStage::deleted || name->stage == FileStage::cleaned) {

@@ -27,6 +27,7 @@ LogCopy::LogCopy(io::Disk& disk, const io::Clock& clock, Trace trace, std::share
       id_(id),
       path_(io::join_path(
           to_.path, log::future_directory_name(partition_->name().topic, partition_->name().partition, id))) {
+  ASSERT(to_.path != partition_->directory());
   partition_->compaction().pause(true);
 }
 
@@ -36,7 +37,7 @@ LogCopy::~LogCopy() {
 
 // Makes this directory the valid one, even if the partition has another directory of the same name.
 Status LogCopy::confirm(const std::string& directory) {
-  const Status removed = disk_.remove(io::join_path(directory, kUnconfirmedCopyName));
+  const Status removed = disk_.remove(io::join_path(directory, log::kUnconfirmedCopyName));
   if (removed.code() == ErrorCode::not_found) return {};
   TRY(removed);
   return disk_.sync_directory(directory);
@@ -47,11 +48,12 @@ Status LogCopy::begin(Offset base) {
       log::partition_directory_name(partition_->name().topic, partition_->name().partition);
   const std::string place = io::join_path(to_.path, name);
   if (disk_.exists(place)) {
-    if (!disk_.exists(io::join_path(place, kUnconfirmedCopyName)))
+    if (!disk_.exists(io::join_path(place, log::kUnconfirmedCopyName)))
       return Error(ErrorCode::already_exists, place + " is there already");
     TRY(disk_.remove_tree(place));  // left by an earlier attempt that failed in its last step
   }
   TRY(confirm(io::join_path(partition_->directory(), name)));
+  TRY_ASSIGN(const log::ProducerState producers, partition_->log_exchange().producers_at(base));
   log::OpenParams params;
   params.directory = path_;
   params.config = partition_->config()->log;
@@ -61,7 +63,10 @@ Status LogCopy::begin(Offset base) {
   params.log_start_offset = base;
   params.topic_id = partition_->topic_id();
   TRY_ASSIGN(log_, log::Log::open(disk_, std::move(params), trace_));
-  return {};
+  if (producers.size() == 0) return {};
+  // Their batches were deleted. Only a snapshot at the beginning of a log outlives crashes and truncations.
+  TRY(log_->producer_history().write_snapshot_of(producers, base));
+  return log_->producer_history().rebuild(base, clock_.now().mono_ms, nullptr);
 }
 
 void LogCopy::drop() {
@@ -77,7 +82,7 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
   bool all = false;
   for (uint64_t copied = 0; !all && copied < bytes;) {
     if (to_.state) TRY(to_.state->may_append(Origin::client));
-    const uint64_t cuts = partition_->log_exchange().cuts();
+    TRY_ASSIGN(const uint64_t cuts, partition_->log_exchange().cuts());
     if (log_ && cuts != cuts_) drop();
     Offsets offsets;
     if (!log_) {
@@ -114,7 +119,7 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
 Result<bool> LogCopy::replace() {
   TRY_ASSIGN(const bool all, copy(kLastBytes));
   if (!all) return false;
-  const std::string mark = io::join_path(path_, kUnconfirmedCopyName);
+  const std::string mark = io::join_path(path_, log::kUnconfirmedCopyName);
   if (!disk_.exists(mark)) {
     TRY(disk_.open(mark, io::OpenMode::create));
     TRY(disk_.sync_directory(path_));

@@ -27,11 +27,6 @@ namespace millrace::partition {
 
 class Partition;
 
-/// A marker file in the copy's directory; it is removed once the original directory is gone. If both
-/// directories of a partition exist, the one without this file is used. Both had the same records when the
-/// copy was renamed.
-inline constexpr std::string_view kUnconfirmedCopyName = "unconfirmed-copy";
-
 class LogCopy {
  public:
   /// `id` makes the directory names unique.
@@ -44,7 +39,7 @@ class LogCopy {
 
   /// Copies about `bytes` more and syncs them. True: the end of the log was reached. Errors:
   /// not_leader_or_follower (the partition has no role now: try again later), kafka_storage_error (damage, or
-  /// the target directory is full or has failed), no_space, io_error, already_exists.
+  /// the target directory is full or has failed), cancelled (the replica was removed), no_space, io_error, already_exists.
   Result<bool> copy(uint64_t bytes) { return copy(bytes, true); }
   /// Replaces the log by the copy. False: records were appended meanwhile, or the log is being synced; call
   /// copy() and try again. Errors: as copy(); cancelled (the partition no longer serves). After an error call

@@ -9,9 +9,28 @@
 
 namespace millrace::partition {
 
-uint64_t LogExchange::cuts() const {
+Result<uint64_t> LogExchange::cuts() const {
   const std::lock_guard lock(local_.mutex());
+  if (log_.removed()) return Error(ErrorCode::cancelled, "it was deleted, or moved to another broker");
   return log_.cuts();
+}
+
+Result<log::ProducerState> LogExchange::producers_at(Offset at) {
+  TRY(rest_.open());
+  std::unique_lock lock(local_.mutex());
+  if (!log_) return ErrorCode::not_leader_or_follower;
+  const std::unique_ptr<log::Log> read = log_->copy();
+  lock.unlock();
+  Result<log::ProducerState> state =
+      read->producer_history().producers_at(at, local_.env().clock->now().mono_ms);
+  lock.lock();
+  log_.forget_verified();
+  // Retention removes the snapshots from which the state is replayed.
+  const Offset front = read->segment_list().front().base_offset();
+  if (front > at || !log_ || log_->version() != read->version() ||
+      log_->segment_list().front().base_offset() != front)
+    return ErrorCode::not_leader_or_follower;
+  return state;
 }
 
 // After a crash the next start uses the old directory or, if that is already renamed, the new one. While both
@@ -28,7 +47,6 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   params.topic_id = log_.topic_id();
   const std::string copied_to = copy.files().path();
   Offset compacted_end;
-  std::optional<log::ProducerState> producers;
 
   const std::lock_guard files(local_.files_mutex());
   {
@@ -46,14 +64,11 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     params.recovery_point = params.durable_end = log_->log_end_offset();
     params.cleaned_end = log_->compactor().cleaned_end();
     compacted_end = log_->compactor().horizon().compacted_end;
-    // The copy does not know the producers whose batches lie below the log start.
-    if (params.log_start_offset > Offset(0)) producers = log_->producers();
     params.written_wall_ms = log_->retention().last_written_ms();
   }
   std::unique_ptr<log::Log> other;
   Status done = [&]() -> Status {
     TRY(log_.leave_tail_buffer());
-    if (producers) TRY(copy.producer_history().write_snapshot_of(*producers, copy.log_end_offset()));
     TRY(copy.close(true));
     // Like a follower's copy (replica/follower.cc), this one gets a horizon that covers all compacted records.
     if (compacted_end > Offset(0))

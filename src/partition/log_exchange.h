@@ -23,8 +23,11 @@ class LogExchange {
       : local_(local), log_(log), commit_(commit), rest_(rest), compaction_(compaction) {}
 
   /// The number of truncations so far. A copy of the log that was begun before the last truncation is
-  /// invalid.
-  uint64_t cuts() const;
+  /// invalid. Error: cancelled (the replica was removed from this broker).
+  Result<uint64_t> cuts() const;
+  /// The state of the producers before the batch that begins at `at`. Blocks. Errors: not_leader_or_follower
+  /// (the log has changed meanwhile: try again), those of reading.
+  Result<log::ProducerState> producers_at(Offset at);
   /// Replaces the log by `copy`, which was begun after `cuts` truncations. The old log's directory is renamed
   /// to `left`. Returns false if the copy is incomplete, or the log is being synced or compacted. Blocks for
   /// two renames and their syncs. Appends meanwhile fail with not_enough_replicas: nothing is wrong, and

@@ -93,7 +93,8 @@ Result<log::Compaction::State> PartitionCompaction::compact_step(log::Compaction
     if (local_.hosting_locked() != ErrorCode::none || !log_ || log_->closed()) {
       return Error(ErrorCode::cancelled, log_.name().text() + ": is not online");
     }
-    if (paused_) return Error(ErrorCode::cancelled, log_.name().text() + ": is copied");
+    if (paused_ || log_->segment_list().generation() != run.plan().generation)
+      return Error(ErrorCode::cancelled, log_.name().text() + ": is copied, or was moved or truncated");
     compacting_ = true;
   }
   TRY_ASSIGN(const log::Compaction::State state, run.step(bytes));

@@ -105,6 +105,9 @@ void PartitionLog::note_compacted(const log::CleanedGroup& group) {
 
 void PartitionLog::exchange(std::unique_ptr<log::Log>& other, const LogHome& to) {
   std::swap(log_, other);
+  // The leadership goes on, so its transactions do. A compaction that was planned for the other log ends.
+  std::swap(log_->txn_guard(), other->txn_guard());
+  log_->segment_list().next_generation(other->segment_list().generation());
   aborts_.reset(end());
   move_home(to);
   set_write_options();

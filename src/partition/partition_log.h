@@ -39,6 +39,7 @@ struct PartitionName {
   std::string topic;
   PartitionId partition;
   std::string text() const { return topic + "-" + std::to_string(partition.v); }
+  bool operator==(const PartitionName&) const = default;
 };
 
 class PartitionLog {

@@ -9,7 +9,6 @@
 #include "broker/storage/recorded_offsets.h"
 #include "log/directory/partition_metadata.h"
 #include "log/segment/file_names.h"
-#include "partition/log_copy.h"
 
 namespace millrace::broker {
 
@@ -53,7 +52,7 @@ bool FoundPartitions::has_no_record(const std::string& path) const {
 // The broker ended while a copy took the place of a partition's log: both directories have the same records.
 void FoundPartitions::drop_unconfirmed_copies() {
   const auto unconfirmed = [this](const Found& f) {
-    return disk_.exists(io::join_path(f.path, partition::kUnconfirmedCopyName));
+    return disk_.exists(io::join_path(f.path, log::kUnconfirmedCopyName));
   };
   for (auto it = rivals_.begin(); it != rivals_.end();) {
     const auto first = found_.find(it->first);

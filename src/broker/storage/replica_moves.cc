@@ -1,6 +1,7 @@
 #include "broker/storage/replica_moves.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace millrace::broker {
@@ -13,6 +14,11 @@ constexpr int64_t kExchangeMaxMs = 1'000;  // producers wait no longer than this
 
 }  // namespace
 
+struct ReplicaMoves::Request {
+  PartitionRef partition;
+  size_t directory = 0;
+};
+
 // The pool uses it during a step, the control loop between steps.
 struct ReplicaMoves::Move {
   PartitionRef partition;
@@ -21,9 +27,10 @@ struct ReplicaMoves::Move {
   std::string from;                          // the directory that it leaves
   std::unique_ptr<partition::LogCopy> copy;  // null until the first step
   bool running = false;
-  bool given_up = false;
-  bool held = false;           // appends wait for the exchange
-  int64_t held_since_ms = -1;  // when the exchange was first tried; -1: not yet
+  bool ending = false;          // it has succeeded or failed, or was given up
+  std::optional<Request> next;  // begins when this move has ended
+  bool held = false;            // appends wait for the exchange
+  int64_t held_since_ms = -1;   // when the exchange was first tried; -1: not yet
 
   void release() {
     if (std::exchange(held, false)) partition->gate().release_appends();
@@ -33,15 +40,20 @@ struct ReplicaMoves::Move {
   uint64_t copied = 0;  // by the last step
 };
 
+// Two moves of one partition never overlap. Until a move has ended it is unknown where the log will be, and the
+// second would take the first one's directory for a leftover.
 void ReplicaMoves::move(const PartitionRef& partition, size_t directory) {
-  const std::string path = env_.host->data_directories().home_at(directory).path;
-  for (const auto& m : moves_) {
-    if (m->partition != partition || m->given_up) continue;
-    if (m->directory == directory) return;
-    m->given_up = true;
+  const auto earlier = std::ranges::find_if(
+      moves_, [&](const std::shared_ptr<Move>& m) { return m->partition->name() == partition->name(); });
+  if (earlier != moves_.end()) {
+    const std::shared_ptr<Move> m = *earlier;
+    if (!m->ending && m->partition == partition && m->directory == directory) return;
+    m->ending = true;
+    m->next = Request{partition, directory};
     if (!m->running) end(m);
-    break;
+    return;
   }
+  const std::string path = env_.host->data_directories().home_at(directory).path;
   if (stopping_ || partition->directory() == path) return;
   auto m = std::make_shared<Move>();
   m->partition = partition;
@@ -74,9 +86,13 @@ void ReplicaMoves::resume(const std::function<PartitionRef(const log::TopicParti
 std::vector<ReplicaMoves::Copy> ReplicaMoves::copies() const {
   std::vector<Copy> all;
   for (const auto& m : moves_) {
-    if (m->given_up) continue;
-    all.push_back(
-        {m->partition, m->path, m->copy ? m->copy->bytes() : 0, m->copy ? m->copy->end() : Offset(0)});
+    if (!m->ending) {
+      all.push_back(
+          {m->partition, m->path, m->copy ? m->copy->bytes() : 0, m->copy ? m->copy->end() : Offset(0)});
+    } else if (m->next) {
+      const std::string path = env_.host->data_directories().home_at(m->next->directory).path;
+      if (path != m->next->partition->directory()) all.push_back({m->next->partition, path});
+    }
   }
   return all;
 }
@@ -86,7 +102,7 @@ void ReplicaMoves::begin_more() {
   const size_t most = std::min(moves_.size(), env_.host->data_directories().states().size());
   for (size_t i = 0; i < most; ++i) {
     const std::shared_ptr<Move> m = moves_[i];
-    if (m->copy) continue;
+    if (m->copy || m->ending) continue;
     m->copy = std::make_unique<partition::LogCopy>(*env_.disk, *env_.clock, env_.trace, m->partition,
                                                    env_.host->data_directories().home_at(m->directory),
                                                    env_.random->uuid());
@@ -110,7 +126,7 @@ void ReplicaMoves::step(const std::shared_ptr<Move>& m) {
 }
 
 void ReplicaMoves::on_step(const std::shared_ptr<Move>& m) {
-  if (m->given_up || stopping_) return end(m);
+  if (m->ending || stopping_) return end(m);
   if (m->outcome.code() == ErrorCode::not_leader_or_follower) return later(m, kMoveRetryMs);
   if (!m->outcome.ok()) {
     env_.trace.warn("{} stays in {}: {}", m->partition->name().text(), m->partition->directory(),
@@ -132,12 +148,13 @@ void ReplicaMoves::later(const std::shared_ptr<Move>& m, int64_t delay_ms) {
   m->running = true;
   env_.loop->call_after(std::min(delay_ms, kMoveRetryMs), [this, m, left = delay_ms - kMoveRetryMs] {
     m->running = false;
-    if (m->given_up || stopping_) return end(m);
+    if (m->ending || stopping_) return end(m);
     later(m, left);
   });
 }
 
 void ReplicaMoves::exchange(const std::shared_ptr<Move>& m) {
+  if (m->ending || stopping_) return end(m);
   const int64_t now_ms = env_.clock->now().mono_ms;
   if (env_.busy() || exchanging_) {
     m->release();
@@ -159,7 +176,7 @@ void ReplicaMoves::exchange(const std::shared_ptr<Move>& m) {
 
 void ReplicaMoves::on_exchange(const std::shared_ptr<Move>& m) {
   const bool done = m->outcome.ok() && *m->outcome;
-  const bool again = m->outcome.ok() && !done && !m->given_up && !stopping_ &&
+  const bool again = m->outcome.ok() && !done && !m->ending && !stopping_ &&
                      env_.clock->now().mono_ms - m->held_since_ms < kExchangeMaxMs;
   exchanging_ = nullptr;
   if (again) {
@@ -173,11 +190,11 @@ void ReplicaMoves::on_exchange(const std::shared_ptr<Move>& m) {
   }
   env_.on_exchanged();
   if (again) return;
-  if (!done) return m->outcome.ok() && !m->given_up && !stopping_ ? later(m, kMoveRetryMs) : on_step(m);
+  if (!done) return m->outcome.ok() && !m->ending && !stopping_ ? later(m, kMoveRetryMs) : on_step(m);
   env_.trace.info("{} is now in {}", m->partition->name().text(), m->path);
   env_.host->placement().moved(m->from, m->path);
   env_.on_moved(m->partition);
-  m->running = true;
+  m->running = m->ending = true;
   env_.disk->run(
       *env_.loop, [m] { m->copy->clean_up(); },
       [this, m] {
@@ -191,7 +208,7 @@ void ReplicaMoves::end(const std::shared_ptr<Move>& m) {
   m->release();
   if (m->copy && !stopping_) {
     // At a stop the copy stays, so that the next start begins the move again.
-    m->running = m->given_up = true;
+    m->running = m->ending = true;
     env_.disk->run(
         *env_.loop, [m] { m->copy->abandon(); },
         [this, m] {
@@ -202,6 +219,7 @@ void ReplicaMoves::end(const std::shared_ptr<Move>& m) {
   }
   m->copy = nullptr;
   std::erase(moves_, m);
+  if (m->next) move(m->next->partition, m->next->directory);
   begin_more();
   maybe_stopped();
 }

@@ -44,8 +44,8 @@ class ReplicaMoves {
 
   explicit ReplicaMoves(Environment environment) : env_(std::move(environment)) {}
 
-  /// Moves `partition` to log.dirs[directory]. Cancels a running move of the partition to any other
-  /// directory. Nothing else happens if the partition is in this directory already, or on its way there.
+  /// Moves `partition` to log.dirs[directory], unless it is there or on its way. A move of the partition to
+  /// another directory is cancelled first, or undone if it is too late for that. The last call counts.
   void move(const PartitionRef& partition, size_t directory);
   /// Restarts the moves that the last stop interrupted, for the partitions that `hosted` returns. The
   /// unfinished copies are deleted.
@@ -66,6 +66,7 @@ class ReplicaMoves {
 
  private:
   struct Move;
+  struct Request;
 
   void begin_more();
   void step(const std::shared_ptr<Move>& move);

@@ -170,8 +170,8 @@ Status SegmentList::sync_cut() {
   return files_.disk().sync_directory(files_.path());
 }
 
-void SegmentList::next_generation() {
-  ++generation_;
+void SegmentList::next_generation(uint64_t above) {
+  generation_ = std::max(generation_, above) + 1;
   places_.clear();
 }
 

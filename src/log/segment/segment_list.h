@@ -93,8 +93,8 @@ class SegmentList {
   Status truncate_active(Offset offset);
   /// Syncs the active segment and the directory. Blocks.
   Status sync_cut();
-  /// Increases generation(), which invalidates all plans, and clears places().
-  void next_generation();
+  /// Increases generation(), also beyond `above`, which invalidates all plans. Clears places().
+  void next_generation(uint64_t above = 0);
 
  private:
   LogDirectory& files_;

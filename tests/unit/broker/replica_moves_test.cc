@@ -23,6 +23,7 @@ struct MoveRig {
   PartitionRef partition;
   std::unique_ptr<ReplicaMoves> moves;
   bool busy = false;
+  bool compacted = false;
   int moved = 0;
 
   void start(bool existing) {
@@ -36,6 +37,7 @@ struct MoveRig {
     REQUIRE(host->open_directories({{"/a", "/b"}, cluster.to_string(), BrokerId(1), {}}).ok());
     auto config = std::make_shared<partition::PartitionConfig>();
     config->log.segment_bytes = 4'096;
+    config->log.compact_policy = compacted;
     const Result<OpenPlan> plan = host->plan(
         {{"t", PartitionId(0)}, topic, config, {LeaderEpoch(existing ? 2 : 1), {BrokerId(1)}, 1}, existing});
     INFO((plan.ok() ? std::string() : plan.error().message));
@@ -65,6 +67,14 @@ struct MoveRig {
     loop.in_tick([&] { ok = partition->append(bytes, true, loop, clock.now()).ok(); });
     loop.settle();
     return ok;
+  }
+  Result<partition::Appended> append_of(ProducerId producer) {
+    REQUIRE(partition->open().ok());
+    Bytes bytes = partition::rig::batch({.producer = producer, .sequence = 0});
+    Result<partition::Appended> result = ErrorCode::unknown_server_error;
+    loop.in_tick([&] { result = partition->append(bytes, true, loop, clock.now()); });
+    loop.settle();
+    return result;
   }
   /// Committed so far, which a crash must not take.
   Offset committed() const {
@@ -155,6 +165,111 @@ TEST_CASE("a move that is given up leaves nothing", "[broker][moves]") {
   CHECK(r.moves->copies().empty());
   for (const std::string& path : r.files.paths()) CHECK_FALSE(path.starts_with("/b/t-0"));
   REQUIRE(r.append());
+}
+
+// A request to move back, and another one to move again, once deleted the log that had just arrived.
+TEST_CASE("of requests that meet any step of earlier moves, the last one counts", "[broker][moves]") {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    INFO("seed " << seed);
+    test::SeededRandom dice(seed);
+    MoveRig r;
+    r.start(false);
+    for (int i = 0; i < 9; ++i) REQUIRE(r.append());
+    size_t wanted = 0;
+    for (int request = 0; request < 6; ++request) {
+      wanted = dice.next_u64() % 2;
+      r.loop.in_tick([&] { r.moves->move(r.partition, wanted); });
+      for (uint64_t steps = dice.next_u64() % 4; steps > 0; --steps) r.loop.tick();
+    }
+    r.loop.advance(5'000);
+    CHECK(r.moves->copies().empty());
+    REQUIRE(r.partition->directory() == (wanted == 0 ? "/a" : "/b"));
+    for (const std::string& path : r.files.paths())
+      CHECK_FALSE(path.starts_with(wanted == 0 ? "/b/t-0" : "/a/t-0"));
+    r.files.crash();
+    r.start(true);
+    REQUIRE(r.readable() == 9);
+  }
+}
+
+TEST_CASE("a moved log knows the producers of deleted batches, also after a crash", "[broker][moves]") {
+  for (const int deleted : {1, 8, 13}) {  // within the first segment, beyond it, and everything
+    INFO(deleted << " records are deleted");
+    MoveRig r;
+    r.start(false);
+    REQUIRE(r.append_of(ProducerId(7)).ok());
+    for (int i = 0; i < 12; ++i) REQUIRE(r.append());
+    REQUIRE(r.partition->retention().delete_records(Offset(deleted)).ok());
+    r.partition->keep_house(r.clock.now(), true, log::RetentionScope::log_start);
+    r.move_to(1);
+    r.loop.advance(50);
+    REQUIRE(r.partition->directory() == "/b");
+    r.files.crash();
+    r.start(true);
+    const Result<partition::Appended> again = r.append_of(ProducerId(7));
+    REQUIRE(again.ok());
+    CHECK(again->base_offset == Offset(0));
+  }
+}
+
+TEST_CASE("the move of a replica that is removed ends", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  REQUIRE(r.append());
+  r.busy = true;
+  r.move_to(1);
+  r.partition->stop(ErrorCode::not_leader_or_follower);
+  REQUIRE(r.partition->remove(r.host->tombstone(*r.partition)).ok());
+  r.busy = false;
+  r.loop.advance(5'000);
+  CHECK(r.moves->copies().empty());
+  for (const std::string& path : r.files.paths()) CHECK_FALSE(path.starts_with("/b/t-0"));
+}
+
+TEST_CASE("a compaction that began before a move does not touch the moved log", "[broker][moves]") {
+  MoveRig r;
+  r.compacted = true;
+  r.start(false);
+  for (int i = 0; i < 20; ++i) REQUIRE(r.append());
+  r.partition->group_commit().checkpoint(r.loop);  // only segments below the recovery point are compacted
+  r.loop.settle();
+  const auto run = r.partition->compaction().begin({}, r.clock.now());
+  REQUIRE((run.ok() && *run != nullptr));
+  for (const size_t directory : {size_t{1}, size_t{0}}) {
+    r.move_to(directory);
+    r.loop.advance(50);
+  }
+  REQUIRE(r.moved == 2);
+  CHECK(r.partition->compaction().compact(**run, 1 << 20, r.clock.now()).code() == ErrorCode::cancelled);
+  CHECK(r.readable() == 20);
+}
+
+TEST_CASE("a move does not cancel the verification of a transaction", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  REQUIRE(r.append());
+  const auto verification = r.partition->gate().begin_verification(ProducerId(7), ProducerEpoch(0));
+  REQUIRE(verification.has_value());
+  r.move_to(1);
+  r.loop.advance(50);
+  REQUIRE(r.moved == 1);
+  r.partition->gate().confirm_verification(*verification, false);
+  Bytes bytes = partition::rig::batch({.producer = ProducerId(7), .sequence = 0, .transactional = true});
+  r.loop.in_tick([&] { CHECK(r.partition->append(bytes, true, r.loop, r.clock.now()).ok()); });
+}
+
+// The next start would otherwise prefer the original, if that comes back, to a copy that has newer records.
+TEST_CASE("a copy that is served after a crash is no longer marked as a copy", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  REQUIRE(r.append());
+  REQUIRE(r.files.open("/a/t-0/unconfirmed-copy", io::OpenMode::create).ok());
+  REQUIRE(r.files.sync_directory("/a/t-0").ok());
+  r.files.crash();
+  r.start(true);
+  REQUIRE(r.append());
+  r.files.crash();
+  CHECK_FALSE(r.files.exists("/a/t-0/unconfirmed-copy"));
 }
 
 // Power is cut at every operation of a move in turn; what was committed must be there after the start.
