@@ -103,7 +103,7 @@ void ImageApplier::stop(std::function<void()> done) {
 }
 
 bool ImageApplier::settled() const {
-  return !changing_ && withheld_.empty() && membership_.is_registered(views_.image());
+  return !changing_ && changes_.empty() && withheld_.empty() && membership_.is_registered(views_.image());
 }
 
 void ImageApplier::next_change() {

@@ -48,7 +48,7 @@ class ImageApplier {
   /// No change begins while a moved replica switches to its new directory (ReplicaMoves::exchanging()). Call
   /// this when the switch has ended.
   void resume() {
-    if (!changing_) next_change();
+    if (!changing_ && !stopped_) next_change();
   }
   /// Calls `done` when the running change has ended, at once if there is none. Images that are committed
   /// after that are dropped.
