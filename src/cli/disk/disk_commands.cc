@@ -200,9 +200,15 @@ class DiskVerification {
     }
     const auto key = [](const Job* j) { return std::pair(j->name.topic, j->name.partition); };
     std::ranges::sort(sorted, [&](const Job* a, const Job* b) { return key(a) < key(b); });
+    const auto is_copy = [this](const Job* j) {
+      return disk_.exists(io::join_path(j->path, log::kUnconfirmedCopyName));
+    };
     for (size_t i = 1; i < sorted.size(); ++i) {
-      if (key(sorted[i - 1]) == key(sorted[i]))
-        add(log::Severity::damage, sorted[i]->path, "the partition also exists in " + sorted[i - 1]->path);
+      if (key(sorted[i - 1]) != key(sorted[i])) continue;
+      // A crash has interrupted a move, and the next start removes the copy.
+      const bool was_moving = is_copy(sorted[i - 1]) != is_copy(sorted[i]);
+      add(was_moving ? log::Severity::note : log::Severity::damage, sorted[i]->path,
+          "the partition also exists in " + sorted[i - 1]->path);
     }
   }
 
@@ -274,6 +280,10 @@ class DiskVerification {
       for (const auto& [key, point] : verdict->recovery_points) {
         const meta::Topic* topic = metadata_->image.topic(key.topic);
         if (topic == nullptr || point <= Offset(0)) continue;
+        // The checkpoint may be older than a reassignment to other brokers.
+        const meta::Partition* assigned = metadata_->image.partition(topic->id, key.partition);
+        if (assigned != nullptr && verdict->meta && !contains(assigned->replicas, verdict->meta->node_id))
+          continue;
         const bool there = std::ranges::any_of(jobs_, [&](const Job& job) {
           return job.name.topic == key.topic && job.name.partition == key.partition;
         });

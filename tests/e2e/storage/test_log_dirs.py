@@ -2,8 +2,11 @@
 has Kafka's own tools do it.
 """
 
+import contextlib
+import itertools
 import json
 import pathlib
+import shutil
 import subprocess
 import threading
 import time
@@ -11,6 +14,7 @@ import time
 import pytest
 
 from lib.clusters.cluster_under_test import Cluster, Loopback
+from lib.clusters.site import offline
 from lib.harness import Broker, array, batch, batches_of, eventually, i32, poll_until, text
 from lib.peers.apache_kafka import JARS
 
@@ -165,6 +169,77 @@ def test_the_end_of_a_move_does_not_undo_newer_metadata(folder):
             assert c.create_topic(f"new-{turn}") == 0
             assert lies_in(broker, directories[turn % 2], "t") is True
             assert c.produce(f"new-{turn}", batch([b"v"]))[0] == 0, f"the topic of turn {turn} exists"
+
+
+def test_a_stop_meets_moves_and_new_topics(folder):
+    """The change that waited for the end of a move ran after the stop, and made its partitions leaders again."""
+    directories, names = [folder / "a", folder / "b"], itertools.count()
+
+    def keep_moving():
+        with contextlib.suppress(OSError, EOFError):
+            for turn in itertools.count():
+                move(broker, directories[turn // 4 % 2], "t", turn % 4)
+                time.sleep(0.005)
+
+    def keep_creating():
+        with contextlib.suppress(OSError, EOFError), broker.connect() as c:
+            while True:
+                c.create_topic(f"new-{next(names)}")
+
+    with Broker(folder, directory=",".join(map(str, directories))) as broker:
+        for stop in range(8):
+            with broker.start().connect() as c:
+                c.create_topic("t", 4)
+                assert [c.produce("t", batch([b"v"]), partition)[:2] for partition in range(4)] == [(0, stop)] * 4
+            threads = [threading.Thread(target=work, daemon=True) for work in (keep_moving, keep_creating)]
+            for thread in threads:
+                thread.start()
+            time.sleep(0.1 + stop / 50)
+            assert broker.stop(60) == 0, broker.log()[-500:]
+            for thread in threads:
+                thread.join()
+
+
+def test_verify_disk_knows_an_interrupted_move(folder):
+    a, b = folder / "a", folder / "b"
+    with Broker(folder, directory=f"{a},{b}").start() as broker, broker.connect() as c:
+        assert c.create_topic("t") == 0
+        assert c.produce("t", batch([b"v"]))[0] == 0
+        broker.kill()
+    original, copy = (a / "t-0", b / "t-0") if (a / "t-0").exists() else (b / "t-0", a / "t-0")
+    shutil.copytree(original, copy)
+    assert offline("verify", "disk", a, b)[0] != 0, "two directories of one partition are damage"
+    (copy / "unconfirmed-copy").touch()
+    code, said = offline("verify", "disk", a, b)
+    assert code == 0, f"unless the broker knows which one is the copy: {said}"
+
+
+def test_a_replica_leaves_its_broker_during_a_move(folder):
+    cluster = Cluster(folder, Loopback(), settings=[f"{RATE}=1000000"])
+    one = cluster.nodes[1]
+    directories = [one.folder / "a", one.folder / "b"]
+    one.own.append(f"log.dirs={directories[0]},{directories[1]}")
+    cluster.start()
+    assert cluster.ready(60)
+    assert one.create("t", 1) == 0
+    assert cluster.reassign(one, "t", {0: [1]}) == 0
+    eventually(lambda: cluster.placed("t")[0] == (1, [1], [1]), 60)
+    with one.connect() as c:
+        eventually(lambda: c.produce("t", batch([b"first"]))[0] == 0, 30)
+    assert one.terminate() == 0, "a clean stop lists the partition in the checkpoints"
+    one.start()
+    eventually(lambda: one.healthy() and cluster.placed("t")[0][0] == 1, 60)
+    with one.connect() as c:
+        for _ in range(30):  # the move then takes 12 s
+            eventually(lambda: c.produce("t", batch([bytes(500_000)]))[0] == 0, 30)
+    assert move(one, next(d for d in directories if not (d / "t-0").exists()), "t") == 0
+    eventually(lambda: list(one.folder.glob("[ab]/t-0.*-future")), 30)
+    assert cluster.reassign(one, "t", {0: [2]}) == 0
+    eventually(lambda: not (directories[0] / "t-0").exists() and not (directories[1] / "t-0").exists(), 60, 0.002)
+    assert poll_until(lambda: replicas(one, "t") == {} and not list(one.folder.glob("[ab]/t-0*")), 30), "the move ends"
+    one.kill()
+    code, said = offline("verify", "disk", *directories)
+    assert code == 0, f"the checkpoints may still have the partition, but it is not missing: {said}"
 
 
 def test_moves_in_a_cluster(folder):
