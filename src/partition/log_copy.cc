@@ -17,6 +17,13 @@ constexpr EpochCheck kInAnyRole{.from_follower = true};
 
 }  // namespace
 
+Status confirm_copy(io::Disk& disk, const std::string& directory) {
+  const Status removed = disk.remove(io::join_path(directory, log::kUnconfirmedCopyName));
+  if (removed.code() == ErrorCode::not_found) return {};
+  TRY(removed);
+  return disk.sync_directory(directory);
+}
+
 LogCopy::LogCopy(io::Disk& disk, const io::Clock& clock, Trace trace, std::shared_ptr<Partition> partition,
                  LogHome to, const Uuid& id)
     : disk_(disk),
@@ -35,14 +42,6 @@ LogCopy::~LogCopy() {
   partition_->compaction().pause(false);
 }
 
-// Makes this directory the valid one, even if the partition has another directory of the same name.
-Status LogCopy::confirm(const std::string& directory) {
-  const Status removed = disk_.remove(io::join_path(directory, log::kUnconfirmedCopyName));
-  if (removed.code() == ErrorCode::not_found) return {};
-  TRY(removed);
-  return disk_.sync_directory(directory);
-}
-
 Status LogCopy::begin(Offset base) {
   const std::string name =
       log::partition_directory_name(partition_->name().topic, partition_->name().partition);
@@ -52,7 +51,7 @@ Status LogCopy::begin(Offset base) {
       return Error(ErrorCode::already_exists, place + " is there already");
     TRY(disk_.remove_tree(place));  // left by an earlier attempt that failed in its last step
   }
-  TRY(confirm(io::join_path(partition_->directory(), name)));
+  TRY(confirm_copy(disk_, io::join_path(partition_->directory(), name)));
   TRY_ASSIGN(const log::ProducerState producers, partition_->log_exchange().producers_at(base));
   log::OpenParams params;
   params.directory = path_;
@@ -69,7 +68,7 @@ Status LogCopy::begin(Offset base) {
   return log_->producer_history().rebuild(base, clock_.now().mono_ms, nullptr);
 }
 
-void LogCopy::drop() {
+void LogCopy::abandon() {
   if (log_) (void)log_->close(false);  // it will be deleted
   log_.reset();
   if (const Status gone = disk_.remove_tree(path_); !gone.ok())
@@ -83,7 +82,7 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
   for (uint64_t copied = 0; !all && copied < bytes;) {
     if (to_.state) TRY(to_.state->may_append(Origin::client));
     TRY_ASSIGN(const uint64_t cuts, partition_->log_exchange().cuts());
-    if (log_ && cuts != cuts_) drop();
+    if (log_ && cuts != cuts_) abandon();
     Offsets offsets;
     if (!log_) {
       cuts_ = cuts;
@@ -95,7 +94,7 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
     Result<Fetched> piece =
         partition_->fetch_cold(from, piece_bytes, true, Isolation::replica, kInAnyRole, offsets);
     if (piece.code() == ErrorCode::offset_out_of_range && log_) {
-      drop();  // retention has removed the next records
+      abandon();  // retention has removed the next records
       continue;
     }
     if (!piece.ok()) return std::move(piece).error();
@@ -140,13 +139,6 @@ Result<bool> LogCopy::replace() {
 void LogCopy::clean_up() {
   if (const Status gone = disk_.remove_tree(left_); !gone.ok())
     trace_.warn("{}: {}", left_, gone.error().message);
-  const Status confirmed = confirm(io::join_path(
-      to_.path, log::partition_directory_name(partition_->name().topic, partition_->name().partition)));
-  if (!confirmed.ok()) trace_.warn("{}", confirmed.error().message);  // the next start or move repeats it
-}
-
-void LogCopy::abandon() {
-  drop();
 }
 
 }  // namespace millrace::partition

@@ -27,6 +27,9 @@ namespace millrace::partition {
 
 class Partition;
 
+/// Removes log::kUnconfirmedCopyName from a partition directory, durably. Errors: those of the disk.
+Status confirm_copy(io::Disk& disk, const std::string& directory);
+
 class LogCopy {
  public:
   /// `id` makes the directory names unique.
@@ -39,7 +42,8 @@ class LogCopy {
 
   /// Copies about `bytes` more and syncs them. True: the end of the log was reached. Errors:
   /// not_leader_or_follower (the partition has no role now: try again later), kafka_storage_error (damage, or
-  /// the target directory is full or has failed), cancelled (the replica was removed), no_space, io_error, already_exists.
+  /// the target directory is full or has failed), cancelled (the replica was removed), no_space, io_error,
+  /// already_exists.
   Result<bool> copy(uint64_t bytes) { return copy(bytes, true); }
   /// Replaces the log by the copy. False: records were appended meanwhile, or the log is being synced; call
   /// copy() and try again. Errors: as copy(); cancelled (the partition no longer serves). After an error call
@@ -50,16 +54,12 @@ class LogCopy {
   /// Removes the copy.
   void abandon();
 
-  const std::shared_ptr<Partition>& partition() const { return partition_; }
-  const std::string& to() const { return to_.path; }
   uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   Offset end() const { return Offset(end_.load(std::memory_order_relaxed)); }
 
  private:
   Result<bool> copy(uint64_t bytes, bool sync);
   Status begin(Offset base);
-  void drop();
-  Status confirm(const std::string& directory);
 
   io::Disk& disk_;
   const io::Clock& clock_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "partition/local_replica.h"
+#include "partition/log_copy.h"
 #include "partition/log_rest.h"
 #include "partition/partition_compaction.h"
 #include "partition/write/group_commit.h"
@@ -83,6 +84,8 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     exchange(other, to);  // from now on readers open the new files
     return other->rename_for_removal(left);
   }();
+  // Before the next append, because a start removes a marked directory if the partition has another one.
+  const Status confirmed = done.ok() ? confirm_copy(*local_.env().disk, params.directory) : Status();
   const bool exchanged = &log_.home() != &from;
   Notices notices;
   {
@@ -92,6 +95,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
       log_.mark_changed();
       log_.record_durable_end();
       local_.on_ends_locked(notices);
+      if (!confirmed.ok()) local_.fail_locked(confirmed.error(), notices);
     } else if (exchanged) {
       log_.exchange(other, from);
       if (log_->closed())

@@ -215,7 +215,10 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
     TRY(moved_.drop_pending({plan.spec.topic_id, plan.spec.name.partition}));
   }
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.rebuild));
-  if (plan.create && left_behind_.contains(plan.path)) TRY(put_aside(plan.path, plan.rebuild));
+  // A move between directories that failed in its last step leaves its copy under the partition's name.
+  if (plan.create &&
+      (left_behind_.contains(plan.path) || disk_.exists(io::join_path(plan.path, log::kUnconfirmedCopyName))))
+    TRY(put_aside(plan.path, plan.rebuild));
   if (!plan.create) TRY(moved_.follow_late(plan));
   // Only now, because no directory of another topic is left at this path.
   directories_.recorder(plan.directory)->note_served({plan.spec.topic_id, plan.spec.name.partition});

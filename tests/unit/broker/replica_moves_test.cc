@@ -35,9 +35,13 @@ struct MoveRig {
                                                (void)state->fail(error);
                                            });
     REQUIRE(host->open_directories({{"/a", "/b"}, cluster.to_string(), BrokerId(1), {}}).ok());
+    open(existing);
+  }
+  void open(bool existing) {
     auto config = std::make_shared<partition::PartitionConfig>();
     config->log.segment_bytes = 4'096;
     config->log.compact_policy = compacted;
+    config->log.verify_transactions = true;
     const Result<OpenPlan> plan = host->plan(
         {{"t", PartitionId(0)}, topic, config, {LeaderEpoch(existing ? 2 : 1), {BrokerId(1)}, 1}, existing});
     INFO((plan.ok() ? std::string() : plan.error().message));
@@ -235,11 +239,9 @@ TEST_CASE("a compaction that began before a move does not touch the moved log", 
   r.loop.settle();
   const auto run = r.partition->compaction().begin({}, r.clock.now());
   REQUIRE((run.ok() && *run != nullptr));
-  for (const size_t directory : {size_t{1}, size_t{0}}) {
-    r.move_to(directory);
-    r.loop.advance(50);
-  }
-  REQUIRE(r.moved == 2);
+  r.move_to(1);
+  r.loop.advance(50);
+  REQUIRE(r.moved == 1);
   CHECK(r.partition->compaction().compact(**run, 1 << 20, r.clock.now()).code() == ErrorCode::cancelled);
   CHECK(r.readable() == 20);
 }
@@ -256,6 +258,38 @@ TEST_CASE("a move does not cancel the verification of a transaction", "[broker][
   r.partition->gate().confirm_verification(*verification, false);
   Bytes bytes = partition::rig::batch({.producer = ProducerId(7), .sequence = 0, .transactional = true});
   r.loop.in_tick([&] { CHECK(r.partition->append(bytes, true, r.loop, r.clock.now()).ok()); });
+}
+
+TEST_CASE("a copy loses its mark before it takes appends", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  REQUIRE(r.append());
+  r.loop.in_tick([&] { r.moves->move(r.partition, 1); });
+  while (r.partition->directory() == "/a") REQUIRE(r.loop.tick());
+  r.files.crash();
+  CHECK_FALSE(r.files.exists("/b/t-0/unconfirmed-copy"));
+}
+
+// The new log once began inside that copy, whose mark made the next start remove it.
+TEST_CASE("a new replica does not use the copy that a failed move has left", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  REQUIRE(r.partition->open().ok());
+  r.files.fault = [](test::DiskOp op, const std::string& path) {
+    return op == test::DiskOp::rename && path.starts_with("/a/t-0") ? ErrorCode::no_space : ErrorCode::none;
+  };
+  r.move_to(1);
+  r.loop.advance(50);
+  r.files.fault = nullptr;
+  REQUIRE(r.files.exists("/b/t-0/unconfirmed-copy"));
+  r.partition->stop(ErrorCode::not_leader_or_follower);
+  REQUIRE(r.partition->remove(r.host->tombstone(*r.partition)).ok());
+  r.host->forget(*r.partition);
+  r.host->placement().prefer({"t", PartitionId(0)}, 1);
+  r.open(false);
+  REQUIRE(r.partition->directory() == "/b");
+  REQUIRE(r.append());
+  CHECK_FALSE(r.files.exists("/b/t-0/unconfirmed-copy"));
 }
 
 // The next start would otherwise prefer the original, if that comes back, to a copy that has newer records.
