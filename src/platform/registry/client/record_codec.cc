@@ -97,12 +97,6 @@ Status RecordWriter::write_strictly(std::string_view json, Bytes& out) const {
   return write_plain(plain, again);
 }
 
-Bytes RecordWriter::header_value() const {
-  Bytes value;
-  serde::append_tag(guid ? serde::SchemaTag(*guid) : serde::SchemaTag(id), schema->format(), message, value);
-  return value;
-}
-
 Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choice) {
   RecordWriter writer;
   TRY_ASSIGN(writer.subject, chosen_subject(client, choice));
@@ -115,7 +109,6 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
   TRY_ASSIGN(writer.message, chosen_message(choice, *found.parsed));
   writer.schema = found.parsed;
   writer.id = found.id;
-  if (!found.guid.is_zero()) writer.guid = found.guid;
   if (!choice.id && found.version != 0) writer.version = found.version;
   return writer;
 }

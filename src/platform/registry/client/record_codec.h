@@ -33,20 +33,18 @@ struct SchemaChoice {
 struct RecordWriter {
   serde::ParsedSchemaPtr schema{};
   int32_t id = 0;
-  std::optional<Uuid> guid{};  ///< older registries have none
   std::string subject{};
   std::optional<int32_t> version{};  ///< absent if the schema was selected by id
   std::vector<int32_t> message{};
 
   /// Appends the schema id and the datum.
   Status write(std::string_view json, Bytes& out) const;
-  /// Appends only the datum. The record also needs the header serde::schema_header_name() with header_value().
+  /// Appends only the datum.
   Status write_untagged(std::string_view json, Bytes& out) const;
   /// As write_untagged(), from plain JSON (platform/serde/json/codec.h). A member that the schema lacks is an error.
   Status write_plain(std::string_view json, Bytes& out) const;
   /// As write_untagged(), but it is an error if a member would be dropped or a number rounded.
   Status write_strictly(std::string_view json, Bytes& out) const;
-  Bytes header_value() const;
 };
 
 /// Can block on the registry. Errors: those of the client; INVALID_ARGUMENT if the choice is contradictory or
