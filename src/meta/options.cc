@@ -206,29 +206,10 @@ std::string plain_config_value(const OptionDef& option, std::string_view value) 
 }
 
 std::string_view config_type_name(ConfigType type) {
-  switch (type) {
-    case ConfigType::unknown:
-      return "UNKNOWN";
-    case ConfigType::boolean:
-      return "BOOLEAN";
-    case ConfigType::string:
-      return "STRING";
-    case ConfigType::int32:
-      return "INT";
-    case ConfigType::int16:
-      return "SHORT";
-    case ConfigType::int64:
-      return "LONG";
-    case ConfigType::float64:
-      return "DOUBLE";
-    case ConfigType::list:
-      return "LIST";
-    case ConfigType::class_name:
-      return "CLASS";
-    case ConfigType::password:
-      return "PASSWORD";
-  }
-  return "STRING";
+  static constexpr std::array kNames{"UNKNOWN", "BOOLEAN", "STRING", "INT",   "SHORT",
+                                     "LONG",    "DOUBLE",  "LIST",   "CLASS", "PASSWORD"};
+  static_assert(kNames.size() == static_cast<size_t>(ConfigType::password) + 1);
+  return kNames[static_cast<size_t>(type)];
 }
 
 }  // namespace millrace::meta

@@ -40,10 +40,6 @@ int64_t ServerConfig::number(std::string_view key) const {
   return *meta::parse_config_int(text(key));
 }
 
-double ServerConfig::real(std::string_view key) const {
-  return *meta::parse_config_double(text(key));
-}
-
 bool ServerConfig::flag(std::string_view key) const {
   return *meta::parse_config_bool(text(key));
 }

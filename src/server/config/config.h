@@ -116,7 +116,6 @@ class ServerConfig {
   /// The effective value, converted. The key must have a value. Conversion cannot fail: load_config() has
   /// checked it.
   int64_t number(std::string_view key) const;
-  double real(std::string_view key) const;
   bool flag(std::string_view key) const;
   std::string text(std::string_view key) const;
   std::vector<std::string> list(std::string_view key) const;
