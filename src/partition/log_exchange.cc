@@ -87,6 +87,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   // Before the next append, because a start removes a marked directory if the partition has another one.
   const Status confirmed = done.ok() ? confirm_copy(*local_.env().disk, params.directory) : Status();
   const bool exchanged = &log_.home() != &from;
+  bool original_stays = !exchanged;
   Notices notices;
   {
     const std::lock_guard lock(local_.mutex());
@@ -98,6 +99,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
       if (!confirmed.ok()) local_.fail_locked(confirmed.error(), notices);
     } else if (exchanged) {
       log_.exchange(other, from);
+      original_stays = !log_->closed() && done.code() != ErrorCode::io_error;
       if (log_->closed())
         local_.fail_locked(done.error(), notices);  // the directory's new name may not be on disk
     }
@@ -106,7 +108,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   if (!done.ok()) {
     // If the old directory may already be renamed, the copy keeps its name: the next start needs one of the
     // two.
-    if (!exchanged) (void)local_.env().disk->rename(params.directory, copied_to);
+    if (original_stays) (void)local_.env().disk->rename(params.directory, copied_to);
     return std::move(done).error();
   }
   if (from.state) from.state->forget_unreadable(name);

@@ -21,6 +21,9 @@ void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
                 .topic_id = d.topic_id,
                 .identified_late = !d.topic_id,
                 .metadata_error = d.metadata_error};
+    // A data directory with a copy that is not open gets no clean-shutdown marker.
+    found.unconfirmed = !directories_.files(index)->was_clean() &&
+                        disk_.exists(io::join_path(d.path, log::kUnconfirmedCopyName));
     const auto [it, added] = found_.emplace(key, found);
     if (added) continue;
     trace_.warn("{} and {} hold partitions with the same name", it->second.path, d.path);
@@ -49,20 +52,18 @@ bool FoundPartitions::has_no_record(const std::string& path) const {
          });
 }
 
-// The broker ended while a copy took the place of a partition's log: both directories have the same records.
+// A copy was about to take the place of a partition's log when the broker ended or a disk failed. The original has
+// at least the same records.
 void FoundPartitions::drop_unconfirmed_copies() {
-  const auto unconfirmed = [this](const Found& f) {
-    return disk_.exists(io::join_path(f.path, log::kUnconfirmedCopyName));
-  };
   for (auto it = rivals_.begin(); it != rivals_.end();) {
     const auto first = found_.find(it->first);
     Found& second = it->second;
     const bool same = first != found_.end() && first->second.topic_id == second.topic_id;
-    if (!same || unconfirmed(first->second) == unconfirmed(second)) {
+    if (!same || first->second.unconfirmed == second.unconfirmed) {
       ++it;
       continue;
     }
-    if (unconfirmed(first->second)) std::swap(first->second, second);
+    if (first->second.unconfirmed) std::swap(first->second, second);
     const std::string directory = io::parent_path(second.path);
     const std::string gone = directories_.tombstone(directory, it->first);
     Status renamed = disk_.rename(second.path, gone);
@@ -190,8 +191,8 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, O
     // again in another one.
     const auto named = std::stable_partition(
         mine.begin(), mine.end(), [&](const Found& f) { return f.topic_id == topic_id || has_records(f); });
-    const auto used = std::stable_partition(mine.begin(), named,
-                                            [&](const Found& f) { return !f.empty || has_records(f); });
+    const auto used = std::stable_partition(
+        mine.begin(), named, [&](const Found& f) { return !f.empty || f.unconfirmed || has_records(f); });
     if (named == mine.begin() || used - mine.begin() > 1) {
       // The disks do not show which one has the records that the cluster relies on. If it relies on none of
       // them, all are put aside. Otherwise the replica was rebuilt while a directory was offline, and it
@@ -242,6 +243,7 @@ bool FoundPartitions::claim(const log::TopicPartition& key, const Uuid& topic_id
   plan.directory = f.directory;
   plan.path = f.path;
   plan.identified_late = f.identified_late;
+  plan.unconfirmed = f.unconfirmed;
   return true;
 }
 

@@ -101,7 +101,8 @@ class FoundPartitions {
     ErrorCode metadata_error = ErrorCode::none;  // see log::PartitionDirectory
     // All segments are empty. Only determined if another directory has a partition of the same name.
     bool empty = false;
-    Uuid topic_at_start{};  // the topic that had this name when the broker started
+    bool unconfirmed = false;  // see OpenPlan
+    Uuid topic_at_start{};     // the topic that had this name when the broker started
   };
   enum class Owner : uint8_t {
     this_topic,

@@ -1,5 +1,7 @@
 #include "broker/storage/missing_directories.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "broker/storage/data_directories.h"
@@ -59,6 +61,8 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) {
   if (spec.expendable) return {};
   // A broker without peers does not keep spec.directory up to date, so the log may come from any directory.
   const bool named_is_missing = !spec.directory.is_zero() && !directories_.has(spec.directory);
+  if (plan.unconfirmed && (named_is_missing || !missing_ids_.empty()))
+    return keep_offline(plan, "is a copy from an unfinished move");
   if (!named_is_missing && (spec.has_peers || was_synced_there(plan))) return {};
   // Recovered metadata may name a disk that was replaced long ago. The controller compares this log with the others.
   if (spec.awaits_comparison && unreadable_paths().empty()) return {};
@@ -84,12 +88,16 @@ Status MissingDirectories::check_may_adopt(const OpenPlan& plan) {
   if (!only_log || was_synced_there(plan) || (!named_is_missing && missing_ids_.empty())) return {};
   // A data directory gets no clean-shutdown marker while a partition in it is offline, so a restart changes nothing.
   if (directories_.files(plan.directory)->was_clean()) return {};
+  return keep_offline(plan, "seems to have been moved here after a crash");
+}
+
+Error MissingDirectories::keep_offline(const OpenPlan& plan, std::string_view why) {
+  const PartitionSpec& spec = plan.spec;
   if (!spec.has_peers) note_not_found({spec.name.topic, spec.name.partition}, spec.topic_id);
-  return Error(
-      ErrorCode::kafka_storage_error,
-      plan.path +
-          " seems to have been moved here after a crash, and its newest records may still be in a missing "
-          "data directory. Restore that directory, or run `millrace disk adopt` to continue without them");
+  return Error(ErrorCode::kafka_storage_error,
+               fmt::format("{} {}, and its newest records may still be in a missing data directory. Restore "
+                           "that directory, or run `millrace disk adopt` to continue without them",
+                           plan.path, why));
 }
 
 void MissingDirectories::note_not_found(const log::TopicPartition& key, const Uuid& topic_id) {

@@ -44,6 +44,7 @@ class MissingDirectories {
   void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }
 
  private:
+  Error keep_offline(const OpenPlan& plan, std::string_view why);
   /// The paths of the directories that could not be opened, separated by commas.
   std::string unreadable_paths() const;
 

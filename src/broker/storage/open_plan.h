@@ -51,6 +51,7 @@ struct OpenPlan {
   bool rebuild = false;  // discard the local data and copy them again from the leader
   bool create = false;
   bool clean = false;
+  bool unconfirmed = false;  // the directory has the file log::kUnconfirmedCopyName
   /// The directory did not name its topic at the start, so its offsets could not follow it then if it was moved.
   bool identified_late = false;
   std::optional<MovedOffsets> moved;    // only with identified_late

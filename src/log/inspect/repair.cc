@@ -459,6 +459,7 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
   EpochCache epochs;
   if (first) (void)epochs.assign(adoption.leader_epoch, *first);
   TRY(disk.replace_file(io::join_path(directory, kEpochCheckpointName), as_bytes(epochs.encode())));
+  TRY(disk.remove_if_exists(io::join_path(directory, kUnconfirmedCopyName)));
   TRY(write_partition_metadata(disk, directory, adoption.topic_id));
   return out;
 }

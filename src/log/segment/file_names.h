@@ -34,7 +34,7 @@ inline constexpr std::string_view kSwapSuffix = ".swap";
 inline constexpr std::string_view kEpochCheckpointName = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataName = "partition.metadata";
 /// Marks a copy from another data directory until the original is gone. If both directories of a partition
-/// exist, the one without this file is used. Both had the same records when the copy was renamed.
+/// exist, the one without this file is used. A marked copy never took appends, but the original may have.
 inline constexpr std::string_view kUnconfirmedCopyName = "unconfirmed-copy";
 
 enum class FileKind : uint8_t { log, offset_index, time_index, txn_index, snapshot };

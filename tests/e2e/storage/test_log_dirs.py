@@ -214,6 +214,46 @@ def test_verify_disk_knows_an_interrupted_move(folder):
     assert code == 0, f"unless the broker knows which one is the copy: {said}"
 
 
+@pytest.mark.parametrize("way_out", ["restore", "adopt"])
+def test_an_outdated_copy_does_not_stand_in_for_a_missing_directory(folder, way_out):
+    """The checkpoints of its data directory still list the partition from an earlier stay."""
+    first, b, c = folder / "first", folder / "b", folder / "c"
+
+    def produce(value):
+        with broker.connect() as connection:
+            return connection.produce("t", batch([value]))[:2]
+
+    with Broker(folder, directory=f"{first},{b},{c}").start() as broker:
+        with broker.connect() as connection:
+            assert connection.create_topic("t") == 0
+        assert produce(b"copied") == (0, 0)
+        assert move(broker, c, "t") == 0 and lies_in(broker, c, "t") is True
+        assert broker.stop() == 0
+        checkpoints = {path: path.read_bytes() for path in c.glob("*-checkpoint")}
+        copy = shutil.copytree(c / "t-0", folder / "copy")
+        broker.start()
+        assert move(broker, b, "t") == 0 and lies_in(broker, b, "t") is True
+        assert produce(b"newer") == (0, 1)
+        broker.kill()
+        for path, content in checkpoints.items():
+            path.write_bytes(content)
+        (copy.rename(c / "t-0") / "unconfirmed-copy").touch()
+        away = b.rename(folder / "away")
+        for _ in range(2):
+            broker.start()
+            assert produce(b"refused")[0] != 0
+            assert broker.stop() == 0
+        assert "is a copy from an unfinished move" in broker.log()
+        if way_out == "restore":
+            shutil.rmtree(b)
+            away.rename(b)
+        else:
+            topic_id = (c / "t-0/partition.metadata").read_text().split()[-1]
+            assert offline("disk", "adopt", c / "t-0", f"--topic-id={topic_id}", "--yes")[0] == 0
+        broker.start()
+        assert produce(b"next") == (0, 2 if way_out == "restore" else 1)
+
+
 def test_a_replica_leaves_its_broker_during_a_move(folder):
     cluster = Cluster(folder, Loopback(), settings=[f"{RATE}=1000000"])
     one = cluster.nodes[1]

@@ -270,13 +270,28 @@ TEST_CASE("a copy loses its mark before it takes appends", "[broker][moves]") {
   CHECK_FALSE(r.files.exists("/b/t-0/unconfirmed-copy"));
 }
 
+TEST_CASE("a move whose original cannot be renamed takes its copy back", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  REQUIRE(r.append());
+  r.files.fault = [](test::DiskOp op, const std::string& path) {
+    return op == test::DiskOp::rename && path == "/a/t-0" ? ErrorCode::no_space : ErrorCode::none;
+  };
+  r.move_to(1);
+  r.loop.advance(50);
+  for (const std::string& path : r.files.paths()) CHECK_FALSE(path.starts_with("/b/t-0"));
+  REQUIRE(r.append());
+  CHECK(r.readable() == 2);
+}
+
 // The new log once began inside that copy, whose mark made the next start remove it.
 TEST_CASE("a new replica does not use the copy that a failed move has left", "[broker][moves]") {
   MoveRig r;
   r.start(false);
   REQUIRE(r.partition->open().ok());
   r.files.fault = [](test::DiskOp op, const std::string& path) {
-    return op == test::DiskOp::rename && path.starts_with("/a/t-0") ? ErrorCode::no_space : ErrorCode::none;
+    const bool fails = op == test::DiskOp::rename && (path == "/a/t-0" || path == "/b/t-0");
+    return fails ? ErrorCode::no_space : ErrorCode::none;
   };
   r.move_to(1);
   r.loop.advance(50);
