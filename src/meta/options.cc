@@ -15,12 +15,11 @@ namespace millrace::meta {
 namespace {
 
 bool is_allowed(std::string_view allowed, std::string_view item) {
-  return contains(split_list(allowed), item);
+  return allowed.empty() || contains(split_list(allowed), item);
 }
 
 const OptionDef* find_option(std::span<const OptionDef> table, std::string_view name) {
-  const auto at = std::lower_bound(table.begin(), table.end(), name,
-                                   [](const OptionDef& d, std::string_view n) { return d.name < n; });
+  const auto at = std::ranges::lower_bound(table, name, {}, &OptionDef::name);
   return at != table.end() && at->name == name ? &*at : nullptr;
 }
 
@@ -28,12 +27,6 @@ Error bad_value(const OptionDef& option, std::string_view value, std::string_vie
   return Error(ErrorCode::invalid_config,
                fmt::format("Invalid value {} for configuration {}: {}", option.sensitive ? "[hidden]" : value,
                            option.name, why));
-}
-
-int64_t type_min(ConfigType type) {
-  if (type == ConfigType::int32) return std::numeric_limits<int32_t>::min();
-  if (type == ConfigType::int16) return std::numeric_limits<int16_t>::min();
-  return std::numeric_limits<int64_t>::min();
 }
 
 int64_t type_max(ConfigType type) {
@@ -47,7 +40,7 @@ Status check_number(const OptionDef& option, std::string_view value) {
   if (!n.ok()) {
     return bad_value(option, value, fmt::format("not a number of type {}", config_type_name(option.type)));
   }
-  const int64_t low = std::max(option.min, type_min(option.type));
+  const int64_t low = std::max(option.min, -type_max(option.type) - 1);
   const int64_t high = std::min(option.max, type_max(option.type));
   if (*n < low) return bad_value(option, value, fmt::format("must be at least {}", low));
   if (*n > high) return bad_value(option, value, fmt::format("must be at most {}", high));
@@ -70,9 +63,8 @@ Status check_list(const OptionDef& option, std::string_view value) {
   if (option.check != nullptr) return {};
   for (const std::string& item : parse_config_list(value)) {
     if (item.empty()) return bad_value(option, value, "an item is empty");
-    if (!option.allowed.empty() && !is_allowed(option.allowed, item)) {
+    if (!is_allowed(option.allowed, item))
       return bad_value(option, value, fmt::format("each item must be one of: {}", option.allowed));
-    }
   }
   return {};
 }
@@ -132,9 +124,8 @@ Status check_option_value(const OptionDef& option, std::string_view value) {
     case ConfigType::string:
     case ConfigType::class_name:
     case ConfigType::password:
-      if (!option.allowed.empty() && !is_allowed(option.allowed, trim(value))) {
+      if (!is_allowed(option.allowed, trim(value)))
         return bad_value(option, value, fmt::format("must be one of: {}", option.allowed));
-      }
       break;
   }
   if (option.check != nullptr) {
