@@ -191,6 +191,11 @@ def test_readers(folder, image):
         assert metric(broker, DIRECT_BYTES) > 0, "a reader at the end gets every batch, and direct writes go on"
         with busy(topic):
             eventually(lambda: metric(broker, DIRECT_BYTES) > 64 << 20, 60)
+        # Only a read that misses the page cache counts, and the kernel's read-ahead can stay ahead of a slow reader.
+        for segment in broker.directory.glob("readers-*/*.log"):
+            with segment.open("rb") as file:
+                os.fsync(file.fileno())
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
         topic.check("a late reader", again=True)
         with topic.written():
             time.sleep(1)  # for the writes that were under way
