@@ -36,8 +36,9 @@ def test_a_query_outlives_a_full_disk(folder, loop_devices):
         errors = set()
 
         def outcome():
-            errors.update(e["errorMessage"] for e in sql.explain(server, "n")["queryErrors"])
-            if sql.explain(server, "n")["state"] == "ERROR":
+            query = sql.explain(server, "n")
+            errors.update(e["errorMessage"] for e in query["queryErrors"])
+            if query["state"] == "ERROR":
                 return "failed"
             return has_saved_state(disk) and "saved"
 
