@@ -174,6 +174,26 @@ Status CommitFile::record_starts(std::span<const std::pair<CommitKey, Offset>> c
   return {};
 }
 
+// The durable end is synced before the log start is written. After a crash between the two, the recorded end is
+// too low, which is harmless. In the other order the log would seem to lack its first records.
+Status CommitFile::record_truncation(const CommitKey& key, Offset end, std::optional<Offset> start) {
+  // An earlier cap stays in force until the next checkpoint: leader epochs above it may not be on disk.
+  const auto before = caps_.find(key);
+  const std::pair cap(key, before == caps_.end() ? end : std::min(before->second, end));
+  const std::pair lowered(key, end);
+  Bytes frames = encode_caps({&cap, 1});
+  const Bytes end_frame = encode({&lowered, 1});
+  frames.insert(frames.end(), end_frame.begin(), end_frame.end());
+  const size_t padding = start ? end_frame.size() : 0;
+  frames.resize(frames.size() + padding);
+  TRY(append(frames, true, padding));
+  caps_[key] = cap.second;
+  ends_[key] = end;
+  if (!start) return {};
+  const std::pair new_start(key, *start);
+  return record_starts({&new_start, 1}, true);
+}
+
 Status CommitFile::record_presences(const Presences& changes) {
   Presences fresh;
   for (const auto& [key, presence] : changes) {
@@ -193,24 +213,24 @@ void CommitFile::forget_left_except(const std::set<CommitKey>& listed) {
   });
 }
 
-Status CommitFile::append(ByteView frame, bool sync) {
+Status CommitFile::append(ByteView frames, bool sync, size_t padding) {
   if (const Status rewritten = size_ >= rewrite_at() ? rewrite() : Status(); !rewritten) {
     // On a full disk the old file continues in its reserved blocks.
     const bool can_continue =
-        rewritten.code() == ErrorCode::no_space && size_ + frame.size() <= kCommitFileMaxBytes;
+        rewritten.code() == ErrorCode::no_space && size_ + frames.size() <= kCommitFileMaxBytes;
     if (!can_continue) return rewritten;
   }
-  if (size_ + frame.size() + kCommitReserveBytes / 2 > reserved_until_) {
-    reserved_until_ = size_ + frame.size() + kCommitReserveBytes;
+  if (size_ + frames.size() + kCommitReserveBytes / 2 > reserved_until_) {
+    reserved_until_ = size_ + frames.size() + kCommitReserveBytes;
     (void)file_->reserve(reserved_until_);  // without space, a later write fails instead
   }
-  Status written = file_->write_at(size_, frame);
+  Status written = file_->write_at(size_, frames);
   if (!written) {
     // The rest of a torn frame could otherwise stay between later frames, which replay() reports as damage.
     TRY(file_->truncate(size_));
     return written;
   }
-  size_ += frame.size();
+  size_ += frames.size() - padding;
   return sync ? file_->sync() : Status();
 }
 

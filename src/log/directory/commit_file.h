@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -58,6 +59,9 @@ class CommitFile {
   Status record_caps(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
   /// Like record(), for log start offsets.
   Status record_starts(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
+  /// Records a truncation durably: the lower durable end, a cap at or below it, and the new log start if there
+  /// is one. If the disk is full, none of them is recorded.
+  Status record_truncation(const CommitKey& key, Offset end, std::optional<Offset> start);
   /// Like record(), and always syncs. Writes only what changes: `left` is recorded only after `served`.
   Status record_presences(const Presences& changes);
   /// Removes the `left` entries, except those of `listed`. They leave the file at the next rewrite.
@@ -94,7 +98,8 @@ class CommitFile {
 
  private:
   CommitFile(io::Disk& disk, std::string path) : disk_(disk), path_(std::move(path)) {}
-  Status append(ByteView frame, bool sync);
+  /// The next frame overwrites the last `padding` bytes of `frames`, so it needs no new space for them.
+  Status append(ByteView frames, bool sync, size_t padding = 0);
   Status rewrite();
   uint64_t rewrite_at() const;
 

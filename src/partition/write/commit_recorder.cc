@@ -50,7 +50,10 @@ std::optional<log::CommitEntry> CommitRecorder::known(const log::CommitKey& key)
 
 Status CommitRecorder::adopt(const log::CommitKey& key, Offset end, std::optional<Offset> log_start) {
   const std::lock_guard file_lock(file_mutex_);
-  if (log_start) TRY(replace_start(key, *log_start));
+  if (log_start) {
+    const std::pair start(key, *log_start);  // it may be lower than the recorded one
+    TRY(judge(file_->record_starts({&start, 1}, true)));
+  }
   TRY(write({{key, end}}));
   const std::lock_guard lock(mutex_);
   known_ends_[key] = end;
@@ -210,36 +213,18 @@ Status CommitRecorder::judge(Status written) {
   return written;
 }
 
-// The durable end is written before the log start. After a crash between the two writes, or if the disk is
-// full at the second, the recorded end is too low, which is harmless. In the other order the log would seem
-// to lack its first records.
 Status CommitRecorder::lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start) {
   const std::lock_guard file_lock(file_mutex_);
-  if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the commit file failed earlier");
-  {
-    const std::lock_guard lock(mutex_);
-    capped_[key] = ++serial_;
-  }
-  // An earlier cap stays in force until the next checkpoint: leader epochs above it may not be on disk.
-  const auto before = file_->caps().find(key);
-  const std::pair<log::CommitKey, Offset> cap{
-      key, before == file_->caps().end() ? end : std::min(before->second, end)};
-  TRY(judge(file_->record_caps({&cap, 1}, false)));
   Changes changes;
   {
     const std::lock_guard lock(mutex_);
+    capped_[key] = ++serial_;
     changes = std::exchange(noted_, {});
   }
-  changes[key] = end;
-  TRY(write(std::move(changes)));
+  TRY(write(std::move(changes)));  // so that nothing reported earlier overwrites the lower offsets
   const auto known = file_->starts().find(key);
-  const bool begins_later = known != file_->starts().end() && known->second > end;
-  return new_start || begins_later ? replace_start(key, new_start.value_or(end)) : Status();
-}
-
-Status CommitRecorder::replace_start(const log::CommitKey& key, Offset log_start) {
-  const std::pair<log::CommitKey, Offset> start{key, log_start};
-  return judge(file_->record_starts({&start, 1}, true));
+  if (!new_start && known != file_->starts().end() && known->second > end) new_start = end;
+  return judge(file_->record_truncation(key, end, new_start));
 }
 
 void CommitRecorder::forget(const log::CommitKey& key) {

@@ -99,8 +99,6 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   Status write_starts();
   /// The caller holds file_mutex_.
   Status write_presences();
-  /// Writes a log start that may be lower than the recorded one. The caller holds file_mutex_.
-  Status replace_start(const log::CommitKey& key, Offset log_start);
 
   CommitRecorder(Environment environment, std::string directory)
       : env_(std::move(environment)), directory_(std::move(directory)) {}

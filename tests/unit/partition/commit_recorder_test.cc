@@ -146,6 +146,28 @@ TEST_CASE("a log that cannot be recreated for want of room begins where it did",
   }
 }
 
+// With the end alone lowered, a segment that is lost later would look like a torn tail.
+TEST_CASE("a truncation that finds the disk full changes no recorded offset", "[recorder]") {
+  for (uint64_t room = 0;; ++room) {
+    CAPTURE(room);
+    REQUIRE(room < 1'000);
+    RecorderRig r;
+    r.recorder->note(RecorderRig::key(0), Offset(50), Offset(30));
+    r.pass(50);
+    r.files.capacity = r.files.used() + room;
+    const bool lowered = r.recorder->lower(RecorderRig::key(0), Offset(0), Offset(70)).ok();
+    r.files.capacity = UINT64_MAX;
+    r.pass(50);
+    r.files.crash();
+    r.open();
+    CHECK(r.recorder->known(RecorderRig::key(0))->durable_end == Offset(lowered ? 0 : 50));
+    CHECK(r.recorder->known(RecorderRig::key(0))->log_start == Offset(lowered ? 70 : 30));
+    if (!lowered) continue;
+    CHECK(room > 0);
+    break;
+  }
+}
+
 TEST_CASE("a cap of the recovery point goes when the checkpoint file was written after it", "[recorder]") {
   RecorderRig r;
   REQUIRE(r.recorder->lower(RecorderRig::key(0), Offset(5)).ok());
