@@ -142,6 +142,7 @@ class DiskVerification {
     log::PartitionName name;
     std::optional<Uuid> topic_id;
     log::PartitionCheck check;
+    bool closed_cleanly = false;  // its data directory
     Result<log::PartitionVerdict> verdict = ErrorCode::unknown_server_error;
   };
 
@@ -153,7 +154,7 @@ class DiskVerification {
     TRY_ASSIGN(log::DirectoryVerdict verdict, log::verify_directory(disk_, path));
     findings_.append(verdict.findings);
     for (const log::PartitionDirectory& p : verdict.partitions) {
-      Job job{p.path, {p.topic, p.partition, false}, p.topic_id, log::check_of(verdict, p)};
+      Job job{p.path, {p.topic, p.partition, false}, p.topic_id, log::check_of(verdict, p), verdict.clean};
       if (last_name(p.path) == ledger::kMetadataLogDirectory) {
         job.check.clean = false;  // no checkpoint has the end of the metadata log
         TRY_ASSIGN(ledger::MetadataVerdict metadata, ledger::verify_metadata_log(disk_, p.path));
@@ -176,6 +177,7 @@ class DiskVerification {
         if (p.path != path) continue;
         job.topic_id = p.topic_id;
         job.check = log::check_of(verdict, p);
+        job.closed_cleanly = verdict.clean;
       }
     }
     jobs_.push_back(std::move(job));
@@ -201,12 +203,13 @@ class DiskVerification {
     const auto key = [](const Job* j) { return std::pair(j->name.topic, j->name.partition); };
     std::ranges::sort(sorted, [&](const Job* a, const Job* b) { return key(a) < key(b); });
     const auto is_copy = [this](const Job* j) {
-      return disk_.exists(io::join_path(j->path, log::kUnconfirmedCopyName));
+      return !j->closed_cleanly && disk_.exists(io::join_path(j->path, log::kUnconfirmedCopyName));
     };
     for (size_t i = 1; i < sorted.size(); ++i) {
       if (key(sorted[i - 1]) != key(sorted[i])) continue;
-      // A crash has interrupted a move, and the next start removes the copy.
-      const bool was_moving = is_copy(sorted[i - 1]) != is_copy(sorted[i]);
+      // A crash has interrupted a move, and the next start removes the copy (drop_unconfirmed_copies).
+      const bool was_moving =
+          sorted[i - 1]->topic_id == sorted[i]->topic_id && is_copy(sorted[i - 1]) != is_copy(sorted[i]);
       add(was_moving ? log::Severity::note : log::Severity::damage, sorted[i]->path,
           "the partition also exists in " + sorted[i - 1]->path);
     }

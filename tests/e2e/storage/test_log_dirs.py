@@ -6,6 +6,7 @@ import contextlib
 import itertools
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import threading
@@ -208,10 +209,24 @@ def test_verify_disk_knows_an_interrupted_move(folder):
         broker.kill()
     original, copy = (a / "t-0", b / "t-0") if (a / "t-0").exists() else (b / "t-0", a / "t-0")
     shutil.copytree(original, copy)
-    assert offline("verify", "disk", a, b)[0] != 0, "two directories of one partition are damage"
+
+    def assert_twins_are_damage(why):
+        code, said = offline("verify", "disk", a, b)
+        assert code != 0 and re.search("DAMAGE.*also exists in", said), f"{why}: {said}"
+
+    assert_twins_are_damage("two directories of one partition are damage")
     (copy / "unconfirmed-copy").touch()
     code, said = offline("verify", "disk", a, b)
     assert code == 0, f"unless the broker knows which one is the copy: {said}"
+    metadata = (copy / "partition.metadata").read_text()
+    (copy / "partition.metadata").write_text("version: 0\ntopic_id: 4L6g3nShT-eMCtK--X86sw")
+    assert_twins_are_damage("the broker does not remove a directory of another topic")
+    (copy / "partition.metadata").write_text(metadata)
+    saved = copy.rename(folder / "saved")
+    with broker.start():
+        assert broker.stop() == 0
+    saved.rename(copy)
+    assert_twins_are_damage("after a clean stop the mark says nothing")
 
 
 @pytest.mark.parametrize("way_out", ["restore", "adopt"])
