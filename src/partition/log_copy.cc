@@ -51,6 +51,7 @@ Status LogCopy::begin(Offset base) {
       return Error(ErrorCode::already_exists, place + " is there already");
     TRY(disk_.remove_tree(place));  // left by an earlier attempt that failed in its last step
   }
+  // Earlier releases left the mark in a log that had been moved. The original must not look like a copy.
   TRY(confirm_copy(disk_, io::join_path(partition_->directory(), name)));
   TRY_ASSIGN(const log::ProducerState producers, partition_->log_exchange().producers_at(base));
   log::OpenParams params;

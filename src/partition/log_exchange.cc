@@ -34,8 +34,8 @@ Result<log::ProducerState> LogExchange::producers_at(Offset at) {
   return state;
 }
 
-// After a crash the next start uses the old directory or, if that is already renamed, the new one. While both
-// directories have the partition's name nothing is appended, so both hold the same records.
+// After a crash the next start uses the old directory or, if that is already renamed, the new one. The copy takes
+// no appends while it has its mark. If the exchange fails, the original goes on, and a copy that is left is outdated.
 Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_t cuts,
                                       const std::string& left) {
   TRY(rest_.open());

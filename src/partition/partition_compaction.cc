@@ -64,8 +64,7 @@ Result<bool> PartitionCompaction::compact(log::Compaction& run, uint64_t bytes, 
   if (state.ok()) {
     if (*state != log::Compaction::State::done) return true;
     const std::lock_guard lock(local_.mutex());
-    if (log_ && !log_->closed() && log_->segment_list().generation() == run.plan().generation)
-      log_->compactor().set_cleaned_end(run.cleaned_end());
+    if (is_current_locked(run)) log_->compactor().set_cleaned_end(run.cleaned_end());
     log_.mark_changed();
     return false;
   }
@@ -75,7 +74,7 @@ Result<bool> PartitionCompaction::compact(log::Compaction& run, uint64_t bytes, 
   {
     const std::lock_guard lock(local_.mutex());
     log_.forget_verified();
-    if (!log_ || log_->closed() || log_->segment_list().generation() != run.plan().generation) {
+    if (!is_current_locked(run)) {
       // The data that was read may have been truncated meanwhile, so the error says nothing about the log.
       error = Error(ErrorCode::cancelled, log_.name().text() + ": closed or truncated during compaction");
     } else if (log_->failed() || run.write_failed()) {
@@ -90,11 +89,8 @@ Result<log::Compaction::State> PartitionCompaction::compact_step(log::Compaction
                                                                  Now now) {
   {
     const std::lock_guard lock(local_.mutex());
-    if (local_.hosting_locked() != ErrorCode::none || !log_ || log_->closed()) {
-      return Error(ErrorCode::cancelled, log_.name().text() + ": is not online");
-    }
-    if (paused_ || log_->segment_list().generation() != run.plan().generation)
-      return Error(ErrorCode::cancelled, log_.name().text() + ": is copied, or was moved or truncated");
+    if (local_.hosting_locked() != ErrorCode::none || paused_ || !is_current_locked(run))
+      return Error(ErrorCode::cancelled, log_.name().text() + ": is offline or being copied, or has changed");
     compacting_ = true;
   }
   TRY_ASSIGN(const log::Compaction::State state, run.step(bytes));
@@ -109,6 +105,10 @@ Result<log::Compaction::State> PartitionCompaction::compact_step(log::Compaction
   return log::Compaction::State::working;
 }
 
+bool PartitionCompaction::is_current_locked(const log::Compaction& run) const {
+  return log_ && !log_->closed() && log_->segment_list().generation() == run.plan().generation;
+}
+
 Offset PartitionCompaction::removable_end_locked() const {
   if (!local_.leader()) return Offset(INT64_MAX);
   return local_.leader()->removable_end(log_->compactor().horizon().removed_end);
@@ -118,7 +118,7 @@ Status PartitionCompaction::raise_horizon(const log::Compaction& run, const log:
   log::CompactionHorizon raised;
   {
     const std::lock_guard lock(local_.mutex());
-    if (!log_ || log_->closed() || log_->segment_list().generation() != run.plan().generation)
+    if (!is_current_locked(run))
       return Error(ErrorCode::cancelled, log_.name().text() + ": was closed or truncated");
     if (to.removed_end > removable_end_locked())
       return Error(ErrorCode::cancelled, log_.name().text() + ": a follower has begun to copy it");
