@@ -20,7 +20,7 @@ import time
 
 import pytest
 
-from lib.clients.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, metric
+from lib.clients.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, evict, metric
 from lib.faults import loop_image
 from lib.faults.shimmed import Shimmed
 from lib.harness import BINARY, Broker, batch, eventually, poll_until
@@ -193,9 +193,7 @@ def test_readers(folder, image):
             eventually(lambda: metric(broker, DIRECT_BYTES) > 64 << 20, 60)
         # Only a read that misses the page cache counts, and the kernel's read-ahead can stay ahead of a slow reader.
         for segment in broker.directory.glob("readers-*/*.log"):
-            with segment.open("rb") as file:
-                os.fsync(file.fileno())
-                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            evict(segment)
         topic.check("a late reader", again=True)
         with topic.written():
             time.sleep(1)  # for the writes that were under way

@@ -13,6 +13,7 @@ import time
 
 import pytest
 
+from lib.clients.disk_client import evict, flip
 from lib.harness import BINARY, METADATA, Broker, Connection, array, batch, batches_of, eventually, text
 
 STORAGE_ERROR, LEADER_NOT_AVAILABLE = 56, 5
@@ -23,14 +24,6 @@ pytestmark = pytest.mark.settings(NEVER, "log.journal.bytes=0")  # the journal w
 
 def log_of(broker, topic):
     return sorted(p for p in (broker.directory / f"{topic}-0").iterdir() if p.suffix == ".log")[-1]
-
-
-def flip(path, position):
-    with path.open("r+b") as f:
-        f.seek(position)
-        byte = f.read(1)[0]
-        f.seek(position)
-        f.write(bytes([byte ^ 0x10]))
 
 
 def create(broker, topic, **configs):
@@ -104,7 +97,7 @@ def test_damage_below(broker, mode):
     broker.kill()
     flipped = log_of(broker, f"{mode}-flip")
     size = flipped.stat().st_size
-    flip(flipped, size // 2)
+    flip(flipped, size // 2, bit=4)
     short = log_of(broker, f"{mode}-short")
     os.truncate(short, short.stat().st_size // 2)
     log_of(broker, f"{mode}-segment").unlink()
@@ -131,7 +124,7 @@ def test_damage_above(broker):
     broker.kill()
     path = log_of(broker, "above")
     size = path.stat().st_size
-    flip(path, size - 20)
+    flip(path, size - 20, bit=4)
     broker.start()
     assert values(broker, "above") == 9, "damage above the recorded end is a torn tail: cut"
     assert [e for e, _ in produce(broker, "above", 1)] == [0], "... and appends go on"
@@ -211,10 +204,8 @@ def test_cold_damage(broker):
             c.produce("cold", batch([b"%d" % i + bytes(100_000)]))
     broker.stop()
     path = sorted((broker.directory / "cold-0").glob("*.log"))[0]
-    flip(path, path.stat().st_size // 2 + 1000)
-    with path.open("rb") as f:
-        os.fsync(f.fileno())
-        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    flip(path, path.stat().st_size // 2 + 1000, bit=4)
+    evict(path)
     broker.start()
     seen, error = 0, 0
     with Connection(broker.port) as c:

@@ -1,5 +1,6 @@
 """For tests of disks: a producer that remembers what was acknowledged, and the reading of it later."""
 
+import os
 import re
 import time
 
@@ -146,6 +147,13 @@ def flip(path, position, bit=0):
         byte = f.read(1)[0]
         f.seek(position)
         f.write(bytes([byte ^ (1 << bit)]))
+
+
+def evict(path):
+    """Drops a file from the page cache."""
+    with path.open("rb") as file:
+        os.fsync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 SMALL_BUFFER = "log.tail.buffer.bytes=8388608"
