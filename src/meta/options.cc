@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <limits>
 
 #include "base/contains.h"
+#include "base/strings/java_number.h"
 #include "base/strings/text.h"
 
 namespace millrace::meta {
@@ -67,23 +67,6 @@ Status check_list(const OptionDef& option, std::string_view value) {
       return bad_value(option, value, fmt::format("each item must be one of: {}", option.allowed));
   }
   return {};
-}
-
-// Formats like Java's Double.toString: 0.5, 1.0, 1.0E-4, 1.7976931348623157E308.
-std::string java_double(double number) {
-  if (number == 0) return "0.0";
-  std::array<char, 32> text;
-  const auto end =
-      std::to_chars(text.data(), text.data() + text.size(), number, std::chars_format::scientific).ptr;
-  const std::string_view shortest(text.data(), static_cast<size_t>(end - text.data()));
-  const size_t e = shortest.find('e');
-  const int exponent = static_cast<int>(*parse_config_int(shortest.substr(e + 1)));
-  if (exponent >= -3 && exponent < 7) {
-    std::string plain = fmt::format("{}", number);
-    return plain.find('.') == std::string::npos ? plain + ".0" : plain;
-  }
-  const std::string_view digits = shortest.substr(0, e);
-  return fmt::format("{}{}E{}", digits, digits.find('.') == std::string_view::npos ? ".0" : "", exponent);
 }
 
 }  // namespace
@@ -176,8 +159,11 @@ std::string plain_config_value(const OptionDef& option, std::string_view value) 
     case ConfigType::int32:
     case ConfigType::int64:
       return std::to_string(*parse_config_int(value));
-    case ConfigType::float64:
-      return java_double(*parse_config_double(value));
+    case ConfigType::float64: {
+      std::string text;
+      append_java_number(*parse_config_double(value), text);
+      return text;
+    }
     case ConfigType::list: {
       std::vector<std::string> items;
       for (std::string& item : parse_config_list(value)) {

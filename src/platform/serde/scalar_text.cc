@@ -3,6 +3,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/strings/java_number.h"
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "security/crypto.h"
@@ -106,28 +107,12 @@ void append_scalar(const Schema& schema, Value value, std::string& out) {
 }
 
 void append_real(double number, Type type, std::string& out) {
-  if (!std::isfinite(number)) {
-    out += std::isnan(number) ? "NaN" : number < 0 ? "-Infinity" : "Infinity";
-    return;
-  }
-  // The layout of Java's Double.toString(): plain from 10^-3 up to 10^7, else as 1.0E7, and always with a
-  // point.
-  const bool plain = number == 0 || (std::abs(number) >= 1e-3 && std::abs(number) < 1e7);
-  const auto layout = plain ? std::chars_format::fixed : std::chars_format::scientific;
   const auto narrow = static_cast<float>(number);
-  char buffer[32];
-  const auto written = type == Type::float32 && std::isfinite(narrow)
-                           ? std::to_chars(buffer, std::end(buffer), narrow, layout)
-                           : std::to_chars(buffer, std::end(buffer), number, layout);
-  std::string_view rest(buffer, written.ptr);
-  const std::string_view mantissa = take_until(rest, 'e');
-  out += mantissa;
-  if (mantissa.find('.') == mantissa.npos) out += ".0";
-  if (plain) return;
-  take_prefix(rest, "+");
-  out += take_prefix(rest, "-") ? "E-" : "E";
-  take_prefix(rest, "0");
-  out += rest;
+  if (type == Type::float32 && std::isfinite(narrow)) {
+    append_java_number(narrow, out);
+  } else {
+    append_java_number(number, out);
+  }
 }
 
 }  // namespace millrace::serde
