@@ -17,7 +17,8 @@ void append_java_number(std::floating_point auto number, std::string& out) {
     out += std::isnan(number) ? "NaN" : number < 0 ? "-Infinity" : "Infinity";
     return;
   }
-  const bool plain = number == 0 || (std::abs(number) >= 1e-3 && std::abs(number) < 1e7);
+  const auto magnitude = static_cast<double>(std::abs(number));
+  const bool plain = number == 0 || (magnitude >= 1e-3 && magnitude < 1e7);
   const auto layout = plain ? std::chars_format::fixed : std::chars_format::scientific;
   char buffer[32];
   std::string_view rest(buffer, std::to_chars(buffer, std::end(buffer), number, layout).ptr);
