@@ -312,7 +312,7 @@ partition::Partition::Leadership ImageApplier::leadership_of(const meta::Image& 
   for (const BrokerId id : state.replicas) {
     const meta::Broker* b = image.broker(id);
     l.brokers.push_back({id, b == nullptr ? replica::kNoBrokerEpoch : b->epoch,
-                         b != nullptr && !b->fenced && !b->in_controlled_shutdown});
+                         b != nullptr && !b->fenced && !b->in_controlled_shutdown, contains(state.elr, id)});
   }
   return l;
 }

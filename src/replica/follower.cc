@@ -139,14 +139,13 @@ Step Follower::on_out_of_range(const FetchAnswer& answer, Now now) {
   const Offset end = local_.ends.log_end;
   const bool empty = local_.log_start == end;
   // Either the leader's retention has removed records that this log still lacks, or this log is empty and
-  // begins outside the leader's range. It then restarts at the leader's log start. In any other case the
+  // begins elsewhere than the leader's. It then restarts at the leader's log start. In any other case the
   // fetch offset is valid and the epochs decide.
   if (answer.log_start == kNoOffset || answer.log_start == end || (answer.log_start < end && !empty)) {
     return back_off({}, answer.error, now);
   }
   Step step;
   step.reset_to = answer.log_start;
-  step.lost_committed = answer.log_start < high_watermark_;
   high_watermark_ = std::min(high_watermark_, answer.log_start);
   backoff_ms_ = 0;
   fetch_at_ms_ = now.mono_ms;

@@ -91,6 +91,12 @@ FetchOutcome Leader::on_fetch(const FollowerFetch& fetch, Offset log_start, cons
       out.diverging = end;
       return out;
     }
+  } else if (fetch.fetch_offset > log_start && epochs.epoch_of(fetch.fetch_offset - 1) != kNoLeaderEpoch) {
+    // An empty log has no epoch to compare. After an unclean election, this log may have other records where
+    // the follower has deleted its own, so it starts again at the log start. Replicas that may be elected have
+    // the same history as this one, and must keep their end.
+    if (!in_maximal_isr(fetch.follower) && !f.broker.is_eligible)
+      return refuse(ErrorCode::offset_out_of_range);
   }
   if (fetch.fetch_offset > local_.log_end) return refuse(ErrorCode::offset_out_of_range);
 

@@ -40,6 +40,7 @@ struct BrokerState {
   BrokerId id = kNoBroker;
   BrokerEpoch epoch = kNoBrokerEpoch;  // of its registration
   bool may_join = true;                // neither fenced nor shutting down
+  bool is_eligible = false;            // an eligible leader outside the ISR (KIP-966)
 };
 
 /// The metadata of the partition that this broker leads.

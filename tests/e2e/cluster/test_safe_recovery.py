@@ -783,3 +783,29 @@ def test_a_drained_broker_gets_no_new_partitions(folder):
     site.must("cluster", "undrain", 3)
     site.must("cluster", "rebalance")
     assert eventually(lambda: used() == {1, 2, 3})
+
+
+@pytest.mark.parametrize("absence", ["emptied", "reassigned"])
+def test_an_old_log_start_deletes_no_record_written_after_a_reset(folder, absence):
+    with Site(folder, 1) as site:
+        _, old, new = site.separate_roles(2)
+        site.up()
+        site.write(replicas=2)
+        assert site.in_sync()
+        site.must("topic", "delete-records", "t", "--before", "end", "--yes")
+        if absence == "reassigned":
+            move(site, f"t:0={new.number}")
+            eventually(lambda: not (old.directory / "t-0").exists(), PATIENCE, 0.1)
+        site.down(old)
+        new.lose_disk()
+        site.up(new)
+        eventually(lambda: new.leaders("t") == {0: -1}, PATIENCE, 0.1)
+        site.must("partition", "reset", "t:0", "--yes")
+        site.written["t"] = []
+        site.write(count=20)
+        site.write(count=5)
+        site.up()
+        move(site, f"t:0={new.number},{old.number}")
+        assert site.in_sync()
+        site.down(new)
+        assert values_of(site) == site.written["t"]

@@ -157,6 +157,26 @@ TEST_CASE("fetches that cannot be believed are refused") {
   CHECK_FALSE(l.ends_of(BrokerId(2)));
 }
 
+// After an unclean election it once joined the ISR without the new records below its own log start.
+TEST_CASE("an empty follower starts at the leader's log start, unless it may be elected") {
+  FollowerFetch empty = by(2, 10, 10);
+  empty.last_fetched_epoch = kNoLeaderEpoch;
+  empty.log_start = Offset(10);
+  Assignment assignment = three({1});
+  const auto fetch_at_start = [&](int64_t log_start) {
+    Leader l(BrokerId(1), LeaderEpoch(5), assignment, {2, 100}, both(10), Offset(10), at_ms(0));
+    const FetchOutcome outcome = l.on_fetch(empty, Offset(log_start), leader_epochs(), at_ms(1));
+    CHECK(l.ends_of(BrokerId(2)).has_value() == outcome.accepted());
+    return outcome.error;
+  };
+  CHECK(fetch_at_start(4) == ErrorCode::offset_out_of_range);
+  CHECK(fetch_at_start(10) == ErrorCode::none);
+  assignment.replicas[1].is_eligible = true;
+  CHECK(fetch_at_start(4) == ErrorCode::none);
+  assignment = three({1, 2});
+  CHECK(fetch_at_start(4) == ErrorCode::none);
+}
+
 TEST_CASE("a log that parts from the leader's is told where") {
   Leader l = leading({1, 2, 3}, 2, 10, 4);
   FollowerFetch f = by(2, 8, 8);
