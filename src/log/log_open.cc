@@ -46,10 +46,6 @@ class LogOpener {
   Status remove_leftover(const std::string& name);
   /// Invalid bytes below this offset are damage, never a torn tail.
   Offset known_durable() const { return std::max(params_.recovery_point, params_.durable_end); }
-  /// True if a log that ends at `end` lacks synced data. False if all of that data has been deleted since.
-  bool lacks_data(Offset end) const {
-    return end < known_durable() && known_durable() > params_.log_start_offset;
-  }
 
   Log& log_;
   LogDirectory& files_ = log_.files();
@@ -348,11 +344,12 @@ Status LogOpener::scan_segments() {
 // Cuts off the torn tail: the segment ends before the damage, and the segments after it are removed.
 Status LogOpener::cut(size_t at, const Segment::ScanResult& scan) {
   Segment& segment = segments_[at];
-  if (params_.clean_shutdown || lacks_data(segment.next_offset())) {
-    if (params_.clean_shutdown) {
-      return Error(ErrorCode::corrupt,
-                   fmt::format("{}; the log was closed cleanly, so this is not a torn tail", scan.damage));
-    }
+  if (params_.clean_shutdown) {
+    return Error(ErrorCode::corrupt,
+                 fmt::format("{}; the log was closed cleanly, so this is not a torn tail", scan.damage));
+  }
+  // Also among deleted records: acknowledged ones may follow that the commit file does not know yet.
+  if (segment.next_offset() < known_durable()) {
     return Error(ErrorCode::corrupt,
                  fmt::format("{}; readable up to offset {}, but everything below offset {} was synced",
                              scan.damage, segment.next_offset().v, known_durable().v));
@@ -388,7 +385,8 @@ Status LogOpener::count_cut(const Segment& segment) {
 
 Status LogOpener::check_ends() {
   const Offset end = segments_.active().next_offset();
-  if (lacks_data(end)) {
+  // Synced records may be missing only if all of them have been deleted since.
+  if (end < known_durable() && known_durable() > params_.log_start_offset) {
     return Error(
         ErrorCode::corrupt,
         fmt::format("{}: ends at position {} with offset {}, but everything below offset {} was synced",

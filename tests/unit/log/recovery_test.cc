@@ -787,6 +787,18 @@ TEST_CASE("what is missing below the log start is no reason to cut what lies abo
   CHECK_FALSE(f.disk.exists(f.path(segments[0].base_offset, FileKind::offset_index)));
 }
 
+TEST_CASE("damage among deleted records is no torn tail, because newer records may follow") {
+  const Tail tail = make_tail();
+  Bytes file = tail.file;
+  file[tail.ends[1] - 1] ^= 1;
+  Fixture f;
+  f.disk.put(f.path(Offset(0), FileKind::log), file);
+  OpenParams p = f.params();
+  p.log_start_offset = p.durable_end = tail.next[2];
+  CHECK(f.try_open(p).code() == ErrorCode::corrupt);
+  CHECK(f.disk.content(f.path(Offset(0), FileKind::log)) == file);
+}
+
 TEST_CASE("a hole between segments of a compacted log is cut only where it cannot be compaction's") {
   Fixture f;
   f.config.compact_policy = true;
