@@ -68,15 +68,21 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     params.written_wall_ms = log_->retention().last_written_ms();
   }
   std::unique_ptr<log::Log> other;
+  Notices notices;
   Status done = [&]() -> Status {
+    // The log may come back with other bytes, and a start would write the journal's old records over them.
+    if (log_.is_journaled()) {
+      TRY(commit_.sync_held(log::SyncScope::records, notices));
+      TRY(from.shared_sync->leave(name, {}));
+    }
     TRY(log_.leave_tail_buffer());
     TRY(copy.close(true));
     // Like a follower's copy (replica/follower.cc), this one gets a horizon that covers all compacted records.
     if (compacted_end > Offset(0))
       TRY(log::write_horizon(*local_.env().disk, copied_to, log::CompactionHorizon::at(compacted_end)));
     // The next start reads the log's start and end from the files of the data directory that holds the log.
-    if (to.recorder && params.log_start_offset > Offset(0))
-      TRY(to.recorder->advance_start(log_.commit_key(), params.log_start_offset));
+    // They may still have higher offsets from an earlier stay.
+    if (to.recorder) TRY(to.recorder->lower(log_.commit_key(), Offset(0), params.log_start_offset));
     TRY(local_.env().disk->rename(copied_to, params.directory));
     TRY(local_.env().disk->sync_directory(to.path));
     params.now = local_.env().clock->now();
@@ -88,7 +94,6 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   const Status confirmed = done.ok() ? confirm_copy(*local_.env().disk, params.directory) : Status();
   const bool exchanged = &log_.home() != &from;
   bool original_stays = !exchanged;
-  Notices notices;
   {
     const std::lock_guard lock(local_.mutex());
     log_.set_exchanging(false);
@@ -105,19 +110,23 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     }
   }
   local_.notify(std::move(notices));
+  const auto forget_offsets = [this](const LogHome& home) {
+    if (!home.recorder) return;
+    home.recorder->forget(log_.commit_key());
+    (void)home.recorder->flush();  // or a start could take them for those of a log moved by hand
+  };
   if (!done.ok()) {
     // If the old directory may already be renamed, the copy keeps its name: the next start needs one of the
     // two.
-    if (original_stays) (void)local_.env().disk->rename(params.directory, copied_to);
+    if (original_stays) {
+      (void)local_.env().disk->rename(params.directory, copied_to);
+      forget_offsets(to);
+    }
     return std::move(done).error();
   }
   if (from.state) from.state->forget_unreadable(name);
-  if (from.shared_sync) (void)from.shared_sync->leave(name, {});  // its records belong to removed files
   if (to.recorder) to.recorder->note_served(log_.commit_key());
-  if (from.recorder) {
-    from.recorder->forget(log_.commit_key());
-    (void)from.recorder->flush();  // or a start could take its durable end for that of a log moved by hand
-  }
+  forget_offsets(from);
   return true;
 }
 

@@ -71,10 +71,11 @@ Status MovedPartitions::move_offsets(size_t to, const std::string& path, const l
   }
   for (size_t i = 0; i < directories_.size(); ++i) {
     if (i == to || directories_.recorder(i) == nullptr) continue;
-    // A durable end elsewhere is left by a start that ended between the copy above and this step.
+    // Offsets elsewhere are left by a crash during a move, or by a start that ended after the copy above.
     const auto known = directories_.recorder(i)->known(key);
     const bool is_source = moved && moved->from == i;
-    if (!is_source && (!known || known->durable_end == Offset(0))) continue;
+    const bool has_offsets = known && (known->durable_end > Offset(0) || known->log_start > Offset(0));
+    if (!is_source && !has_offsets) continue;
     // Also caps the recovery point there: the partition may be moved back before the next checkpoint.
     const Status left = directories_.recorder(i)->lower(key, Offset(0));
     directories_.recorder(i)->forget(key);

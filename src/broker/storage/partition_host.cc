@@ -206,27 +206,36 @@ Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
 }
 
 Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
+  const log::CommitKey commit_key{plan.spec.topic_id, plan.spec.name.partition};
+  const std::string name = plan.spec.name.text();
+  const partition::LogHome home = directories_.home_at(plan.directory);
   if (plan.rebuild) {
-    trace_.warn("{}: {}", plan.spec.name.text(),
+    trace_.warn("{}: {}", name,
                 plan.spec.leads ? "the partition was reset, and starts empty"
                                 : "the replica is damaged and is rebuilt from the leader");
     for (const auto& recorder : directories_.recorders())
-      if (recorder) TRY(recorder->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
-    TRY(moved_.drop_pending({plan.spec.topic_id, plan.spec.name.partition}));
+      if (recorder) TRY(recorder->lower(commit_key, Offset(0)));
+    TRY(moved_.drop_pending(commit_key));
   }
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.rebuild));
   // A move between directories that failed in its last step leaves its copy under the partition's name.
-  if (plan.create &&
-      (left_behind_.contains(plan.path) || disk_.exists(io::join_path(plan.path, log::kUnconfirmedCopyName))))
+  if (plan.create && (left_behind_.contains(plan.path) ||
+                      disk_.exists(io::join_path(plan.path, log::kUnconfirmedCopyName)))) {
+    // A start would write the records of the earlier log over those of the new one.
+    if (home.shared_sync) TRY(home.shared_sync->leave(name, ErrorCode::closed));
+    if (home.tail_buffer) TRY(home.tail_buffer->leave(name));
     TRY(put_aside(plan.path, plan.rebuild));
+  }
   if (!plan.create) TRY(moved_.follow_late(plan));
   // Only now, because no directory of another topic is left at this path.
-  directories_.recorder(plan.directory)->note_served({plan.spec.topic_id, plan.spec.name.partition});
+  home.recorder->note_served(commit_key);
   if (plan.create && plan.log_start > Offset(0)) {
     // The directory that had the partition before has the log start recorded. The next start reads it from
     // the new one.
-    TRY(directories_.recorder(plan.directory)
-            ->advance_start({plan.spec.topic_id, plan.spec.name.partition}, plan.log_start));
+    TRY(home.recorder->advance_start(commit_key, plan.log_start));
+    for (const auto& recorder : directories_.recorders()) {
+      if (recorder && recorder != home.recorder) recorder->forget(commit_key);
+    }
   }
   partition::Partition::Environment environment;
   environment.disk = &disk_;
@@ -236,7 +245,6 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   environment.on_storage_failure = on_storage_failure_;
   environment.lease = lease_;
   environment.closed_compacted = closed_compacted_;
-  const partition::LogHome home = directories_.home_at(plan.directory);
   const auto ahead = [&](LeaderEpoch epoch) {
     // After an append the log would have epochs that go backwards, and a recovery would cut it there. During
     // a start the metadata may be old, for example from a snapshot: then this is no damage.
@@ -252,7 +260,6 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
       return Error(ErrorCode::io_error, plan.path + ": its directory has just failed");
     return begun;
   };
-  const std::string name = plan.spec.name.text();
   if (plan.create) {
     for (const auto& state : directories_.states()) state->forget_unreadable(name);
   }
@@ -288,8 +295,8 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (plan.spec.leads && has_records && log->epochs().latest_epoch() > plan.spec.leadership.epoch)
     return ahead(log->epochs().latest_epoch());
   if (stats.segments_scanned > 0) {
-    trace_.info("{}: recovered, {} bytes scanned, {} truncated{}{}", plan.spec.name.text(),
-                stats.bytes_scanned, stats.bytes_cut, stats.cut_reason.empty() ? "" : ": ", stats.cut_reason);
+    trace_.info("{}: recovered, {} bytes scanned, {} truncated{}{}", name, stats.bytes_scanned,
+                stats.bytes_cut, stats.cut_reason.empty() ? "" : ": ", stats.cut_reason);
   }
   auto partition =
       std::make_shared<partition::Partition>(std::move(environment), plan.spec.name, plan.spec.topic_id, home,

@@ -1,10 +1,10 @@
 #include "log/directory/commit_file.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "base/binary/crc32c.h"
 #include "base/binary/endian.h"
+#include "log/directory/recovery_offsets.h"
 
 namespace millrace::log {
 
@@ -19,7 +19,7 @@ constexpr uint8_t kKindPresences = 4;
 // be removed.
 constexpr uint64_t kCommitReserveBytes = 64 * 1024;
 constexpr size_t kEntrySize = 28;
-constexpr Offset kNoCap{-1};
+constexpr Offset kNoCap{-1}, kNoStart{-1};
 constexpr Offset kServedCode{0}, kLeftCode{-1};
 
 Bytes encode_entries(uint8_t kind, std::span<const std::pair<CommitKey, Offset>> changes) {
@@ -44,6 +44,12 @@ Bytes encode_presences(const Presences& presences) {
   for (const auto& [key, presence] : presences)
     entries.emplace_back(key, presence == Presence::served ? kServedCode : kLeftCode);
   return encode_entries(kKindPresences, entries);
+}
+
+Bytes joined(std::initializer_list<Bytes> parts) {
+  Bytes out;
+  for (const Bytes& part : parts) out.insert(out.end(), part.begin(), part.end());
+  return out;
 }
 
 bool has_entries(ByteView payload) {
@@ -113,6 +119,7 @@ CommitFile::Replayed CommitFile::replay(ByteView file) {
     out.bytes = at;
   }
   std::erase_if(out.caps, [](const auto& cap) { return cap.second <= kNoCap; });
+  std::erase_if(out.starts, [](const auto& start) { return start.second <= kNoStart; });
   for (const auto& [key, code] : presence_codes)
     out.presences[key] = code == kServedCode ? Presence::served : Presence::left;
   return out;
@@ -181,12 +188,8 @@ Status CommitFile::record_truncation(const CommitKey& key, Offset end, std::opti
   const auto before = caps_.find(key);
   const std::pair cap(key, before == caps_.end() ? end : std::min(before->second, end));
   const std::pair lowered(key, end);
-  Bytes frames = encode_caps({&cap, 1});
-  const Bytes end_frame = encode({&lowered, 1});
-  frames.insert(frames.end(), end_frame.begin(), end_frame.end());
-  const size_t padding = start ? end_frame.size() : 0;
-  frames.resize(frames.size() + padding);
-  TRY(append(frames, true, padding));
+  const Bytes padding(start ? encode_starts({&lowered, 1}).size() : 0);
+  TRY(append(joined({encode_caps({&cap, 1}), encode({&lowered, 1}), padding}), true, padding.size()));
   caps_[key] = cap.second;
   ends_[key] = end;
   if (!start) return {};
@@ -205,6 +208,25 @@ Status CommitFile::record_presences(const Presences& changes) {
   TRY(append(encode_presences(fresh), true));
   for (const auto& [key, presence] : fresh) presences_[key] = presence;
   return {};
+}
+
+Result<std::vector<CommitKey>> CommitFile::forget(const std::set<CommitKey>& keys) {
+  std::vector<CommitKey> capped;
+  std::vector<std::pair<CommitKey, Offset>> zeros, no_starts;
+  for (const CommitKey& key : keys) {
+    if (offset_in(ends_, key) <= Offset(0) && offset_in(starts_, key) <= Offset(0)) continue;
+    capped.push_back(key);
+    zeros.emplace_back(key, Offset(0));
+    no_starts.emplace_back(key, kNoStart);
+  }
+  if (!capped.empty())
+    TRY(append(joined({encode_caps(zeros), encode(zeros), encode_starts(no_starts)}), true));
+  for (const CommitKey& key : capped) caps_[key] = Offset(0);
+  for (const CommitKey& key : keys) {
+    ends_.erase(key);
+    starts_.erase(key);
+  }
+  return capped;
 }
 
 void CommitFile::forget_left_except(const std::set<CommitKey>& listed) {

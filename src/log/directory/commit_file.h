@@ -9,6 +9,7 @@
 //   kind 2, caps: the same entries; the recovery point in the checkpoint file is valid at most up to `end`
 //           (written before a truncation; -1 removes the cap after the checkpoint file was written again)
 //   kind 3, log starts: the same entries; synced before the records below the log start are removed
+//           (-1 removes the log start of a partition that has left)
 //   kind 4, presences: the same entries; 0 if the partition was opened in this data directory, -1 if it has left
 // A later entry replaces an earlier one, also when it is lower (truncation). Bytes at the end that do not
 // verify are a torn tail and are cut off. Bytes in the middle that do not verify are damage. No entry depends
@@ -23,6 +24,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -66,12 +68,10 @@ class CommitFile {
   Status record_presences(const Presences& changes);
   /// Removes the `left` entries, except those of `listed`. They leave the file at the next rewrite.
   void forget_left_except(const std::set<CommitKey>& listed);
-  /// Removes the offsets of a deleted partition. They leave the file at the next rewrite.
-  void forget(const CommitKey& key) {
-    ends_.erase(key);
-    caps_.erase(key);
-    starts_.erase(key);
-  }
+  /// Durably cancels the offsets of partitions that were deleted or moved, so that they do not apply if a
+  /// partition returns. Returns those that had offsets; they now have the cap 0, because the checkpoint file may
+  /// still list them. Errors: as record().
+  Result<std::vector<CommitKey>> forget(const std::set<CommitKey>& keys);
   const DurableEnds& ends() const { return ends_; }
   const DurableEnds& caps() const { return caps_; }
   const DurableEnds& starts() const { return starts_; }

@@ -13,11 +13,6 @@ constexpr int64_t kWriteDelayMs = 25;
 // are reported as missing.
 constexpr Offset kGone{0};
 
-bool is_gone(const std::map<log::CommitKey, Offset>& changes, const log::CommitKey& key) {
-  const auto it = changes.find(key);
-  return it != changes.end() && it->second == kGone;
-}
-
 }  // namespace
 
 Result<std::shared_ptr<CommitRecorder>> CommitRecorder::open(Environment environment,
@@ -131,28 +126,38 @@ Status CommitRecorder::write_presences() {
 
 Status CommitRecorder::write(Changes changes) {
   if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the commit file failed earlier");
-  std::vector<log::CommitKey> forgotten;
-  {
-    const std::lock_guard lock(mutex_);
-    forgotten = std::exchange(forgotten_, {});
-  }
-  for (const log::CommitKey& key : forgotten)
-    if (!file_->ends().contains(key) && is_gone(changes, key)) changes.erase(key);
-  for (const log::CommitKey& key : forgotten) file_->forget(key);  // forgotten_ may list a partition twice
+  Status written = write_forgotten(changes);
   // Log starts are written first: with a new durable end but without its new log start, a log that was
   // restarted at a higher offset would seem to lack segments.
-  Status written = write_starts();
-  if (changes.empty()) return written;
+  if (written.ok()) written = write_starts();
   const std::vector<std::pair<log::CommitKey, Offset>> list(changes.begin(), changes.end());
-  if (written.ok()) written = judge(file_->record(list, true));
-  for (const log::CommitKey& key : forgotten)
-    if (is_gone(changes, key)) file_->forget(key);
+  if (written.ok() && !list.empty()) written = judge(file_->record(list, true));
   if (!written && written.code() == ErrorCode::no_space) {
     const std::lock_guard lock(mutex_);
     noted_.merge(changes);  // ends reported meanwhile are newer and are kept
     if (!closed_) arm_locked();
   }
   return written;
+}
+
+Status CommitRecorder::write_forgotten(Changes& changes) {
+  std::set<log::CommitKey> forgotten;
+  {
+    const std::lock_guard lock(mutex_);
+    forgotten.swap(forgotten_);
+  }
+  if (forgotten.empty()) return {};
+  const Result<std::vector<log::CommitKey>> capped = file_->forget(forgotten);
+  const Status written = judge(capped.ok() ? Status() : Status(capped.error()));
+  const std::lock_guard lock(mutex_);
+  if (!written.ok()) {
+    forgotten_.merge(forgotten);
+    return written;
+  }
+  for (const log::CommitKey& key : *capped) capped_[key] = ++serial_;
+  std::erase_if(changes,
+                [&](const auto& end) { return end.second == kGone && forgotten.contains(end.first); });
+  return {};
 }
 
 Status CommitRecorder::write_starts() {
@@ -171,6 +176,7 @@ Status CommitRecorder::write_starts() {
   if (!written && written.code() == ErrorCode::no_space) {
     const std::lock_guard lock(mutex_);
     for (const auto& [key, start] : list) {
+      if (forgotten_.contains(key)) continue;
       Offset& noted = noted_starts_.try_emplace(key, start).first->second;
       noted = std::max(noted, start);
     }
@@ -231,13 +237,12 @@ void CommitRecorder::forget(const log::CommitKey& key) {
   const std::lock_guard lock(mutex_);
   noted_[key] = kGone;
   noted_starts_.erase(key);
-  capped_.erase(key);
   known_ends_.erase(key);
   known_caps_.erase(key);
   known_starts_.erase(key);
   known_presences_.erase(key);
   noted_presences_[key] = log::Presence::left;
-  forgotten_.push_back(key);
+  forgotten_.insert(key);
 }
 
 std::optional<log::Presence> CommitRecorder::presence(const log::CommitKey& key) const {
@@ -251,7 +256,7 @@ void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>&
   const auto drop_unwanted = [&](auto& known) {
     std::erase_if(known, [&](const auto& entry) {
       if (wanted(entry.first)) return false;
-      forgotten_.push_back(entry.first);
+      forgotten_.insert(entry.first);
       noted_[entry.first] = kGone;
       noted_presences_[entry.first] = log::Presence::left;
       return true;
@@ -261,7 +266,6 @@ void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>&
   drop_unwanted(known_caps_);
   drop_unwanted(known_starts_);
   drop_unwanted(known_presences_);
-  std::erase_if(capped_, [&](const auto& entry) { return !wanted(entry.first); });
 }
 
 uint64_t CommitRecorder::serial() const {

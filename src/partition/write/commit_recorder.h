@@ -22,7 +22,6 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/ids.h"
 #include "base/monitoring/trace.h"
@@ -72,15 +71,15 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   /// log may be truncated only after this returns ok. Blocks. Errors: no_space, io_error: the log must not be
   /// truncated.
   Status lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start = std::nullopt);
-  /// To be called when the partition is deleted.
+  /// To be called when the partition is deleted, or has left this directory.
   void forget(const log::CommitKey& key);
   /// Forgets partitions for which `wanted` is false (topics deleted while the broker was down).
   void keep_only(const std::function<bool(const log::CommitKey&)>& wanted);
 
-  /// The number of lower() calls so far. Read it before collecting the recovery points for the checkpoint
+  /// The number of caps recorded so far. Read it before collecting the recovery points for the checkpoint
   /// file, and pass it to checkpointed() afterwards.
   uint64_t serial() const;
-  /// Call it after the checkpoint file was written. Removes the caps of all lower() calls up to `serial`.
+  /// Call it after the checkpoint file was written. Removes the caps up to `serial`.
   /// `listed` are the partitions in the new topic id checkpoint: if one of them has left, this file must
   /// continue to say so. Blocks.
   Status checkpointed(uint64_t serial, const std::set<log::CommitKey>& listed);
@@ -95,6 +94,9 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
 
  private:
   using Changes = std::map<log::CommitKey, Offset>;
+  /// Cancels the offsets of forgotten partitions, and takes them out of `changes` unless they have returned. The
+  /// caller holds file_mutex_.
+  Status write_forgotten(Changes& changes);
   /// Writes the reported log starts that are higher than the recorded ones. The caller holds file_mutex_.
   Status write_starts();
   /// The caller holds file_mutex_.
@@ -123,8 +125,8 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   Changes noted_;             // durable ends that are not yet written
   Changes noted_starts_;      // log starts that are not yet written
   log::Presences noted_presences_;
-  std::vector<log::CommitKey> forgotten_;
-  std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last lower()
+  std::set<log::CommitKey> forgotten_;
+  std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last cap
   log::DurableEnds known_ends_;
   log::DurableEnds known_caps_;
   log::DurableEnds known_starts_;

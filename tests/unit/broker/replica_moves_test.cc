@@ -284,6 +284,42 @@ TEST_CASE("a move whose original cannot be renamed takes its copy back", "[broke
   CHECK(r.readable() == 2);
 }
 
+TEST_CASE("a moved log does not get a log start that its new directory still has", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  for (int i = 0; i < 5; ++i) REQUIRE(r.append());
+  REQUIRE(r.host->data_directories().recorder(1)->advance_start({r.topic, PartitionId(0)}, Offset(3)).ok());
+  r.move_to(1);
+  r.loop.advance(50);
+  REQUIRE(r.moved == 1);
+  r.files.crash();
+  r.start(true);
+  CHECK(r.partition->offsets()->log_start == Offset(0));
+  CHECK(r.readable() == 5);
+}
+
+// After a move back and a crash, the journal's records were once written over a log that had been compacted.
+TEST_CASE("a log moves only after it has left the journal", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  for (int i = 0; i < 3; ++i) REQUIRE(r.append());
+  const auto journal = r.host->data_directories().home_at(0).shared_sync;
+  REQUIRE(journal->holds("t-0"));
+  r.files.fault = [](test::DiskOp op, const std::string& path) {
+    return op == test::DiskOp::write && path.starts_with("/a/record-journal") ? ErrorCode::no_space
+                                                                              : ErrorCode::none;
+  };
+  r.move_to(1);
+  r.loop.advance(50);
+  CHECK(r.moved == 0);
+  r.files.fault = nullptr;
+  r.move_to(1);
+  r.loop.advance(50);
+  CHECK(r.moved == 1);
+  CHECK_FALSE(journal->holds("t-0"));
+  CHECK(r.readable() == 3);
+}
+
 // The new log once began inside that copy, whose mark made the next start remove it.
 TEST_CASE("a new replica does not use the copy that a failed move has left", "[broker][moves]") {
   MoveRig r;

@@ -274,6 +274,27 @@ TEST_CASE("what is forgotten, also twice, is not missed after a crash", "[record
   CHECK(r.on_disk(0).value_or(Offset(0)) == Offset(0));
 }
 
+TEST_CASE("a partition that returns does not get the offsets of its earlier stay", "[recorder]") {
+  RecorderRig r;
+  r.recorder->note(RecorderRig::key(0), Offset(20), Offset(15));
+  REQUIRE(r.recorder->flush().ok());
+  r.recorder->forget(RecorderRig::key(0));
+  if (GENERATE(false, true)) {
+    r.files.capacity = 0;
+    CHECK(r.recorder->flush().code() == ErrorCode::no_space);
+    r.files.capacity = UINT64_MAX;
+  }
+  const bool returns = GENERATE(false, true);
+  if (returns) r.recorder->note(RecorderRig::key(0), Offset(9), Offset(5));
+  REQUIRE(r.recorder->flush().ok());
+  r.files.crash();
+  r.open();
+  const log::CommitEntry known = r.recorder->known(RecorderRig::key(0)).value();
+  CHECK(known.log_start == (returns ? std::optional(Offset(5)) : std::nullopt));
+  CHECK(known.durable_end == Offset(returns ? 9 : 0));
+  CHECK(known.recovery_cap == Offset(0));  // the checkpoint files may still have the old offsets
+}
+
 TEST_CASE("durable ends of topics that are gone are pruned at start", "[recorder]") {
   RecorderRig r;
   r.recorder->note(RecorderRig::key(0), Offset(4));
