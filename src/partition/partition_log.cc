@@ -52,7 +52,7 @@ void PartitionLog::mark_damaged() {
 }
 
 void PartitionLog::record_durable_end() {
-  if (log_ && home().recorder && !log_->failed() && !removed_)
+  if (log_ && home().recorder && !came_back_failed_ && !removed_)
     home().recorder->note(commit_key(), log_->durable_end(), log_->log_start_offset());
 }
 
@@ -76,6 +76,7 @@ std::unique_ptr<log::Log> PartitionLog::take_out(bool to_rest) {
 }
 
 void PartitionLog::put_back(std::unique_ptr<log::Log> log) {
+  came_back_failed_ = log->failed();
   install(std::move(log));
   changed_ = true;
 }

@@ -152,6 +152,7 @@ class PartitionLog {
   std::atomic<bool> damaged_ = false;
   bool exchanging_ = false;
   bool removed_ = false;
+  bool came_back_failed_ = false;  // in put_back(): after half a truncation, its durable end may be too high
   bool used_;
   bool changed_;
 };
