@@ -116,7 +116,7 @@ struct Image::Applier {
     if (r.leader) {
       p.leader = *r.leader;
       ++p.leader_epoch;
-      if (r.leader_recovering.value_or(false)) p.unclean_epoch = p.leader_epoch;
+      if (r.leader_recovering.value_or(false)) p.unclean_epoch = p.unclean_election_epoch = p.leader_epoch;
     }
     ++p.partition_epoch;
     auto topic = std::make_shared<Topic>(**at);

@@ -38,6 +38,8 @@ struct Partition {
   /// The last leader epoch that began with an unclean election or a forced recovery. A replica whose log ends in
   /// an earlier epoch may have committed records that the leader lacks.
   LeaderEpoch unclean_epoch = kNoLeaderEpoch;
+  /// Like `unclean_epoch`, but a forced recovery leaves it as it is until its election.
+  LeaderEpoch unclean_election_epoch = kNoLeaderEpoch;
   /// The leader of this epoch may start with an empty log in place of a lost one (`millrace partition reset`).
   LeaderEpoch reset_epoch = kNoLeaderEpoch;
 

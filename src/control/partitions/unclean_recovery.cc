@@ -96,13 +96,19 @@ const UncleanRecovery::Replica* UncleanRecovery::longest_continuation(const Repl
   return best;
 }
 
+// Whatever such a log has committed or deleted may have been given up in that election.
+bool UncleanRecovery::is_superseded(const Replica& replica, const Replica& by) const {
+  const LeaderEpoch election = state_.unclean_election_epoch;
+  return replica.log->last_epoch < election && by.has_records() && by.log->last_epoch >= election;
+}
+
 // A leader can commit the records of an earlier epoch without writing one of its own. Records of an epoch between
 // the two were then never committed, although they are newer (figure 3.7 of the Raft thesis).
 bool UncleanRecovery::contradicts_committed(const Replica& replica) const {
   const LogReport& log = *replica.log;
   return replica.has_records() && std::ranges::any_of(replicas_, [&](const Replica& other) {
            return other.has_records() && other.log->last_epoch < log.last_epoch &&
-                  log.committed_epoch <= other.log->last_epoch &&
+                  !is_superseded(other, replica) && log.committed_epoch <= other.log->last_epoch &&
                   log.last_epoch_start < other.log->high_watermark;
          });
 }
@@ -119,7 +125,7 @@ const UncleanRecovery::Replica* UncleanRecovery::best() const {
   for (const Replica& r : replicas_) {
     const bool emptied = r.is(LogReport::State::open) && r.log->last_epoch == kNoLeaderEpoch &&
                          !r.has_records() && r.log->log_end > Offset(0) && !r.log->incomplete;
-    if (emptied && r.log->log_end >= best->log->log_end) best = &r;
+    if (emptied && r.log->log_end >= best->log->log_end && !is_superseded(r, *best)) best = &r;
   }
   if (best != nullptr && best->log->log_end > Offset(0)) return best;
   // During an upgrade, an unknown log is better than one that is known to be empty.

@@ -52,6 +52,32 @@ TEST_CASE("an unclean election takes the best log") {
       c.partition("t"));
 }
 
+TEST_CASE("a log that an unclean election has given up does not win the next one") {
+  Recovering c;
+  c.report(2, 0, 0, 5);
+  c.report(3, 0, 0, 5);
+  REQUIRE(c.elect(ElectionType::unclean) == ErrorCode::none);
+  REQUIRE(c.leader() == 2);
+  const LeaderEpoch elected = c.partition("t").leader_epoch;
+  c.crash(2);
+  c.restart(1);
+  // Broker 3 has copied the new records, and has forgotten its high watermark in a crash.
+  c.report(3, elected.v, 0, 15, LogReport::State::open, 5);
+  SECTION("with its higher high watermark") {
+    BrokerHeartbeat h = c.beat(1);
+    LogReport log{c.key("t"), c.partition("t").leader_epoch, LogReport::State::open, LeaderEpoch(0)};
+    log.log_end = log.high_watermark = Offset(20);
+    h.logs = {log};
+    REQUIRE(c.run(h).outcome.ok());
+  }
+  SECTION("with its higher log start") {
+    c.report(1, -1, 20, 20);
+  }
+  CHECK(c.elect(ElectionType::reset) == ErrorCode::invalid_request);
+  CHECK(c.elect(ElectionType::unclean) == ErrorCode::none);
+  CHECK(c.leader() == 3);
+}
+
 TEST_CASE("an unclean election waits for the reports of all live replicas") {
   Recovering c;
   c.fail_over();
