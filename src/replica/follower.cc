@@ -73,6 +73,12 @@ Step Follower::on_answer(const FetchAnswer& answer, const log::EpochCache& epoch
   if (answer.error == ErrorCode::offset_out_of_range) return on_out_of_range(answer, now);
   if (answer.error != ErrorCode::none) return back_off({}, answer.error, now);
   if (answer.diverging) return on_diverging(answer, epochs, now);
+  if (answer.may_differ && answer.log_start == local_.ends.log_end) {
+    // The leader has deleted all that it could compare, so the producers and transactions here may not be its own.
+    Step step;
+    step.reset_to = answer.log_start;
+    return step;
+  }
   if (must_rebuild(answer)) return rebuild(answer, in_sync, now);
   if (!answer.records) return on_records(answer, now);
   began_blank_ = local_.blank || (began_blank_ && removals_);

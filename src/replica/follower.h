@@ -70,6 +70,8 @@ struct FetchAnswer {
   /// tombstones or markers; it can be compared only within a leader epoch.
   log::CompactionHorizon horizon{};
   uint64_t removals = 0;
+  /// Set by the caller: the local log ends before an unclean election, and its replica was not in the ISR.
+  bool may_differ = false;
 };
 
 /// The work that an answer requires, in this order. Call on_local() afterwards.

@@ -106,7 +106,9 @@ std::optional<replica::FetchPosition> FollowerRole::next_fetch(Now now, const Da
       !local_.watches().is_fetcher(asker))
     return std::nullopt;
   local_.watches().rearm_fetcher();
-  return with_recorded_start(local_.follower()->next_fetch(now));
+  const std::optional<replica::FetchPosition> position = local_.follower()->next_fetch(now);
+  if (position) asked_in_sync_ = noted_in_sync();
+  return with_recorded_start(position);
 }
 
 // The leader answers DeleteRecords when all followers have reported the new start, so it must be on disk.
@@ -152,6 +154,8 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
     if (!local_.follower() || !log_ || log_->failed() || log_->closed()) return Followed::done;
     log_.mark_changed();
     if (told.records && log_.config()->log.compact_policy) raise_horizon_to_gaps(told, log_.end());
+    const LeaderEpoch latest = log_->epochs().latest_epoch();
+    told.may_differ = !asked_in_sync_ && latest != kNoLeaderEpoch && latest < unclean_epoch();
     const replica::Step step = local_.follower()->on_answer(told, log_->epochs(), now, noted_in_sync());
     if (step.reset_to && step.horizon) {
       local_.env().trace.warn(
@@ -235,13 +239,11 @@ std::optional<Offset> FollowerRole::take_moved_start() {
 
 // After a crash the high watermark is too low to show which records were committed. So everything is kept that
 // was written before an unclean election.
-Status FollowerRole::set_aside_before(const replica::Step& step, LeaderEpoch leader_epoch, log::Log& log) {
+Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) {
   const Offset end = log.log_end_offset();
   const Offset from = step.reset_to ? log.log_start_offset() : step.truncate_to.value_or(end);
   if (from >= end) return {};
-  // The leader's retention has passed this log. A leader that was just elected uncleanly may have deleted other records
-  // at these offsets.
-  if (step.reset_to >= end && leader_epoch != unclean_epoch()) return {};
+  // Also if the leader's log begins after this one: it may have deleted other records at these offsets.
   const bool before_unclean = log.epochs().epoch_of(end - 1) < unclean_epoch();
   owes_set_aside_ = owes_set_aside_ || step.lost_committed || before_unclean;
   if (!owes_set_aside_) {
@@ -321,7 +323,7 @@ void FollowerRole::cut_log(Now now) {
   const auto work = [&](log::Log& l, Offset& cut_at) -> Status {
     before = l.log_end_offset();
     ended_in = l.epochs().latest_epoch();
-    TRY(set_aside_before(step, told->epoch, l));
+    TRY(set_aside_before(step, l));
     if (step.reset_to) TRY(truncation.restart(l, *step.reset_to, now, cut_at));
     if (step.truncate_to) TRY(truncation.truncate(l, *step.truncate_to, now, cut_at));
     if (step.horizon) {

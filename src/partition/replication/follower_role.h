@@ -96,7 +96,7 @@ class FollowerRole {
     Bytes records;                       // for step.append
   };
   std::optional<Offset> take_moved_start();
-  Status set_aside_before(const replica::Step& step, LeaderEpoch leader_epoch, log::Log& log);
+  Status set_aside_before(const replica::Step& step, log::Log& log);
   void keep_outdated_copy(log::Log& log);
   std::string outdated_copy_path() const;
   std::optional<replica::FetchPosition> with_recorded_start(
@@ -108,8 +108,9 @@ class FollowerRole {
   GroupCommit& commit_;
   AppendGate& gate_;
   std::unique_ptr<Cut> cut_;  // the work for cut_log()
-  bool start_unrecorded_ =
-      false;  // the log start offset has advanced only in memory; under the partition's lock
+  // These two are guarded by the partition's lock.
+  bool start_unrecorded_ = false;  // the log start offset has advanced only in memory
+  bool asked_in_sync_ = false;     // at the last fetch; the leader may add this replica before it answers
   std::atomic<bool> in_sync_ = false;
   std::atomic<LeaderEpoch> unclean_epoch_ = kNoLeaderEpoch;
   bool owes_set_aside_ = false;  // an attempt has failed; under LocalReplica::files_mutex()

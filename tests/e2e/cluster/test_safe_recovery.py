@@ -809,3 +809,47 @@ def test_an_old_log_start_deletes_no_record_written_after_a_reset(folder, absenc
         assert site.in_sync()
         site.down(new)
         assert values_of(site) == site.written["t"]
+
+
+def elect_the_replica_that_is_behind(site, old, new, meanwhile):
+    """`new` has the first 20 records and becomes the leader. `meanwhile()` happens only at `old`, which then stays down."""
+    site.up()
+    site.write(replicas=2)
+    assert site.in_sync()
+    site.down(new)
+    meanwhile()
+    del site.written["t"][20:]
+    site.down(old)
+    site.up(new)
+    eventually(lambda: new.leaders("t") == {0: -1}, PATIENCE, 0.1)
+    site.must("partition", "elect", "--unclean", "t:0", "--yes")
+
+
+def test_a_forced_recovery_does_not_undo_an_unclean_election(folder):
+    with Site(folder, 1) as site:
+        controller, old, new = site.separate_roles(2)
+        elect_the_replica_that_is_behind(site, old, new, site.write)
+        site.write(count=5)
+        new.kill()  # its high watermark is not on disk yet
+        site.down(controller)
+        assert offline("disk", "recover-quorum", controller.directory, "--yes")[0] == 0
+        site.up()
+        assert site.in_sync()
+        assert values_of(site) == site.written["t"]
+
+
+def test_a_log_that_ends_at_the_leaders_start_forgets_its_lost_producers(folder):
+    def send(connection):
+        return connection.produce("t", batch([b"sent twice"], producer=(7, 0, 0)))[0] == 0
+
+    with Site(folder, 1) as site:
+        _, old, new = site.separate_roles(2)
+        elect_the_replica_that_is_behind(site, old, new, lambda: site.at_leader("t", send))
+        site.write(count=1)
+        site.must("topic", "delete-records", "t", "--before", "end", "--yes")
+        site.up()
+        assert site.in_sync()
+        eventually(lambda: list(old.directory.glob("t-0.0-20.*.stray")), PATIENCE, 0.1)
+        site.down(new)
+        assert site.at_leader("t", send)
+        assert site.at_leader("t", lambda c: c.read_values("t", 21)) == [(21, b"sent twice")]
