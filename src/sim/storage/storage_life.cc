@@ -1,6 +1,7 @@
 // Starts, stops and crashes.
 #include "base/contains.h"
 #include "log/directory/partition_metadata.h"
+#include "log/directory/pending_records.h"
 #include "log/directory/tail_index.h"
 #include "log/inspect/verify.h"
 #include "log/segment/file_names.h"
@@ -432,8 +433,13 @@ void StorageSim::open_slot(Slot& slot) {
         slot.path = earlier_path;  // it was moved to a directory that is offline now
         return;
       }
+      // A power cut has taken the segments of a log that was never synced. After a move they seem to be elsewhere.
+      const Result<bool> no_segments = log::was_moved_away(disk_, plan->path);
+      const bool awaits_segments =
+          opened.error().message.find("has their newest records") != std::string::npos &&
+          !slot.moved_from.is_zero() && slot.model.promised == 0 && no_segments.ok() && *no_segments;
       plan->stale.push_back(plan->path);
-      if (!faults_.excused(slot, opened.error(), plan->stale))
+      if (!awaits_segments && !faults_.excused(slot, opened.error(), plan->stale))
         report_.fail("{}: does not open: {}", slot.name(), opened.error().message);
       return;
     }
