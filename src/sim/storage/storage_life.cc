@@ -1,7 +1,6 @@
 // Starts, stops and crashes.
 #include "base/contains.h"
 #include "log/directory/partition_metadata.h"
-#include "log/directory/pending_records.h"
 #include "log/directory/tail_index.h"
 #include "log/inspect/verify.h"
 #include "log/segment/file_names.h"
@@ -434,10 +433,11 @@ void StorageSim::open_slot(Slot& slot) {
         return;
       }
       // A power cut has taken the segments of a log that was never synced. After a move they seem to be elsewhere.
-      const Result<bool> no_segments = log::was_moved_away(disk_, plan->path);
+      const auto is_segment = [](const std::string& file) { return file.ends_with(log::kLogSuffix); };
       const bool awaits_segments =
-          opened.error().message.find("has their newest records") != std::string::npos &&
-          !slot.moved_from.is_zero() && slot.model.promised == 0 && no_segments.ok() && *no_segments;
+          opened.error().message.find("has their newest records") != std::string::npos && slot.cut_unseen &&
+          !slot.moved_from.is_zero() && slot.model.promised == 0 &&
+          std::ranges::none_of(disk_.files_under(plan->path), is_segment);
       plan->stale.push_back(plan->path);
       if (!awaits_segments && !faults_.excused(slot, opened.error(), plan->stale))
         report_.fail("{}: does not open: {}", slot.name(), opened.error().message);
