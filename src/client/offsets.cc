@@ -208,7 +208,7 @@ void commit_offsets(Client& client, const GroupIdentity& identity,
   options.version_max = kLastOffsetsByName;
   client.call<wire::OffsetCommitRequest>(
       Target::coordinator(identity.group, purpose), std::move(request), options,
-      offset_commit_error<wire::OffsetCommitResponse>,
+      first_partition_error<wire::OffsetCommitResponse>,
       [done = std::move(done)](Result<wire::OffsetCommitResponse> response) {
         if (!response.ok()) return done(std::move(response).error());
         std::map<TopicPartition, ErrorCode> out;

@@ -80,9 +80,9 @@ void fill_offset_commit(auto& request, const GroupIdentity& identity,
   }
 }
 
-/// The first error code in the response to such a request.
+/// The first error code of a partition in a response that lists topics and their partitions.
 template <class Response>
-ErrorCode offset_commit_error(const Response& r) {
+ErrorCode first_partition_error(const Response& r) {
   for (const auto& topic : r.topics) {
     for (const auto& p : topic.partitions) {
       if (p.error_code != 0) return error_from_wire(p.error_code);

@@ -18,7 +18,7 @@ ErrorCode transaction_error(const auto& response) {
 }
 
 ErrorCode transaction_error(const wire::TxnOffsetCommitResponse& response) {
-  return offset_commit_error(response);
+  return first_partition_error(response);
 }
 
 ErrorCode transaction_error(const wire::AddPartitionsToTxnResponse& response) {

@@ -25,7 +25,7 @@ Status delete_group_offsets(Session& session, const std::string& group, const Pa
     request.topics.back().partitions.emplace_back().partition_index = where.partition;
   }
   const auto error_of = [](const wire::OffsetDeleteResponse& r) {
-    return r.error_code != 0 ? error_from_wire(r.error_code) : offset_commit_error(r);
+    return r.error_code != 0 ? error_from_wire(r.error_code) : first_partition_error(r);
   };
   TRY_ASSIGN(const auto response, session.call<wire::OffsetDeleteRequest>(Target::coordinator(group),
                                                                           std::move(request), error_of));

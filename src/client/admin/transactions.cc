@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <algorithm>
 
+#include "client/offsets.h"
 #include "wire/messages/init_producer_id.h"
 #include "wire/messages/list_transactions.h"
 #include "wire/messages/write_txn_markers.h"
@@ -32,15 +33,6 @@ Result<ListedTransactions> list_at_coordinators(Session& session,
   return out;
 }
 
-ErrorCode first_partition_error(const auto& topics) {
-  for (const auto& topic : topics) {
-    for (const auto& p : topic.partitions) {
-      if (p.error_code != 0) return error_from_wire(p.error_code);
-    }
-  }
-  return ErrorCode::none;
-}
-
 /// Asks the leaders of `partitions`. Fails if one of them cannot answer.
 Result<OpenTransactions> open_transactions(Session& session, const ClusterView& view,
                                            const std::set<TopicPartition>& partitions) {
@@ -55,9 +47,7 @@ Result<OpenTransactions> open_transactions(Session& session, const ClusterView& 
     if (topics.empty() || topics.back().name != where.topic) topics.emplace_back().name = where.topic;
     topics.back().partition_indexes.push_back(where.partition);
   }
-  const auto error_of = [](const wire::DescribeProducersResponse& r) {
-    return first_partition_error(r.topics);
-  };
+  const auto error_of = [](const wire::DescribeProducersResponse& r) { return first_partition_error(r); };
   OpenTransactions out;
   for (const auto& [leader, request] : requests) {
     TRY_ASSIGN(const auto response, session.call(Target::broker(leader), request, error_of));
@@ -192,7 +182,7 @@ Result<OpenTransactions> abort_by_marker(Session& session, const TopicPartition&
   marker.topics.emplace_back().name = where.topic;
   marker.topics.back().partition_indexes = {where.partition};
   const auto error_of = [](const wire::WriteTxnMarkersResponse& r) {
-    return r.markers.empty() ? ErrorCode::corrupt : first_partition_error(r.markers[0].topics);
+    return r.markers.empty() ? ErrorCode::corrupt : first_partition_error(r.markers[0]);
   };
   TRY_ASSIGN(const auto response,
              session.call(Target::leader(where.topic, where.partition), request, error_of));

@@ -349,13 +349,13 @@ void ConsumerInstance::send_commit(const client::GroupOffsets& offsets, client::
   }
   // A handler's thread waits for the result, so a misspelled topic must fail at once.
   const auto error_to_retry = [](const wire::OffsetCommitResponse& response) {
-    const ErrorCode code = client::offset_commit_error(response);
+    const ErrorCode code = client::first_partition_error(response);
     return code == ErrorCode::unknown_topic_or_partition ? ErrorCode::none : code;
   };
   client_.call<wire::OffsetCommitRequest>(
       client::Target::coordinator(group_), std::move(request), {.version_max = kLastCommitByName},
       error_to_retry, guarded([done](const Result<wire::OffsetCommitResponse>& response) {
-        done(response.ok() ? Status(client::offset_commit_error(*response)) : Status(response.error()));
+        done(response.ok() ? Status(client::first_partition_error(*response)) : Status(response.error()));
       }));
 }
 
