@@ -36,6 +36,11 @@ inline Bytes to_bytes(ByteView b) {
 inline Bytes to_bytes(std::string_view s) {
   return to_bytes(as_bytes(s));
 }
+inline Bytes joined(std::initializer_list<ByteView> parts) {
+  Bytes out;
+  for (const ByteView part : parts) out.insert(out.end(), part.begin(), part.end());
+  return out;
+}
 
 class Slice {
  public:

@@ -46,12 +46,6 @@ Bytes encode_presences(const Presences& presences) {
   return encode_entries(kKindPresences, entries);
 }
 
-Bytes joined(std::initializer_list<Bytes> parts) {
-  Bytes out;
-  for (const Bytes& part : parts) out.insert(out.end(), part.begin(), part.end());
-  return out;
-}
-
 bool has_entries(ByteView payload) {
   if (payload.size() < 4) return false;
   const auto count = load_be<int32_t>(payload.data());
@@ -257,20 +251,13 @@ Status CommitFile::append(ByteView frames, bool sync, size_t padding) {
 }
 
 Bytes CommitFile::encode_all(const Replayed& known) {
-  Bytes out;
-  for (const auto& [kind, entries] :
-       {std::pair(kKindDurableEnds, &known.ends), std::pair(kKindCaps, &known.caps),
-        std::pair(kKindStarts, &known.starts)}) {
-    if (entries->empty() && kind != kKindDurableEnds) continue;
-    const std::vector<std::pair<CommitKey, Offset>> list(entries->begin(), entries->end());
-    const Bytes frame = encode_entries(kind, list);
-    out.insert(out.end(), frame.begin(), frame.end());
-  }
-  if (!known.presences.empty()) {
-    const Bytes frame = encode_presences(known.presences);
-    out.insert(out.end(), frame.begin(), frame.end());
-  }
-  return out;
+  const auto frame = [](uint8_t kind, const DurableEnds& entries) {
+    if (entries.empty() && kind != kKindDurableEnds) return Bytes();
+    return encode_entries(kind, std::vector<std::pair<CommitKey, Offset>>(entries.begin(), entries.end()));
+  };
+  return joined({frame(kKindDurableEnds, known.ends), frame(kKindCaps, known.caps),
+                 frame(kKindStarts, known.starts),
+                 known.presences.empty() ? Bytes() : encode_presences(known.presences)});
 }
 
 Status CommitFile::rewrite() {

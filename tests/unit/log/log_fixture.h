@@ -50,12 +50,6 @@ inline Bytes batch(const BatchSpec& spec) {
   return std::move(*built);
 }
 
-inline Bytes joined(std::initializer_list<Bytes> parts) {
-  Bytes out;
-  for (const Bytes& part : parts) out.insert(out.end(), part.begin(), part.end());
-  return out;
-}
-
 struct Fixture {
   test::MemoryDisk disk;
   LogConfig config;

@@ -17,7 +17,7 @@ TEST_CASE("pending records only continue a segment") {
   test::MemoryDisk disk;
   const std::string path = "/b/t-0/" + file_name(Offset(0), FileKind::log);
   const Bytes first = placed_batch(0, 'a'), second = placed_batch(1, 'b');
-  const Bytes whole = fixture::joined({first, second});
+  const Bytes whole = joined({first, second});
   const auto after_restore = [&](const Bytes& before) {
     disk.put(path, before);
     REQUIRE(restore_pending(disk, {"t-0", Uuid{{1}}, {{Offset(0), first.size(), second}}}, "/b/t-0").ok());
@@ -26,9 +26,9 @@ TEST_CASE("pending records only continue a segment") {
   };
   CHECK(after_restore(first) == whole);
   CHECK(after_restore(whole) == whole);
-  CHECK(after_restore(fixture::joined({first, Bytes(second.size(), 0x55)})) == whole);  // a torn tail
-  CHECK(after_restore({}).empty());                                                     // no gap
-  const Bytes other = fixture::joined({first, placed_batch(1, 'c')});
+  CHECK(after_restore(joined({first, Bytes(second.size(), 0x55)})) == whole);  // a torn tail
+  CHECK(after_restore({}).empty());                                            // no gap
+  const Bytes other = joined({first, placed_batch(1, 'c')});
   CHECK(after_restore(other) == other);
 }
 

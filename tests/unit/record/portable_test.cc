@@ -36,12 +36,6 @@ using namespace fixtures;
 
 constexpr Now kGoldenTime{.mono_ms = 1, .wall_ms = 1'700'000'000'000};
 
-Bytes joined(std::initializer_list<ByteView> parts) {
-  Bytes out;
-  for (const ByteView part : parts) out.insert(out.end(), part.begin(), part.end());
-  return out;
-}
-
 void put_le(Bytes& out, uint32_t value, size_t size) {
   for (size_t i = 0; i < size; ++i) out.push_back(static_cast<uint8_t>(value >> (8 * i)));
 }
