@@ -9,9 +9,6 @@ namespace {
 // The file is at most 50 ms behind: this delay, then the write and its sync. A write that failed on a full disk
 // is tried again after the same delay.
 constexpr int64_t kWriteDelayMs = 25;
-// The durable end recorded for a deleted partition: if the next start still finds an entry for it, no records
-// are reported as missing.
-constexpr Offset kGone{0};
 
 }  // namespace
 
@@ -49,7 +46,11 @@ Status CommitRecorder::adopt(const log::CommitKey& key, Offset end, std::optiona
     const std::pair start(key, *log_start);  // it may be lower than the recorded one
     TRY(judge(file_->record_starts({&start, 1}, true)));
   }
-  TRY(write({{key, end}}));
+  {
+    const std::lock_guard lock(mutex_);
+    noted_.ends[key] = end;
+  }
+  TRY(write_offsets());
   const std::lock_guard lock(mutex_);
   known_ends_[key] = end;
   if (log_start) known_starts_[key] = *log_start;
@@ -59,8 +60,8 @@ Status CommitRecorder::adopt(const log::CommitKey& key, Offset end, std::optiona
 void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_start) {
   const std::lock_guard lock(mutex_);
   if (closed_) return;
-  noted_[key] = end;
-  noted_starts_[key] = log_start;
+  noted_.ends[key] = end;
+  noted_.starts[key] = log_start;
   arm_locked();
 }
 
@@ -99,12 +100,7 @@ void CommitRecorder::write_noted() {
 
 Status CommitRecorder::flush() {
   const std::lock_guard file_lock(file_mutex_);
-  Changes changes;
-  {
-    const std::lock_guard lock(mutex_);
-    changes = std::exchange(noted_, {});
-  }
-  TRY(write(std::move(changes)));
+  TRY(write_offsets());
   return write_presences();
 }
 
@@ -124,80 +120,63 @@ Status CommitRecorder::write_presences() {
   return {};
 }
 
-Status CommitRecorder::write(Changes changes) {
+void CommitRecorder::Noted::forget(const log::CommitKey& key) {
+  forgotten.insert(key);
+  starts.erase(key);
+  ends.erase(key);
+}
+
+void CommitRecorder::Noted::raise_start(const log::CommitKey& key, Offset log_start) {
+  starts[key] = std::max(starts[key], log_start);
+}
+
+Status CommitRecorder::write_offsets() {
   if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the commit file failed earlier");
-  Status written = write_forgotten(changes);
+  Noted taken;
+  {
+    const std::lock_guard lock(mutex_);
+    taken = std::exchange(noted_, {});
+  }
+  Status written = write(taken);
+  if (written.code() != ErrorCode::no_space) return written;
+  // What was reported meanwhile is newer.
+  const std::lock_guard lock(mutex_);
+  for (const log::CommitKey& key : noted_.forgotten) taken.forget(key);
+  noted_.forgotten.merge(taken.forgotten);
+  noted_.ends.merge(taken.ends);
+  for (const auto& [key, start] : taken.starts) noted_.raise_start(key, start);
+  if (!closed_) arm_locked();
+  return written;
+}
+
+Status CommitRecorder::write(Noted& changes) {
+  if (!changes.forgotten.empty()) {
+    const Result<std::vector<log::CommitKey>> capped = file_->forget(changes.forgotten);
+    TRY(judge(capped.ok() ? Status() : Status(capped.error())));
+    changes.forgotten.clear();
+    const std::lock_guard lock(mutex_);
+    for (const log::CommitKey& key : *capped) capped_[key] = ++serial_;
+  }
   // Log starts are written first: with a new durable end but without its new log start, a log that was
   // restarted at a higher offset would seem to lack segments.
-  if (written.ok()) written = write_starts();
-  const std::vector<std::pair<log::CommitKey, Offset>> list(changes.begin(), changes.end());
-  if (written.ok() && !list.empty()) written = judge(file_->record(list, true));
-  if (!written && written.code() == ErrorCode::no_space) {
-    const std::lock_guard lock(mutex_);
-    noted_.merge(changes);  // ends reported meanwhile are newer and are kept
-    if (!closed_) arm_locked();
-  }
-  return written;
-}
-
-Status CommitRecorder::write_forgotten(Changes& changes) {
-  std::set<log::CommitKey> forgotten;
-  {
-    const std::lock_guard lock(mutex_);
-    forgotten.swap(forgotten_);
-  }
-  if (forgotten.empty()) return {};
-  const Result<std::vector<log::CommitKey>> capped = file_->forget(forgotten);
-  const Status written = judge(capped.ok() ? Status() : Status(capped.error()));
-  const std::lock_guard lock(mutex_);
-  if (!written.ok()) {
-    forgotten_.merge(forgotten);
-    return written;
-  }
-  for (const log::CommitKey& key : *capped) capped_[key] = ++serial_;
-  std::erase_if(changes,
-                [&](const auto& end) { return end.second == kGone && forgotten.contains(end.first); });
-  return {};
-}
-
-Status CommitRecorder::write_starts() {
-  Changes starts;
-  {
-    const std::lock_guard lock(mutex_);
-    starts = std::exchange(noted_starts_, {});
-  }
   std::vector<std::pair<log::CommitKey, Offset>> list;
-  for (const auto& [key, start] : starts) {
-    const auto known = file_->starts().find(key);
-    if (known == file_->starts().end() || known->second < start) list.emplace_back(key, start);
+  for (const auto& [key, start] : changes.starts) {
+    if (log::offset_in(file_->starts(), key) < start) list.emplace_back(key, start);
   }
-  if (list.empty()) return {};
-  Status written = judge(file_->record_starts(list, true));
-  if (!written && written.code() == ErrorCode::no_space) {
-    const std::lock_guard lock(mutex_);
-    for (const auto& [key, start] : list) {
-      if (forgotten_.contains(key)) continue;
-      Offset& noted = noted_starts_.try_emplace(key, start).first->second;
-      noted = std::max(noted, start);
-    }
-    if (!closed_) arm_locked();
-  }
-  return written;
+  if (!list.empty()) TRY(judge(file_->record_starts(list, true)));
+  list.assign(changes.ends.begin(), changes.ends.end());
+  return list.empty() ? Status() : judge(file_->record(list, true));
 }
 
 Status CommitRecorder::advance_start(const log::CommitKey& key, Offset log_start) {
   const std::lock_guard file_lock(file_mutex_);
-  Changes changes;
   {
     const std::lock_guard lock(mutex_);
-    Offset& noted = noted_starts_.try_emplace(key, log_start).first->second;
-    noted = std::max(noted, log_start);
-    changes = std::exchange(noted_, {});
+    noted_.raise_start(key, log_start);
   }
-  return write(std::move(changes));
+  return write_offsets();
 }
 
-// The caller holds file_mutex_.
 Status CommitRecorder::judge(Status written) {
   size_bytes_.store(file_->size_bytes(), std::memory_order_relaxed);
   if (written.ok()) {
@@ -221,13 +200,11 @@ Status CommitRecorder::judge(Status written) {
 
 Status CommitRecorder::lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start) {
   const std::lock_guard file_lock(file_mutex_);
-  Changes changes;
   {
     const std::lock_guard lock(mutex_);
     capped_[key] = ++serial_;
-    changes = std::exchange(noted_, {});
   }
-  TRY(write(std::move(changes)));  // so that nothing reported earlier overwrites the lower offsets
+  TRY(write_offsets());  // so that nothing reported earlier overwrites the lower offsets
   const auto known = file_->starts().find(key);
   if (!new_start && known != file_->starts().end() && known->second > end) new_start = end;
   return judge(file_->record_truncation(key, end, new_start));
@@ -235,14 +212,12 @@ Status CommitRecorder::lower(const log::CommitKey& key, Offset end, std::optiona
 
 void CommitRecorder::forget(const log::CommitKey& key) {
   const std::lock_guard lock(mutex_);
-  noted_[key] = kGone;
-  noted_starts_.erase(key);
+  noted_.forget(key);
   known_ends_.erase(key);
   known_caps_.erase(key);
   known_starts_.erase(key);
   known_presences_.erase(key);
   noted_presences_[key] = log::Presence::left;
-  forgotten_.insert(key);
 }
 
 std::optional<log::Presence> CommitRecorder::presence(const log::CommitKey& key) const {
@@ -256,8 +231,7 @@ void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>&
   const auto drop_unwanted = [&](auto& known) {
     std::erase_if(known, [&](const auto& entry) {
       if (wanted(entry.first)) return false;
-      forgotten_.insert(entry.first);
-      noted_[entry.first] = kGone;
+      noted_.forget(entry.first);
       noted_presences_[entry.first] = log::Presence::left;
       return true;
     });

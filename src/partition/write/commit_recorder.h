@@ -93,21 +93,24 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   uint64_t size_bytes() const { return size_bytes_.load(std::memory_order_relaxed); }
 
  private:
-  using Changes = std::map<log::CommitKey, Offset>;
-  /// Cancels the offsets of forgotten partitions, and takes them out of `changes` unless they have returned. The
-  /// caller holds file_mutex_.
-  Status write_forgotten(Changes& changes);
-  /// Writes the reported log starts that are higher than the recorded ones. The caller holds file_mutex_.
-  Status write_starts();
-  /// The caller holds file_mutex_.
-  Status write_presences();
+  /// Changes that are not yet written. A partition that is forgotten and has offsets has returned since.
+  struct Noted {
+    std::set<log::CommitKey> forgotten;
+    log::DurableEnds starts;
+    log::DurableEnds ends;
+
+    void forget(const log::CommitKey& key);
+    void raise_start(const log::CommitKey& key, Offset log_start);
+  };
 
   CommitRecorder(Environment environment, std::string directory)
       : env_(std::move(environment)), directory_(std::move(directory)) {}
   void arm_locked();
   void write_noted();
-  /// The caller holds file_mutex_.
-  Status write(Changes changes);
+  // The callers of these four hold file_mutex_.
+  Status write_offsets();
+  Status write(Noted& changes);
+  Status write_presences();
   Status judge(Status written);
 
   const Environment env_;
@@ -122,10 +125,8 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   bool full_told_ = false;                 // guarded by file_mutex_
 
   mutable std::mutex mutex_;  // never held across a write
-  Changes noted_;             // durable ends that are not yet written
-  Changes noted_starts_;      // log starts that are not yet written
+  Noted noted_;
   log::Presences noted_presences_;
-  std::set<log::CommitKey> forgotten_;
   std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last cap
   log::DurableEnds known_ends_;
   log::DurableEnds known_caps_;

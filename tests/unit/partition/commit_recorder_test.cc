@@ -295,6 +295,23 @@ TEST_CASE("a partition that returns does not get the offsets of its earlier stay
   CHECK(known.recovery_cap == Offset(0));  // the checkpoint files may still have the old offsets
 }
 
+TEST_CASE("a write that finds the disk full does not bring back a partition that has left meanwhile",
+          "[recorder]") {
+  RecorderRig r;
+  r.recorder->note(RecorderRig::key(0), Offset(20), Offset(15));
+  r.files.fault = [&](test::DiskOp op, const std::string&) {
+    if (op != test::DiskOp::write) return ErrorCode::none;
+    r.recorder->forget(RecorderRig::key(0));
+    return ErrorCode::no_space;
+  };
+  REQUIRE(r.recorder->flush().code() == ErrorCode::no_space);
+  r.files.fault = nullptr;
+  REQUIRE(r.recorder->flush().ok());
+  r.files.crash();
+  r.open();
+  CHECK_FALSE(r.recorder->known(RecorderRig::key(0)));
+}
+
 TEST_CASE("durable ends of topics that are gone are pruned at start", "[recorder]") {
   RecorderRig r;
   r.recorder->note(RecorderRig::key(0), Offset(4));
