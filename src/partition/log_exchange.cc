@@ -70,12 +70,8 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   std::unique_ptr<log::Log> other;
   Notices notices;
   Status done = [&]() -> Status {
-    // The log may come back with other bytes, and a start would write the journal's old records over them.
-    if (log_.is_journaled()) {
-      TRY(commit_.sync_held(log::SyncScope::records, notices));
-      TRY(from.shared_sync->leave(name, {}));
-    }
-    TRY(log_.leave_tail_buffer());
+    // The log may come back to this directory with other bytes.
+    TRY(from.release(name, [&] { return commit_.sync_held(log::SyncScope::records, notices); }));
     TRY(copy.close(true));
     // Like a follower's copy (replica/follower.cc), this one gets a horizon that covers all compacted records.
     if (compacted_end > Offset(0))

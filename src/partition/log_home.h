@@ -1,6 +1,7 @@
 // The data directory that holds a partition's log, and the objects shared by all its partitions.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -29,6 +30,18 @@ struct LogHome {
   SyncMetrics sync{};
   std::shared_ptr<TailBuffer> tail_buffer{};  // null: all appends go through the page cache
   log::WriteOptions writing{};
+
+  /// Takes a partition out of the journal and the tail buffer. Call it before the files in the directory
+  /// `partition` are truncated, replaced or removed, or a start would write the old records over them.
+  /// `save` makes the journal's records durable in those files; without it they are given up. Blocks.
+  /// Errors: those of `save`, SharedSync::leave() and TailBuffer::leave().
+  Status release(const std::string& partition, const std::function<Status()>& save = nullptr) const {
+    if (shared_sync && shared_sync->holds(partition)) {
+      if (save) TRY(save());
+      TRY(shared_sync->leave(partition, save ? Status() : Status(Error(ErrorCode::closed, partition))));
+    }
+    return tail_buffer ? tail_buffer->leave(partition) : Status();
+  }
 };
 
 }  // namespace millrace::partition

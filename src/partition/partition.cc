@@ -270,7 +270,8 @@ Status Partition::close() {
     log_.home().shared_sync->cancel(log_.directory_name(), Error(ErrorCode::closed, log_.name().text()));
   if (!log) return {};
   if (!log->failed() && !log_.offline()) return rest_.put_to_rest(std::move(log));
-  (void)log_.leave_tail_buffer();  // after an error the next start completes the segments
+  // After an error the next start completes the segments.
+  if (log_.home().tail_buffer) (void)log_.home().tail_buffer->leave(log_.directory_name());
   Status closed = log->close(false);
   const std::lock_guard lock(local_.mutex());
   log_.put_back(std::move(log));
@@ -297,9 +298,7 @@ Status Partition::remove(const std::string& tombstone_directory) {
   if (log_.home().state) log_.home().state->forget_unreadable(log_.directory_name());
   // Done after mark_removed(): a sync that ended before may have recorded the partition again.
   if (log_.home().recorder) log_.home().recorder->forget(log_.commit_key());
-  if (log_.is_journaled())
-    TRY(log_.home().shared_sync->leave(log_.directory_name(), Error(ErrorCode::closed, log_.name().text())));
-  TRY(log_.leave_tail_buffer());
+  TRY(log_.home().release(log_.directory_name()));
   if (log) return log->rename_for_removal(tombstone_directory);
   // A failed first append may have left a directory.
   if (!on_disk && !local_.env().disk->exists(log_.path())) return {};

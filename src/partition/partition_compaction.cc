@@ -158,12 +158,9 @@ Status PartitionCompaction::exchange_files(const log::Compaction& run, Now now, 
       const std::lock_guard lock(local_.mutex());
       return log_.durable_end() < run.ready().horizon.compacted_end;
     }();
-    if (unsynced) TRY(commit_.sync_held(log::SyncScope::records, notices));
-    if (log_.is_journaled()) {
-      TRY(commit_.sync_held(log::SyncScope::records, notices));
-      TRY(log_.home().shared_sync->leave(log_.directory_name(), {}));
-    }
-    TRY(log_.leave_tail_buffer());
+    const auto sync = [&] { return commit_.sync_held(log::SyncScope::records, notices); };
+    if (unsynced) TRY(sync());
+    TRY(log_.home().release(log_.directory_name(), sync));
     TRY(raise_horizon(run, run.ready().horizon));
     const std::lock_guard lock(local_.mutex());
     if (!log_) return closed;

@@ -32,14 +32,6 @@ std::string PartitionLog::path() const {
   return io::join_path(home().path, directory_name());
 }
 
-bool PartitionLog::is_journaled() const {
-  return home().shared_sync && home().shared_sync->holds(directory_name());
-}
-
-Status PartitionLog::leave_tail_buffer() const {
-  return home().tail_buffer ? home().tail_buffer->leave(directory_name()) : Status();
-}
-
 void PartitionLog::set_write_options() {
   const std::shared_ptr<TailBuffer>& buffer = home().tail_buffer;
   log_->writer().set_options(home().writing,

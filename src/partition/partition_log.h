@@ -59,10 +59,6 @@ class PartitionLog {
   /// Whether the data directory has failed. usable() then returns the error.
   bool offline() const { return home().state && home().state->failed(); }
   Status usable() const { return home().state ? home().state->usable() : Status(); }
-  /// Whether records of this partition may be durable only in the data directory's journal (SharedSync).
-  bool is_journaled() const;
-  /// See TailBuffer::leave(). Blocks.
-  Status leave_tail_buffer() const;
   bool at_rest() const { return resting_.load(std::memory_order_acquire); }
   /// Whether any read has found damage in the log.
   bool damaged() const { return damaged_.load(std::memory_order_relaxed) || unreadable(); }

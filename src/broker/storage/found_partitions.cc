@@ -276,7 +276,7 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
                 moved ? "partition was reassigned to other brokers" : "topic was deleted");
     strays.push_back({f.path, directories_.tombstone(io::parent_path(f.path), key),
                       moved ? known->unclean_epoch : kNoLeaderEpoch, moved});
-    recorded_.forget_durable_end({*f.topic_id, key.partition});
+    recorded_.forget_offsets({*f.topic_id, key.partition});
     recorded_.forget_checkpoints(key);
     placement_.removed(f.directory);
     it = found_.erase(it);

@@ -221,9 +221,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   // A move between directories that failed in its last step leaves its copy under the partition's name.
   if (plan.create && (left_behind_.contains(plan.path) ||
                       disk_.exists(io::join_path(plan.path, log::kUnconfirmedCopyName)))) {
-    // A start would write the records of the earlier log over those of the new one.
-    if (home.shared_sync) TRY(home.shared_sync->leave(name, ErrorCode::closed));
-    if (home.tail_buffer) TRY(home.tail_buffer->leave(name));
+    TRY(home.release(name));
     TRY(put_aside(plan.path, plan.rebuild));
   }
   if (!plan.create) TRY(moved_.follow_late(plan));
@@ -233,9 +231,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
     // The directory that had the partition before has the log start recorded. The next start reads it from
     // the new one.
     TRY(home.recorder->advance_start(commit_key, plan.log_start));
-    for (const auto& recorder : directories_.recorders()) {
-      if (recorder && recorder != home.recorder) recorder->forget(commit_key);
-    }
+    recorded_.forget_offsets(commit_key, home.recorder.get());
   }
   partition::Partition::Environment environment;
   environment.disk = &disk_;
@@ -329,7 +325,7 @@ std::string PartitionHost::tombstone(const partition::Partition& partition) {
 
 void PartitionHost::forget(const partition::Partition& partition) {
   const log::TopicPartition key{partition.name().topic, partition.name().partition};
-  recorded_.forget_durable_end({partition.topic_id(), key.partition});
+  recorded_.forget_offsets({partition.topic_id(), key.partition});
   missing_.forget(key, partition.topic_id());
   found_.forget(key, partition.topic_id());
   placement_.removed(directories_.index_of(partition.directory()));

@@ -297,9 +297,10 @@ Status RecordedOffsets::check_never_written(const PartitionSpec& spec) const {
   return {};
 }
 
-void RecordedOffsets::forget_durable_end(const log::CommitKey& key) {
+void RecordedOffsets::forget_offsets(const log::CommitKey& key,
+                                     const partition::CommitRecorder* except) const {
   for (const auto& recorder : directories_.recorders())
-    if (recorder) recorder->forget(key);
+    if (recorder && recorder.get() != except) recorder->forget(key);
 }
 
 void RecordedOffsets::forget_checkpoints(const log::TopicPartition& key) {

@@ -76,8 +76,8 @@ class RecordedOffsets {
   /// lists the partition or a checkpoint shows records of it.
   Status check_never_written(const PartitionSpec& spec) const;
 
-  /// Removes the partition from all commit files, with their next write.
-  void forget_durable_end(const log::CommitKey& key);
+  /// Removes the partition from all commit files but that of `except`, with their next write.
+  void forget_offsets(const log::CommitKey& key, const partition::CommitRecorder* except = nullptr) const;
   /// Forgets that records of the partition ever were on disk: if it comes back, it may start empty.
   void forget_checkpoints(const log::TopicPartition& key);
   /// Call it when every partition in the first metadata image has an OpenPlan: the manifests are not needed

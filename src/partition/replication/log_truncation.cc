@@ -89,11 +89,7 @@ Status LogTruncation::restart(log::Log& log, Offset offset, Now now, Offset& cut
 }
 
 Status LogTruncation::give_up_from(log::Log& log, Offset end, std::optional<Offset> new_start) const {
-  if (log_.is_journaled()) {
-    TRY(sync_records(log));
-    TRY(log_.home().shared_sync->leave(log_.directory_name(), {}));
-  }
-  TRY(log_.leave_tail_buffer());
+  TRY(log_.home().release(log_.directory_name(), [&] { return sync_records(log); }));
   const Offset promised = std::max({log.durable_end(), log.recovery_point(), log.log_start_offset()});
   if (!log_.home().recorder || (end >= promised && !new_start)) return {};
   return log_.home().recorder->lower(log_.commit_key(), end, new_start);

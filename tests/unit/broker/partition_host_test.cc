@@ -354,6 +354,41 @@ TEST_CASE("a log that could not be removed is not taken for the next one at its 
   CHECK((*p)->usage().offsets.log_end == Offset(0));
 }
 
+TEST_CASE("a new log does not get the journal's records of the one that was left at its path", "[broker]") {
+  HostRig r;
+  REQUIRE(r.open({"/a"}).ok());
+  const PartitionRef old = *r.place(0);
+  REQUIRE(old->open().ok());
+  const auto journal = r.host->data_directories().home_at(0).shared_sync;
+  for (int i = 0; i < 2; ++i) {  // the first sync of a log goes to its own files
+    Bytes bytes = partition::rig::batch();
+    r.loop.in_tick([&] { REQUIRE(old->append(bytes, true, r.loop, r.clock.now()).ok()); });
+    r.loop.settle();
+  }
+  REQUIRE(journal->holds("t-0"));
+  old->stop(ErrorCode::unknown_topic_id);
+  r.host->forget(*old);
+  r.host->note_left_behind("/a/t-0");
+  REQUIRE(r.place(0).ok());
+  CHECK_FALSE(journal->holds("t-0"));
+}
+
+TEST_CASE("a start cancels the log start that another directory has kept of a partition", "[broker]") {
+  HostRig r;
+  (void)r.populate();
+  r.host->data_directories().flush_commit_files();
+  r.host = nullptr;
+  const log::CommitKey key{r.topic, PartitionId(0)};
+  const std::string path = io::join_path("/b", log::kCommitFileName);
+  log::CommitFile::Replayed kept = log::CommitFile::replay(r.files.content(path));
+  kept.starts[key] = Offset(40);
+  r.files.put(path, log::CommitFile::encode_all(kept));
+  REQUIRE(r.open().ok());
+  CHECK((*r.place(0, true))->directory() == "/a");
+  r.host->data_directories().flush_commit_files();
+  CHECK_FALSE(log::CommitFile::replay(r.files.content(path)).starts.contains(key));
+}
+
 TEST_CASE("a directory that lost its name is not given to the next topic of its partition's name",
           "[broker]") {
   HostRig r;
