@@ -82,9 +82,11 @@ void BrokerLink::negotiate(int16_t version) {
           return;
         }
         if (!response.ok()) {
-          self->finish(Error(response.error().code,
-                             self->name() + " does not answer like a Kafka broker (perhaps it uses TLS): " +
-                                 response.error().message));
+          self->finish(Error(
+              response.error().code,
+              self->name() +
+                  " does not answer like a Kafka broker (perhaps it uses TLS, or waits for its quorum): " +
+                  response.error().message));
           return;
         }
         if (response->error_code != 0) {

@@ -138,7 +138,7 @@ void add_partition(CommandTable& table) {
     c->add_flag("--dry-run", o.dry_run, "With --unclean: only show the replicas and what would be lost")
         ->needs(unclean);
     c->add_flag("--preferred", o.preferred, "Elect the preferred replica (the default)")->excludes(unclean);
-    add_yes(c, o.yes);
+    c->add_flag("-y,--yes", o.yes, "Confirm an unclean election (always required, also in scripts)");
   }
   {
     auto& o = table.make_options<PartitionReset>();

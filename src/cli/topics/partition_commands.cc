@@ -214,15 +214,13 @@ Result<ExitCode> execute(const PartitionElect& options, const CommandContext& co
   }
   if (!options.unclean) return elect(*session, which, wire::ElectionType::preferred, context);
 
-  TRY(preview(*session, which, wire::ElectionType::unclean_preview, options.dry_run, context));
-  if (options.dry_run) {
-    complain("this was a dry run; nothing was changed");
-    return ExitCode::ok;
-  }
-  if (options.partitions.empty() && !options.yes && !which->empty())
-    return Error(ErrorCode::invalid_argument, "nothing was changed: --all needs --yes, even in a script");
-  TRY(confirm(options.yes, "an unclean election"));
-  return elect(*session, which, wire::ElectionType::unclean, context);
+  const bool acts = options.yes && !options.dry_run;
+  TRY(preview(*session, which, wire::ElectionType::unclean_preview, !acts, context));
+  if (acts) return elect(*session, which, wire::ElectionType::unclean, context);
+  if (!options.dry_run)
+    return Error(ErrorCode::invalid_argument, "nothing was changed: --unclean needs --yes, even in a script");
+  complain("this was a dry run; nothing was changed");
+  return ExitCode::ok;
 }
 
 Result<ExitCode> execute(const PartitionReset& options, const CommandContext& context) {

@@ -184,9 +184,10 @@ Outcome UncleanRecovery::reset() {
   make_leader(leader);
   const Offset start = chosen != nullptr ? chosen->log->log_end : Offset(0);
   return {ErrorCode::none,
-          fmt::format("Broker {} starts the partition empty, at offset {}. All its records are lost: {}. The "
-                      "offsets that consumer groups have committed for it become invalid.",
-                      leader.v, start.v, text())};
+          fmt::format(
+              "Broker {} starts the partition empty, at offset {}. This gives up all its records: {}. The "
+              "offsets that consumer groups have committed for it become invalid.",
+              leader.v, start.v, text())};
 }
 
 void UncleanRecovery::make_leader(BrokerId broker) {

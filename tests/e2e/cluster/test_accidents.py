@@ -5,6 +5,7 @@ import json
 import pathlib
 import re
 import shutil
+import subprocess
 
 import pytest
 
@@ -353,14 +354,18 @@ def test_unclean_election(folder):
         assert poll_until(lambda: behind.leaders("t") == {0: behind.number}), said
         assert "from offset 1000 on are lost" in said and "broker 4 is down" in said
         assert "traffic-0: Broker 3" in site.must("partition", "elect", "--unclean", "--all", "--dry-run")
-        assert behind.leaders("traffic") == {0: -1}, "a dry run elects nothing"
+        assert "needs --yes" in site.tool("partition", "elect", "--unclean", "traffic:0")[2]
+        assert behind.leaders("traffic") == {0: -1}, "only --yes elects"
         site.must("partition", "elect", "--unclean", "--all", "--yes")
         lost = site.written["t"].pop()
         site.up()
         assert site.in_sync()
         site.has_all("after the election")
         (aside,) = complete.directory.glob("t-0.1000-1000.*.stray")
-        assert lost.decode() in offline("dump", aside, "--records")[1]
+        records = "".join(re.findall(r'^{"topic".*\n', offline("dump", aside, "--records")[1], re.M))
+        subprocess.run(site.command("produce", "t", "--input", "json", "-p", "0"), input=records, text=True, check=True)
+        site.written["t"].append(lost)
+        site.has_all("after the copy was produced again")
         site.judge_traffic()
 
 
@@ -380,9 +385,9 @@ def test_lost_partition(site, broker_returns):
     if broker_returns:
         site.up()
     assert eventually(lambda: site.nodes[1].leaders("one")[1] == -1, PATIENCE, 0.1)
-    assert "millrace partition reset" in site.tool("partition", "elect", "--unclean", "one:1")[2]
-    assert "--all needs --yes" in site.tool("partition", "elect", "--unclean", "--all")[2]
-    assert "All its records are lost" in site.must("partition", "reset", "one:1")
+    assert "millrace partition reset" in site.tool("partition", "elect", "--unclean", "one:1", "--yes")[2]
+    assert "one-1: No live replica" in site.tool("partition", "elect", "--unclean", "--all")[1]
+    assert "gives up all its records" in site.must("partition", "reset", "one:1")
     assert site.nodes[1].leaders("one")[1] == -1, "without --yes nothing changes"
     if not broker_returns:
         assert "one-1 has no leader" in site.tool("cluster", "decommission", "4", "--timeout", "2")[2]

@@ -96,7 +96,7 @@ def operate(cluster):
     code, said, why = cluster.tool("partition", "elect", "--preferred", TOPIC, "--json")
     assert code == OK, "elected"
     assert [r["leader"] for r in json.loads(said)] == [3, 3, 3], "the preferred replicas lead"
-    assert cluster.tool("partition", "elect", "--unclean", TOPIC)[0] == OK, "an unclean election is not needed"
+    assert cluster.tool("partition", "elect", "--unclean", TOPIC, "--yes")[0] == OK, "an unclean election is not needed"
     assert cluster.tool("partition", "reassign", "nowhere:0=1")[0] == NOT_FOUND, "a topic that is not there"
     assert cluster.tool("partition", "reassign", f"{TOPIC}:0=1,2,9")[0] == REFUSED, "a broker that is not there"
     assert cluster.tool("partition", "reassign", f"{TOPIC}:0=1,1,2")[0] == USAGE, "a broker twice"

@@ -386,7 +386,7 @@ TEST_CASE("a start cancels the log start that another directory has kept of a pa
   REQUIRE(r.open().ok());
   CHECK((*r.place(0, true))->directory() == "/a");
   r.host->data_directories().flush_commit_files();
-  CHECK_FALSE(log::CommitFile::replay(r.files.content(path)).starts.contains(key));
+  CHECK(log::offset_in(log::CommitFile::replay(r.files.content(path)).starts, key) <= Offset(0));
 }
 
 TEST_CASE("a directory that lost its name is not given to the next topic of its partition's name",
