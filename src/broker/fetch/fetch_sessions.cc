@@ -30,6 +30,9 @@ void update(FetchSession& session, const wire::FetchRequest& request) {
           session.partitions[session_key(session.by_id, t.topic, t.topic_id, p.partition)];
       kept.topic = t.topic;
       kept.topic_id = t.topic_id;
+      // A follower drops the answer that was on its way when the leader epoch changed.
+      if (session.of_replica && kept.asked.current_leader_epoch != p.current_leader_epoch)
+        kept.high_watermark.reset();
       kept.asked = p;
       kept.fresh = true;
       if (session.of_replica)

@@ -46,6 +46,18 @@ struct SessionRig {
   }
 };
 
+TEST_CASE("a follower is sent the high watermark again in a new leader epoch", "[sessions]") {
+  SessionRig rig;
+  const int32_t id = rig.begin({0, 1}, true);
+  const auto session = rig.open(fetch_of(id, 1, {})).session;
+  for (auto& [key, partition] : session->partitions) partition.high_watermark = 7;
+  wire::FetchRequest request = fetch_of(id, 2, {0, 1});
+  request.topics[0].partitions[0].current_leader_epoch = 4;
+  REQUIRE(rig.open(request).session == session);
+  CHECK_FALSE(session->partitions.begin()->second.high_watermark);
+  CHECK(session->partitions.rbegin()->second.high_watermark == 7);
+}
+
 TEST_CASE("a full fetch begins a session that later ones change", "[sessions]") {
   SessionRig rig;
   const auto first = rig.open(fetch_of(0, 0, {0, 1}));
