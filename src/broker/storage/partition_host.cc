@@ -225,6 +225,10 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
     TRY(put_aside(plan.path, plan.rebuild));
   }
   if (!plan.create) TRY(moved_.follow_late(plan));
+  for (size_t i = 0; plan.create && i < directories_.size(); ++i) {
+    if (directories_.recorder(i) && !directories_.state(i).failed())
+      TRY(directories_.recorder(i)->flush_departure(commit_key));
+  }
   // Only now, because no directory of another topic is left at this path.
   home.recorder->note_served(commit_key);
   if (plan.create && plan.log_start > Offset(0)) {

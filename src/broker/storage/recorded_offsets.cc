@@ -14,6 +14,17 @@ log::CheckpointEntry entry_of(const RecordedOffsets::Checkpoints& checkpoints, c
   return {log::offset_in(checkpoints.recovery_points, key), log::offset_in(checkpoints.log_starts, key)};
 }
 
+// A partition that has left since the checkpoint may have returned with other records, and with a lower log start.
+void drop_outdated(RecordedOffsets::Checkpoints& checkpoints, const partition::CommitRecorder& recorder) {
+  if (!checkpoints.topic_ids) return;
+  for (const auto& [key, topic_id] : *checkpoints.topic_ids) {
+    const std::optional<log::CommitEntry> known = recorder.known({topic_id, key.partition});
+    if (!known || !known->has_left()) continue;
+    checkpoints.log_starts.erase(key);
+    checkpoints.high_watermarks.erase(key);
+  }
+}
+
 }  // namespace
 
 Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
@@ -58,6 +69,7 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
   } else {
     trace_.warn("{}", cleaned.error().message);
   }
+  drop_outdated(checkpoints, *directories_.recorder(index));
   TRY_ASSIGN(std::optional<log::Manifest> manifest, directory.read_manifest());
   // The first directory takes part in every run. Another one may have missed runs since its manifest was written,
   // and a partition of the same name may have been moved into it.

@@ -16,7 +16,7 @@ RecoveryOffsets recovery_offsets(const CheckpointEntry& checkpoint, const std::o
   // A log that no checkpoint lists may have been moved in from another directory.
   out.clean = closed_cleanly && checkpoint.recovery_point;
   out.recovery_point = checkpoint.recovery_point.value_or(Offset(0));
-  out.log_start = checkpoint.log_start;
+  if (!commit || !commit->has_left()) out.log_start = checkpoint.log_start;
   out.log_start_exact = out.clean && out.log_start;
   if (!commit) return out;
   out.durable_end = commit->durable_end;

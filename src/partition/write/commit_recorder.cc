@@ -61,7 +61,7 @@ void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_star
   const std::lock_guard lock(mutex_);
   if (closed_) return;
   noted_.ends[key] = end;
-  noted_.starts[key] = log_start;
+  noted_.raise_start(key, log_start);  // advance_start() may be about to write a higher one
   arm_locked();
 }
 
@@ -136,6 +136,7 @@ Status CommitRecorder::write_offsets() {
   {
     const std::lock_guard lock(mutex_);
     taken = std::exchange(noted_, {});
+    departing_ = taken.forgotten;
   }
   Status written = write(taken);
   if (written.code() != ErrorCode::no_space) return written;
@@ -155,6 +156,7 @@ Status CommitRecorder::write(Noted& changes) {
     TRY(judge(capped.ok() ? Status() : Status(capped.error())));
     changes.forgotten.clear();
     const std::lock_guard lock(mutex_);
+    departing_.clear();
     for (const log::CommitKey& key : *capped) capped_[key] = ++serial_;
   }
   // Log starts are written first: with a new durable end but without its new log start, a log that was
@@ -218,6 +220,14 @@ void CommitRecorder::forget(const log::CommitKey& key) {
   known_starts_.erase(key);
   known_presences_.erase(key);
   noted_presences_[key] = log::Presence::left;
+}
+
+Status CommitRecorder::flush_departure(const log::CommitKey& key) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!noted_.forgotten.contains(key) && !departing_.contains(key)) return {};
+  }
+  return flush();
 }
 
 std::optional<log::Presence> CommitRecorder::presence(const log::CommitKey& key) const {

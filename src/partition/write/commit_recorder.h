@@ -73,6 +73,9 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   Status lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start = std::nullopt);
   /// To be called when the partition is deleted, or has left this directory.
   void forget(const log::CommitKey& key);
+  /// Writes what forget() has reported of this partition, if that is still pending. Call it before the partition
+  /// gets a new log, which a start would otherwise open with the old offsets. May block. Errors: as lower().
+  Status flush_departure(const log::CommitKey& key);
   /// Forgets partitions for which `wanted` is false (topics deleted while the broker was down).
   void keep_only(const std::function<bool(const log::CommitKey&)>& wanted);
 
@@ -126,6 +129,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
 
   mutable std::mutex mutex_;  // never held across a write
   Noted noted_;
+  std::set<log::CommitKey> departing_;  // the forgotten partitions that are being written
   log::Presences noted_presences_;
   std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last cap
   log::DurableEnds known_ends_;

@@ -373,6 +373,34 @@ TEST_CASE("a new log does not get the journal's records of the one that was left
   CHECK_FALSE(journal->holds("t-0"));
 }
 
+TEST_CASE("a replica that leaves and returns does not get its old log start after a crash", "[broker]") {
+  HostRig r;
+  const auto append = [&](const PartitionRef& p) {
+    REQUIRE(p->open().ok());
+    for (int i = 0; i < 3; ++i) {
+      Bytes bytes = partition::rig::batch();
+      r.loop.in_tick([&] { REQUIRE(p->append(bytes, true, r.loop, r.clock.now()).ok()); });
+      r.loop.settle();
+    }
+  };
+  REQUIRE(r.open({"/a"}).ok());
+  {
+    const PartitionRef old = *r.place(0);
+    append(old);
+    REQUIRE(old->retention().delete_records(Offset(2)).ok());
+    REQUIRE(r.host->recorded().write_checkpoints({old}, r.host->recorded().checkpoints()).ok());
+    old->stop(ErrorCode::not_leader_or_follower);
+    r.host->forget(*old);
+    REQUIRE(old->remove(r.host->tombstone(*old)).ok());
+    append(*r.place(0));
+  }
+  REQUIRE(r.open({"/a"}).ok());  // the commit file has nothing of the new log
+  const Result<PartitionRef> p = r.place(0, true);
+  REQUIRE(p.ok());
+  CHECK((*p)->usage().offsets.log_start == Offset(0));
+  CHECK((*p)->usage().offsets.log_end == Offset(3));
+}
+
 TEST_CASE("a start cancels the log start that another directory has kept of a partition", "[broker]") {
   HostRig r;
   (void)r.populate();
