@@ -137,6 +137,7 @@ void put_record(const PartitionRecord& in, pb::Record& out) {
   m.set_leader_recovering(p.leader_recovering);
   if (p.unclean_epoch != kNoLeaderEpoch) m.set_unclean_epoch(p.unclean_epoch.v);
   if (p.unclean_election_epoch != kNoLeaderEpoch) m.set_unclean_election_epoch(p.unclean_election_epoch.v);
+  if (p.earlier_election_epoch != kNoLeaderEpoch) m.set_earlier_election_epoch(p.earlier_election_epoch.v);
   if (p.reset_epoch != kNoLeaderEpoch) m.set_reset_epoch(p.reset_epoch.v);
   for (const Uuid& d : p.directories) m.add_directories(protobuf_uuid(d));
 }
@@ -158,6 +159,7 @@ Result<Record> get_record(const pb::Partition& in) {
   p.leader_recovering = in.leader_recovering();
   if (in.has_unclean_epoch()) p.unclean_epoch = LeaderEpoch(in.unclean_epoch());
   if (in.has_unclean_election_epoch()) p.unclean_election_epoch = LeaderEpoch(in.unclean_election_epoch());
+  if (in.has_earlier_election_epoch()) p.earlier_election_epoch = LeaderEpoch(in.earlier_election_epoch());
   if (in.has_reset_epoch()) p.reset_epoch = LeaderEpoch(in.reset_epoch());
   TRY(uuids_from_pb(in.directories(), p.directories));
   return Record(std::move(r));

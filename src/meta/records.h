@@ -40,6 +40,9 @@ struct Partition {
   LeaderEpoch unclean_epoch = kNoLeaderEpoch;
   /// Like `unclean_epoch`, but a forced recovery leaves it as it is until its election.
   LeaderEpoch unclean_election_epoch = kNoLeaderEpoch;
+  /// The last unclean election before that one which the elected log had already continued. While nothing new is
+  /// written, only this epoch tells that log from those that were given up.
+  LeaderEpoch earlier_election_epoch = kNoLeaderEpoch;
   /// The leader of this epoch may start with an empty log in place of a lost one (`millrace partition reset`).
   LeaderEpoch reset_epoch = kNoLeaderEpoch;
 

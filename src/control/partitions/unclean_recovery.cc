@@ -98,19 +98,23 @@ const UncleanRecovery::Replica* UncleanRecovery::longest_continuation(const Repl
 
 // Whatever such a log has committed or deleted may have been given up in that election.
 bool UncleanRecovery::is_superseded(const Replica& replica, const Replica& by) const {
-  const LeaderEpoch election = state_.unclean_election_epoch;
-  return replica.log->last_epoch < election && by.has_records() && by.log->last_epoch >= election;
+  const auto lies_between = [&](LeaderEpoch election) {
+    return replica.log->last_epoch < election && election <= by.log->last_epoch;
+  };
+  return lies_between(state_.unclean_election_epoch) || lies_between(state_.earlier_election_epoch);
 }
 
 // A leader can commit the records of an earlier epoch without writing one of its own. Records of an epoch between
 // the two were then never committed, although they are newer (figure 3.7 of the Raft thesis).
 bool UncleanRecovery::contradicts_committed(const Replica& replica) const {
   const LogReport& log = *replica.log;
-  return replica.has_records() && std::ranges::any_of(replicas_, [&](const Replica& other) {
-           return other.has_records() && other.log->last_epoch < log.last_epoch &&
-                  !is_superseded(other, replica) && log.committed_epoch <= other.log->last_epoch &&
-                  log.last_epoch_start < other.log->high_watermark;
-         });
+  return std::ranges::any_of(replicas_, [&](const Replica& other) {
+    if (!other.has_records() || other.log->last_epoch >= log.last_epoch || is_superseded(other, replica))
+      return false;
+    // An empty log reports the last epoch that it has begun, even if nothing was written in it.
+    if (!replica.has_records()) return other.log->log_end > log.log_end;
+    return log.committed_epoch <= other.log->last_epoch && log.last_epoch_start < other.log->high_watermark;
+  });
 }
 
 const UncleanRecovery::Replica* UncleanRecovery::best() const {
@@ -125,7 +129,9 @@ const UncleanRecovery::Replica* UncleanRecovery::best() const {
   for (const Replica& r : replicas_) {
     const bool emptied = r.is(LogReport::State::open) && r.log->last_epoch == kNoLeaderEpoch &&
                          !r.has_records() && r.log->log_end > Offset(0) && !r.log->incomplete;
-    if (emptied && r.log->log_end >= best->log->log_end && !is_superseded(r, *best)) best = &r;
+    if (!emptied || r.log->log_end < best->log->log_end) continue;
+    // It may also have missed an unclean election. In that doubt, the records are kept.
+    if (!best->has_records() || !is_superseded(r, *best)) best = &r;
   }
   if (best != nullptr && best->log->log_end > Offset(0)) return best;
   // During an upgrade, an unknown log is better than one that is known to be empty.
@@ -144,6 +150,8 @@ Outcome UncleanRecovery::elect() {
                         "are lost for good, `millrace partition reset` starts the partition empty.",
                         text())};
   }
+  if (chosen->log != nullptr && chosen->log->last_epoch >= state_.unclean_election_epoch)
+    state_.earlier_election_epoch = state_.unclean_election_epoch;
   make_leader(chosen->broker);
   const std::string lost = chosen->log == nullptr
                                ? "Any records that it lacks"

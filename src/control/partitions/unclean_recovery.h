@@ -68,7 +68,7 @@ class UncleanRecovery {
   /// The last known leader, if it is back from a crash and no replica is eligible any more; otherwise null.
   const Replica* last_leader() const;
   const Replica* longest_continuation(const Replica& leader) const;
-  /// Whether only `by` is known to have records from after the last unclean election.
+  /// Whether only `by` is known to have continued after an unclean election.
   bool is_superseded(const Replica& replica, const Replica& by) const;
   bool contradicts_committed(const Replica& replica) const;
   const Replica* best() const;

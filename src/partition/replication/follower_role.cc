@@ -49,6 +49,13 @@ void raise_horizon_to_gaps(replica::FetchAnswer& answer, Offset log_end) {
     answer.horizon = log::CompactionHorizon::at(gap_end);
 }
 
+// Whether the leader has deleted all committed records, and `log` is empty at the same offset.
+bool shows_all_deleted(const replica::FetchAnswer& answer, const log::Log& log) {
+  const Offset end = log.log_end_offset();
+  if (answer.error != ErrorCode::none || answer.diverging || answer.records || end == Offset(0)) return false;
+  return log.log_start_offset() == end && answer.log_start == end && answer.high_watermark == end;
+}
+
 }  // namespace
 
 void FollowerRole::follow(LeaderEpoch epoch, BrokerId leader) {
@@ -196,6 +203,10 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
         start_unrecorded_ |= advanced.ok() && log_.home().recorder;
         if (done.ok()) done = advanced;
       }
+      if (latest == kNoLeaderEpoch && shows_all_deleted(told, *log_) &&
+          told.leader_epoch == local_.follower()->epoch())
+        log_->begin_epoch(
+            told.leader_epoch);  // without an epoch, it would seem to have missed every unclean election
       // Also after each later answer, until it succeeds: the disk may be full.
       if (done.ok() && start_unrecorded_ && step.problem == ErrorCode::none) {
         cut_ = std::make_unique<Cut>();

@@ -811,10 +811,11 @@ def test_an_old_log_start_deletes_no_record_written_after_a_reset(folder, absenc
         assert values_of(site) == site.written["t"]
 
 
-def elect_the_replica_that_is_behind(site, old, new, meanwhile):
+def elect_the_replica_that_is_behind(site, old, new, meanwhile, durability="fsync"):
     """`new` has the first 20 records and becomes the leader. `meanwhile()` happens only at `old`, which then stays down."""
     site.up()
     site.write(replicas=2)
+    site.must("topic", "alter", "t", "--set", f"durability={durability}")
     assert site.in_sync()
     site.down(new)
     meanwhile()
@@ -825,17 +826,101 @@ def elect_the_replica_that_is_behind(site, old, new, meanwhile):
     site.must("partition", "elect", "--unclean", "t:0", "--yes")
 
 
-def test_a_forced_recovery_does_not_undo_an_unclean_election(folder):
+@pytest.mark.parametrize("elected_again", [False, True])
+def test_a_forced_recovery_does_not_undo_an_unclean_election(folder, elected_again):
     with Site(folder, 1) as site:
         controller, old, new = site.separate_roles(2)
-        elect_the_replica_that_is_behind(site, old, new, site.write)
+        elect_the_replica_that_is_behind(site, old, new, site.write, "replicated" if elected_again else "fsync")
         site.write(count=5)
+        if elected_again:
+            new.kill()
+            site.up(new)
+            site.has_all("after the crash")
         new.kill()  # its high watermark is not on disk yet
         site.down(controller)
         assert offline("disk", "recover-quorum", controller.directory, "--yes")[0] == 0
         site.up()
         assert site.in_sync()
         assert values_of(site) == site.written["t"]
+
+
+def test_a_replica_that_returns_does_not_get_the_checkpoint_of_its_earlier_stay(folder):
+    def write_and_delete():
+        site.write()
+        site.must("topic", "delete-records", "t", "--before", "end", "--yes")
+
+    with Site(folder, 1) as site:
+        _, old, new = site.separate_roles(2)
+        elect_the_replica_that_is_behind(site, old, new, write_and_delete, "replicated")
+        move(site, f"t:0={new.number}")
+        site.write()
+        site.write(count=5)
+        site.up(old)
+        eventually(lambda: not (old.directory / "t-0").exists(), PATIENCE, 0.05)
+        move(site, f"t:0={new.number},{old.number}")
+        assert site.in_sync()
+        time.sleep(0.2)  # the commit file is up to 50 ms behind
+        old.kill()
+        site.up(old)
+        assert site.in_sync()
+        site.down(new)
+        assert values_of(site) == site.written["t"]
+
+
+def test_an_empty_log_that_has_led_does_not_win_against_later_records(folder):
+    values = [b"retried-%d" % i for i in range(5)]
+
+    def send(connection, timeout=5000):
+        return connection.produce("t", batch(values, producer=(7, 0, 0)), timeout=timeout)[0] == 0
+
+    with Site(folder, 1) as site:
+        controller, first, second, third = site.separate_roles(3)
+        site.up()
+        site.write()
+        move(site, "t:0=2,3,4")
+        assert site.in_sync()
+        site.tool("partition", "elect", "--preferred", "t")
+        eventually(lambda: first.leaders("t") == {0: first.number}, PATIENCE, 0.1)
+        site.must("topic", "delete-records", "t", "--before", "end", "--yes")
+        site.down(third)
+        second.kill()
+        with first.connect() as connection:
+            assert not send(connection, 200)
+        first.kill()
+        site.up(second)
+        eventually(lambda: second.leaders("t") == {0: second.number}, PATIENCE, 0.1)
+        site.down(second)
+        site.up(first, third)
+        assert site.at_leader("t", send)
+        site.down(third, first, controller)
+        assert offline("disk", "recover-quorum", controller.directory, "--yes")[0] == 0
+        site.up()
+        assert site.at_leader("t", lambda c: c.read_values("t", 20)) == list(enumerate(values, 20))
+
+
+def test_a_follower_that_began_empty_keeps_deleted_records_away_in_a_second_recovery(folder):
+    with Site(folder, 1) as site:
+        controller, leader, emptied, behind = site.separate_roles(3)
+        site.up()
+        site.write()
+        site.must("topic", "alter", "t", "--set", "min.insync.replicas=1")
+        site.down()
+        assert offline("disk", "recover-quorum", controller.directory, "--yes")[0] == 0
+        site.up()
+        site.write()
+        assert site.in_sync()
+        site.down(emptied, behind)
+        site.write()
+        site.must("topic", "delete-records", "t", "--before", "end", "--yes")
+        site.up(emptied)
+        eventually(lambda: len(leader.metadata(["t"])["topics"]["t"][1][0][4]) == 2, PATIENCE, 0.1)
+        site.down(emptied, leader, controller)
+        leader.lose_disk()
+        back_up(controller)
+        restore_and_accept(controller)
+        site.up()
+        assert site.in_sync()
+        assert site.at_leader("t", lambda c: c.list_offset("t", -2)[0] == 0 and c.list_offset("t", -2))[2] == 60
 
 
 def test_a_log_that_ends_at_the_leaders_start_forgets_its_lost_producers(folder):

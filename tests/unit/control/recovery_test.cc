@@ -60,6 +60,14 @@ TEST_CASE("a log that an unclean election has given up does not win the next one
   REQUIRE(c.leader() == 2);
   const LeaderEpoch elected = c.partition("t").leader_epoch;
   c.crash(2);
+  for (int more_elections = GENERATE(0, 1, 2); more_elections > 0; --more_elections) {  // without new records
+    c.restart(2);
+    c.report(2, elected.v, 0, 15, LogReport::State::open, 5);
+    c.report(3, elected.v, 0, 15, LogReport::State::open, 5);
+    (void)c.elect(ElectionType::unclean);  // unless the controller has already elected its last leader
+    REQUIRE(c.leader() == 2);
+    c.crash(2);
+  }
   c.restart(1);
   // Broker 3 has copied the new records, and has forgotten its high watermark in a crash.
   c.report(3, elected.v, 0, 15, LogReport::State::open, 5);
@@ -76,6 +84,15 @@ TEST_CASE("a log that an unclean election has given up does not win the next one
   CHECK(c.elect(ElectionType::reset) == ErrorCode::invalid_request);
   CHECK(c.elect(ElectionType::unclean) == ErrorCode::none);
   CHECK(c.leader() == 3);
+}
+
+TEST_CASE("an empty log does not win by an epoch in which it wrote nothing") {
+  Recovering c;
+  c.report(2, 2, 10, 10);
+  const int64_t end = GENERATE(10, 11);
+  c.report(3, 1, 0, end);
+  CHECK(c.elect(ElectionType::unclean) == ErrorCode::none);
+  CHECK(c.leader() == (end > 10 ? 3 : 2));
 }
 
 TEST_CASE("an unclean election waits for the reports of all live replicas") {
