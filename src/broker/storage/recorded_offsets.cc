@@ -14,14 +14,15 @@ log::CheckpointEntry entry_of(const RecordedOffsets::Checkpoints& checkpoints, c
   return {log::offset_in(checkpoints.recovery_points, key), log::offset_in(checkpoints.log_starts, key)};
 }
 
-// A partition that has left since the checkpoint may have returned with other records, and with a lower log start.
+// A log that was truncated since the checkpoint, or has left and returned, may have other records now.
 void drop_outdated(RecordedOffsets::Checkpoints& checkpoints, const partition::CommitRecorder& recorder) {
   if (!checkpoints.topic_ids) return;
   for (const auto& [key, topic_id] : *checkpoints.topic_ids) {
     const std::optional<log::CommitEntry> known = recorder.known({topic_id, key.partition});
-    if (!known || !known->has_left()) continue;
-    checkpoints.log_starts.erase(key);
-    checkpoints.high_watermarks.erase(key);
+    if (!known || !known->recovery_cap) continue;
+    if (known->has_left()) checkpoints.log_starts.erase(key);
+    if (const auto mark = checkpoints.high_watermarks.find(key); mark != checkpoints.high_watermarks.end())
+      mark->second = std::min(mark->second, *known->recovery_cap);
   }
 }
 

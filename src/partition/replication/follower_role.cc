@@ -49,13 +49,6 @@ void raise_horizon_to_gaps(replica::FetchAnswer& answer, Offset log_end) {
     answer.horizon = log::CompactionHorizon::at(gap_end);
 }
 
-// Whether the leader has deleted all committed records, and `log` is empty at the same offset.
-bool shows_all_deleted(const replica::FetchAnswer& answer, const log::Log& log) {
-  const Offset end = log.log_end_offset();
-  if (answer.error != ErrorCode::none || answer.diverging || answer.records || end == Offset(0)) return false;
-  return log.log_start_offset() == end && answer.log_start == end && answer.high_watermark == end;
-}
-
 }  // namespace
 
 void FollowerRole::follow(LeaderEpoch epoch, BrokerId leader) {
@@ -68,9 +61,20 @@ void FollowerRole::follow(LeaderEpoch epoch, BrokerId leader) {
     if (log_.offline() || (log_ && log_->failed())) return;
     local_.follow_locked(notices);
     if (local_.follower()->on_leader(epoch, leader, local_.env().clock->now())) cut_.reset();
+    begin_epoch_if_empty_locked();
     local_.watches().rearm_fetcher();
   }
   local_.notify(std::move(notices));
+}
+
+// A log that began empty at its leader's log start has no epoch, and would seem to have missed every unclean
+// election. In the ISR it has reached the start of the leader's epoch. The answer shows that this is current.
+void FollowerRole::begin_epoch_if_empty_locked() {
+  if (!log_ || log_->closed() || log_->epochs().latest_epoch() != kNoLeaderEpoch) return;
+  const bool emptied = log_.start() == log_.end() && log_.end() > Offset(0);
+  if (!emptied || !noted_in_sync() || answered_in_ != local_.follower()->epoch()) return;
+  log_->begin_epoch(answered_in_);
+  log_.mark_changed();
 }
 
 bool FollowerRole::may_have_lost_records(LeaderEpoch unclean_epoch) const {
@@ -203,10 +207,8 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
         start_unrecorded_ |= advanced.ok() && log_.home().recorder;
         if (done.ok()) done = advanced;
       }
-      if (latest == kNoLeaderEpoch && shows_all_deleted(told, *log_) &&
-          told.leader_epoch == local_.follower()->epoch())
-        log_->begin_epoch(
-            told.leader_epoch);  // without an epoch, it would seem to have missed every unclean election
+      if (told.error == ErrorCode::none && !told.diverging) answered_in_ = told.leader_epoch;
+      if (done.ok()) begin_epoch_if_empty_locked();
       // Also after each later answer, until it succeeds: the disk may be full.
       if (done.ok() && start_unrecorded_ && step.problem == ErrorCode::none) {
         cut_ = std::make_unique<Cut>();

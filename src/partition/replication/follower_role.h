@@ -95,6 +95,7 @@ class FollowerRole {
     LeaderEpoch epoch = kNoLeaderEpoch;  // valid only while following in this epoch
     Bytes records;                       // for step.append
   };
+  void begin_epoch_if_empty_locked();
   std::optional<Offset> take_moved_start();
   Status set_aside_before(const replica::Step& step, log::Log& log);
   void keep_outdated_copy(log::Log& log);
@@ -108,9 +109,10 @@ class FollowerRole {
   GroupCommit& commit_;
   AppendGate& gate_;
   std::unique_ptr<Cut> cut_;  // the work for cut_log()
-  // These two are guarded by the partition's lock.
+  // These three are guarded by the partition's lock.
   bool start_unrecorded_ = false;  // the log start offset has advanced only in memory
   bool asked_in_sync_ = false;     // at the last fetch; the leader may add this replica before it answers
+  LeaderEpoch answered_in_ = kNoLeaderEpoch;  // the epoch of the last fetch that a leader has accepted
   std::atomic<bool> in_sync_ = false;
   std::atomic<LeaderEpoch> unclean_epoch_ = kNoLeaderEpoch;
   bool owes_set_aside_ = false;  // an attempt has failed; under LocalReplica::files_mutex()

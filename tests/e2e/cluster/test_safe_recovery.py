@@ -8,7 +8,7 @@ import time
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
 from lib.clients.traffic import abort_hanging_transactions, read_committed
 from lib.clusters.cluster_under_test import ADMIN
@@ -888,7 +888,7 @@ def test_an_empty_log_that_has_led_does_not_win_against_later_records(folder):
             assert not send(connection, 200)
         first.kill()
         site.up(second)
-        eventually(lambda: second.leaders("t") == {0: second.number}, PATIENCE, 0.1)
+        assert site.at_leader("t", lambda c: c.list_offset("t", -1)[0] == 0)
         site.down(second)
         site.up(first, third)
         assert site.at_leader("t", send)
@@ -921,6 +921,38 @@ def test_a_follower_that_began_empty_keeps_deleted_records_away_in_a_second_reco
         site.up()
         assert site.in_sync()
         assert site.at_leader("t", lambda c: c.list_offset("t", -2)[0] == 0 and c.list_offset("t", -2))[2] == 60
+
+
+def test_a_throttled_follower_that_is_still_empty_does_not_win_a_second_recovery(folder):
+    throttled = "leader.replication.throttled.replicas=*"
+    with Site(folder, 1) as site:
+        controller, leader, follower = site.separate_roles(2)
+        site.settings += ["min.insync.replicas=2"]
+        site.up()
+        for topic in "t", "big":
+            site.write(topic, replicas=2)
+            site.must("topic", "alter", topic, "--set", throttled)
+        site.must("topic", "delete-records", "t", "--before", "end", "--yes")
+        for _ in range(3):
+            assert site.at_leader("big", lambda c: c.produce("big", batch([b"z" * 500_000]))[0] == 0)
+        admin = AdminClient({"bootstrap.servers": site.servers, **ADMIN})
+        rate = ConfigEntry("leader.replication.throttled.rate", "10000", incremental_operation=AlterConfigOpType.SET)
+        for done in admin.incremental_alter_configs([ConfigResource("broker", "2", incremental_configs=[rate])]).values():
+            done.result(PATIENCE)
+        site.write(count=5)
+        leader.kill()  # its high watermark falls back to the log start
+        site.down(follower, controller)
+        follower.lose_disk()
+        assert offline("disk", "recover-quorum", controller.directory, "--yes")[0] == 0
+        site.up()
+        eventually(lambda: (follower.directory / "t-0" / f"{20:020}.log").exists(), PATIENCE, 0.1)
+        time.sleep(1)  # for an answer without records
+        site.down(follower, leader, controller)
+        back_up(controller)
+        restore_and_accept(controller)
+        site.up()
+        assert site.at_leader("t", lambda c: c.list_offset("t", -2)[0] == 0)
+        assert site.nodes[2].leaders("t") == {0: leader.number} and not list(leader.directory.glob("t-0.*.stray"))
 
 
 def test_a_log_that_ends_at_the_leaders_start_forgets_its_lost_producers(folder):

@@ -394,7 +394,9 @@ TEST_CASE("a replica that leaves and returns does not get its old log start afte
     REQUIRE(old->remove(r.host->tombstone(*old)).ok());
     append(*r.place(0));
   }
-  REQUIRE(r.open({"/a"}).ok());  // the commit file has nothing of the new log
+  if (GENERATE(false, true)) r.host->data_directories().flush_commit_files();  // with the new log's offsets
+  REQUIRE(r.open({"/a"}).ok());
+  CHECK(r.host->recorded().checkpoints()[0].high_watermarks.at({"t", PartitionId(0)}) == Offset(0));
   const Result<PartitionRef> p = r.place(0, true);
   REQUIRE(p.ok());
   CHECK((*p)->usage().offsets.log_start == Offset(0));
