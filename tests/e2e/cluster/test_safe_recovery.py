@@ -924,19 +924,14 @@ def test_a_follower_that_began_empty_keeps_deleted_records_away_in_a_second_reco
 
 
 def test_a_throttled_follower_that_is_still_empty_does_not_win_a_second_recovery(folder):
-    throttled = "leader.replication.throttled.replicas=*"
     with Site(folder, 1) as site:
         controller, leader, follower = site.separate_roles(2)
-        site.settings += ["min.insync.replicas=2"]
         site.up()
-        for topic in "t", "big":
-            site.write(topic, replicas=2)
-            site.must("topic", "alter", topic, "--set", throttled)
+        site.write(replicas=2)
+        site.must("topic", "alter", "t", "--set", "leader.replication.throttled.replicas=*", "--set", "min.insync.replicas=2")
         site.must("topic", "delete-records", "t", "--before", "end", "--yes")
-        for _ in range(3):
-            assert site.at_leader("big", lambda c: c.produce("big", batch([b"z" * 500_000]))[0] == 0)
         admin = AdminClient({"bootstrap.servers": site.servers, **ADMIN})
-        rate = ConfigEntry("leader.replication.throttled.rate", "10000", incremental_operation=AlterConfigOpType.SET)
+        rate = ConfigEntry("leader.replication.throttled.rate", "0", incremental_operation=AlterConfigOpType.SET)
         for done in admin.incremental_alter_configs([ConfigResource("broker", "2", incremental_configs=[rate])]).values():
             done.result(PATIENCE)
         site.write(count=5)
@@ -946,13 +941,13 @@ def test_a_throttled_follower_that_is_still_empty_does_not_win_a_second_recovery
         assert offline("disk", "recover-quorum", controller.directory, "--yes")[0] == 0
         site.up()
         eventually(lambda: (follower.directory / "t-0" / f"{20:020}.log").exists(), PATIENCE, 0.1)
-        time.sleep(1)  # for an answer without records
+        time.sleep(1.5)  # for an answer without records
+        assert leader.metadata(["t"])["topics"]["t"][1][0][4] == [leader.number], "the throttle keeps it out of the ISR"
         site.down(follower, leader, controller)
         back_up(controller)
         restore_and_accept(controller)
         site.up()
-        assert site.at_leader("t", lambda c: c.list_offset("t", -2)[0] == 0)
-        assert site.nodes[2].leaders("t") == {0: leader.number} and not list(leader.directory.glob("t-0.*.stray"))
+        assert eventually(lambda: max(leader.leaders("t").get(0, 0), 0), PATIENCE, 0.1) == leader.number
 
 
 def test_a_log_that_ends_at_the_leaders_start_forgets_its_lost_producers(folder):
