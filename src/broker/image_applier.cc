@@ -437,11 +437,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
     const PartitionSpec& spec = change->to_open[i].spec;
     if (!change->opened[i].ok()) {
       trace_.error("{}: {}; the partition is offline", spec.name.text(), change->opened[i].error().message);
-      if (change->to_open[i].create) {
-        host_.abandon(change->to_open[i]);
-      } else {
-        for (const std::string& path : change->to_open[i].stale) host_.note_left_behind(path);
-      }
+      host_.abandon(change->to_open[i]);
       if (change->opened[i].code() == ErrorCode::corrupt) {
         host_.found_damaged({spec.topic_id, spec.name.partition});
         // Other replicas have the data: the next try starts from empty.

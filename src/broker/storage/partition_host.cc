@@ -318,7 +318,7 @@ void PartitionHost::opened(const OpenPlan& plan, partition::Partition& partition
 }
 
 void PartitionHost::abandon(const OpenPlan& plan) {
-  ASSERT(plan.create);
+  if (!plan.create) return left_behind_.insert(plan.stale.begin(), plan.stale.end());
   keep_for_later(plan);
   if (plan.rest) placement_.removed(plan.directory);
 }

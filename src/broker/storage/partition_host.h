@@ -68,7 +68,7 @@ class PartitionHost {
   Result<PartitionRef> open(const OpenPlan& plan) const;
   /// Call it after open() succeeded: drops what was recorded about the partition at start. No open() may be running.
   void opened(const OpenPlan& plan, partition::Partition& partition);
-  /// Call it when open() failed for a new partition, so that the next plan() starts from the beginning.
+  /// Call it when open() failed, so that a later plan() knows the directories that are still in the way.
   void abandon(const OpenPlan& plan);
 
   /// Records that the partition's local data are damaged or missing. As soon as other replicas have its

@@ -424,6 +424,7 @@ void StorageSim::open_slot(Slot& slot) {
       opened = host_->open(*plan);
     }
     if (!opened.ok()) {
+      host_->abandon(*plan);
       // The old directory may have had no room to record the move at an earlier start.
       const bool stale_record = plan->create && slot.model.promised > 0 && plan->durable_end > Offset(0) &&
                                 opened.code() == ErrorCode::corrupt;
