@@ -17,6 +17,7 @@
 #include "log/directory/tail_index.h"
 #include "log/segment/file_names.h"
 #include "record/batch.h"
+#include "record/batch_iterator.h"
 
 namespace millrace::log {
 
@@ -141,6 +142,24 @@ Status name_topic(io::Disk& disk, const std::string& directory, const Uuid& topi
   return write_partition_metadata(disk, directory, topic_id);
 }
 
+bool are_intact_batches(ByteView bytes) {
+  record::BatchIterator batches(bytes);
+  while (true) {
+    const Result<std::optional<record::BatchView>> batch = batches.next();
+    if (!batch.ok()) return false;
+    if (!*batch) return batches.torn_bytes() == 0;
+    if (!(*batch)->crc_matches()) return false;
+  }
+}
+
+/// A frame is filled by reading the segment, so its own checksum does not show damage from that read.
+bool would_damage(const io::File& segment, const Frame& f) {
+  if (are_intact_batches(f.records)) return false;
+  Bytes present(f.records.size());
+  const Result<size_t> got = segment.read_at(f.position, present);
+  return got.ok() && *got == present.size() && are_intact_batches(present);
+}
+
 /// Writes records back to their segments. Skips a missing segment: it was removed after all of it was on
 /// disk.
 Status put_back(io::Disk& disk, const std::string& directory, const std::vector<Frame>& frames,
@@ -154,7 +173,7 @@ Status put_back(io::Disk& disk, const std::string& directory, const std::vector<
       if (!file.ok() && file.code() != ErrorCode::not_found) return file.error();
       if (file.ok()) at->second = std::move(*file);
     }
-    if (at->second == nullptr) continue;
+    if (at->second == nullptr || would_damage(*at->second, f)) continue;
     TRY(at->second->write_at(f.position, f.records));
     bytes += f.records.size();
   }
