@@ -51,17 +51,31 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
     excess -= std::min(excess, segment.size_bytes());
     out.end = is_active ? segments_.log_end_offset() : segments_[i + 1].base_offset();
   }
+  out.splits_aborted = !out.empty() && !producers_.has_snapshot_at(out.end) && may_split_aborted(out.end);
   return out;
 }
 
-// True if compaction has removed no batch: the last batch of each producer is then enough to know its state.
-bool LogRetention::holds_all_batches() const {
-  return !config_.compact_policy && compactor_.cleaned_end() <= segments_.front().base_offset();
+bool LogRetention::may_split_aborted(Offset at) {
+  const auto began_before = [at](const AbortedTxn& txn) { return txn.first_offset < at; };
+  return std::ranges::any_of(segments_, [&](const auto& segment) {
+    if (segment->next_offset() <= at) return false;
+    const Result<TxnIndex*> index = segment->txn_index();
+    return !index.ok() || std::ranges::any_of((*index)->entries(), began_before);
+  });
 }
 
-bool LogRetention::knows_producers_at(Offset at) const {
-  return producers_.has_snapshot_at(at) ||
-         (holds_all_batches() && !producers_.state().in_transaction_below(at));
+// The last batch of each producer is enough to know its state, unless compaction has removed batches or a transaction
+// was open there. A snapshot must have that transaction: after a crash, the segments below it may still be served.
+std::optional<ProducerState> LogRetention::producers_from_memory(const ExpiredSegments& expired) const {
+  const bool compacted = config_.compact_policy || compactor_.cleaned_end() > segments_.front().base_offset();
+  if (compacted || expired.splits_aborted) return std::nullopt;
+  return producers_.state().last_seen_below(expired.end);
+}
+
+bool LogRetention::needs_replay(const ExpiredSegments& expired) const {
+  const bool rolls = expired.end == segments_.log_end_offset();  // which writes a snapshot
+  return !expired.empty() && !rolls && !producers_.has_snapshot_at(expired.end) &&
+         !producers_from_memory(expired);
 }
 
 Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, Now now) {
@@ -79,11 +93,9 @@ Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, N
   // Saves the producer state at the new log start, because the batches that it follows from will be deleted.
   const Offset front = segments_[count].base_offset();
   if (!producers_.has_snapshot_at(front)) {
-    const std::optional<ProducerState> seen = expired.producers && front == expired.end ? expired.producers
-                                              : holds_all_batches()
-                                                  ? producers_.state().last_seen_below(front)
-                                                  : std::nullopt;
-    if (!seen) return out;  // retried next time
+    const std::optional<ProducerState> seen =
+        expired.producers ? expired.producers : producers_from_memory(expired);
+    if (!seen || front != expired.end) return out;  // retried next time
     TRY(producers_.write_snapshot_of(*seen, front));
   }
   out.log_start = std::max(segments_.log_start_offset(), front);
@@ -96,7 +108,7 @@ Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, N
 Result<Retention> LogRetention::plan_retention(Now now, Offset high_watermark) {
   TRY(files_.usable());
   TRY_ASSIGN(ExpiredSegments expired, find_expired(now, high_watermark));
-  if (!expired.empty() && !knows_producers_at(expired.end)) {
+  if (needs_replay(expired)) {
     TRY_ASSIGN(expired.producers, producers_.producers_at(expired.end, now.mono_ms));
   }
   return plan_retention(expired, now);

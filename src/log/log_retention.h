@@ -34,6 +34,7 @@ struct ExpiredSegments {
   uint64_t generation = 0;
   std::string reason;                      // "retention.ms", ...: for the trace line
   std::optional<ProducerState> producers;  // state at `end`, if it had to be replayed from the batches
+  bool splits_aborted = false;             // `end` has no snapshot, and may lie within an aborted transaction
   bool empty() const { return end == kNoOffset; }
 };
 
@@ -71,8 +72,8 @@ class LogRetention {
   /// durable segments below the high watermark are found. Changes nothing, so it can run on a Log::copy().
   Result<ExpiredSegments> find_expired(Now now, Offset high_watermark,
                                        RetentionScope scope = RetentionScope::all);
-  /// True if the producer state at offset `at` is known without ProducerHistory::producers_at().
-  bool knows_producers_at(Offset at) const;
+  /// True if the caller must fill in `expired.producers` from ProducerHistory::producers_at().
+  bool needs_replay(const ExpiredSegments& expired) const;
   /// Prepares the deletion of the `expired` segments, except those that have changed since find_expired().
   /// Rolls the active segment if it is one of them. The log start advances at once. Two steps must precede
   /// retire_below(). Record the new log start durably, because a log that begins after its recorded start
@@ -100,7 +101,8 @@ class LogRetention {
   int64_t written_by(const Segment& segment) const;
 
  private:
-  bool holds_all_batches() const;
+  bool may_split_aborted(Offset at);
+  std::optional<ProducerState> producers_from_memory(const ExpiredSegments& expired) const;
 
   const LogDirectory& files_;
   const LogConfig& config_;

@@ -66,7 +66,7 @@ Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& n
     if (!log_) return {};
     log_.take_over(*copy);
     if (expired.empty()) return {};
-    replay = !log_->retention().knows_producers_at(expired.end);
+    replay = log_->retention().needs_replay(expired);
   }
   if (replay) {
     TRY_ASSIGN(expired.producers, copy->producer_history().producers_at(expired.end, now.mono_ms));

@@ -104,7 +104,7 @@ class ProducerState {
   void restore_completed(const std::vector<CompletedTxn>& txns);
 
   /// The producers whose last batch lies below `at`: a replay from `at` on does not find them. nullopt if a
-  /// transaction is open that began below `at`.
+  /// transaction is open that began below `at`, or if one of these producers may have ended its own after `at`.
   std::optional<ProducerState> last_seen_below(Offset at) const;
   /// True if a transaction is open that began below `at`.
   bool in_transaction_below(Offset at) const { return !open_txns_.empty() && open_txns_.begin()->first < at; }

@@ -1,5 +1,5 @@
 // What leaves the log: by age, by size, by DeleteRecords, by truncation, with its topic.
-#include "log_fixture.h"
+#include "compaction_fixture.h"
 
 namespace millrace::log {
 namespace {
@@ -128,6 +128,30 @@ TEST_CASE("where the log begins a snapshot of the producers stays, also if none 
   f.open(p);
   REQUIRE(f.log->producers().find(ProducerId(4)) != nullptr);
   CHECK(f.log->producers().find(ProducerId(4))->last_sequence() == 9);
+}
+
+TEST_CASE("the snapshot at a new log start has the transaction that was open there") {
+  Fixture f;
+  f.config.segment_bytes = 10 * static_cast<int32_t>(batch({}).size());
+  f.config.retention_ms = 1000;
+  f.open();
+  const ProducerId producer(4);
+  BatchSpec spec{.producer = producer, .epoch = ProducerEpoch(0), .sequence = 0, .transactional = true};
+  for (int i = 0; i < 10; ++i, ++spec.sequence) f.append(spec, 0);
+  const bool commits = GENERATE(true, false);
+  spec.timestamp = kT0 + 5000;
+  if (!commits) f.append(spec, 5000);  // only the transaction index then shows where it began
+  f.append(end_marker(producer, commits), 5000);
+  for (int i = 0; i < 25; ++i) f.append(BatchSpec{.timestamp = kT0 + 5000}, 5000);
+  REQUIRE(f.log->sync().flush().ok());
+  f.reopen_unclean(Offset(0));
+  REQUIRE(f.log->sync().flush().ok());
+  REQUIRE_FALSE(f.disk.exists(f.path(Offset(10), FileKind::snapshot)));
+
+  REQUIRE(f.log->retention().plan_retention(at_ms(2000), f.log->log_end_offset())->log_start == Offset(10));
+  const auto entries = ProducerState::decode_snapshot(f.disk.content(f.path(Offset(10), FileKind::snapshot)));
+  REQUIRE(entries->size() == 1);
+  CHECK(entries->front().txn_first_offset == Offset(0));
 }
 
 TEST_CASE("retention by size keeps at least that much") {
