@@ -6,8 +6,20 @@
 #include "log/log_epochs.h"
 #include "log/segment/file_names.h"
 #include "log/segment/segment_list.h"
+#include "record/batch_iterator.h"
 
 namespace millrace::log {
+namespace {
+
+bool are_intact_batches(ByteView bytes) {
+  record::BatchIterator batches(bytes);
+  for (auto batch = batches.next(); batch.ok() && *batch; batch = batches.next()) {
+    if (!(*batch)->crc_matches()) return false;
+  }
+  return batches.position() == bytes.size();
+}
+
+}  // namespace
 
 void LogSync::copy_from(const LogSync& other) {
   durable_end_ = other.durable_end_;
@@ -58,7 +70,8 @@ Result<SyncPlan> LogSync::plan_sync(SyncScope scope) {
     if (segment->dirty) plan.files.push_back(segment->file());
   }
   plan.cuts = cuts_;
-  plan.records = {nullptr, segments_.active().base_offset(), durable_bytes_, segments_.active().size_bytes()};
+  plan.records = {nullptr, segments_.active().base_offset(), durable_bytes_, segments_.active().size_bytes(),
+                  are_intact_batches};
   if (plan.directories.empty() && plan.replacements.empty() && plan.files.size() == 1 &&
       plan.files.front() == segments_.active().file() && cuts_ == cuts_synced_ &&
       plan.records.from < plan.records.to)

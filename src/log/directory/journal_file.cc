@@ -17,7 +17,6 @@
 #include "log/directory/tail_index.h"
 #include "log/segment/file_names.h"
 #include "record/batch.h"
-#include "record/batch_iterator.h"
 
 namespace millrace::log {
 
@@ -142,24 +141,6 @@ Status name_topic(io::Disk& disk, const std::string& directory, const Uuid& topi
   return write_partition_metadata(disk, directory, topic_id);
 }
 
-bool are_intact_batches(ByteView bytes) {
-  record::BatchIterator batches(bytes);
-  while (true) {
-    const Result<std::optional<record::BatchView>> batch = batches.next();
-    if (!batch.ok()) return false;
-    if (!*batch) return batches.torn_bytes() == 0;
-    if (!(*batch)->crc_matches()) return false;
-  }
-}
-
-/// A frame is filled by reading the segment, so its own checksum does not show damage from that read.
-bool would_damage(const io::File& segment, const Frame& f) {
-  if (are_intact_batches(f.records)) return false;
-  Bytes present(f.records.size());
-  const Result<size_t> got = segment.read_at(f.position, present);
-  return got.ok() && *got == present.size() && are_intact_batches(present);
-}
-
 /// Writes records back to their segments. Skips a missing segment: it was removed after all of it was on
 /// disk.
 Status put_back(io::Disk& disk, const std::string& directory, const std::vector<Frame>& frames,
@@ -173,7 +154,7 @@ Status put_back(io::Disk& disk, const std::string& directory, const std::vector<
       if (!file.ok() && file.code() != ErrorCode::not_found) return file.error();
       if (file.ok()) at->second = std::move(*file);
     }
-    if (at->second == nullptr || would_damage(*at->second, f)) continue;
+    if (at->second == nullptr) continue;
     TRY(at->second->write_at(f.position, f.records));
     bytes += f.records.size();
   }
@@ -237,6 +218,11 @@ Status JournalFile::add(std::string_view partition, const Uuid& topic_id, const 
     if (got.code() == ErrorCode::io_error) return Error(ErrorCode::corrupt, got.error().message);
     return got.ok() ? Error(ErrorCode::corrupt, records.file->path() + ": shorter than what was written")
                     : got.error();
+  }
+  // The frame's own checksum would cover up a bit that flipped in this read.
+  if (records.is_intact != nullptr && !records.is_intact(next_.view().subspan(place + kPlace))) {
+    next_.resize(at);
+    return Error(ErrorCode::corrupt_message, records.file->path() + ": the records were read with damage");
   }
   end_frame(at);
   has_records_ = true;

@@ -52,6 +52,7 @@ struct Stretch {
   Offset segment = kNoOffset;  // base offset of the segment
   uint64_t from = 0;           // positions in the file
   uint64_t to = 0;
+  bool (*is_intact)(ByteView) = nullptr;  // checks a copy of the records
 };
 
 class JournalFile {
@@ -61,7 +62,8 @@ class JournalFile {
                                                      size_t number, uint64_t life);
 
   /// Copies records from their segment (for a busy log, from the tail buffer) and adds them as a frame for the
-  /// next commit(). Errors: those of reading; corrupt, if the segment ends before the records do.
+  /// next commit(). Errors: those of reading; corrupt, if the segment ends before the records do;
+  /// corrupt_message, if the copy is not intact.
   Status add(std::string_view partition, const Uuid& topic_id, const Stretch& records);
   void add_left(std::string_view partition);
   /// Writes and syncs the added frames. After no_space these frames are discarded, and new ones may be added.

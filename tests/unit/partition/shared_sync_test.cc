@@ -40,14 +40,14 @@ struct SharedRig {
   std::string content(const std::string& partition) {
     return std::string(as_text(files.content(segment(partition))));
   }
-  void write(const std::string& partition, std::string_view bytes) {
+  void write(const std::string& partition, std::string_view bytes, bool (*is_intact)(ByteView) = nullptr) {
     const auto file = *files.open(segment(partition), io::OpenMode::write);
     const uint64_t from = *file->size();
     REQUIRE(file->write_at(from, as_bytes(bytes)).ok());
     SharedSync::Request r;
     r.loop = &loop;
     r.partition = partition;
-    r.records = {file, Offset(0), from, from + bytes.size()};
+    r.records = {file, Offset(0), from, from + bytes.size(), is_intact};
     r.done = [this, partition](const Status& s) { told.push_back(partition + (s.ok() ? " ok" : " failed")); };
     r.alone = [this, partition] { told.push_back(partition + " alone"); };
     r.settle = [this, partition, file]() -> Status {
@@ -84,6 +84,20 @@ TEST_CASE("shared sync: many partitions share one", "[shared]") {
   REQUIRE(log::complete_segments(r.files, kRoot).ok());
   CHECK(r.content("a-0") == "xone ");
   CHECK(r.content("a-2") == "one ");
+}
+
+TEST_CASE("shared sync: a partition whose records were read with damage syncs its own files", "[shared]") {
+  SharedRig r;
+  r.loop.in_tick([&] {
+    r.write("a-0", "one ", [](ByteView) { return false; });
+    r.write("a-1", "uno ", [](ByteView copy) { return as_text(copy) == "uno "; });
+  });
+  r.run_all();
+  CHECK(r.take() == Words{"a-0 alone", "a-1 ok"});
+  r.files.crash();
+  REQUIRE(log::complete_segments(r.files, kRoot).ok());
+  CHECK(r.content("a-0").empty());
+  CHECK(r.content("a-1") == "uno ");
 }
 
 TEST_CASE("shared sync: who leaves is done, and the journal forgets him", "[shared]") {
