@@ -65,9 +65,7 @@ Status Log::truncate_to(Offset offset, Now now) {
     }
     TRY(segments_.active().load_indexes(segments_.scratch(), config_.index_interval_bytes, nullptr));
     // Indexes that had to be rebuilt exist only in memory, and the files would keep the entries of removed batches.
-    if (const Status replaced = segments_.active().replace_index_files();
-        replaced.code() != ErrorCode::no_space)
-      TRY(replaced);
+    TRY(segments_.active().replace_index_files_unless_full());
     (void)producers_.txn_index_of(segments_.size() - 1);  // truncate_active() reports the error
     TRY(segments_.truncate_active(offset));
     return damage_.withdraw_lost_beyond(segments_.active().next_offset());

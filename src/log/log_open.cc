@@ -15,12 +15,6 @@ namespace {
 
 constexpr size_t kOpenWindow = 256 * 1024;
 
-/// If the disk is full the old files stay, and are found to be wrong again later.
-Status replace_indexes_unless_full(Segment& segment) {
-  const Status replaced = segment.replace_index_files();
-  return replaced.code() == ErrorCode::no_space ? Status() : replaced;
-}
-
 class LogOpener {
  public:
   LogOpener(Log& log, LogEpochs& epochs, const OpenParams& params, RecoveryStats& stats)
@@ -108,7 +102,7 @@ Status LogOpener::run() {
   TRY(producers_.rebuild(params_.clean_shutdown ? segments_.log_end_offset() : trusted, params_.now.mono_ms,
                          &stats_));
   for (const auto& segment : segments_) {
-    TRY(replace_indexes_unless_full(*segment));  // there is no time for it while the log serves
+    TRY(segment->replace_index_files_unless_full());  // there is no time for it while the log serves
     if (segment.get() != &segments_.active()) TRY(segment->write_txn_index(files_.unsynced()));
   }
   if (!params_.clean_shutdown) TRY(producers_.sync_snapshots());
@@ -326,7 +320,7 @@ Status LogOpener::scan_segments() {
     }
     if (!is_active) {
       segment.finish_time_index();
-      TRY(replace_indexes_unless_full(segment));
+      TRY(segment.replace_index_files_unless_full());
       TRY(segment.write_indexes(files_.unsynced()));
       segments_.note_index_use(segment);
       if (complete || may_be_hole) continue;

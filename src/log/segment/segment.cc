@@ -310,6 +310,11 @@ Status Segment::index_whole_file(Bytes& scratch, int32_t index_interval_bytes) {
   return {};
 }
 
+Status Segment::replace_index_files_unless_full() {
+  const Status replaced = replace_index_files();
+  return replaced.code() == ErrorCode::no_space ? Status() : replaced;
+}
+
 Status Segment::replace_index_files() {
   if (indexes_loaded_ && index_files_ == FileState::unknown) {
     // In this order: an offset entry on disk means that the time entries before it are on disk too.

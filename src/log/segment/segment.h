@@ -85,6 +85,8 @@ class Segment {
   Status rebuild_indexes(Bytes& scratch, int32_t index_interval_bytes);
   /// Replaces the index files that must be written as a whole. Blocks, because it syncs them.
   Status replace_index_files();
+  /// The same, but on a full disk the old files stay, and are found to be wrong again later.
+  Status replace_index_files_unless_full();
   /// Drops the loaded indexes of a closed segment from memory, if the files hold them.
   void unload_indexes();
   /// Writes the entries that are not in the files yet, and adds the written files to `files`, to be synced.
