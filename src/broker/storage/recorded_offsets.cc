@@ -20,7 +20,11 @@ void drop_outdated(RecordedOffsets::Checkpoints& checkpoints, const partition::C
   for (const auto& [key, topic_id] : *checkpoints.topic_ids) {
     const std::optional<log::CommitEntry> known = recorder.known({topic_id, key.partition});
     if (!known || !known->recovery_cap) continue;
-    if (known->has_left()) checkpoints.log_starts.erase(key);
+    const auto offsets = log::recovery_offsets(entry_of(checkpoints, key, topic_id), known, false);
+    if (!offsets.log_start) checkpoints.log_starts.erase(key);
+    // Otherwise a log that has not been written since its return would count as missing.
+    if (known->durable_end == Offset(0) && checkpoints.recovery_points.contains(key))
+      checkpoints.recovery_points[key] = offsets.recovery_point;
     if (const auto mark = checkpoints.high_watermarks.find(key); mark != checkpoints.high_watermarks.end())
       mark->second = std::min(mark->second, *known->recovery_cap);
   }

@@ -16,7 +16,9 @@ RecoveryOffsets recovery_offsets(const CheckpointEntry& checkpoint, const std::o
   // A log that no checkpoint lists may have been moved in from another directory.
   out.clean = closed_cleanly && checkpoint.recovery_point;
   out.recovery_point = checkpoint.recovery_point.value_or(Offset(0));
-  if (!commit || !commit->has_left()) out.log_start = checkpoint.log_start;
+  // The log that the checkpoint files describe has left the directory, and a later one has recorded no log start.
+  const bool has_left = commit && commit->recovery_cap == Offset(0) && !commit->log_start;
+  if (!has_left) out.log_start = checkpoint.log_start;
   out.log_start_exact = out.clean && out.log_start;
   if (!commit) return out;
   out.durable_end = commit->durable_end;

@@ -27,9 +27,6 @@ struct CommitEntry {
   Offset durable_end{0};
   std::optional<Offset> recovery_cap;  // upper limit for the recovery point from the checkpoint file
   std::optional<Offset> log_start;     // recorded before records below it were removed
-
-  /// Whether the log that the checkpoint files describe has left the directory, and a later one has recorded nothing.
-  bool has_left() const { return recovery_cap == Offset(0) && !log_start; }
 };
 
 /// The offsets with which the recovery of a log begins.

@@ -375,6 +375,8 @@ TEST_CASE("a new log does not get the journal's records of the one that was left
 
 TEST_CASE("a replica that leaves and returns does not get its old log start after a crash", "[broker]") {
   HostRig r;
+  // If nothing is written after the return, there is no directory, which must not count as missing.
+  const bool is_written = GENERATE(true, false);
   const auto append = [&](const PartitionRef& p) {
     REQUIRE(p->open().ok());
     for (int i = 0; i < 3; ++i) {
@@ -387,20 +389,25 @@ TEST_CASE("a replica that leaves and returns does not get its old log start afte
   {
     const PartitionRef old = *r.place(0);
     append(old);
+    r.loop.in_tick([&] { old->group_commit().checkpoint(r.loop); });
+    r.loop.settle();
+    REQUIRE(old->usage().recovery_point == Offset(3));
     REQUIRE(old->retention().delete_records(Offset(2)).ok());
     REQUIRE(r.host->recorded().write_checkpoints({old}, r.host->recorded().checkpoints()).ok());
     old->stop(ErrorCode::not_leader_or_follower);
     r.host->forget(*old);
     REQUIRE(old->remove(r.host->tombstone(*old)).ok());
-    append(*r.place(0));
+    const PartitionRef returned = *r.place(0);
+    if (is_written) append(returned);
   }
-  if (GENERATE(false, true)) r.host->data_directories().flush_commit_files();  // with the new log's offsets
+  // With the new log's offsets, or with the departure alone.
+  if (GENERATE(false, true) || !is_written) r.host->data_directories().flush_commit_files();
   REQUIRE(r.open({"/a"}).ok());
   CHECK(r.host->recorded().checkpoints()[0].high_watermarks.at({"t", PartitionId(0)}) == Offset(0));
-  const Result<PartitionRef> p = r.place(0, true);
+  const Result<PartitionRef> p = r.place(0, is_written);
   REQUIRE(p.ok());
   CHECK((*p)->usage().offsets.log_start == Offset(0));
-  CHECK((*p)->usage().offsets.log_end == Offset(3));
+  CHECK((*p)->usage().offsets.log_end == Offset(is_written ? 3 : 0));
 }
 
 TEST_CASE("a start cancels the log start that another directory has kept of a partition", "[broker]") {
