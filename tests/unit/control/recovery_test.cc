@@ -60,17 +60,19 @@ TEST_CASE("a log that an unclean election has given up does not win the next one
   REQUIRE(c.leader() == 2);
   const LeaderEpoch elected = c.partition("t").leader_epoch;
   c.crash(2);
-  for (int more_elections = GENERATE(0, 1, 2); more_elections > 0; --more_elections) {  // without new records
-    c.restart(2);
-    c.report(2, elected.v, 0, 15, LogReport::State::open, 5);
-    c.report(3, elected.v, 0, 15, LogReport::State::open, 5);
-    (void)c.elect(ElectionType::unclean);  // unless the controller has already elected its last leader
-    REQUIRE(c.leader() == 2);
-    c.crash(2);
+  // Without new records, and each time of the replica that was not in the ISR.
+  int32_t down = 2, up = 3;
+  for (int more_elections = GENERATE(0, 1, 2); more_elections > 0; --more_elections) {
+    c.report(up, elected.v, 0, 15, LogReport::State::open, 5);
+    REQUIRE(c.elect(ElectionType::unclean) == ErrorCode::none);
+    REQUIRE(c.leader() == up);
+    c.restart(down);
+    c.crash(up);
+    std::swap(down, up);
   }
   c.restart(1);
-  // Broker 3 has copied the new records, and has forgotten its high watermark in a crash.
-  c.report(3, elected.v, 0, 15, LogReport::State::open, 5);
+  // This broker has the new records, and has forgotten its high watermark in a crash.
+  c.report(up, elected.v, 0, 15, LogReport::State::open, 5);
   SECTION("with its higher high watermark") {
     BrokerHeartbeat h = c.beat(1);
     LogReport log{c.key("t"), c.partition("t").leader_epoch, LogReport::State::open, LeaderEpoch(0)};
@@ -83,7 +85,7 @@ TEST_CASE("a log that an unclean election has given up does not win the next one
   }
   CHECK(c.elect(ElectionType::reset) == ErrorCode::invalid_request);
   CHECK(c.elect(ElectionType::unclean) == ErrorCode::none);
-  CHECK(c.leader() == 3);
+  CHECK(c.leader() == up);
 }
 
 TEST_CASE("an empty log does not win by an epoch in which it wrote nothing") {
