@@ -1,5 +1,5 @@
 """Looks for data races, which the simulations cannot find: unit tests that use threads, and real brokers, with clang's thread
-sanitizer. suppressions.txt leaves out the accesses inside RocksDB."""
+sanitizer. suppressions.txt leaves out accesses inside RocksDB and OpenSSL."""
 
 import sys
 
