@@ -51,7 +51,12 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
     excess -= std::min(excess, segment.size_bytes());
     out.end = is_active ? segments_.log_end_offset() : segments_[i + 1].base_offset();
   }
-  out.splits_aborted = !out.empty() && !producers_.has_snapshot_at(out.end) && may_split_aborted(out.end);
+  if (out.empty() || producers_.has_snapshot_at(out.end)) return out;
+  // The last batch of each producer is enough to know its state, unless compaction has removed batches or a
+  // transaction was open there. A snapshot must have that transaction: after a crash, the segments below it may
+  // still be served.
+  const bool compacted = config_.compact_policy || compactor_.cleaned_end() > segments_.front().base_offset();
+  out.may_derive = !compacted && !may_split_aborted(out.end);
   return out;
 }
 
@@ -64,18 +69,23 @@ bool LogRetention::may_split_aborted(Offset at) {
   });
 }
 
-// The last batch of each producer is enough to know its state, unless compaction has removed batches or a transaction
-// was open there. A snapshot must have that transaction: after a crash, the segments below it may still be served.
-std::optional<ProducerState> LogRetention::producers_from_memory(const ExpiredSegments& expired) const {
-  const bool compacted = config_.compact_policy || compactor_.cleaned_end() > segments_.front().base_offset();
-  if (compacted || expired.splits_aborted) return std::nullopt;
-  return producers_.state().last_seen_below(expired.end);
+bool LogRetention::derive_producers(ExpiredSegments& expired) const {
+  const bool rolls = expired.end == segments_.log_end_offset();  // which writes a snapshot
+  if (expired.empty() || rolls || producers_.has_snapshot_at(expired.end)) return true;
+  if (expired.may_derive) expired.producers = producers_.state().last_seen_below(expired.end);
+  return expired.producers.has_value();
 }
 
-bool LogRetention::needs_replay(const ExpiredSegments& expired) const {
-  const bool rolls = expired.end == segments_.log_end_offset();  // which writes a snapshot
-  return !expired.empty() && !rolls && !producers_.has_snapshot_at(expired.end) &&
-         !producers_from_memory(expired);
+Status LogRetention::replay_producers(ExpiredSegments& expired, Now now) {
+  Result<ProducerState> replayed = producers_.producers_at(expired.end, now.mono_ms);
+  if (!replayed && (replayed.code() == ErrorCode::corrupt || replayed.code() == ErrorCode::limit_exceeded)) {
+    // Every later pass would fail, too, until the disk is full. The batches before the damage are not used: a
+    // transaction that seems to be open may have ended in the part that cannot be read.
+    files_.trace().warn("{}; the segment has expired, and is deleted nevertheless", replayed.error().message);
+    replayed = ProducerState(config_.producer_ids_max);
+  }
+  TRY_ASSIGN(expired.producers, std::move(replayed));
+  return {};
 }
 
 Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, Now now) {
@@ -93,10 +103,8 @@ Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, N
   // Saves the producer state at the new log start, because the batches that it follows from will be deleted.
   const Offset front = segments_[count].base_offset();
   if (!producers_.has_snapshot_at(front)) {
-    const std::optional<ProducerState> seen =
-        expired.producers ? expired.producers : producers_from_memory(expired);
-    if (!seen || front != expired.end) return out;  // retried next time
-    TRY(producers_.write_snapshot_of(*seen, front));
+    if (!expired.producers || front != expired.end) return out;  // retried next time
+    TRY(producers_.write_snapshot_of(*expired.producers, front));
   }
   out.log_start = std::max(segments_.log_start_offset(), front);
   out.generation = segments_.generation();
@@ -108,9 +116,7 @@ Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, N
 Result<Retention> LogRetention::plan_retention(Now now, Offset high_watermark) {
   TRY(files_.usable());
   TRY_ASSIGN(ExpiredSegments expired, find_expired(now, high_watermark));
-  if (needs_replay(expired)) {
-    TRY_ASSIGN(expired.producers, producers_.producers_at(expired.end, now.mono_ms));
-  }
+  if (!derive_producers(expired)) TRY(replay_producers(expired, now));
   return plan_retention(expired, now);
 }
 

@@ -33,8 +33,8 @@ struct ExpiredSegments {
   Offset end = kNoOffset;  // the segments below this offset have expired
   uint64_t generation = 0;
   std::string reason;                      // "retention.ms", ...: for the trace line
-  std::optional<ProducerState> producers;  // state at `end`, if it had to be replayed from the batches
-  bool splits_aborted = false;             // `end` has no snapshot, and may lie within an aborted transaction
+  std::optional<ProducerState> producers;  // the state at `end`, if no snapshot exists there
+  bool may_derive = false;                 // the segments do not rule out deriving it from the present state
   bool empty() const { return end == kNoOffset; }
 };
 
@@ -72,15 +72,19 @@ class LogRetention {
   /// durable segments below the high watermark are found. Changes nothing, so it can run on a Log::copy().
   Result<ExpiredSegments> find_expired(Now now, Offset high_watermark,
                                        RetentionScope scope = RetentionScope::all);
-  /// True if the caller must fill in `expired.producers` from ProducerHistory::producers_at().
-  bool needs_replay(const ExpiredSegments& expired) const;
+  /// Derives `expired.producers` from the present state, if they are needed. Returns false if that is not
+  /// possible: the caller must then use replay_producers().
+  bool derive_producers(ExpiredSegments& expired) const;
+  /// Reads `expired.producers` from the expired segments. If those are damaged, no producer is remembered from
+  /// them. Blocks, and can run on a Log::copy(). Errors: io_error.
+  Status replay_producers(ExpiredSegments& expired, Now now);
   /// Prepares the deletion of the `expired` segments, except those that have changed since find_expired().
   /// Rolls the active segment if it is one of them. The log start advances at once. Two steps must precede
   /// retire_below(). Record the new log start durably, because a log that begins after its recorded start
   /// counts as damaged. Also complete a sync planned after this call, because the snapshot at the new start
   /// will be the only source for the producer state of the deleted batches.
   Result<Retention> plan_retention(const ExpiredSegments& expired, Now now);
-  /// find_expired(), producers_at() and plan_retention() in one call, where blocking is allowed.
+  /// All steps from find_expired() to plan_retention() in one call, where blocking is allowed.
   Result<Retention> plan_retention(Now now, Offset high_watermark);
   /// Takes at most `segments_max` of the planned segments out of the log. Their files are renamed now and
   /// removed later.
@@ -102,7 +106,6 @@ class LogRetention {
 
  private:
   bool may_split_aborted(Offset at);
-  std::optional<ProducerState> producers_from_memory(const ExpiredSegments& expired) const;
 
   const LogDirectory& files_;
   const LogConfig& config_;

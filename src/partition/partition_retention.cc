@@ -66,11 +66,9 @@ Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& n
     if (!log_) return {};
     log_.take_over(*copy);
     if (expired.empty()) return {};
-    replay = log_->retention().needs_replay(expired);
+    replay = !log_->retention().derive_producers(expired);
   }
-  if (replay) {
-    TRY_ASSIGN(expired.producers, copy->producer_history().producers_at(expired.end, now.mono_ms));
-  }
+  if (replay) TRY(copy->retention().replay_producers(expired, now));
   log::Retention retention;
   log::Log::Version version;
   {

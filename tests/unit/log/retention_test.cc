@@ -154,6 +154,32 @@ TEST_CASE("the snapshot at a new log start has the transaction that was open the
   CHECK(entries->front().txn_first_offset == Offset(0));
 }
 
+TEST_CASE("an expired segment is deleted although the producers cannot be read from it") {
+  Fixture f;
+  const size_t batch_bytes = batch({}).size();
+  f.config.segment_bytes = 10 * static_cast<int32_t>(batch_bytes);
+  f.config.retention_ms = -1;
+  f.open();
+  const ProducerId producer(4);
+  BatchSpec spec{.producer = producer, .epoch = ProducerEpoch(0), .sequence = 0, .transactional = true};
+  for (int i = 0; i < 5; ++i, ++spec.sequence) f.append(spec, 0);
+  f.append(end_marker(producer, true), 0);
+  for (int i = 0; i < 25; ++i) f.append(BatchSpec{}, 0);
+  REQUIRE(f.log->sync().flush().ok());
+  f.reopen_unclean(Offset(0));
+  REQUIRE(f.log->sync().flush().ok());
+  const Offset second = f.log->segments()[1].base_offset;
+  REQUIRE_FALSE(f.disk.exists(f.path(second, FileKind::snapshot)));
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), 2 * batch_bytes + 16, 0);  // the magic of the third batch
+
+  REQUIRE(f.log->retention().advance_log_start(second).ok());
+  const Result<DeletedSegments> deleted = f.log->retention().delete_old_segments(at_ms(0), Offset(31));
+  REQUIRE(deleted.ok());
+  CHECK(deleted->base_offsets == std::vector<Offset>{Offset(0)});
+  // The transaction ended behind the damage. A snapshot in which it is open would block consumers for ever.
+  CHECK(ProducerState::decode_snapshot(f.disk.content(f.path(second, FileKind::snapshot)))->empty());
+}
+
 TEST_CASE("retention by size keeps at least that much") {
   Fixture f;
   f.config.retention_ms = -1;
