@@ -1,5 +1,7 @@
 #include "log/producers/producer_history.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <unordered_map>
 
@@ -273,6 +275,12 @@ Status ProducerHistory::replay(ProducerState& state, Offset from, Offset to, int
       const BatchHeader header = scanner.header();
       ByteView bytes;
       if (header.is_control() && header.has_producer()) {
+        // One flipped bit turns an abort into a commit, or leaves the transaction open for ever.
+        TRY_ASSIGN(const bool is_intact, scanner.crc_matches());
+        if (!is_intact) {
+          return Error(ErrorCode::corrupt, fmt::format("{}: checksum does not match at position {}",
+                                                       segment.file()->path(), scanner.position()));
+        }
         TRY_ASSIGN(bytes, scanner.bytes());
       }
       if (const std::optional<AbortedTxn> aborted = apply_batch(state, header, bytes, mono_ms)) {
