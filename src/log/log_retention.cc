@@ -20,7 +20,13 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
   const auto too_old = [&](Segment& segment) -> Result<bool> {
     if (scope != RetentionScope::all) return false;
     if (!config_.delete_policy || config_.retention_ms < 0 || segment.empty()) return false;
-    TRY_ASSIGN(int64_t latest, segment.max_timestamp(segments_.scratch(), config_.index_interval_bytes));
+    Result<int64_t> timestamp = segment.max_timestamp(segments_.scratch(), config_.index_interval_bytes);
+    if (!timestamp && timestamp.code() == ErrorCode::corrupt) {
+      // An error would keep this segment and all later ones until the disk is full.
+      files_.trace().warn("{}; retention.ms counts from the last write instead", timestamp.error().message);
+      timestamp = int64_t{-1};
+    }
+    TRY_ASSIGN(const int64_t latest, std::move(timestamp));
     if (latest >= 0) return now.wall_ms - latest > config_.retention_ms;
     if (segment.next_offset() <= compactor_.cleaned_end() && !segment.holds_records(segments_.scratch()))
       return true;

@@ -4,6 +4,9 @@
 namespace millrace::log {
 namespace {
 
+constexpr size_t kMagicAt = 16;       // position in a batch
+constexpr size_t kMarkerTypeAt = 69;  // the low byte of the type, in a batch with a transaction marker
+
 using namespace fixture;
 
 /// Ten batches a segment, one record each, record n at kT0 + 100 n.
@@ -170,14 +173,55 @@ TEST_CASE("an expired segment is deleted although the producers cannot be read f
   REQUIRE(f.log->sync().flush().ok());
   const Offset second = f.log->segments()[1].base_offset;
   REQUIRE_FALSE(f.disk.exists(f.path(second, FileKind::snapshot)));
-  f.disk.flip_bit(f.path(Offset(0), FileKind::log), 2 * batch_bytes + 16, 0);  // the magic of the third batch
+  const std::string path = f.path(Offset(0), FileKind::log);
+  SECTION("the magic byte of the third batch") {
+    f.disk.flip_bit(path, 2 * batch_bytes + kMagicAt, 0);
+  }
+  SECTION("the type of the marker") {
+    f.disk.flip_bit(path, 5 * batch_bytes + kMarkerTypeAt, 1);
+  }
 
   REQUIRE(f.log->retention().advance_log_start(second).ok());
   const Result<DeletedSegments> deleted = f.log->retention().delete_old_segments(at_ms(0), Offset(31));
   REQUIRE(deleted.ok());
   CHECK(deleted->base_offsets == std::vector<Offset>{Offset(0)});
-  // The transaction ended behind the damage. A snapshot in which it is open would block consumers for ever.
+  // The transaction has ended. A snapshot in which it is open would block consumers for ever.
   CHECK(ProducerState::decode_snapshot(f.disk.content(f.path(second, FileKind::snapshot)))->empty());
+}
+
+TEST_CASE("a damaged abort marker is not replayed as a commit") {
+  Fixture f;
+  f.open();
+  const ProducerId producer(4);
+  f.append(BatchSpec{.producer = producer, .epoch = ProducerEpoch(0), .sequence = 0, .transactional = true});
+  f.append(end_marker(producer, false));
+  f.append(BatchSpec{});
+  REQUIRE(f.log->sync().flush().ok());
+  REQUIRE((*f.log->producer_history().rebuild_txn_index(0))->size() == 1);
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), batch({}).size() + kMarkerTypeAt, 0);
+  CHECK(f.log->producer_history().rebuild_txn_index(0).code() == ErrorCode::corrupt);
+}
+
+TEST_CASE("a segment whose timestamps cannot be read expires by its last write, and by the other rules") {
+  Fixture f;
+  const size_t batch_bytes = batch({}).size();
+  f.config.segment_bytes = 10 * static_cast<int32_t>(batch_bytes);
+  f.config.retention_ms = 1000;
+  const bool by_size = GENERATE(false, true);
+  if (by_size) f.config.retention_bytes = 15 * static_cast<int64_t>(batch_bytes);
+  f.open();
+  for (int i = 0; i < 25; ++i) f.append(BatchSpec{.timestamp = i < 10 ? kT0 - 5000 + i : kT0 + 5000});
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), 9 * batch_bytes + kMagicAt, 0);
+  f.reopen_clean();  // so that the timestamps are no longer in memory
+
+  const auto deleted_at = [&](int64_t ms) {
+    const Result<DeletedSegments> deleted = f.log->retention().delete_old_segments(at_ms(ms), Offset(25));
+    REQUIRE(deleted.ok());
+    return deleted->base_offsets;
+  };
+  // The batches that can be read are old enough, but the damaged one might not be.
+  if (!by_size) CHECK(deleted_at(500).empty());
+  CHECK(deleted_at(by_size ? 500 : 1500) == std::vector<Offset>{Offset(0)});
 }
 
 TEST_CASE("retention by size keeps at least that much") {
