@@ -21,7 +21,8 @@ void drop_outdated(RecordedOffsets::Checkpoints& checkpoints, const partition::C
     const std::optional<log::CommitEntry> known = recorder.known({topic_id, key.partition});
     if (!known || !known->recovery_cap) continue;
     const auto offsets = log::recovery_offsets(entry_of(checkpoints, key, topic_id), known, false);
-    if (!offsets.log_start) checkpoints.log_starts.erase(key);
+    if (checkpoints.log_starts.erase(key) > 0 && offsets.log_start)
+      checkpoints.log_starts[key] = *offsets.log_start;
     // Otherwise a log that has not been written since its return would count as missing.
     if (known->durable_end == Offset(0) && checkpoints.recovery_points.contains(key))
       checkpoints.recovery_points[key] = offsets.recovery_point;

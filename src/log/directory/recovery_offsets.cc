@@ -25,7 +25,10 @@ RecoveryOffsets recovery_offsets(const CheckpointEntry& checkpoint, const std::o
   if (commit->recovery_cap) out.recovery_point = std::min(out.recovery_point, *commit->recovery_cap);
   if (!commit->log_start) return out;
   out.log_start = commit->log_start;
-  if (is_ahead(checkpoint, commit)) out.log_start = std::max(*checkpoint.log_start, *commit->log_start);
+  // The checkpoint of a clean stop is never outdated, but a damaged commit file may have lost a deletion.
+  const bool is_final = out.clean && checkpoint.log_start && !commit->recovery_cap;
+  if (is_final || is_ahead(checkpoint, commit))
+    out.log_start = std::max(checkpoint.log_start, commit->log_start);
   // A log start alone may be what is left of a commit file that has lost its end. The log may be far beyond
   // it, and must not go back. A follower that is about to go back has recorded a cap first.
   out.log_start_exact = commit->recovery_cap || std::max(out.durable_end, out.recovery_point) > Offset(0);

@@ -2,6 +2,7 @@
 #include "log/directory/data_directory.h"
 
 #include "log/directory/partition_metadata.h"
+#include "log/directory/recovery_offsets.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
 
@@ -198,6 +199,14 @@ TEST_CASE("checkpoints: absent, written, torn, damaged") {
   const auto damaged = (*d)->read_checkpoint(kLogStartCheckpoint);
   CHECK(damaged.code() == ErrorCode::corrupt);
   CHECK(damaged.error().message.find(kLogStartCheckpoint) != std::string::npos);
+}
+
+TEST_CASE("after a clean stop the checkpoint has the log start that a damaged commit file has lost") {
+  const CheckpointEntry checkpoint{.recovery_point = Offset(20), .log_start = Offset(10)};
+  CommitEntry commit{.durable_end = Offset(20), .recovery_cap = std::nullopt, .log_start = Offset(5)};
+  CHECK(recovery_offsets(checkpoint, commit, true).log_start == Offset(10));
+  commit.recovery_cap = Offset(5);  // the log has started again at a lower offset since the checkpoint
+  CHECK(recovery_offsets(checkpoint, commit, true).log_start == Offset(5));
 }
 
 }  // namespace
