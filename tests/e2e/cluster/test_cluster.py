@@ -275,7 +275,8 @@ def test_a_cluster_grown_from_one_node(folder):
     assert not placed(one, "third"), "it does not know their topics"
     assert one.create("own", 1, 1) == 0, "it has its own"
     assert poll_until(lambda: placed(one, "own")) and not placed(two, "own"), "which they do not know"
-    assert "another cluster" in one.log(), "and says who knocks"
+    # The others stop sending to it when they have asked who it is. That can happen before their first Raft message arrives.
+    assert "belongs to another cluster" in one.log() or "node 1 of another cluster" in two.log(), "and one side says so"
 
     # Again, and the settings give it the others' cluster id.
     one.kill()
