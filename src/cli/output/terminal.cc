@@ -11,7 +11,6 @@
 
 #include "io/posix_error.h"
 #include "platform/serde/time/iso_time.h"
-#include "security/crypto.h"
 
 namespace millrace::cli {
 
@@ -165,47 +164,6 @@ TextPrefix fitting_prefix(std::string_view text, size_t limit) {
   }
   ::uselocale(before);
   return prefix;
-}
-
-bool is_utf8(std::string_view text) {
-  size_t i = 0;
-  while (i < text.size()) {
-    const auto lead = static_cast<unsigned char>(text[i]);
-    size_t more = 0;
-    uint32_t code = lead;
-    if (lead < 0x80) {
-      ++i;
-      continue;
-    }
-    if ((lead & 0xe0) == 0xc0) {
-      more = 1;
-      code = lead & 0x1fu;
-    } else if ((lead & 0xf0) == 0xe0) {
-      more = 2;
-      code = lead & 0x0fu;
-    } else if ((lead & 0xf8) == 0xf0) {
-      more = 3;
-      code = lead & 0x07u;
-    } else {
-      return false;
-    }
-    if (text.size() - i <= more) return false;
-    for (size_t k = 1; k <= more; ++k) {
-      const auto next = static_cast<unsigned char>(text[i + k]);
-      if ((next & 0xc0) != 0x80) return false;
-      code = code << 6 | (next & 0x3fu);
-    }
-    // Overlong forms, surrogates and code points above U+10FFFF are not valid UTF-8 (RFC 3629).
-    const bool overlong =
-        (more == 1 && code < 0x80) || (more == 2 && code < 0x800) || (more == 3 && code < 0x10000);
-    if (overlong || (code >= 0xd800 && code < 0xe000) || code > 0x10ffff) return false;
-    i += more + 1;
-  }
-  return true;
-}
-
-std::string base64(std::string_view bytes) {
-  return security::to_base64(to_bytes(bytes));
 }
 
 std::string utc_time(int64_t unix_ms) {

@@ -50,8 +50,6 @@ TextPrefix fitting_prefix(std::string_view text, size_t limit);
 inline size_t display_width(std::string_view text) {
   return fitting_prefix(text, SIZE_MAX).width;
 }
-bool is_utf8(std::string_view text);
-std::string base64(std::string_view bytes);
 /// "2026-11-21T13:45:00.123Z"; "-" for negative times.
 std::string utc_time(int64_t unix_ms);
 

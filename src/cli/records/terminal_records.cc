@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/strings/utf8.h"
 #include "cli/records/schema_records.h"
 #include "platform/serde/framing.h"
 
@@ -28,7 +29,7 @@ bool names_a_schema(const client::ConsumedRecord& record, serde::RecordPart part
 void escape_for_terminal(std::optional<Bytes>& data) {
   if (!data) return;
   const std::string_view text = as_text(*data);
-  const bool utf8 = is_utf8(text);
+  const bool utf8 = is_utf8(*data);
   std::string out;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);

@@ -175,23 +175,7 @@ TEST_CASE("lines become records") {
 }
 
 TEST_CASE("text that may be shown") {
-  CHECK(is_utf8("plain, ö, €, 😀"));
-  CHECK(is_utf8(""));
-  for (const char* bad :
-       {"\x80", "\xc3", "\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xff", "a\xc3z"}) {
-    CAPTURE(bad);
-    CHECK_FALSE(is_utf8(bad));
-  }
   CHECK(printable("a\nb\x7f") == "a\\x0ab\\x7f");
-  // RFC 4648, section 10.
-  const std::pair<const char*, const char*> vectors[] = {{"", ""},
-                                                         {"f", "Zg=="},
-                                                         {"fo", "Zm8="},
-                                                         {"foo", "Zm9v"},
-                                                         {"foob", "Zm9vYg=="},
-                                                         {"fooba", "Zm9vYmE="},
-                                                         {"foobar", "Zm9vYmFy"}};
-  for (const auto& [plain, encoded] : vectors) CHECK(base64(plain) == encoded);
 }
 
 TEST_CASE("errors have exit codes and advice") {
