@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/strings/utf8.h"
+#include "platform/connectors/cdc/mysql/binlog/cursor.h"
 
 namespace millrace::connectors::cdc::mysql {
 namespace {
@@ -60,39 +61,20 @@ ColumnDefinition column_of_map(const MappedColumn& mapped) {
 /// The optional metadata: fields of a type, a length and a value, most of which list the columns of some kinds.
 class MappedTable::Metadata {
  public:
-  Metadata(MappedTable& table, ByteView bytes) : out_(table), rest_(as_text(bytes)) {}
+  Metadata(MappedTable& table, ByteView bytes) : out_(table), fields_(bytes) {}
 
   bool read() {
-    while (!rest_.empty()) {
-      const uint64_t type = number();
-      const std::string_view value = counted(), after = rest_;
-      rest_ = value;
+    while (!fields_.at_end() && value_.ok()) {
+      const uint64_t type = take_packed(fields_);
+      value_ = ByteReader(fields_.bytes(take_packed(fields_)));
       field(type);
-      rest_ = after;
     }
-    return is_whole_;
+    return fields_.ok() && value_.ok();
   }
 
  private:
-  std::string_view take(uint64_t size) {
-    is_whole_ &= size <= rest_.size();
-    const std::string_view taken = rest_.substr(0, size);
-    rest_.remove_prefix(taken.size());
-    return taken;
-  }
-  uint64_t fixed(size_t size) {
-    uint64_t value = 0;
-    const std::string_view bytes = take(size);
-    for (size_t i = bytes.size(); i-- > 0;) value = value << 8 | static_cast<uint8_t>(bytes[i]);
-    return value;
-  }
-  uint64_t number() {
-    const uint64_t first = fixed(1);
-    if (first < 252) return first;
-    if (first == 252) return fixed(2);
-    return fixed(first == 253 ? 3 : 8);
-  }
-  std::string_view counted() { return take(number()); }
+  uint64_t number() { return take_packed(value_); }
+  std::string_view counted() { return value_.text(number()); }
 
   std::vector<ColumnDefinition*> columns(std::initializer_list<ColumnKind> kinds) {
     std::vector<ColumnDefinition*> chosen;
@@ -106,7 +88,7 @@ class MappedTable::Metadata {
     const std::string_view usual = has_default ? charset_of_collation(number()) : "";
     for (ColumnDefinition* column : chosen)
       column->charset = has_default ? usual : charset_of_collation(number());
-    while (has_default && !rest_.empty()) {
+    while (has_default && !value_.at_end()) {
       const uint64_t at = number(), collation = number();
       if (at < chosen.size()) chosen[at]->charset = charset_of_collation(collation);
     }
@@ -120,7 +102,7 @@ class MappedTable::Metadata {
       size_t at = 0;
       uint64_t bits = 0;
       for (ColumnDefinition* column : columns({integer, float32, float64, decimal, year})) {
-        bits = at++ % 8 == 0 ? fixed(1) : bits << 1;
+        bits = at++ % 8 == 0 ? value_.byte() : bits << 1;
         column->is_unsigned = (bits & 0x80) != 0 && column->type->kind != year;
       }
     } else if (type == 2 || type == 3) {
@@ -131,7 +113,8 @@ class MappedTable::Metadata {
       for (ColumnDefinition& column : all) column.name = counted();
     } else if (type == 5 || type == 6) {
       for (ColumnDefinition* column : columns({type == 5 ? set : enumeration})) {
-        for (uint64_t left = number(); left > 0 && is_whole_; --left) column->labels.emplace_back(counted());
+        for (uint64_t left = number(); left > 0 && value_.ok(); --left)
+          column->labels.emplace_back(counted());
       }
     } else if (type == 7) {
       for (ColumnDefinition* column : columns({geometry})) {
@@ -139,7 +122,7 @@ class MappedTable::Metadata {
       }
     } else if (type == 8 || type == 9) {
       IndexDefinition key{.name = "PRIMARY", .is_unique = true};
-      while (!rest_.empty()) {
+      while (!value_.at_end()) {
         if (const uint64_t at = number(); at < all.size()) key.parts.push_back({all[at].name});
         if (type == 9) number();
       }
@@ -148,8 +131,8 @@ class MappedTable::Metadata {
   }
 
   MappedTable& out_;
-  std::string_view rest_;
-  bool is_whole_ = true;
+  ByteReader fields_;
+  ByteReader value_;  // of the current field
 };
 
 Result<MappedTable> MappedTable::read(const TableMap& map, const ServerVersion& server, Charsets& charsets) {
