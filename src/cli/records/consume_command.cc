@@ -131,17 +131,11 @@ class Reading {
     return out;
   }
   Status close() {
-    const auto closed = session_.wait<bool>(
-        [this](client::Done<bool> done) {
-          consumer_->done_with(printed_);
-          consumer_->close([done](Status s) {
-            if (!s.ok()) return done(std::move(s).error());
-            done(true);
-          });
-        },
-        false);
-    if (!closed.ok()) return closed.error();
-    return {};
+    const auto start = [this](client::Done<void> done) {
+      consumer_->done_with(printed_);
+      consumer_->close(std::move(done));
+    };
+    return session_.wait<void>(start, false);
   }
 
  private:

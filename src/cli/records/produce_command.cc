@@ -122,10 +122,7 @@ class Feed {
   /// Waits until every record was delivered or has failed.
   Status finish() {
     TRY(hand_over());
-    const auto flushed =
-        session_.wait<bool>([this](client::Done<bool> done) { producer_->flush([done] { done(true); }); });
-    if (!flushed.ok()) return flushed.error();
-    return {};
+    return session_.wait<void>([this](client::Done<void> done) { producer_->flush([done] { done({}); }); });
   }
   Tally tally() {
     Tally copy;
