@@ -39,12 +39,6 @@ void CallChannel::start(int64_t due_ns) {
   ++unsent_;
 }
 
-Status CallChannel::on_ready(bool readable, bool writable) {
-  if (readable) TRY(receive());
-  if (writable || unsent_ > 0) return flush();
-  return {};
-}
-
 Status CallChannel::flush() {
   constexpr size_t kPieces = 16;
   for (size_t turn = 0; unsent_ > 0 && turn < kSendsPerTurn; ++turn) {

@@ -43,7 +43,6 @@ class CallChannel final : public Channel {
   /// Open loop: a request is due.
   void offer(int64_t due_ns);
 
-  Status on_ready(bool readable, bool writable) override;
   Status flush() override;
   bool wants_write() const override { return unsent_ > 0; }
   void stop() override { stopped_ = true; }
@@ -58,7 +57,7 @@ class CallChannel final : public Channel {
   static constexpr size_t kSendsPerTurn = 64;
 
   void start(int64_t due_ns);
-  Status receive();
+  Status receive() override;
   Status answer(ByteView frame, int64_t now);
   void finished(int64_t now);
 

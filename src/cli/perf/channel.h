@@ -41,9 +41,12 @@ class Channel {
   Channel& operator=(const Channel&) = delete;
 
   Socket& socket() const { return *socket_; }
-  /// Called when the socket can be read, or written if `writable`. Errors end the run: closed, corrupt,
+  /// Called when the socket can be written, or read if `readable`. Errors end the run: closed, corrupt,
   /// io_error.
-  virtual Status on_ready(bool readable, bool writable) = 0;
+  Status on_ready(bool readable) {
+    if (readable) TRY(receive());
+    return flush();
+  }
   /// Sends what is queued. Errors as on_ready().
   virtual Status flush() = 0;
   /// Whether something is queued that the socket has not accepted yet.
@@ -54,6 +57,8 @@ class Channel {
   virtual bool quiet() const = 0;
 
  private:
+  virtual Status receive() = 0;
+
   const SocketPtr socket_;
 };
 

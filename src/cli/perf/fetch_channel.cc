@@ -61,12 +61,6 @@ Status FetchChannel::flush() {
   return {};
 }
 
-Status FetchChannel::on_ready(bool readable, bool writable) {
-  if (readable) TRY(receive());
-  if (writable || wants_write()) return flush();
-  return {};
-}
-
 void FetchChannel::make_room(size_t wanted) {
   if (begin_ == end_) begin_ = end_ = 0;
   if (buffer_.size() - begin_ >= wanted && end_ < buffer_.size()) return;

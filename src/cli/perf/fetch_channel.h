@@ -33,7 +33,6 @@ class FetchChannel final : public Channel {
 
   /// Sends the first request.
   void begin() { ask(); }
-  Status on_ready(bool readable, bool writable) override;
   Status flush() override;
   bool wants_write() const override { return sent_ < request_.size(); }
   void stop() override { stopped_ = true; }
@@ -64,7 +63,7 @@ class FetchChannel final : public Channel {
   static constexpr size_t kBatchBytesMax = size_t{128} << 20;
 
   void ask();
-  Status receive();
+  Status receive() override;
   /// Parses a part of the buffer. True: the next part can be tried.
   Result<bool> step();
   Result<bool> read_head();

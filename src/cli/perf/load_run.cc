@@ -100,8 +100,8 @@ Status LoadRun::wait_and_serve(int64_t until_ns) {
     const epoll_event& e = events[static_cast<size_t>(i)];
     const auto index = static_cast<size_t>(e.data.u64);
     Channel& channel = *watched_[index].channel;
-    TRY(channel.on_ready((e.events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0, (e.events & EPOLLOUT) != 0));
-    while (channel.socket().has_input()) TRY(channel.on_ready(true, false));
+    TRY(channel.on_ready((e.events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0));
+    while (channel.socket().has_input()) TRY(channel.on_ready(true));
     TRY(watch(index));
   }
   return {};

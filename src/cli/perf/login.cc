@@ -13,7 +13,7 @@ constexpr int16_t kSaslVersion = 1;  // of both requests
 Status await_response(RequestChannel& channel, int timeout_ms) {
   while (!channel.quiet()) {
     TRY(channel.socket().wait(channel.wants_write(), timeout_ms));
-    TRY(channel.on_ready(true, true));
+    TRY(channel.on_ready(true));
   }
   return {};
 }

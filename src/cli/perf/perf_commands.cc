@@ -82,7 +82,7 @@ Status execute(const PerfConnections& options, const CommandContext& context) {
   }
   for (const auto& c : held) {
     while (!c->quiet()) {
-      TRY(c->on_ready(true, true));
+      TRY(c->on_ready(true));
       if (now_ns() - began > 120'000'000'000) return Error(ErrorCode::timed_out, "no answer");
     }
   }

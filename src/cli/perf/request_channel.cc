@@ -26,11 +26,6 @@ void RequestChannel::queue(wire::Writer& writer, int64_t delay_ms,
   on_body_ = std::move(on_body);
 }
 
-Status RequestChannel::on_ready(bool readable, bool /*writable*/) {
-  if (readable) TRY(receive());
-  return flush();
-}
-
 Status RequestChannel::flush() {
   if (due_ns_ != INT64_MAX && due_ns_ <= now_ns()) due_ns_ = INT64_MAX;
   if (!wants_write()) return {};

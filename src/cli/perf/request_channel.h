@@ -34,7 +34,6 @@ class RequestChannel final : public Channel {
   /// When a delayed request is due, as now_ns(); INT64_MAX if there is none.
   int64_t due_ns() const { return due_ns_; }
 
-  Status on_ready(bool readable, bool writable) override;
   Status flush() override;
   bool wants_write() const override { return due_ns_ == INT64_MAX && sent_ < request_.size(); }
   /// Ends the delay of a queued request. The channel's LoadClient decides which request is the last.
@@ -46,7 +45,7 @@ class RequestChannel final : public Channel {
 
   void write_header(wire::Writer& writer, wire::ApiKey key, int16_t version);
   void queue(wire::Writer& writer, int64_t delay_ms, std::function<Status(wire::Reader&)> on_body);
-  Status receive();
+  Status receive() override;
 
   wire::ApiKey key_{};
   int16_t version_ = 0;

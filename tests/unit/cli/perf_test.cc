@@ -220,7 +220,7 @@ TEST_CASE("fetch answers are understood however the network cuts them") {
       for (size_t at = 0; at < answer.size(); at += piece) {
         const size_t n = std::min(piece, answer.size() - at);
         REQUIRE(::write(sockets.theirs, answer.data() + at, n) == static_cast<ssize_t>(n));
-        REQUIRE(channel.on_ready(true, false).ok());
+        REQUIRE(channel.on_ready(true).ok());
       }
       CHECK(tally.requests == 1);
       CHECK(tally.records == 9);
@@ -249,7 +249,7 @@ TEST_CASE("verification finds a damaged record and a hole; a mad answer ends the
     channel.begin();
     REQUIRE(channel.flush().ok());
     REQUIRE(::write(sockets.theirs, answer.data(), answer.size()) == static_cast<ssize_t>(answer.size()));
-    return channel.on_ready(true, false).code();
+    return channel.on_ready(true).code();
   };
   CHECK(outcome(fetch_answer(1, 0, {good})) == ErrorCode::none);
   Bytes damaged = good;
@@ -287,7 +287,7 @@ TEST_CASE("calls keep so many under way, in order, and notice an answer out of t
     encode(w, int16_t{9}, response);
     const Bytes frame = w.take_framed().flatten();
     REQUIRE(::write(sockets.theirs, frame.data(), frame.size()) == static_cast<ssize_t>(frame.size()));
-    return channel.on_ready(true, false).code();
+    return channel.on_ready(true).code();
   };
   CHECK(answer(0) == ErrorCode::none);
   CHECK(tally.requests == 1);
@@ -328,7 +328,7 @@ TEST_CASE(
     ErrorCode code = ErrorCode::none;
     for (const uint8_t byte : w.take_framed().flatten()) {
       REQUIRE(::write(sockets[broker].theirs, &byte, 1) == 1);
-      code = producer.channels()[broker]->on_ready(true, false).code();
+      code = producer.channels()[broker]->on_ready(true).code();
     }
     return code;
   };
