@@ -31,11 +31,7 @@ Status print_table_of(const CommandContext& context, std::string_view if_empty,
                       const std::function<Result<Table>(Session&)>& make) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const Table table, make(*session));
-  if (table.size() == 0 && context.output == Output::text) {
-    complain(if_empty);
-    return {};
-  }
-  return print(table.render(context.output));
+  return print_table(table, context.output, if_empty);
 }
 
 }  // namespace

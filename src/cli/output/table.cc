@@ -79,4 +79,10 @@ std::string Table::json() const {
   return render_json(json_of(*this));
 }
 
+Status print_table(const Table& table, Output output, std::string_view if_empty) {
+  if (table.size() > 0 || output == Output::json) return print(table.render(output));
+  complain(if_empty);
+  return {};
+}
+
 }  // namespace millrace::cli

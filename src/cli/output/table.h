@@ -45,4 +45,7 @@ class Table {
   std::vector<std::vector<Cell>> rows_;
 };
 
+/// Prints the table. In text output, a complaint with `if_empty` replaces an empty table.
+Status print_table(const Table& table, Output output, std::string_view if_empty);
+
 }  // namespace millrace::cli

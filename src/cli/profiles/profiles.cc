@@ -154,9 +154,7 @@ Status execute(const ProfileList&, const CommandContext& context) {
     table.add({name, name == current, brokers.ok() && !brokers->empty() ? Cell(*brokers) : Cell(),
                profile_path(name)});
   }
-  if (table.size() > 0 || context.output == Output::json) return print(table.render(context.output));
-  complain("there are no profiles; \"millrace profile create\" creates one");
-  return {};
+  return print_table(table, context.output, "there are no profiles; \"millrace profile create\" creates one");
 }
 
 Status execute(const ProfileDelete& options, const CommandContext& context) {

@@ -114,11 +114,7 @@ Status execute(const ConfigGet& options, const CommandContext& context) {
     return Error(ErrorCode::resource_not_found,
                  "there is no such key" + similar_keys(options.resource, options.keys.front()));
   }
-  if (table.size() == 0 && context.output == Output::text) {
-    complain("all keys have their default values; --all shows them");
-    return {};
-  }
-  return print(table.render(context.output));
+  return print_table(table, context.output, "all keys have their default values; --all shows them");
 }
 
 Error with_similar_keys(const Error& error, const client::ConfigResource& resource,

@@ -69,11 +69,7 @@ Result<ExitCode> cancel(Session& session, const PartitionReassign& options, cons
   if (const Status lifted = lift_throttle(session, throttled, options.moves.empty()); !lifted.ok()) {
     report_failure(about("the throttle could not be removed", lifted.error()), code);
   }
-  if (table.size() == 0 && context.output == Output::text) {
-    complain("no partition is being moved");
-    return code;
-  }
-  return finish(print(table.render(context.output)), code);
+  return finish(print_table(table, context.output, "no partition is being moved"), code);
 }
 
 using ChosenPartitions = std::optional<std::vector<TopicPartition>>;  // nullopt: all that need an election
@@ -131,11 +127,7 @@ Result<ExitCode> elect(Session& session, const ChosenPartitions& which, wire::El
                p == nullptr || p->leader < 0 ? Cell() : Cell(int64_t{p->leader}),
                e.error == ErrorCode::none});
   }
-  if (table.size() == 0 && context.output == Output::text) {
-    complain("no partition needs an election");
-    return code;
-  }
-  return finish(print(table.render(context.output)), code);
+  return finish(print_table(table, context.output, "no partition needs an election"), code);
 }
 
 }  // namespace
