@@ -114,6 +114,12 @@ Result<ReassignmentSpec> parse_reassignment(std::string_view text) {
   return ReassignmentSpec{std::move(where.first), std::move(where.second), std::move(replicas)};
 }
 
+Result<int16_t> parse_acks(std::string_view text) {
+  if (text == "all" || text == "-1") return int16_t{-1};
+  if (text == "0" || text == "1") return static_cast<int16_t>(text == "1" ? 1 : 0);
+  return Error(ErrorCode::invalid_argument, "--acks must be 0, 1 or all");
+}
+
 Result<std::string> read_file_argument(const std::string& path) {
   constexpr size_t kInputBytesMax = 1 << 20;
   if (path != "-") return io::read_local_file(path);

@@ -50,6 +50,8 @@ struct ReassignmentSpec {
 Result<ReassignmentSpec> parse_reassignment(std::string_view text);
 /// "0,3,5-7". Errors: invalid_argument.
 Result<std::vector<int32_t>> parse_partitions(std::string_view text);
+/// "0", "1", or -1 for "all" and "-1". Errors: invalid_argument.
+Result<int16_t> parse_acks(std::string_view text);
 
 /// The content of a small file, or of standard input for "-". Errors: those of io::read_local_file().
 Result<std::string> read_file_argument(const std::string& path);

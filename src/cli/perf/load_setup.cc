@@ -138,12 +138,6 @@ Result<SocketPtr> connect_to(const PerfLoad& options, Session& session, const io
   return socket;
 }
 
-Result<int16_t> acks_of(const std::string& text) {
-  if (text == "all" || text == "-1") return int16_t{-1};
-  if (text == "0" || text == "1") return static_cast<int16_t>(text == "1" ? 1 : 0);
-  return Error(ErrorCode::invalid_argument, "--acks must be 0, 1 or all");
-}
-
 size_t batch_size_of(const RecordShape& shape) {
   size_t unused = 0;
   const auto batch = make_batch(shape, 1, unused);
@@ -190,7 +184,7 @@ Result<wire::InitProducerIdResponse> init_producer(Session& session, const clien
 Status add_producers(const PerfLoad& options, Session& session, const std::map<int32_t, Leader>& leaders,
                      LoadRun& run, LoadScene& scene) {
   TRY_ASSIGN(const RecordShape shape, choose_shape(options.produce, scene));
-  TRY_ASSIGN(const int16_t acks, acks_of(options.produce.acks));
+  TRY_ASSIGN(const int16_t acks, parse_acks(options.produce.acks));
   if (options.produce.idempotent && acks != -1) {
     return Error(ErrorCode::invalid_argument, "--idempotent needs --acks all");
   }

@@ -242,13 +242,7 @@ Status feed_whole(const Produce& options, Feed& feed, int descriptor) {
 Result<client::ProducerOptions> producer_options(const Produce& options, const CommandContext& context) {
   client::ProducerOptions p{.stops_at_failure = true};
   TRY_ASSIGN(p.codec, record::parse_codec(options.compression));
-  if (options.acks == "all" || options.acks == "-1") {
-    p.acks = -1;
-  } else if (options.acks == "1" || options.acks == "0") {
-    p.acks = options.acks == "1" ? 1 : 0;
-  } else {
-    return Error(ErrorCode::invalid_argument, "--acks must be 0, 1 or all");
-  }
+  TRY_ASSIGN(p.acks, parse_acks(options.acks));
   p.idempotent = options.idempotent || (p.acks == -1 && !options.may_repeat);
   if (p.idempotent && p.acks != -1) {
     return Error(ErrorCode::invalid_argument, "--idempotent needs --acks all");
