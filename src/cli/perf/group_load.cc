@@ -2,12 +2,12 @@
 // when a member joins or leaves. Classic protocol; every member has its own connection.
 #include <fmt/format.h>
 
-#include <fstream>
 #include <set>
 
 #include "cli/output/json.h"
 #include "cli/perf/histogram.h"
 #include "cli/perf/perf_commands.h"
+#include "cli/perf/report.h"
 #include "cli/units.h"
 #include "client/group_member.h"
 
@@ -161,12 +161,6 @@ Result<Json> measure(Session& session, const PerfGroup& options) {
 Status execute(const PerfGroup& options, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const Json report, measure(*session, options));
-  if (!options.json_file.empty()) {
-    std::ofstream out(options.json_file, std::ios::trunc);
-    out << render_json(report);
-    out.close();
-    if (!out) return Error(ErrorCode::io_error, options.json_file + ": could not be written");
-  }
   std::string text = fmt::format("{:<16} {:>12} {:>8} {:>14} {:>14}\n", "PHASE", "STABLE ms", "PAUSES",
                                  "PAUSE p50 ms", "PAUSE max ms");
   for (const Json& row : report["phases"]) {
@@ -174,7 +168,7 @@ Status execute(const PerfGroup& options, const CommandContext& context) {
                         row["stable_ms"].get<double>(), row["pauses"].get<uint64_t>(),
                         row["pause_p50_ms"].get<double>(), row["pause_max_ms"].get<double>());
   }
-  return print(context.output == Output::json ? render_json(report) : text);
+  return give_report(report, text, options.json_file, context.output);
 }
 
 }  // namespace millrace::cli::perf

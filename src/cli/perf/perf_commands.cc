@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <fstream>
-
 #include "cli/perf/call_kinds.h"
 #include "cli/perf/load_setup.h"
 #include "cli/perf/login.h"
@@ -11,22 +9,6 @@
 #include "cli/units.h"
 
 namespace millrace::cli::perf {
-namespace {
-
-Status write_file(const std::string& path, const std::string& text) {
-  std::ofstream out(path, std::ios::binary | std::ios::trunc);
-  out << text;
-  out.close();
-  if (!out) return Error(ErrorCode::io_error, path + ": could not be written");
-  return {};
-}
-
-Status give(const Json& report, const std::string& text, const std::string& json_file, Output output) {
-  if (!json_file.empty()) TRY(write_file(json_file, render_json(report)));
-  return print(output == Output::json ? render_json(report) : text);
-}
-
-}  // namespace
 
 Result<ExitCode> execute(const PerfLoad& options, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
@@ -44,7 +26,7 @@ Result<ExitCode> execute(const PerfLoad& options, const CommandContext& context)
   progress("");
   if (!outcome.ok()) return outcome.error();
   const Json report = report_json(options, scene, *outcome);
-  TRY(give(report, report_text(report), options.json_file, context.output));
+  TRY(give_report(report, report_text(report), options.json_file, context.output));
   // If requests were refused, the result does not measure the intended load.
   const uint64_t errors = outcome->calls.error_count() + outcome->fetches.error_count();
   if (errors > 0) {
@@ -114,7 +96,7 @@ Status execute(const PerfConnections& options, const CommandContext& context) {
                     options.broker_pids[i], each, cores);
   }
   report["broker_processes"] = std::move(brokers);
-  return give(report, text, "", context.output);
+  return give_report(report, text, "", context.output);
 }
 
 }  // namespace millrace::cli::perf

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cmath>
+#include <fstream>
 
 namespace millrace::cli::perf {
 namespace {
@@ -204,6 +205,16 @@ std::string report_text(const Json& j) {
                    bound ? ": the generator may be the bottleneck; compare CPU use, not rates" : ""));
   line("congestion control", j["settings"]["congestion_control"].get<std::string>());
   return out;
+}
+
+Status give_report(const Json& report, const std::string& text, const std::string& json_file, Output output) {
+  if (!json_file.empty()) {
+    std::ofstream out(json_file, std::ios::trunc);
+    out << render_json(report);
+    out.close();
+    if (!out) return Error(ErrorCode::io_error, json_file + ": could not be written");
+  }
+  return print(output == Output::json ? render_json(report) : text);
 }
 
 }  // namespace millrace::cli::perf
