@@ -58,12 +58,6 @@ std::string text_in(const serde::Json& object, std::string_view key) {
   return serde::string_member(object, key).value_or("");
 }
 
-/// Null unless the text is JSON.
-serde::Json json_in(std::string_view text) {
-  const Result<serde::Json> json = serde::parse_json(text);
-  return json.ok() ? *json : serde::Json();
-}
-
 /// The page has a sentence for each word. The details go to the log, because a URL can be forged.
 http::Response failed_login(const Trace& trace, const std::string& peer, const Error& why) {
   trace.warn("single sign-on from {} has failed: {}", peer, json_quoted(why.message));
@@ -164,13 +158,13 @@ Status SingleSignOn::check_id_token(const Provider& provider, const std::string&
   std::string_view rest = token;
   take_until(rest, '.');
   const Bytes claims = security::from_base64(take_until(rest, '.'), security::Base64::url).value_or(Bytes());
-  if (text_in(json_in(as_text(claims)), "nonce") == nonce) return {};
+  if (text_in(serde::parse_json_or_null(as_text(claims)), "nonce") == nonce) return {};
   return Error(ErrorCode::invalid_argument, "the ID token belongs to another login");
 }
 
 Status SingleSignOn::take_tokens(const serde::Json& answer, http::Sessions::Entry& entry) {
   // The provider may have made the old refresh token invalid, so the new one is kept whatever happens next.
-  serde::Json state = json_in(entry.renewal.state);
+  serde::Json state = serde::parse_json_or_null(entry.renewal.state);
   for (const char* kept : {"refresh_token", "id_token"}) {
     if (!text_in(answer, kept).empty()) state[kept] = text_in(answer, kept);
   }
@@ -197,10 +191,11 @@ Status SingleSignOn::take_tokens(const serde::Json& answer, http::Sessions::Entr
 Status SingleSignOn::renew(http::Sessions::Entry& entry) {
   entry.renewal.due_ms = parts_.root.mono_ms() + kRenewalRetryMs;
   TRY_ASSIGN(const Provider at, provider());
-  TRY_ASSIGN(const serde::Json answer,
-             post(at, at.token,
-                  {{"grant_type", "refresh_token"},
-                   {"refresh_token", text_in(json_in(entry.renewal.state), "refresh_token")}}));
+  TRY_ASSIGN(
+      const serde::Json answer,
+      post(at, at.token,
+           {{"grant_type", "refresh_token"},
+            {"refresh_token", text_in(serde::parse_json_or_null(entry.renewal.state), "refresh_token")}}));
   return take_tokens(answer, entry);
 }
 
@@ -224,7 +219,7 @@ void SingleSignOn::keep_renewing() {
 }
 
 std::string SingleSignOn::log_out(const http::Request& request, const http::Sessions::Entry& ended) {
-  const serde::Json state = json_in(ended.renewal.state);
+  const serde::Json state = serde::parse_json_or_null(ended.renewal.state);
   const Result<Provider> at = state.is_null() ? ErrorCode::not_found : provider();
   if (!at.ok()) return "";
   // If this fails, the token is still forgotten, and nobody else has it.
@@ -290,7 +285,7 @@ Result<serde::Json> SingleSignOn::call(http::ClientRequest request) {
   request.cancelled = &stopping_;
   const Result<http::Response> response = http_.send(request);
   if (!response.ok()) return Error(ErrorCode::io_error, request.url + ": " + response.error().message);
-  const serde::Json answer = json_in(response->body);
+  const serde::Json answer = serde::parse_json_or_null(response->body);
   if (response->status / 100 == 2) return answer;
   return Error(
       response->status == 400 || response->status == 401 ? ErrorCode::invalid_argument : ErrorCode::io_error,

@@ -27,11 +27,6 @@ TaskSet tasks_in(const serde::Json& object, std::string_view key) {
   return out;
 }
 
-serde::Json group_message(const Bytes& bytes) {
-  Result<serde::Json> parsed = serde::parse_json(as_text(bytes));
-  return parsed.ok() ? std::move(*parsed) : serde::Json();
-}
-
 /// [{"worker": ..., "tasks": ..., "awaited_ms": ...}, ...]
 serde::Json json_of_placement(const Placement& placement) {
   std::map<std::string, TaskSet> by_worker;
@@ -138,7 +133,7 @@ client::GroupProtocol::Assignments WorkerGroup::lead(const std::vector<client::J
   std::vector<GroupMember> members;
   joined_workers_.clear();
   for (const client::JoinedMember& member : joined) {
-    const serde::Json offer = group_message(member.metadata);
+    const serde::Json offer = serde::parse_json_or_null(as_text(member.metadata));
     members.push_back({serde::string_member(offer, "worker").value_or(""), tasks_in(offer, "assigned"),
                        tasks_in(offer, "stopping")});
     joined_workers_.insert(members.back().worker);
@@ -157,7 +152,7 @@ client::GroupProtocol::Assignments WorkerGroup::lead(const std::vector<client::J
 }
 
 void WorkerGroup::take(const client::Generation& generation) {
-  const serde::Json message = group_message(generation.assignment);
+  const serde::Json message = serde::parse_json_or_null(as_text(generation.assignment));
   {
     const std::lock_guard lock(mutex_);
     view_ = {tasks_in(message, "tasks"), generation.id, serde::string_member(message, "leader") == instance_,

@@ -11,12 +11,6 @@ namespace {
 constexpr std::string_view kTopicIdPrefix = "topic-id=";
 constexpr std::string_view kCheckpointKind = "group", kRedeliveryKind = "redeliver";
 
-/// Null for text that is no JSON.
-serde::Json stored_json(const std::optional<std::string>& text) {
-  Result<serde::Json> json = serde::parse_json(text.value_or("null"));
-  return json.ok() ? std::move(*json) : serde::Json();
-}
-
 Uuid uuid_or_zero(std::string_view text) {
   const Result<Uuid> id = Uuid::parse(text);
   return id.ok() ? *id : Uuid();
@@ -56,7 +50,7 @@ Result<TopicHistory> SinkCheckpoints::history(const std::string& topic, Uuid id)
 }
 
 TopicHistory SinkCheckpoints::known_history(const std::string& topic) const {
-  return history_of(stored_json(store_.find(owner_, history_key(topic))));
+  return history_of(serde::parse_json_or_null(store_.find(owner_, history_key(topic)).value_or("")));
 }
 
 std::optional<SinkCheckpoint> SinkCheckpoints::find(const client::TopicPartition& where) const {
@@ -78,7 +72,8 @@ Status SinkCheckpoints::forget(const std::optional<client::Partitions>& partitio
     }
   }
   for (const auto& [key, value] : partitions ? SourceOffsets() : stored) {
-    if (const auto topic = serde::string_member(stored_json(key), "topic")) topics.insert(*topic);
+    if (const auto topic = serde::string_member(serde::parse_json_or_null(key), "topic"))
+      topics.insert(*topic);
     changes[key] = std::nullopt;
   }
   // The history stays, because it decides how the records of a topic are named in the target.
@@ -115,7 +110,7 @@ std::string SinkCheckpoints::key_of(std::string_view kind, const client::TopicPa
 
 std::optional<SinkCheckpoint> SinkCheckpoints::read(std::string_view kind,
                                                     const client::TopicPartition& where) const {
-  const serde::Json json = stored_json(store_.find(owner_, key_of(kind, where)));
+  const serde::Json json = serde::parse_json_or_null(store_.find(owner_, key_of(kind, where)).value_or(""));
   const std::optional<int64_t> offset = serde::integer_member(json, "offset");
   if (!offset || *offset < 0) return std::nullopt;
   const auto text = [&](std::string_view key) { return serde::string_member(json, key).value_or(""); };

@@ -68,9 +68,7 @@ constexpr std::string_view kLastingExceptions =
 
 /// The member of the response's object; null if there is none.
 serde::Json answer_of(const http::Response& response, std::string_view name) {
-  const Result<serde::Json> body = serde::parse_json(response.body);
-  const serde::Json* member = body ? serde::find_member(*body, name) : nullptr;
-  return member != nullptr ? *member : serde::Json();
+  return serde::member(serde::parse_json_or_null(response.body), name);
 }
 
 Status status_of(const http::Response& response) {

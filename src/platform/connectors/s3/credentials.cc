@@ -192,10 +192,9 @@ class KeySearch {
     // The callers would take not_found for a missing object.
     if (!body)
       return body.code() == ErrorCode::not_found ? connect::unavailable(body.error().message) : body.error();
-    const Result<serde::Json> answer = serde::parse_json(*body);
-    return key_in_answer(server, "Token", [&](const char* name) {
-      return answer ? serde::string_member(*answer, name).value_or("") : "";
-    });
+    const serde::Json answer = serde::parse_json_or_null(*body);
+    return key_in_answer(server, "Token",
+                         [&](const char* name) { return serde::string_member(answer, name).value_or(""); });
   }
 
   Result<Endpoint> sts_endpoint() const {

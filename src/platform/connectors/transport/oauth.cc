@@ -85,10 +85,8 @@ OAuthGrant OAuthGrant::client_credentials(std::string token_url, const std::stri
 }
 
 Result<OAuthGrant> OAuthGrant::service_account(std::string_view key_json, std::string scope) {
-  const Result<serde::Json> key = serde::parse_json(key_json);
-  const auto member = [&](const char* name) {
-    return key ? serde::string_member(*key, name).value_or("") : "";
-  };
+  const serde::Json key = serde::parse_json_or_null(key_json);
+  const auto member = [&](const char* name) { return serde::string_member(key, name).value_or(""); };
   OAuthGrant grant{member("token_uri")};
   if (member("type") != "service_account" || origin_of(grant.token_url).empty())
     return Error(ErrorCode::invalid_config, "expected the JSON key of a service account");
@@ -146,8 +144,7 @@ Result<std::string> OAuthTokens::token(const http::Client& client) {
 }
 
 std::string OAuthTokens::granted(std::string_view member) const {
-  const Result<serde::Json> answer = serde::parse_json(answer_);
-  return answer ? serde::string_member(*answer, member).value_or("") : "";
+  return serde::string_member(serde::parse_json_or_null(answer_), member).value_or("");
 }
 
 std::string basic_login(const std::string& user, const std::string& password) {

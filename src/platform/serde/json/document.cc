@@ -112,6 +112,11 @@ Result<Json> parse_json(std::string_view text, const JsonLimits& limits) {
   return build_json(text, limits, false);
 }
 
+Json parse_json_or_null(std::string_view text) {
+  Result<Json> json = parse_json(text);
+  return json.ok() ? std::move(*json) : Json();
+}
+
 Result<Json> parse_exact(std::string_view text) {
   return build_json(text, {.members_max = JsonLimits().values_max}, true);
 }

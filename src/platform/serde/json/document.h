@@ -23,6 +23,8 @@ struct JsonLimits {
 
 /// PARSE_ERROR with line and column, or LIMIT_EXCEEDED. The last of equal keys wins.
 Result<Json> parse_json(std::string_view text, const JsonLimits& limits = {});
+/// Null if parse_json() fails.
+Json parse_json_or_null(std::string_view text);
 /// Compact text. Invalid UTF-8 is replaced.
 std::string dump_json(const Json& json);
 

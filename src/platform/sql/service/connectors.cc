@@ -17,8 +17,7 @@ Result<Json> ask_connect(const ClientCall& call, const char* method, const std::
       {.method = method, .url = config.connect_url + path, .body = body, .cancelled = &call.job.stopped()});
   if (!response.ok())
     return refusal(Refusal::not_ready, "Kafka Connect does not answer: " + response.error().message);
-  const Result<Json> parsed = serde::parse_json(response->body);
-  const Json answer = parsed.ok() ? *parsed : Json();
+  const Json answer = serde::parse_json_or_null(response->body);
   const int status = response->status;
   if (status / 100 == 2) return answer;
   const std::string message = fmt::format("Kafka Connect answers {}: {}", status,
