@@ -3,11 +3,11 @@
 #include <re2/re2.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
+#include "platform/serde/json/tokens.h"
 
 namespace millrace::search {
 namespace {
@@ -24,23 +24,12 @@ Block folded_block(const char* bytes) {
   return block | kCaseBit;
 }
 
-/// Removes "\uXXXX" from the front.
-std::optional<uint32_t> take_code_unit(std::string_view& text) {
-  constexpr size_t kLength = 6;
-  uint32_t unit = 0;
-  if (!text.starts_with("\\u") || text.size() < kLength ||
-      std::from_chars(text.data() + 2, text.data() + kLength, unit, 16).ptr != text.data() + kLength)
-    return std::nullopt;
-  text.remove_prefix(kLength);
-  return unit;
-}
-
 /// Removes one escape of RFC 8259, section 7, from the front of `text`. Anything else is copied as it is.
 void take_escape(std::string_view& text, std::string& out) {
   constexpr std::string_view kLetters = "\"\\/bfnrt", kMeanings = "\"\\/\b\f\n\r\t";
-  if (std::optional<uint32_t> code = take_code_unit(text)) {
+  if (std::optional<uint32_t> code = serde::take_json_code_unit(text)) {
     if (*code >> 10 == 0xD800 >> 10)
-      code = 0x10000 + ((*code & 0x3FF) << 10 | (take_code_unit(text).value_or(0) & 0x3FF));
+      code = 0x10000 + ((*code & 0x3FF) << 10 | (serde::take_json_code_unit(text).value_or(0) & 0x3FF));
     return append_code_point(*code, out);
   }
   const size_t letter = text.size() < 2 ? kLetters.npos : kLetters.find(text[1]);

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "base/strings/text.h"
 #include "platform/serde/json/tokens.h"
 
@@ -24,13 +22,6 @@ std::string without_utf16(std::string_view text) {
     converted += unit < 0x80 ? std::string(1, static_cast<char>(unit)) : fmt::format("\\u{:04x}", unit);
   }
   return converted;
-}
-
-/// The UTF-16 unit of the escape at the start of `text`; 0 if there is none.
-unsigned escaped_unit(std::string_view text) {
-  unsigned unit = 0;
-  if (!take_prefix(text, "\\u") || text.size() < 4) return 0;
-  return std::from_chars(text.data(), text.data() + 4, unit, 16).ptr == text.data() + 4 ? unit : 0;
 }
 
 }  // namespace
@@ -62,9 +53,10 @@ std::string repaired_json(std::string_view given) {
   repaired.resize(end_of_first_value(repaired));
   const std::string_view text = repaired;
   for (size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {
-    const unsigned unit = escaped_unit(text.substr(at));
+    std::string_view rest = text.substr(at);
+    const uint32_t unit = take_json_code_unit(rest).value_or(0);
     if (unit < 0xd800 || unit > 0xdfff) continue;
-    if (unit < 0xdc00 && (escaped_unit(text.substr(at + kEscapeBytes)) & 0xfc00) == 0xdc00) {
+    if (unit < 0xdc00 && (take_json_code_unit(rest).value_or(0) & 0xfc00) == 0xdc00) {
       at += kEscapeBytes;
     } else {
       std::string_view("\\ufffd").copy(&repaired[at], kEscapeBytes);
