@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "base/strings/text.h"
 #include "platform/http/message.h"
+#include "platform/http/syntax.h"
 #include "platform/sql/functions/built_in.h"
 
 namespace millrace::sql {
@@ -12,10 +13,6 @@ namespace {
 struct UrlParts {
   Value scheme, host, port, path, query, fragment;
 };
-
-bool is_url_word_or(char c, std::string_view others) {
-  return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || others.find(c) != others.npos;
-}
 
 /// Removes the first `mark` and the text after it from `url`, and returns that text.
 Value take_url_suffix(std::string_view& url, char mark) {
@@ -31,7 +28,7 @@ bool is_host(std::string_view host) {
   for (; !host.empty(); ++labels) {
     label = take_until(host, '.');
     if (label.empty() || label.front() == '-' || label.back() == '-') return false;
-    if (!std::ranges::all_of(label, [](char c) { return is_url_word_or(c, "-"); })) return false;
+    if (!std::ranges::all_of(label, [](char c) { return http::is_alphanumeric_or(c, "-"); })) return false;
     if (parse_integer<uint8_t>(label)) ++bytes;
   }
   return labels == 1 || (labels == 4 && bytes == 4) || (labels > 1 && label[0] > '9');
@@ -51,9 +48,9 @@ void read_authority(std::string_view authority, UrlParts& parts) {
 
 bool has_url_characters(std::string_view url) {
   for (size_t i = 0; i < url.size(); ++i) {
-    if (url[i] == '%'
-            ? i + 2 >= url.size() || !parse_integer<uint8_t>(url.substr(i + 1, 2), 0, 255, 16)
-            : static_cast<uint8_t>(url[i]) < 0x80 && !is_url_word_or(url[i], "-._~:/?#[]@!$&'()*+,;="))
+    if (url[i] == '%' ? i + 2 >= url.size() || !parse_integer<uint8_t>(url.substr(i + 1, 2), 0, 255, 16)
+                      : static_cast<uint8_t>(url[i]) < 0x80 &&
+                            !http::is_alphanumeric_or(url[i], "-._~:/?#[]@!$&'()*+,;="))
       return false;
   }
   return url.find('#') == url.rfind('#');
@@ -67,7 +64,7 @@ std::optional<UrlParts> parse_url(std::string_view url) {
   if (url.find(':') < url.find_first_of("/?")) {
     const std::string_view scheme = take_until(url, ':');
     if (scheme.empty() || scheme[0] <= '9' || url.empty() || url == "//" ||
-        !std::ranges::all_of(scheme, [](char c) { return is_url_word_or(c, "+-."); }))
+        !std::ranges::all_of(scheme, [](char c) { return http::is_alphanumeric_or(c, "+-."); }))
       return std::nullopt;
     parts.scheme = Value::string(scheme);
     if (!url.starts_with('/')) return parts;  // mailto:a@example.com
@@ -115,7 +112,7 @@ Value extract_url_parameter(FunctionCall& call) {
 Value encode_url_parameter(FunctionCall& call) {
   std::string& out = call.buffer();
   for (const char c : call.text(0)) {
-    if (is_url_word_or(c, "-._* ")) {
+    if (http::is_alphanumeric_or(c, "-._* ")) {
       out += c == ' ' ? '+' : c;
     } else {
       out += fmt::format("%{:02X}", static_cast<uint8_t>(c));
