@@ -2,6 +2,7 @@
 
 #include <bit>
 
+#include "platform/connect/api/members.h"
 #include "platform/connectors/placeholder.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
@@ -35,22 +36,18 @@ void append_canonical(serde::Value value, std::string& out) {
   }
 }
 
-std::string_view text_member(connect::Datum object, std::string_view name) {
-  const serde::Value value = connect::member_of(object, name).value_or(connect::Datum()).value;
-  return value.kind() == serde::Kind::string ? value.as_string() : "";
-}
-
 }  // namespace
 
 Status SourceRows::describe(const connect::Record& record, std::span<const std::string> key_fields,
                             const connect::VisitRow& visit) {
   using Kind = connect::ComparableRow::Kind;
   connect::Datum value = record.value;
-  const std::string_view operation = text_member(value, "op");
+  const std::string_view operation = connect::text_member_of(value, "op");
   const bool is_event = operation.size() == 1 && connect::member_of(value, "source") &&
                         (connect::member_of(value, "after") || connect::member_of(value, "before"));
   if (is_event) value = connect::member_of(value, "after").value_or(connect::Datum());
-  const bool is_deleted = value.value.is_null() || (!is_event && text_member(value, "__deleted") == "true");
+  const bool is_deleted =
+      value.value.is_null() || (!is_event && connect::text_member_of(value, "__deleted") == "true");
   row_.start(is_event && operation == "t" ? Kind::truncation
              : is_deleted                 ? Kind::deletion
                                           : Kind::row,
