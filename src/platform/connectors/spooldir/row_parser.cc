@@ -142,10 +142,7 @@ Result<Value> RowParser::decoded(std::string_view text, serde::Arena& arena) con
     return bad_record("it is not UTF-8; see file.charset");
   }
   std::string utf8;
-  for (const uint8_t byte : as_bytes(text)) {
-    if (byte >= 0x80) utf8 += static_cast<char>(0xc0 | byte >> 6);
-    utf8 += static_cast<char>(byte >= 0x80 ? byte & 0xbf : byte);
-  }
+  for (const uint8_t byte : as_bytes(text)) append_code_point(byte, utf8);
   return arena.string(utf8);
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings/utf8.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/decimal.h"
@@ -22,10 +23,7 @@ class AvroJsonWriter final : public JsonWriter {
     TRY_ASSIGN(const ByteView content, content_of_value(schema, value, scratch_));
     // Avro's JSON encoding writes each byte as the code point of the same number.
     std::string utf8;
-    for (const uint8_t byte : content) {
-      if (byte >= 0x80) utf8 += static_cast<char>(0xc0 | byte >> 6);
-      utf8 += static_cast<char>(byte >= 0x80 ? byte & 0xbf : byte);
-    }
+    for (const uint8_t byte : content) append_code_point(byte, utf8);
     append_json_string(utf8, out_);
     return {};
   }
