@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/binary/byte_reader.h"
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
@@ -189,11 +190,8 @@ Result<Value> ColumnFormat::of_bytes(ByteView data, Arena& arena) const {
     }
     case ColumnKind::binary:
       return form.apply(Value::bytes(zero_padded(data, width, arena)), arena);
-    case ColumnKind::bit: {
-      uint64_t bits = 0;
-      for (const uint8_t byte : data) bits = bits << 8 | byte;
-      return bits_value(bits, width, arena);
-    }
+    case ColumnKind::bit:
+      return bits_value(big_endian(data), width, arena);
     case ColumnKind::geometry:
       return geometry_value(data, is_point, arena);
     case ColumnKind::vector: {

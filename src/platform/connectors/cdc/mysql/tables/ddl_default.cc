@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/binary/byte_reader.h"
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
@@ -160,9 +161,7 @@ Result<ColumnDefault> stored_default(const ColumnDefinition& column, ColumnDefau
     TRY_ASSIGN(literal.value, environment.to_utf8(column.charset, literal.value));
   } else if ((literal.kind == Kind::bytes && kind <= ColumnKind::year) ||
              (literal.kind == Kind::text && kind == ColumnKind::bit)) {
-    uint64_t number = 0;
-    for (const char c : literal.value) number = number << 8 | static_cast<uint8_t>(c);
-    literal = {Kind::number, std::to_string(number)};
+    literal = {Kind::number, std::to_string(big_endian(as_bytes(literal.value)))};
   } else if (literal.kind == Kind::number && column.is_string()) {
     const size_t point = literal.value.find('.');
     const size_t scale = point == std::string::npos ? 0 : literal.value.size() - point - 1;
