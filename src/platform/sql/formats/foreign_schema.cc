@@ -14,6 +14,7 @@
 #include "platform/serde/json/codec.h"
 #include "platform/serde/protobuf/protobuf.h"
 #include "platform/serde/scalar_text.h"
+#include "platform/sql/expression/values.h"
 
 namespace millrace::sql {
 namespace {
@@ -466,9 +467,7 @@ Result<Value> SchemaMapping::from_sql(Value value, Arena& arena) const {
   TRY_ASSIGN(const std::span<Value> items, convert_items(value.items(), &SchemaMapping::from_sql, arena));
   if (type_.id() == TypeId::array) return Value::array(items);
   if (schema_->type == serde::Type::map) return Value::map(items);
-  const std::span<Value> entries = arena.values(items.size() / 2);
-  for (size_t i = 0; i < entries.size(); ++i) entries[i] = Value::record(items.subspan(2 * i, 2));
-  return Value::array(entries);
+  return Value::array(entries_of(Value::map(items), arena));
 }
 
 Result<Value> SchemaMapping::struct_from_sql(Value value, Arena& arena) const {
