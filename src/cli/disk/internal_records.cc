@@ -35,12 +35,7 @@ Json broken(const char* kind, const char* what) {
   return j;
 }
 
-Json offset_value(const record::OptionalBytes& bytes) {
-  wire::OffsetCommitValue v;
-  int16_t version = 0;
-  if (!read_value(bytes, v, version)) return broken("offset_commit", "the value does not parse");
-  Json j = Json::object();
-  j["version"] = version;
+void add_fields(Json& j, const wire::OffsetCommitValue& v) {
   j["offset"] = v.offset;
   j["leader_epoch"] = v.leader_epoch;
   j["metadata"] = v.metadata;
@@ -48,7 +43,6 @@ Json offset_value(const record::OptionalBytes& bytes) {
   const int64_t expires = std::max(v.expire_timestamp, v.retain_until);  // each exists in some versions only
   if (expires >= 0) j["expire_timestamp_ms"] = expires;
   if (!v.topic_id.is_zero()) j["topic_id"] = v.topic_id.to_string();
-  return j;
 }
 
 Json assignment_json(const Bytes& blob) {
@@ -59,12 +53,7 @@ Json assignment_json(const Bytes& blob) {
   return out;
 }
 
-Json group_value(const record::OptionalBytes& bytes) {
-  wire::GroupMetadataValue v;
-  int16_t version = 0;
-  if (!read_value(bytes, v, version)) return broken("group_metadata", "the value does not parse");
-  Json j = Json::object();
-  j["version"] = version;
+void add_fields(Json& j, const wire::GroupMetadataValue& v) {
   j["protocol_type"] = v.protocol_type;
   j["generation"] = v.generation;
   if (v.protocol) j["protocol"] = *v.protocol;
@@ -83,7 +72,6 @@ Json group_value(const record::OptionalBytes& bytes) {
     members.push_back(std::move(member));
   }
   j["members"] = std::move(members);
-  return j;
 }
 
 /// An object from topic ids to partition numbers.
@@ -135,10 +123,10 @@ void add_fields(Json& j, const wire::ConsumerGroupRegularExpressionValue& v) {
 }
 
 template <class Value>
-Json consumer_value(const record::OptionalBytes& bytes) {
+Json value_json(const char* kind, const record::OptionalBytes& bytes) {
   Value v;
   int16_t version = 0;
-  if (!read_value(bytes, v, version)) return broken("consumer_group", "the value does not parse");
+  if (!read_value(bytes, v, version)) return broken(kind, "the value does not parse");
   Json j = Json::object();
   j["version"] = version;
   add_fields(j, v);
@@ -151,21 +139,20 @@ struct GroupRecordKind {
   int16_t type = -1;
   const char* name = "unknown";
   const char* second_key_field = nullptr;
-  Json (*decode_value)(const record::OptionalBytes&) = nullptr;  // null: only the size is shown
+  Json (*decode_value)(const char*, const record::OptionalBytes&) = nullptr;  // null: only the size is shown
 };
 
 GroupRecordKind group_record_kind(int16_t type) {
   static constexpr GroupRecordKind kKinds[] = {
-      {3, "consumer_group_metadata", nullptr, consumer_value<wire::ConsumerGroupMetadataValue>},
+      {3, "consumer_group_metadata", nullptr, value_json<wire::ConsumerGroupMetadataValue>},
       {4, "consumer_group_partition_metadata"},
-      {5, "consumer_group_member_metadata", "member_id",
-       consumer_value<wire::ConsumerGroupMemberMetadataValue>},
+      {5, "consumer_group_member_metadata", "member_id", value_json<wire::ConsumerGroupMemberMetadataValue>},
       {6, "consumer_group_target_assignment_metadata", nullptr,
-       consumer_value<wire::ConsumerGroupTargetAssignmentMetadataValue>},
+       value_json<wire::ConsumerGroupTargetAssignmentMetadataValue>},
       {7, "consumer_group_target_assignment_member", "member_id",
-       consumer_value<wire::ConsumerGroupTargetAssignmentMemberValue>},
+       value_json<wire::ConsumerGroupTargetAssignmentMemberValue>},
       {8, "consumer_group_current_member_assignment", "member_id",
-       consumer_value<wire::ConsumerGroupCurrentMemberAssignmentValue>},
+       value_json<wire::ConsumerGroupCurrentMemberAssignmentValue>},
       {10, "share_group_member_metadata", "member_id"},
       {11, "share_group_metadata"},
       {12, "share_group_target_assignment_metadata"},
@@ -173,7 +160,7 @@ GroupRecordKind group_record_kind(int16_t type) {
       {14, "share_group_current_member_assignment", "member_id"},
       {15, "share_group_state_partition_metadata"},
       {16, "consumer_group_regular_expression", "regular_expression",
-       consumer_value<wire::ConsumerGroupRegularExpressionValue>},
+       value_json<wire::ConsumerGroupRegularExpressionValue>},
       {17, "streams_group_metadata"},
       {19, "streams_group_member_metadata", "member_id"},
       {20, "streams_group_target_assignment_metadata"},
@@ -254,14 +241,14 @@ Json decode_offsets_record(const record::OptionalBytes& key, const record::Optio
     k["partition"] = parsed.partition;
     j["kind"] = "offset_commit";
     j["key"] = std::move(k);
-    j["value"] = value ? offset_value(value) : Json(nullptr);
+    j["value"] = value ? value_json<wire::OffsetCommitValue>("offset_commit", value) : Json(nullptr);
   } else if (type == wire::GroupMetadataKey::kRecordType) {
     wire::GroupMetadataKey parsed;
     if (!read_key(reader, parsed)) return broken("group_metadata", "the key does not parse");
     k["group"] = parsed.group;
     j["kind"] = "group_metadata";
     j["key"] = std::move(k);
-    j["value"] = value ? group_value(value) : Json(nullptr);
+    j["value"] = value ? value_json<wire::GroupMetadataValue>("group_metadata", value) : Json(nullptr);
   } else {
     const GroupRecordKind kind = group_record_kind(type);
     k["group"] = reader.read_string(false);
@@ -272,7 +259,7 @@ Json decode_offsets_record(const record::OptionalBytes& key, const record::Optio
     if (!value) {
       j["value"] = nullptr;
     } else if (kind.decode_value != nullptr) {
-      j["value"] = kind.decode_value(value);
+      j["value"] = kind.decode_value("consumer_group", value);
     } else {
       j["value_bytes"] = value->size();
     }
