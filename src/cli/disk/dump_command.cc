@@ -47,18 +47,13 @@ struct DumpJob {
 };
 
 std::string base_name(const std::string& path) {
-  const size_t slash = path.find_last_not_of('/');
-  const std::string trimmed = path.substr(0, slash == std::string::npos ? 0 : slash + 1);
+  const std::string trimmed = io::without_trailing_slash(path);
   return trimmed.substr(trimmed.rfind('/') + 1);
-}
-
-std::string absolute_parent_name(const std::string& path) {
-  return base_name(io::parent_path(path));
 }
 
 /// The topic and partition in the name of the path's directory; an empty topic if it has another name.
 log::PartitionName partition_of(const std::string& path) {
-  const auto name = log::parse_partition_directory(absolute_parent_name(path));
+  const auto name = log::parse_partition_directory(base_name(io::parent_path(path)));
   return name ? *name : log::PartitionName{"", PartitionId(0), false};
 }
 
