@@ -66,9 +66,7 @@ Result<std::vector<int32_t>> parse_partitions(std::string_view text) {
                     "\"" + std::string(text) + "\" is not a list of partitions such as 0,3,5-7");
   std::vector<int32_t> out;
   while (!text.empty()) {
-    const size_t comma = text.find(',');
-    const std::string_view one = text.substr(0, comma);
-    text = comma == std::string_view::npos ? std::string_view() : text.substr(comma + 1);
+    const std::string_view one = take_until(text, ',');
     const size_t dash = one.find('-');
     const auto first = parse_integer(one.substr(0, dash));
     const auto last = dash == std::string_view::npos ? first : parse_integer(one.substr(dash + 1));

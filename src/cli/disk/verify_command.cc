@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/strings/text.h"
 #include "check/history_file.h"
 #include "check/timeline.h"
 #include "cli/output/json.h"
@@ -16,13 +17,9 @@ namespace {
 constexpr size_t kHistoryPieceBytes = size_t{1} << 20;
 
 /// Names come from the file: their control characters must not move the cursor.
-std::string printable_lines(const std::string& text) {
+std::string printable_lines(std::string_view text) {
   std::string out;
-  for (size_t at = 0; at < text.size();) {
-    const size_t end = std::min(text.find('\n', at), text.size());
-    out += printable(std::string_view(text).substr(at, end - at)) + "\n";
-    at = end + 1;
-  }
+  while (!text.empty()) out += printable(take_until(text, '\n')) + "\n";
   return out;
 }
 
