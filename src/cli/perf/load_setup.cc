@@ -9,6 +9,7 @@
 #include "cli/perf/share_consumer.h"
 #include "cli/perf/transactional_producer.h"
 #include "cli/topics/config_commands.h"
+#include "client/admin/group_description.h"
 #include "client/offsets.h"
 #include "io/posix_random.h"
 #include "record/codec.h"
@@ -60,9 +61,7 @@ using Offsets = std::map<client::TopicPartition, client::OffsetAt>;
 Result<Offsets> offsets_at(Session& session, const client::TopicInfo& topic, int64_t when) {
   std::map<client::TopicPartition, int64_t> asked;
   for (const client::PartitionInfo& p : topic.partitions) asked[{topic.name, p.id}] = when;
-  TRY_ASSIGN(Offsets found, session.wait<Offsets>([&](client::Done<Offsets> done) {
-    client::list_offsets(session.client(), asked, false, session.timeout_ms(), std::move(done));
-  }));
+  TRY_ASSIGN(Offsets found, client::offsets_at(session, asked));
   for (const auto& [tp, at] : found) {
     if (at.error != ErrorCode::none) return Error(at.error, to_string(tp));
   }

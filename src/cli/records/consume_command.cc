@@ -15,6 +15,7 @@
 #include "cli/records/record_format.h"
 #include "cli/records/terminal_records.h"
 #include "cli/topics/topic_names.h"
+#include "client/admin/group_description.h"
 #include "client/consumer.h"
 #include "client/offsets.h"
 #include "platform/search/text_search.h"
@@ -29,11 +30,7 @@ constexpr int64_t kPollMs = 500;
 constexpr size_t kPollRecords = 1'000;
 
 Result<Offsets> resolve(Session& session, const Offsets& timestamps, bool read_committed) {
-  using Found = std::map<TopicPartition, client::OffsetAt>;
-  TRY_ASSIGN(const Found found, session.wait<Found>([&session, timestamps,
-                                                     read_committed](client::Done<Found> done) {
-    client::list_offsets(session.client(), timestamps, read_committed, session.timeout_ms(), std::move(done));
-  }));
+  TRY_ASSIGN(const client::PartitionOffsets found, client::offsets_at(session, timestamps, read_committed));
   Offsets out;
   for (const auto& [where, at] : found) {
     if (at.error != ErrorCode::none) return Error(at.error, to_string(where));
