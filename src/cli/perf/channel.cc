@@ -1,6 +1,6 @@
 #include "cli/perf/channel.h"
 
-#include <time.h>
+#include "io/posix_clock.h"
 
 namespace millrace::cli::perf {
 
@@ -11,9 +11,7 @@ uint64_t Tally::error_count() const {
 }
 
 int64_t now_ns() {
-  timespec t{};
-  ::clock_gettime(CLOCK_MONOTONIC, &t);
-  return int64_t{t.tv_sec} * 1'000'000'000 + t.tv_nsec;
+  return io::PosixClock().mono_ns();
 }
 
 }  // namespace millrace::cli::perf

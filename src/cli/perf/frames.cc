@@ -43,7 +43,7 @@ class FrameWriter {
     fixed(correlation_id);
     fixed(static_cast<int16_t>(kClientId.size()));
     raw(as_bytes(kClientId));
-    no_tags();
+    if (key != wire::ApiKey::api_versions) no_tags();  // its version 0 is not flexible
   }
   void finish() { store_be(out_.data(), static_cast<int32_t>(out_.size() - sizeof(int32_t))); }
   size_t size() const { return out_.size(); }
@@ -167,12 +167,7 @@ Bytes make_commit_frame(std::string_view group, std::string_view topic, int32_t 
 Bytes make_versions_frame() {
   Bytes out;
   FrameWriter w(out);
-  w.fixed<int32_t>(0);
-  w.fixed(static_cast<int16_t>(wire::ApiKey::api_versions));
-  w.fixed<int16_t>(0);
-  w.fixed<int32_t>(0);
-  w.fixed(static_cast<int16_t>(kClientId.size()));
-  w.raw(as_bytes(kClientId));
+  w.header(wire::ApiKey::api_versions, 0, 0);
   w.finish();
   return out;
 }
