@@ -14,9 +14,7 @@
 namespace millrace::cli {
 namespace {
 
-std::string connect_text(const Json& object, std::string_view key) {
-  return serde::string_member(object, key).value_or("");
-}
+using serde::text_member;
 
 Cell number_cell(const Json& object, std::string_view key) {
   const std::optional<int64_t> number = serde::integer_member(object, key);
@@ -24,7 +22,7 @@ Cell number_cell(const Json& object, std::string_view key) {
 }
 
 bool has_failed(const Json& part) {
-  return connect_text(part, "state") == "FAILED";
+  return text_member(part, "state") == "FAILED";
 }
 
 bool is_waiting(const Json& task) {
@@ -43,7 +41,7 @@ std::string progress_text(const Json& progress) {
   constexpr int64_t kBarWidth = 20;
   const int64_t done = serde::integer_member(progress, "done").value_or(0);
   const int64_t total = serde::integer_member(progress, "total").value_or(0);
-  const std::string phase = progress.is_null() ? "connecting" : printable(connect_text(progress, "phase"));
+  const std::string phase = progress.is_null() ? "connecting" : printable(text_member(progress, "phase"));
   if (done <= 0 || total < done) return done <= 0 ? phase : fmt::format("{}: {}", phase, done);
   const auto filled = static_cast<size_t>(static_cast<double>(done) / static_cast<double>(total) * kBarWidth);
   return fmt::format("{} [{:.<{}}] {} of about {}", phase, std::string(filled, '#'), kBarWidth, done, total);
@@ -58,8 +56,8 @@ std::string verification_text(const Json& report) {
     std::string columns;
     for (const Json& column : serde::member(difference, "columns"))
       columns += (columns.empty() ? "" : ", ") + (column.is_string() ? column.get<std::string>() : "");
-    table.add({connect_text(difference, "table"), connect_text(difference, "key"),
-               connect_text(difference, "problem"), columns});
+    table.add({text_member(difference, "table"), text_member(difference, "key"),
+               text_member(difference, "problem"), columns});
   }
   std::string text = table.size() > 0 ? table.text() + "\n" : "";
   text += fmt::format("Equal keys: {}\nDifferent keys: {}", count("equal"), count("different"));
@@ -134,7 +132,7 @@ class ConnectTool {
     const Result<Json> parsed = serde::parse_json(response->body.empty() ? "null" : response->body);
     if (!parsed.ok()) return Error(ErrorCode::io_error, "the response is not from a Connect worker");
     if (response->status / 100 == 2) return *parsed;
-    std::string message = connect_text(*parsed, "message");
+    std::string message = text_member(*parsed, "message");
     message = message.substr(0, message.find("\nYou can also find"));
     if (const size_t line_end = message.find('\n'); line_end != std::string::npos) {
       for (std::string_view rest = message; !rest.empty();) complain(take_until(rest, '\n'));
@@ -175,16 +173,16 @@ class ConnectTool {
       int64_t running = 0;
       std::optional<int64_t> lag;
       for (const Json& task : tasks) {
-        running += connect_text(task, "state") == "RUNNING" ? 1 : 0;
+        running += text_member(task, "state") == "RUNNING" ? 1 : 0;
         if (const auto behind = serde::integer_member(task, "lag")) lag = lag.value_or(0) + *behind;
       }
       const std::string name =
-          connect_text(serde::member(serde::member(entry.value(), "info"), "config"), "connector.class");
-      table.add({entry.key(), connect_text(status, "type"), name.substr(name.rfind('.') + 1),
+          text_member(serde::member(serde::member(entry.value(), "info"), "config"), "connector.class");
+      table.add({entry.key(), text_member(status, "type"), name.substr(name.rfind('.') + 1),
                  std::ranges::any_of(tasks, has_failed) ? "FAILED"
                  : std::ranges::any_of(tasks, is_waiting)
                      ? "WAITING"
-                     : connect_text(serde::member(status, "connector"), "state"),
+                     : text_member(serde::member(status, "connector"), "state"),
                  running, std::ssize(tasks), lag ? Cell(*lag) : Cell()});
     }
     return print(table.render(output_));
@@ -194,19 +192,19 @@ class ConnectTool {
     TRY_ASSIGN(const Json answer, ask("GET", path_of(command_.name) + "/status"));
     const Json connector = serde::member(answer, "connector");
     std::string failures = has_failed(connector) ? "\nThe connector has failed:\n" +
-                                                       indented_lines(connect_text(connector, "trace"))
+                                                       indented_lines(text_member(connector, "trace"))
                                                  : "";
     Table table(
         {{"id", "TASK"}, {"state", "STATE"}, {"worker", "WORKER"}, {"lag", "LAG"}, {"activity", "ACTIVITY"}});
     for (const Json& task : serde::member(answer, "tasks")) {
-      table.add({number_cell(task, "id"), connect_text(task, "state"), connect_text(task, "worker_id"),
-                 number_cell(task, "lag"), connect_text(task, "activity")});
+      table.add({number_cell(task, "id"), text_member(task, "state"), text_member(task, "worker_id"),
+                 number_cell(task, "lag"), text_member(task, "activity")});
       if (has_failed(task))
         failures += fmt::format("\nTask {} has failed:\n{}", serde::integer_member(task, "id").value_or(0),
-                                indented_lines(connect_text(task, "trace")));
+                                indented_lines(text_member(task, "trace")));
     }
-    TRY(show(answer, printable(fmt::format("{} {} is {}", connect_text(answer, "type"), command_.name,
-                                           connect_text(connector, "state"))) +
+    TRY(show(answer, printable(fmt::format("{} {} is {}", text_member(answer, "type"), command_.name,
+                                           text_member(connector, "state"))) +
                          "\n" + (table.size() > 0 ? "\n" + table.text() : "") + failures));
     if (failures.empty()) return {};
     if (failures.find("A restart does not help") != failures.npos)
@@ -280,7 +278,7 @@ class ConnectTool {
         const std::string problem = error.is_string() ? error.get<std::string>() : "";
         std::string_view lines = problem;  // a row for each, because a cell shows a line end as \x0a
         do {
-          table.add({connect_text(value, "name"), std::string(take_until(lines, '\n'))});
+          table.add({text_member(value, "name"), std::string(take_until(lines, '\n'))});
         } while (!lines.empty());
       }
     }
@@ -311,7 +309,7 @@ class ConnectTool {
     const std::string path = path_of(command_.name) + "/verification";
     if (command_.cancel) {
       TRY_ASSIGN(const Json latest, ask("GET", path));
-      if (connect_text(latest, "state") != "RUNNING")
+      if (text_member(latest, "state") != "RUNNING")
         return Error(ErrorCode::policy_violation, "no verification is running");
       return change("DELETE", "/verification", "cancelled the verification of");
     }
@@ -321,11 +319,11 @@ class ConnectTool {
     TRY_ASSIGN(Json report,
                command_.shows_last ? ask("GET", path) : ask("POST", path, serde::dump_json(request)));
     TRY(follow_verification(path, report));
-    const std::string state = connect_text(report, "state");
+    const std::string state = text_member(report, "state");
     TRY(show(report, state == "FAILED" ? "" : verification_text(report)));
     if (state == "EQUAL") return {};
     if (state == "FAILED")
-      return Error(ErrorCode::io_error, "the verification has failed: " + connect_text(report, "error"));
+      return Error(ErrorCode::io_error, "the verification has failed: " + text_member(report, "error"));
     if (state != "DIFFERENT") return Error(ErrorCode::io_error, "no key could be checked");
     return Error(
         ErrorCode::io_error,
@@ -340,11 +338,11 @@ class ConnectTool {
       const std::lock_guard lock(mutex);
       return progress_text(serde::member(report, "progress"));
     });
-    const std::string id = connect_text(report, "id");
-    while (connect_text(report, "state") == "RUNNING") {
+    const std::string id = text_member(report, "id");
+    while (text_member(report, "state") == "RUNNING") {
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
       Result<Json> next = ask("GET", path);
-      if (next.code() == ErrorCode::not_found || (next.ok() && connect_text(*next, "id") != id))
+      if (next.code() == ErrorCode::not_found || (next.ok() && text_member(*next, "id") != id))
         return Error(ErrorCode::io_error, "the verification was cancelled");
       TRY(next);
       const std::lock_guard lock(mutex);
@@ -370,10 +368,10 @@ class ConnectTool {
                  {"guarantee", "GUARANTEE"},
                  {"tried", "TRIED"}});
     for (const Json& plugin : all) {
-      if (!connect_text(plugin, "type").starts_with(command_.type)) continue;
+      if (!text_member(plugin, "type").starts_with(command_.type)) continue;
       std::vector<Cell> row;
       for (const Column& column : table.columns()) {
-        const std::string text = connect_text(plugin, column.field);
+        const std::string text = text_member(plugin, column.field);
         row.push_back(text.empty() ? Cell()
                                    : Cell(output_ == Output::json ? text : abridged(column.field, text)));
       }
@@ -386,11 +384,11 @@ class ConnectTool {
   Result<std::string> catalogue_entry() const {
     TRY_ASSIGN(const Json found,
                ask("GET", "/connector-plugins?class=" + http::percent_encode(command_.name)));
-    if (!found.is_array() || found.empty() || connect_text(found[0], "example").empty()) return std::string();
-    const auto part = [&](const char* name) { return printable(connect_text(found[0], name)); };
+    if (!found.is_array() || found.empty() || text_member(found[0], "example").empty()) return std::string();
+    const auto part = [&](const char* name) { return printable(text_member(found[0], name)); };
     std::string text = fmt::format("{}\nGuarantee: {}\nTests: {}\n\nExample:\n    connector.class={}\n",
                                    part("summary"), part("guarantee"), part("tried"), part("class"));
-    const std::string example = connect_text(found[0], "example");
+    const std::string example = text_member(found[0], "example");
     for (std::string_view lines = example; !lines.empty();)
       text += fmt::format("    {}\n", printable(take_until(lines, '\n')));
     return text + "\n";
@@ -401,11 +399,11 @@ class ConnectTool {
                ask("GET", fmt::format("/connector-plugins/{}/config", http::percent_encode(command_.name))));
     TRY_ASSIGN(std::string text, catalogue_entry());
     for (const Json& option : options) {
-      const std::string usual = connect_text(option, "default_value");
-      text += printable(connect_text(option, "name"));
+      const std::string usual = text_member(option, "default_value");
+      text += printable(text_member(option, "name"));
       if (serde::boolean_member(option, "required") == true) text += " (required)";
       if (!usual.empty()) text += fmt::format(" (default: {})", printable(usual));
-      text += "\n" + indented_lines(connect_text(option, "documentation"));
+      text += "\n" + indented_lines(text_member(option, "documentation"));
       if (const Json allowed = serde::member(option, "allowed_values"); allowed.is_array())
         text += indented_lines("One of " + serde::dump_json(allowed));
     }

@@ -54,10 +54,6 @@ http::Response redirect(std::string location) {
   return {.status = 303, .headers = {{"location", std::move(location)}}};
 }
 
-std::string text_in(const serde::Json& object, std::string_view key) {
-  return serde::string_member(object, key).value_or("");
-}
-
 /// The page has a sentence for each word. The details go to the log, because a URL can be forged.
 http::Response failed_login(const Trace& trace, const std::string& peer, const Error& why) {
   trace.warn("single sign-on from {} has failed: {}", peer, json_quoted(why.message));
@@ -143,7 +139,7 @@ Result<http::Sessions::Entry> SingleSignOn::redeem(const http::Request& request,
                                              {"code", std::string(request.query("code").value_or(""))},
                                              {"redirect_uri", console_url(request) + "/api/signed-in"},
                                              {"code_verifier", derived("verifier", random)}}));
-  TRY(check_id_token(at, text_in(answer, "id_token"), derived("nonce", random)));
+  TRY(check_id_token(at, serde::text_member(answer, "id_token"), derived("nonce", random)));
   http::Sessions::Entry entry{{.kind = http::Credentials::Kind::bearer, .realm = parts_.config.path}};
   TRY(take_tokens(answer, entry));
   return entry;
@@ -158,7 +154,7 @@ Status SingleSignOn::check_id_token(const Provider& provider, const std::string&
   std::string_view rest = token;
   take_until(rest, '.');
   const Bytes claims = security::from_base64(take_until(rest, '.'), security::Base64::url).value_or(Bytes());
-  if (text_in(serde::parse_json_or_null(as_text(claims)), "nonce") == nonce) return {};
+  if (serde::text_member(serde::parse_json_or_null(as_text(claims)), "nonce") == nonce) return {};
   return Error(ErrorCode::invalid_argument, "the ID token belongs to another login");
 }
 
@@ -166,11 +162,11 @@ Status SingleSignOn::take_tokens(const serde::Json& answer, http::Sessions::Entr
   // The provider may have made the old refresh token invalid, so the new one is kept whatever happens next.
   serde::Json state = serde::parse_json_or_null(entry.renewal.state);
   for (const char* kept : {"refresh_token", "id_token"}) {
-    if (!text_in(answer, kept).empty()) state[kept] = text_in(answer, kept);
+    if (!serde::text_member(answer, kept).empty()) state[kept] = serde::text_member(answer, kept);
   }
   entry.renewal.state = serde::dump_json(state);
   http::Credentials credentials = entry.credentials;
-  credentials.secret = text_in(answer, config_.uses_id_token ? "id_token" : "access_token");
+  credentials.secret = serde::text_member(answer, config_.uses_id_token ? "id_token" : "access_token");
   const Result<http::Identity> identity = parts_.authenticator(credentials);
   if (!identity.ok())
     return Error(identity.code(), "the brokers have not accepted the token: " + identity.error().message);
@@ -191,11 +187,11 @@ Status SingleSignOn::take_tokens(const serde::Json& answer, http::Sessions::Entr
 Status SingleSignOn::renew(http::Sessions::Entry& entry) {
   entry.renewal.due_ms = parts_.root.mono_ms() + kRenewalRetryMs;
   TRY_ASSIGN(const Provider at, provider());
-  TRY_ASSIGN(
-      const serde::Json answer,
-      post(at, at.token,
-           {{"grant_type", "refresh_token"},
-            {"refresh_token", text_in(serde::parse_json_or_null(entry.renewal.state), "refresh_token")}}));
+  TRY_ASSIGN(const serde::Json answer,
+             post(at, at.token,
+                  {{"grant_type", "refresh_token"},
+                   {"refresh_token",
+                    serde::text_member(serde::parse_json_or_null(entry.renewal.state), "refresh_token")}}));
   return take_tokens(answer, entry);
 }
 
@@ -225,10 +221,10 @@ std::string SingleSignOn::log_out(const http::Request& request, const http::Sess
   // If this fails, the token is still forgotten, and nobody else has it.
   if (!at->revocation.empty() && state.contains("refresh_token"))
     (void)post(*at, at->revocation,
-               {{"token", text_in(state, "refresh_token")}, {"token_type_hint", "refresh_token"}});
+               {{"token", serde::text_member(state, "refresh_token")}, {"token_type_hint", "refresh_token"}});
   if (at->end_session.empty()) return "";
   return with_parameters(at->end_session, {{"client_id", config_.client_id},
-                                           {"id_token_hint", text_in(state, "id_token")},
+                                           {"id_token_hint", serde::text_member(state, "id_token")},
                                            {"post_logout_redirect_uri", console_url(request) + '/'}});
 }
 
@@ -240,11 +236,12 @@ Result<SingleSignOn::Provider> SingleSignOn::provider() {
   const std::string base = config_.issuer.substr(0, config_.issuer.find_last_not_of('/') + 1);
   const Result<serde::Json> found = call({.url = base + "/.well-known/openid-configuration"});
   if (!found.ok()) return Error(ErrorCode::io_error, found.error().message);
-  if (text_in(*found, "issuer") != config_.issuer)
-    return Error(ErrorCode::io_error, "the provider's issuer is " + bounded_text(text_in(*found, "issuer")) +
+  if (serde::text_member(*found, "issuer") != config_.issuer)
+    return Error(ErrorCode::io_error, "the provider's issuer is " +
+                                          bounded_text(serde::text_member(*found, "issuer")) +
                                           "; oidc.issuer.url must be exactly that");
   const auto endpoint = [&](std::string_view key) {
-    return is_safe_for_tokens(text_in(*found, key)) ? text_in(*found, key) : "";
+    return is_safe_for_tokens(serde::text_member(*found, key)) ? serde::text_member(*found, key) : "";
   };
   const serde::Json* methods = serde::find_member(*found, "token_endpoint_auth_methods_supported");
   const Provider read{
@@ -290,8 +287,8 @@ Result<serde::Json> SingleSignOn::call(http::ClientRequest request) {
   return Error(
       response->status == 400 || response->status == 401 ? ErrorCode::invalid_argument : ErrorCode::io_error,
       fmt::format("{} answers {} {}: {}", request.url, response->status,
-                  bounded_text(text_in(answer, "error")),
-                  bounded_text(text_in(answer, "error_description"))));
+                  bounded_text(serde::text_member(answer, "error")),
+                  bounded_text(serde::text_member(answer, "error_description"))));
 }
 
 std::string SingleSignOn::console_url(const http::Request& request) const {

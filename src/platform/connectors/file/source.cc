@@ -53,8 +53,7 @@ class FileSource final : public connect::SourceTask {
   Status seek_to_offset() {
     const std::optional<std::string> offset = context_.offset(partition_);
     TRY_ASSIGN(position_, offset ? position_in(*offset) : Result<int64_t>(0));
-    if (const Result<serde::Json> json = serde::parse_json(offset.value_or("{}")))
-      stored_head_ = serde::string_member(*json, "head").value_or("");
+    stored_head_ = serde::text_member(serde::parse_json_or_null(offset.value_or("{}")), "head");
     return {};
   }
 

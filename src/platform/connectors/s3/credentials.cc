@@ -193,8 +193,7 @@ class KeySearch {
     if (!body)
       return body.code() == ErrorCode::not_found ? connect::unavailable(body.error().message) : body.error();
     const serde::Json answer = serde::parse_json_or_null(*body);
-    return key_in_answer(server, "Token",
-                         [&](const char* name) { return serde::string_member(answer, name).value_or(""); });
+    return key_in_answer(server, "Token", [&](const char* name) { return serde::text_member(answer, name); });
   }
 
   Result<Endpoint> sts_endpoint() const {

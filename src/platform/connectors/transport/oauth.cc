@@ -86,7 +86,7 @@ OAuthGrant OAuthGrant::client_credentials(std::string token_url, const std::stri
 
 Result<OAuthGrant> OAuthGrant::service_account(std::string_view key_json, std::string scope) {
   const serde::Json key = serde::parse_json_or_null(key_json);
-  const auto member = [&](const char* name) { return serde::string_member(key, name).value_or(""); };
+  const auto member = [&](const char* name) { return serde::text_member(key, name); };
   OAuthGrant grant{member("token_uri")};
   if (member("type") != "service_account" || origin_of(grant.token_url).empty())
     return Error(ErrorCode::invalid_config, "expected the JSON key of a service account");
@@ -144,7 +144,7 @@ Result<std::string> OAuthTokens::token(const http::Client& client) {
 }
 
 std::string OAuthTokens::granted(std::string_view member) const {
-  return serde::string_member(serde::parse_json_or_null(answer_), member).value_or("");
+  return serde::text_member(serde::parse_json_or_null(answer_), member);
 }
 
 std::string basic_login(const std::string& user, const std::string& password) {

@@ -145,6 +145,10 @@ std::optional<std::string> string_member(const Json& object, std::string_view ke
   return member->get<std::string>();
 }
 
+std::string text_member(const Json& object, std::string_view key) {
+  return string_member(object, key).value_or("");
+}
+
 std::optional<int64_t> integer_member(const Json& object, std::string_view key) {
   const Json* member = find_member(object, key);
   if (member == nullptr || !member->is_number_integer()) return std::nullopt;

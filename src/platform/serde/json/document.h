@@ -35,5 +35,7 @@ std::optional<int64_t> integer_member(const Json& object, std::string_view key);
 std::optional<bool> boolean_member(const Json& object, std::string_view key);
 /// Null if `object` is not an object, or the member is absent.
 const Json& member(const Json& object, std::string_view key);
+/// Empty unless the member is a string.
+std::string text_member(const Json& object, std::string_view key);
 
 }  // namespace millrace::serde

@@ -15,6 +15,7 @@ namespace millrace::sql {
 namespace {
 
 using serde::Json;
+using serde::text_member;
 
 Error plan_error(std::string message) {
   return {ErrorCode::invalid_record, std::move(message)};
@@ -41,20 +42,20 @@ Result<Encoding> read_plan_format(const Json& formats, serde::RecordPart part) {
   const std::string side(serde::part_name(part));
   const Json& format = serde::member(formats, side + "Format");
   const Json& options = serde::member(format, "properties");
-  const std::optional<DataFormat> known = data_format_from_name(plan_text(format, "format"));
+  const std::optional<DataFormat> known = data_format_from_name(text_member(format, "format"));
   if (!known)
     return plan_error(
-        fmt::format("its {} has the unknown format '{}'", side, bounded_text(plan_text(format, "format"))));
+        fmt::format("its {} has the unknown format '{}'", side, bounded_text(text_member(format, "format"))));
   Encoding encoding{.format = *known, .part = part};
   encoding.wrapped =
       *known != DataFormat::kafka && !contains(plan_texts(formats, side + "Features"), "UNWRAP_SINGLES") &&
       (part == serde::RecordPart::key || !contains(plan_texts(formats, "options"), "UNWRAP_SINGLE_VALUES"));
-  if (const std::string word = plan_text(options, "delimiter"); !word.empty())
+  if (const std::string word = text_member(options, "delimiter"); !word.empty())
     encoding.delimiter = word == "TAB" ? '\t' : word == "SPACE" ? ' ' : word[0];
-  if (const std::string word = lower_case(plan_text(options, "nullableRepresentation")); !word.empty())
+  if (const std::string word = lower_case(text_member(options, "nullableRepresentation")); !word.empty())
     encoding.nulls = word == "optional" ? ProtobufNulls::optional : ProtobufNulls::wrapper;
-  encoding.schema_name = plan_text(options, "fullSchemaName");
-  encoding.schema_id = parse_integer<int32_t>(plan_text(options, "schemaId"), 0);
+  encoding.schema_name = text_member(options, "fullSchemaName");
+  encoding.schema_id = parse_integer<int32_t>(text_member(options, "schemaId"), 0);
   return encoding;
 }
 
@@ -98,7 +99,7 @@ Status add_format_properties(const Json& formats, serde::RecordPart part, ast::S
 
 /// The name of a store or an internal topic: the path of its step, and `suffix`.
 std::string step_name(const Json& step, std::string_view suffix) {
-  std::string name = plan_text(serde::member(step, "properties"), "queryContext");
+  std::string name = text_member(serde::member(step, "properties"), "queryContext");
   std::ranges::replace(name, '/', '-');
   return name.append(suffix);
 }
@@ -161,8 +162,8 @@ Result<KsqldbAggregation> read_aggregation(const Json& step) {
 }
 
 Result<KsqldbInput> read_input(const Json& step) {
-  KsqldbInput input{.topic = plan_text(step, "topicName"), .store = step_name(step, "")};
-  TRY_ASSIGN(input.columns, read_plan_schema(plan_text(step, "sourceSchema")));
+  KsqldbInput input{.topic = text_member(step, "topicName"), .store = step_name(step, "")};
+  TRY_ASSIGN(input.columns, read_plan_schema(text_member(step, "sourceSchema")));
   input.store = input.store.substr(0, input.store.rfind('-')) + "-Reduce";
   const bool own_formats = serde::member(step, "stateStoreFormats").is_object();
   TRY_ASSIGN(input.store_value,
@@ -177,7 +178,7 @@ Status read_step(const Json& step, KsqldbQuery& query) {
   if (!step.is_object()) return {};
   for (const std::string_view side : {"source", "leftSource", "rightSource"})
     TRY(read_step(serde::member(step, side), query));
-  const std::string kind = plan_text(step, "@type");
+  const std::string kind = text_member(step, "@type");
   if (kind == "tableSuppressV1")
     return plan_error(
         "its EMIT FINAL is of an early kind, whose buffer cannot be read. Create the query again");
@@ -191,34 +192,30 @@ Status read_step(const Json& step, KsqldbQuery& query) {
 
 }  // namespace
 
-std::string plan_text(const Json& object, std::string_view key) {
-  return serde::string_member(object, key).value_or("");
-}
-
 Result<ast::Statement> read_declaration(const Json& command) {
   ast::Statement statement{.kind = ast::StatementKind::create_source,
-                           .name = {plan_text(command, "sourceName")},
-                           .table = plan_text(command, "@type") == "createTableV1",
+                           .name = {text_member(command, "sourceName")},
+                           .table = text_member(command, "@type") == "createTableV1",
                            .read_only = serde::boolean_member(command, "isSource").value_or(false)};
-  TRY_ASSIGN(statement.columns, read_plan_schema(plan_text(command, "schema")));
-  add_property(statement, "KAFKA_TOPIC", plan_text(command, "topicName"));
+  TRY_ASSIGN(statement.columns, read_plan_schema(text_member(command, "schema")));
+  add_property(statement, "KAFKA_TOPIC", text_member(command, "topicName"));
   for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value})
     TRY(add_format_properties(serde::member(command, "formats"), part, statement));
   for (ast::Column& column : statement.columns) {
     if (statement.table && column.role == ast::ColumnRole::key) column.role = ast::ColumnRole::primary_key;
   }
   const Json& time = serde::member(command, "timestampColumn");
-  add_property(statement, "TIMESTAMP", plan_text(time, "column"));
-  add_property(statement, "TIMESTAMP_FORMAT", plan_text(time, "format"));
+  add_property(statement, "TIMESTAMP", text_member(time, "column"));
+  add_property(statement, "TIMESTAMP_FORMAT", text_member(time, "format"));
   const Json& window = serde::member(command, "windowInfo");
-  add_property(statement, "WINDOW_TYPE", plan_text(window, "type"));
+  add_property(statement, "WINDOW_TYPE", text_member(window, "type"));
   if (const Json& seconds = serde::member(window, "size"); seconds.is_number())
     add_property(statement, "WINDOW_SIZE", fmt::format("{:.0f} MILLISECONDS", seconds.get<double>() * 1000));
   return statement;
 }
 
 Status read_query_plan(const Json& plan, KsqldbQuery& query) {
-  if (!plan_text(plan, "runtimeId").empty())
+  if (!text_member(plan, "runtimeId").empty())
     return plan_error(
         "it shares its group with other queries (ksql.runtime.feature.shared.enabled). Create it again");
   return read_step(serde::member(plan, "physicalPlan"), query);

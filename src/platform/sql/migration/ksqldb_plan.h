@@ -6,9 +6,6 @@
 
 namespace millrace::sql {
 
-/// Empty unless it is a string.
-std::string plan_text(const serde::Json& object, std::string_view key);
-
 /// From createStreamV1 or createTableV1 to KsqldbSource::declaration.
 Result<ast::Statement> read_declaration(const serde::Json& command);
 /// Sets KsqldbQuery::inputs and KsqldbQuery::aggregation.

@@ -22,7 +22,7 @@ class CommandFold {
   CommandFold(KsqldbService& service, const serde::Json& command, int64_t timestamp_ms)
       : service_(service),
         command_(command),
-        text_(plan_text(command, "statement")),
+        text_(serde::text_member(command, "statement")),
         timestamp_ms_(timestamp_ms) {}
 
   Status run() {
@@ -30,7 +30,7 @@ class CommandFold {
     if (!plan.is_object()) return fold_statement();
     const serde::Json& ddl = serde::member(plan, "ddlCommand");
     const serde::Json& query = serde::member(plan, "queryPlan");
-    const std::string name = plan_text(ddl, "sourceName");
+    const std::string name = serde::text_member(ddl, "sourceName");
     // Some releases store a plan for CREATE ... IF NOT EXISTS although the name exists, and do not run it.
     const std::string start = upper_case(text_.substr(0, 30));
     if ((start.starts_with("CREATE STREAM IF NOT EXISTS") ||
@@ -39,8 +39,8 @@ class CommandFold {
       return {};
     if (ddl.is_object()) TRY(fold_definition(ddl));
     if (!query.is_object()) return {};
-    KsqldbQuery& added =
-        put_query(plan_text(query, "queryId"), name.empty() ? plan_text(query, "sink") : name);
+    KsqldbQuery& added = put_query(serde::text_member(query, "queryId"),
+                                   name.empty() ? serde::text_member(query, "sink") : name);
     added.inserts = name.empty();
     if (const Status read = read_query_plan(query, added); !read) added.problem = read.error().message;
     return {};
@@ -48,7 +48,7 @@ class CommandFold {
 
  private:
   Status fold_definition(const serde::Json& ddl) {
-    const std::string kind = plan_text(ddl, "@type"), name = plan_text(ddl, "sourceName");
+    const std::string kind = serde::text_member(ddl, "@type"), name = serde::text_member(ddl, "sourceName");
     if (kind == "createStreamV1" || kind == "createTableV1") {
       Result<ast::Statement> declaration = read_declaration(ddl);
       service_.sources[name] = declaration ? KsqldbSource{std::move(*declaration)}
@@ -58,11 +58,11 @@ class CommandFold {
     } else if (kind == "alterSourceV1") {
       alter(name);
     } else if (kind == "registerTypeV1") {
-      const std::string type = plan_text(ddl, "typeName");
+      const std::string type = serde::text_member(ddl, "typeName");
       service_.types.try_emplace(
-          type, fmt::format("CREATE TYPE {} AS {};", quote_name(type), plan_text(ddl, "type")));
+          type, fmt::format("CREATE TYPE {} AS {};", quote_name(type), serde::text_member(ddl, "type")));
     } else if (kind == "dropTypeV1") {
-      service_.types.erase(plan_text(ddl, "typeName"));
+      service_.types.erase(serde::text_member(ddl, "typeName"));
     } else {
       return Error(ErrorCode::invalid_record,
                    fmt::format("its plan has the unknown command '{}'", bounded_text(kind)));
@@ -151,7 +151,8 @@ class CommandFold {
             service_.prefix() + serde::string_member(server, "ksql.persistent.prefix").value_or("query_"),
         .sink = sink,
         .text = text_,
-        .from_beginning = lower_case(plan_text(server, "ksql.streams.auto.offset.reset")) == "earliest",
+        .from_beginning =
+            lower_case(serde::text_member(server, "ksql.streams.auto.offset.reset")) == "earliest",
         .created_ms = timestamp_ms_,
         .defined_ms = timestamp_ms_};
     for (const std::string_view key : kKeptServerKeys) {
