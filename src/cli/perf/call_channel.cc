@@ -80,10 +80,9 @@ Status CallChannel::receive() {
       if (end_ == buffer_.size()) buffer_.resize(2 * buffer_.size());
     }
     const size_t room = buffer_.size() - end_;
-    const Result<size_t> got = socket().receive(MutableByteView(buffer_).subspan(end_));
-    if (!got.ok()) return got.error();
-    if (*got == 0) return {};
-    end_ += *got;
+    TRY_ASSIGN(const size_t got, socket().receive(MutableByteView(buffer_).subspan(end_)));
+    if (got == 0) return {};
+    end_ += got;
     const int64_t now = now_ns();
     while (end_ - begin_ >= sizeof(int32_t)) {
       const auto size = load_be<int32_t>(buffer_.data() + begin_);
@@ -95,7 +94,7 @@ Status CallChannel::receive() {
       TRY(answer(ByteView(buffer_).subspan(begin_ + sizeof(int32_t), static_cast<size_t>(size)), now));
       begin_ += whole;
     }
-    if (*got < room) return {};
+    if (got < room) return {};
   }
 }
 

@@ -54,9 +54,8 @@ void FetchChannel::ask() {
 
 Status FetchChannel::flush() {
   if (sent_ < request_.size()) {
-    const Result<size_t> n = socket().send(ByteView(request_).subspan(sent_));
-    if (!n.ok()) return n.error();
-    sent_ += *n;
+    TRY_ASSIGN(const size_t n, socket().send(ByteView(request_).subspan(sent_)));
+    sent_ += n;
   }
   return {};
 }
@@ -76,28 +75,25 @@ Status FetchChannel::receive() {
     if (state_ == State::skip && kept() == 0 && skip_left_ >= kDiscardMin) {
       if (buffer_.size() < kDiscardBytes) buffer_.resize(kDiscardBytes);
       const size_t most = std::min<uint64_t>(skip_left_, kDiscardBytes);
-      const Result<size_t> got = socket().receive(MutableByteView(buffer_).first(most), true);
-      if (!got.ok()) return got.error();
-      if (*got == 0) return {};
-      skip_left_ -= *got;
-      records_left_ -= *got;
-      frame_left_ -= *got;
+      TRY_ASSIGN(const size_t got, socket().receive(MutableByteView(buffer_).first(most), true));
+      if (got == 0) return {};
+      skip_left_ -= got;
+      records_left_ -= got;
+      frame_left_ -= got;
       if (skip_left_ == 0) state_ = records_left_ > 0 ? State::batch : State::partition_end;
       continue;
     }
     make_room(std::max(kBufferBytes, kept() + kHeadBytesMax));
     // Reads little beyond the bytes that are dropped: the kernel can drop them at less cost.
     const size_t room = std::min(buffer_.size() - end_, kBufferBytes);
-    const Result<size_t> got = socket().receive(MutableByteView(buffer_).subspan(end_, room));
-    if (!got.ok()) return got.error();
-    if (*got == 0) return {};
-    end_ += *got;
+    TRY_ASSIGN(const size_t got, socket().receive(MutableByteView(buffer_).subspan(end_, room)));
+    if (got == 0) return {};
+    end_ += got;
     for (;;) {
-      const Result<bool> more = step();
-      if (!more.ok()) return more.error();
-      if (!*more) break;
+      TRY_ASSIGN(const bool more, step());
+      if (!more) break;
     }
-    if (*got < room) return {};
+    if (got < room) return {};
   }
   return {};
 }
@@ -261,9 +257,8 @@ Result<bool> FetchChannel::read_batch() {
   }
   b = buffer_.data() + begin_;
   if (options_.verify) {
-    const auto batch = record::BatchView::parse(ByteView(b, needed));
-    if (!batch.ok()) return batch.error();
-    if (!batch->crc_matches())
+    TRY_ASSIGN(const auto batch, record::BatchView::parse(ByteView(b, needed)));
+    if (!batch.crc_matches())
       return Error(ErrorCode::corrupt, "wrong CRC in the batch at " + std::to_string(base));
     // Only the first batch may begin before the requested offset, and the topic is not compacted: there are
     // no gaps.

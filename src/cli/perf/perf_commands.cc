@@ -70,9 +70,7 @@ Status execute(const PerfConnections& options, const CommandContext& context) {
   }
   const double opened_s = static_cast<double>(now_ns() - began) / 1e9;
   TRY_ASSIGN(const auto opened, costs());
-  if (const Status s = session->pause(static_cast<int64_t>(options.hold_s * 1e3)); !s.ok()) {
-    return s.error();
-  }
+  TRY(session->pause(static_cast<int64_t>(options.hold_s * 1e3)));
   TRY_ASSIGN(const auto after, costs());
   Json report = Json::object();
   report["connections"] = options.count;

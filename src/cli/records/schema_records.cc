@@ -32,9 +32,8 @@ Result<serde::ParsedSchemaPtr> fallback_schema(registry::Client& remote,
                                                const registry::SchemaChoice& choice) {
   if (choice.text) return serde::parse_schema(*choice.format, *choice.text);
   if (!choice.id) return serde::ParsedSchemaPtr();
-  const Result<registry::RegisteredSchema> found = remote.by_id(*choice.id);
-  if (!found.ok()) return found.error();
-  return found->parsed;
+  TRY_ASSIGN(const registry::RegisteredSchema found, remote.by_id(*choice.id));
+  return found.parsed;
 }
 
 Status decode_record_part(registry::Client& remote, serde::RecordPart part,
