@@ -13,7 +13,6 @@ namespace millrace::cli::perf {
 class ProduceCalls final : public Calls {
  public:
   struct Options {
-    int16_t version = kProduceVersionMax;
     int16_t acks = -1;
     ProduceFrame frame;
     int32_t records = 1;              // per batch
@@ -28,7 +27,7 @@ class ProduceCalls final : public Calls {
   Bytes make_frame() override { return options_.frame.bytes; }
   void prepare(Bytes& frame, int64_t due_ns) override;
   bool answered() const override { return options_.acks != 0; }
-  Result<Verdict> judge(ByteView answer) override { return judge_produce(options_.version, answer); }
+  Result<Verdict> judge(ByteView answer) override { return judge_produce(answer); }
   uint64_t records() const override { return records_; }
   uint64_t bytes() const override { return bytes_; }
 

@@ -215,9 +215,8 @@ void skip_compact(wire::Reader& r) {
 
 }  // namespace
 
-Result<Verdict> judge_produce(int16_t version, ByteView answer) {
-  (void)version;  // versions 10 and later add only tagged fields
-  wire::Reader r(answer);
+Result<Verdict> judge_produce(ByteView answer) {
+  wire::Reader r(answer);  // versions 10 and later add only tagged fields
   ErrorCode worst = ErrorCode::none;
   (void)r.read_i32();  // correlation id
   r.skip_tags();

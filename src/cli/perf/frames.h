@@ -87,7 +87,7 @@ struct Verdict {
   ErrorCode code = ErrorCode::none;
 };
 /// The first error code in a Produce answer, or ErrorCode::none. Errors: corrupt.
-Result<Verdict> judge_produce(int16_t version, ByteView answer);
+Result<Verdict> judge_produce(ByteView answer);
 Result<Verdict> judge_commit(ByteView answer);
 Result<Verdict> judge_versions(ByteView answer);
 

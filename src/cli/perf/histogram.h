@@ -15,7 +15,6 @@ class Histogram {
   /// Negative values count as 0.
   void record(int64_t ns);
   void add(const Histogram& other);
-  void clear() { *this = Histogram(); }
 
   uint64_t count() const { return count_; }
   int64_t max_ns() const { return max_; }

@@ -199,7 +199,6 @@ Status add_producers(const PerfLoad& options, Session& session, const std::map<i
     TRY_ASSIGN(const Bytes batch, make_batch(shape, i + 1, stamp_offset));
     scene.batch_bytes = batch.size();
     ProduceCalls::Options calls;
-    calls.version = leader.produce_version;
     calls.acks = acks;
     calls.records = shape.records;
     calls.partitions = leader.partitions;

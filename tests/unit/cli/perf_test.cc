@@ -78,7 +78,6 @@ TEST_CASE("a produce frame is what the codec would have written, before and afte
   REQUIRE(batch.ok());
   REQUIRE(stamp > record::kBatchHeaderSize);
   ProduceCalls::Options options;
-  options.version = 9;
   options.records = 3;
   options.partitions = {4, 6, 9};
   options.first_partition = 2;
@@ -148,13 +147,13 @@ TEST_CASE("the first error of an answer is found, and a truncated answer is one"
   topic.partition_responses.resize(3);
   for (const int16_t version : {int16_t{9}, int16_t{12}}) {
     topic.partition_responses[1].error_code = 0;
-    CHECK(judge_produce(version, answer_of(response, version)).value().code == ErrorCode::none);
+    CHECK(judge_produce(answer_of(response, version)).value().code == ErrorCode::none);
     topic.partition_responses[1].error_code = 6;
     topic.partition_responses[1].error_message = "moved";
     Bytes answer = answer_of(response, version);
-    CHECK(judge_produce(version, answer).value().code == ErrorCode::not_leader_or_follower);
+    CHECK(judge_produce(answer).value().code == ErrorCode::not_leader_or_follower);
     answer.pop_back();
-    CHECK_FALSE(judge_produce(version, answer).ok());
+    CHECK_FALSE(judge_produce(answer).ok());
   }
 }
 
@@ -266,7 +265,6 @@ TEST_CASE("calls keep so many under way, in order, and notice an answer out of t
   size_t stamp = 0;
   const Bytes batch = some_batch(1, 10, stamp).value();
   ProduceCalls::Options options;
-  options.version = 9;
   options.partitions = {0};
   options.frame = make_produce_frame(9, "t", 1, 1000, batch, stamp, 1);
   Pair sockets;
