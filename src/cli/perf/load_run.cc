@@ -124,11 +124,7 @@ Status LoadRun::begin_window(int64_t now) {
   fetches_tally_.clear();
   before_ = {};
   window_ns_ = now;
-  costs_before_.clear();
-  for (const int32_t pid : options_.broker_pids) {
-    TRY_ASSIGN(ProcessCost cost, cost_of(pid));
-    costs_before_.push_back(cost);
-  }
+  TRY_ASSIGN(costs_before_, costs_of(options_.broker_pids));
   TRY_ASSIGN(own_before_, cost_of(::getpid()));
   return {};
 }

@@ -41,15 +41,7 @@ Status execute(const PerfConnections& options, const CommandContext& context) {
   TRY_ASSIGN(const auto view, session->metadata(std::vector<std::string>{}));
   if (view.brokers().empty()) return Error(ErrorCode::not_found, "the cluster's metadata lists no broker");
   const io::Endpoint endpoint = view.brokers().begin()->second.endpoint;
-  const auto costs = [&]() -> Result<std::vector<ProcessCost>> {
-    std::vector<ProcessCost> all;
-    for (const int32_t pid : options.broker_pids) {
-      TRY_ASSIGN(ProcessCost cost, cost_of(pid));
-      all.push_back(cost);
-    }
-    return all;
-  };
-  TRY_ASSIGN(const auto before, costs());
+  TRY_ASSIGN(const auto before, costs_of(options.broker_pids));
   const int64_t began = now_ns();
   std::vector<std::unique_ptr<CallChannel>> held;
   Tally tally;
@@ -69,9 +61,9 @@ Status execute(const PerfConnections& options, const CommandContext& context) {
     }
   }
   const double opened_s = static_cast<double>(now_ns() - began) / 1e9;
-  TRY_ASSIGN(const auto opened, costs());
+  TRY_ASSIGN(const auto opened, costs_of(options.broker_pids));
   TRY(session->pause(static_cast<int64_t>(options.hold_s * 1e3)));
-  TRY_ASSIGN(const auto after, costs());
+  TRY_ASSIGN(const auto after, costs_of(options.broker_pids));
   Json report = Json::object();
   report["connections"] = options.count;
   report["opened_s"] = opened_s;

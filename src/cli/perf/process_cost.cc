@@ -76,4 +76,12 @@ Result<ProcessCost> cost_of(int32_t pid) {
   return cost;
 }
 
+Result<std::vector<ProcessCost>> costs_of(const std::vector<int32_t>& pids) {
+  std::vector<ProcessCost> all;
+  for (const int32_t pid : pids) {
+    TRY_ASSIGN(all.emplace_back(), cost_of(pid));
+  }
+  return all;
+}
+
 }  // namespace millrace::cli::perf

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "base/result.h"
 
@@ -22,5 +23,6 @@ struct ProcessCost {
 
 /// Errors: not_found (no such process), io_error.
 Result<ProcessCost> cost_of(int32_t pid);
+Result<std::vector<ProcessCost>> costs_of(const std::vector<int32_t>& pids);
 
 }  // namespace millrace::cli::perf
