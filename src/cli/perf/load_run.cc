@@ -23,11 +23,7 @@ constexpr int64_t kWaitMax = 100'000'000;
 LoadRun::LoadRun(LoadOptions options)
     : options_(std::move(options)), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
 
-LoadRun::~LoadRun() {
-  calls_.clear();
-  fetches_.clear();
-  if (epoll_ >= 0) ::close(epoll_);
-}
+LoadRun::~LoadRun() = default;
 
 void LoadRun::add(std::unique_ptr<LoadClient> client) {
   clients_.push_back(std::move(client));
@@ -41,7 +37,7 @@ Status LoadRun::watch(size_t index) {
   e.events = events;
   e.data.u64 = index;
   const int how = w.events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
-  if (::epoll_ctl(epoll_, how, w.channel->socket().descriptor(), &e) != 0) {
+  if (::epoll_ctl(epoll_.get(), how, w.channel->socket().descriptor(), &e) != 0) {
     return Error(ErrorCode::io_error, std::string("epoll: ") + io::posix_message(errno));
   }
   w.events = events;
@@ -92,7 +88,8 @@ Status LoadRun::wait_and_serve(int64_t until_ns) {
   std::array<epoll_event, 256> events;
   int64_t wait = options_.spin ? 0 : std::clamp<int64_t>(until_ns - now_ns(), 0, kWaitMax);
   const timespec timeout{.tv_sec = 0, .tv_nsec = static_cast<long>(wait)};
-  const int n = ::epoll_pwait2(epoll_, events.data(), static_cast<int>(events.size()), &timeout, nullptr);
+  const int n =
+      ::epoll_pwait2(epoll_.get(), events.data(), static_cast<int>(events.size()), &timeout, nullptr);
   if (n < 0 && errno != EINTR) {
     return Error(ErrorCode::io_error, std::string("epoll: ") + io::posix_message(errno));
   }

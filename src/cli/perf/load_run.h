@@ -13,6 +13,7 @@
 #include "cli/perf/call_channel.h"
 #include "cli/perf/fetch_channel.h"
 #include "cli/perf/process_cost.h"
+#include "io/descriptor.h"
 
 namespace millrace::cli::perf {
 
@@ -89,7 +90,7 @@ class LoadRun {
   LoadSample sample(int64_t now);
 
   const LoadOptions options_;
-  int epoll_ = -1;
+  const io::Descriptor epoll_;
   std::vector<std::unique_ptr<CallChannel>> calls_;
   std::vector<std::unique_ptr<FetchChannel>> fetches_;
   std::vector<std::unique_ptr<LoadClient>> clients_;
