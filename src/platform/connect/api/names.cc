@@ -3,15 +3,13 @@
 #include <fmt/format.h>
 
 #include "base/strings/utf8.h"
+#include "platform/http/syntax.h"
 
 namespace millrace::connect {
 namespace {
 
 bool is_ascii_digit(char c) {
   return c >= '0' && c <= '9';
-}
-bool is_alphanumeric(char c) {
-  return is_ascii_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
 // Debezium replaces UTF-16 units, so one character can become two underscores.
@@ -27,7 +25,7 @@ std::string topic_name_of(std::string_view name, bool escapes) {
   while (!name.empty()) {
     const char c = name[0];
     const std::u16string units = take_utf16(name);
-    if (is_alphanumeric(c) || c == '.' || c == '-') {
+    if (http::is_alphanumeric_or(c, ".-")) {
       out += c;
     } else {
       append_replacement(units, escapes, out);
@@ -46,7 +44,7 @@ std::string adjusted_name(std::string_view name, std::string_view mode, bool has
     const std::u16string units = take_utf16(name);
     if (leads_with_digit && !escapes) {
       out += {'_', c};
-    } else if ((is_alphanumeric(c) && !leads_with_digit) || (c == '.' && has_parts)) {
+    } else if ((http::is_alphanumeric_or(c, "") && !leads_with_digit) || (c == '.' && has_parts)) {
       out += c;
     } else {
       append_replacement(units, escapes, out);
