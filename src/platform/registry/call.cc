@@ -24,8 +24,7 @@ std::optional<Mode> stored_mode(const Store& store, const std::string& scope) {
   const std::string* stored = store.setting(Setting::mode, scope);
   if (stored == nullptr) return std::nullopt;
   // A mode of a newer registry is read as the safest one.
-  return mode_from_name(serde::string_member(object_of(*stored), "mode").value_or(""))
-      .value_or(Mode::read_only);
+  return mode_from_name(serde::text_member(object_of(*stored), "mode")).value_or(Mode::read_only);
 }
 
 }  // namespace
@@ -55,7 +54,7 @@ std::string RegistryCall::follow_alias(const std::string& name) const {
   const std::string* config =
       split_subject(name).name.empty() ? nullptr : store.setting(Setting::config, name);
   if (config == nullptr || config->find(R"("alias")") == std::string::npos) return name;
-  const std::string alias = serde::string_member(object_of(*config), "alias").value_or("");
+  const std::string alias = serde::text_member(object_of(*config), "alias");
   return alias.empty() ? name : resolve_subject(alias, name);
 }
 

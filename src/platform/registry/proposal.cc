@@ -86,7 +86,7 @@ Checked<std::vector<serde::TagChange>> requested_tags(const serde::Json& body, s
     for (const serde::Json& item : *list) {
       const serde::Json* entity = serde::find_member(item, "schemaEntity");
       const auto path = entity != nullptr ? serde::string_member(*entity, "entityPath") : std::nullopt;
-      const std::string type = path ? serde::string_member(*entity, "entityType").value_or("") : "";
+      const std::string type = path ? serde::text_member(*entity, "entityType") : "";
       if (type != "sr_field" && type != "sr_record")
         return invalid_schema(
             "a change of tags needs a schemaEntity with an entityPath, and the entityType sr_field or "

@@ -76,10 +76,9 @@ Verdict judge_proposal(const RegistryCall& call, const Proposal& p, const Versio
     if (!property || group == property_of(v.content->metadata, *property)) earlier.push_back(&v);
   }
   std::ranges::reverse(earlier);
-  const Level* level = find_level(serde::string_member(p.config, "compatibilityLevel").value_or(""));
+  const Level* level = find_level(serde::text_member(p.config, "compatibilityLevel"));
   if (level == nullptr) return {{"The stored compatibility level is not known"}};
-  const bool lenient =
-      upper_case(serde::string_member(p.config, "compatibilityPolicy").value_or("")) == "LENIENT";
+  const bool lenient = upper_case(serde::text_member(p.config, "compatibilityPolicy")) == "LENIENT";
   Verdict verdict =
       check_compatibility(call.store, p.subject, *p.parsed, earlier, *level, lenient, *p.budget);
   const bool fields = is_set(p, "validateFields", call.policy.validates_fields);

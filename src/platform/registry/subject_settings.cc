@@ -177,7 +177,7 @@ Outcome put_mode(const RegistryCall& call) {
     TRY(check_mode_mutable(call));
     return delete_setting(call, Setting::mode, "{}");
   }
-  const std::optional<Mode> mode = mode_from_name(serde::string_member(body, "mode").value_or(""));
+  const std::optional<Mode> mode = mode_from_name(serde::text_member(body, "mode"));
   if (!mode)
     return Refusal{Code::invalid_mode, "Invalid mode: use READWRITE, READONLY, READONLY_OVERRIDE or IMPORT."};
   if (mode == Mode::forward && scope != ":.__GLOBAL:")

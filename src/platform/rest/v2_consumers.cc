@@ -67,7 +67,7 @@ Status override_config(const Json& body, InstanceConfig& config) {
                    "format must be binary, json, string, avro, protobuf or jsonschema");
   config.format = *format;
   if (has_member(body, "auto.offset.reset")) {
-    const auto start = start_named(serde::string_member(body, "auto.offset.reset").value_or(""));
+    const auto start = start_named(serde::text_member(body, "auto.offset.reset"));
     if (!start)
       return problem(Problem::consumer_config, "auto.offset.reset must be earliest, latest or none");
     config.consumer.start = *start;

@@ -44,7 +44,7 @@ Placement placement_in(const serde::Json& message) {
   const serde::Json* list = serde::find_member(message, "placement");
   if (list == nullptr || !list->is_array()) return out;
   for (const serde::Json& entry : *list) {
-    const std::string worker = serde::string_member(entry, "worker").value_or("");
+    const std::string worker = serde::text_member(entry, "worker");
     for (const TaskId& id : tasks_in(entry, "tasks")) out.workers[id] = worker;
     if (const auto until_ms = serde::integer_member(entry, "awaited_ms")) out.awaited[worker] = *until_ms;
   }
@@ -134,8 +134,8 @@ client::GroupProtocol::Assignments WorkerGroup::lead(const std::vector<client::J
   joined_workers_.clear();
   for (const client::JoinedMember& member : joined) {
     const serde::Json offer = serde::parse_json_or_null(as_text(member.metadata));
-    members.push_back({serde::string_member(offer, "worker").value_or(""), tasks_in(offer, "assigned"),
-                       tasks_in(offer, "stopping")});
+    members.push_back(
+        {serde::text_member(offer, "worker"), tasks_in(offer, "assigned"), tasks_in(offer, "stopping")});
     joined_workers_.insert(members.back().worker);
   }
   client::GroupProtocol::Assignments out;

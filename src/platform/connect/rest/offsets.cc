@@ -75,8 +75,7 @@ Result<OffsetList> offsets_in_body(const Call& call) {
 
 std::optional<int64_t> whole_number(const serde::Json& object, std::string_view key, int64_t most) {
   const std::optional<int64_t> number = serde::integer_member(object, key);
-  return parse_integer(number ? std::to_string(*number) : serde::string_member(object, key).value_or(""), 0,
-                       most);
+  return parse_integer(number ? std::to_string(*number) : serde::text_member(object, key), 0, most);
 }
 
 SinkCheckpoints checkpoints_of(const Call& call, const OffsetAccess& access) {

@@ -42,7 +42,7 @@ Answer get_logger(const Call& call) {
 Answer set_logger(const Call& call) {
   TRY_ASSIGN(const serde::Json body, call.body());
   const std::string logger = bounded_text(call.request.param("logger"));
-  const std::string level = upper_case(serde::string_member(body, "level").value_or(""));
+  const std::string level = upper_case(serde::text_member(body, "level"));
   if (!LogLevels::parse(level))
     return Error(ErrorCode::invalid_argument, R"(The body must be like {"level": "DEBUG"}.)");
   if (lower_case(call.request.query("scope").value_or("")) == "cluster") {

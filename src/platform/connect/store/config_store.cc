@@ -19,7 +19,7 @@ Journal::Entry target_entry(const std::string& name, TargetState target) {
 
 bool read_target(const Json& json, StoredConnector& connector) {
   const std::string state =
-      serde::string_member(json, "state.v2").value_or(serde::string_member(json, "state").value_or(""));
+      serde::string_member(json, "state.v2").value_or(serde::text_member(json, "state"));
   if (!json.is_null() && state != "STARTED" && state != "PAUSED" && state != "STOPPED") return false;
   connector.target = state == "PAUSED"    ? TargetState::paused
                      : state == "STOPPED" ? TargetState::stopped
@@ -69,7 +69,7 @@ bool ConfigStore::apply(std::string_view key, std::optional<std::string_view> va
                      serde::boolean_member(*json, "only-failed").value_or(false),
                      serde::integer_member(*json, "task")});
   } else if (loaded_ && take_prefix(key, "logger-cluster-")) {
-    events_.log_level(std::string(key), serde::string_member(*json, "level").value_or(""));
+    events_.log_level(std::string(key), serde::text_member(*json, "level"));
   }
   return true;
 }

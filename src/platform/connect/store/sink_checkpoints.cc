@@ -26,7 +26,7 @@ std::string history_key(const std::string& topic) {
 
 TopicHistory history_of(const serde::Json& json) {
   constexpr int64_t kGenerationMax = INT16_MAX - 1;
-  return {uuid_or_zero(serde::string_member(json, "topic_id").value_or("")),
+  return {uuid_or_zero(serde::text_member(json, "topic_id")),
           static_cast<int32_t>(
               std::clamp<int64_t>(serde::integer_member(json, "generation").value_or(0), 0, kGenerationMax)),
           serde::boolean_member(json, "offsets_were_set").value_or(false)};
@@ -113,7 +113,7 @@ std::optional<SinkCheckpoint> SinkCheckpoints::read(std::string_view kind,
   const serde::Json json = serde::parse_json_or_null(store_.find(owner_, key_of(kind, where)).value_or(""));
   const std::optional<int64_t> offset = serde::integer_member(json, "offset");
   if (!offset || *offset < 0) return std::nullopt;
-  const auto text = [&](std::string_view key) { return serde::string_member(json, key).value_or(""); };
+  const auto text = [&](std::string_view key) { return serde::text_member(json, key); };
   return SinkCheckpoint{uuid_or_zero(text("topic_id")), *offset, text("note"),
                         serde::boolean_member(json, "paused").value_or(false), text("refusal")};
 }

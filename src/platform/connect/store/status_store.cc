@@ -54,7 +54,7 @@ bool StatusStore::apply(std::string_view key, std::optional<std::string_view> va
   const std::optional<TaskId> id = id_of_status_key(key);
   const Result<serde::Json> json = serde::parse_json(value.value_or("null"));
   if (!id || !json.ok()) return false;
-  const auto text = [&](std::string_view name) { return serde::string_member(*json, name).value_or(""); };
+  const auto text = [&](std::string_view name) { return serde::text_member(*json, name); };
   const auto* state = std::ranges::find(kStateNames, text("state"));
   statuses_.erase(*id);
   if (state != std::end(kStateNames)) {

@@ -90,7 +90,7 @@ class SourceRun final : public Run {
     const auto refusal = context_.offsets.find(kRefusalPartition);
     if (refusal != context_.offsets.end() && !(recovers && recovers(config_.connector.options()))) {
       TRY_ASSIGN(const serde::Json json, serde::parse_json(refusal->second));
-      return Error(ErrorCode::offset_out_of_range, serde::string_member(json, "reason").value_or(""));
+      return Error(ErrorCode::offset_out_of_range, serde::text_member(json, "reason"));
     }
     TRY_ASSIGN(task_, config_.connector.plugin->make_source(config_.connector.options(), context_));
     stored_ms_ = context_.mono_ms();

@@ -28,10 +28,9 @@ Error refusal_of(const http::Response& response) {
   const serde::Json* error = body ? serde::find_member(*body, "error") : nullptr;
   const serde::Json* errors = error != nullptr ? serde::find_member(*error, "errors") : nullptr;
   if (errors == nullptr || errors->empty()) return status_error(response.status, status_text(response));
-  const std::string reason = serde::string_member(errors->front(), "reason").value_or("");
-  const std::string message =
-      fmt::format("HTTP {} {}: {}", response.status, reason,
-                  serde::string_member(*error, "message").value_or("").substr(0, kMessageBytesMax));
+  const std::string reason = serde::text_member(errors->front(), "reason");
+  const std::string message = fmt::format("HTTP {} {}: {}", response.status, reason,
+                                          serde::text_member(*error, "message").substr(0, kMessageBytesMax));
   return is_transient_reason(reason) ? connect::unavailable(message) : status_error(response.status, message);
 }
 

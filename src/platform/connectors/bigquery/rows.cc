@@ -182,7 +182,7 @@ struct RowWriter {
 };
 
 std::string folded_name(const Json& column) {
-  return lower_case(serde::string_member(column, "name").value_or(""));
+  return lower_case(serde::text_member(column, "name"));
 }
 
 }  // namespace

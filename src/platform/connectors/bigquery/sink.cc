@@ -87,9 +87,7 @@ class Sink final : public BatchSink {
   }
 
   Error error_of(const Item& row, const serde::Json& error) const {
-    const auto member = [&](const char* name) {
-      return bounded_text(serde::string_member(error, name).value_or(""));
-    };
+    const auto member = [&](const char* name) { return bounded_text(serde::text_member(error, name)); };
     const std::string reason = member("reason");
     const std::string text = lower_case(member("message"));
     // Tables has made the columns fit this schema. Such a change takes minutes to reach all servers.

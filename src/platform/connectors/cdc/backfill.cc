@@ -106,7 +106,7 @@ void Backfill::load(const Json& offset) {
   is_paused_ = serde::boolean_member(offset, "snapshot_paused").value_or(false);
   signal_offset_ = std::max<int64_t>(0, serde::integer_member(offset, "signal_offset").value_or(0));
   for (const Json& entry : list_in(offset, "incremental_snapshot_collections"))
-    inherited_.insert(serde::string_member(entry, "incremental_snapshot_collections_id").value_or(""));
+    inherited_.insert(serde::text_member(entry, "incremental_snapshot_collections_id"));
 }
 
 void Backfill::save(Json& offset) const {
@@ -171,7 +171,7 @@ Status Backfill::poll_signal_topic() {
       if (message.key != recorder_.prefix()) continue;
       const Result<Json> json = serde::parse_json(message.value);
       const Json* data = json.ok() ? serde::find_member(*json, "data") : nullptr;
-      polled_.push_back({json.ok() ? serde::string_member(*json, "type").value_or("") : "",
+      polled_.push_back({json.ok() ? serde::text_member(*json, "type") : "",
                          data != nullptr ? serde::dump_json(*data) : ""});
     }
     if (std::ranges::any_of(polled_, starts_snapshot)) TRY(mark_end());
@@ -208,7 +208,7 @@ Status Backfill::obey(const Signal& signal) {
   if (signal.type != "log")
     return bad_signal(
         "the types are execute-snapshot, stop-snapshot, pause-snapshot, resume-snapshot and log");
-  context_.trace().info("signal: {}", bounded_text(serde::string_member(*data, "message").value_or("")));
+  context_.trace().info("signal: {}", bounded_text(serde::text_member(*data, "message")));
   return {};
 }
 
@@ -227,7 +227,7 @@ Status Backfill::obey_for_tables(bool starts, const Json& data) {
   }
   for (const Json& condition : *conditions) {
     TRY_ASSIGN(Collection collection, Collection::read(serde::find_member(condition, "data-collection")));
-    collection.filter = serde::string_member(condition, "filter").value_or("");
+    collection.filter = serde::text_member(condition, "filter");
     filtered.push_back(std::move(collection));
   }
   TRY_ASSIGN(std::vector<TableName> tables, log_.tables());
@@ -243,8 +243,8 @@ Status Backfill::obey_for_tables(bool starts, const Json& data) {
     if ((starts || !wanted.empty()) && std::ranges::none_of(wanted, names_it)) continue;
     TableRead& read = named.emplace_back(TableRead{.name = table, .is_signalled = true});
     if (!starts) continue;
-    read.blocks = lower_case(serde::string_member(data, "type").value_or("")) == "blocking";
-    read.filter = serde::string_member(data, "additional-condition").value_or("");
+    read.blocks = lower_case(serde::text_member(data, "type")) == "blocking";
+    read.filter = serde::text_member(data, "additional-condition");
     for (const Collection& condition : filtered) {
       if (names_it(condition)) read.filter = condition.filter;
     }

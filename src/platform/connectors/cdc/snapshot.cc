@@ -31,7 +31,7 @@ std::string SnapshotScope::statement(const TableName& table) const {
 }
 
 std::optional<TableRead> TableRead::of_json(const serde::Json& json) {
-  const auto text = [&](std::string_view key) { return serde::string_member(json, key).value_or(""); };
+  const auto text = [&](std::string_view key) { return serde::text_member(json, key); };
   TableRead read{
       .name = {text("catalog"), text("schema"), text("table")},
       .filter = text("filter"),

@@ -190,8 +190,7 @@ class CaptureTask final : public connect::SourceTask {
 
   /// The table at which `offset` was interrupted comes first.
   Result<std::vector<TableRead>> unread_tables(const serde::Json& offset) {
-    const Result<serde::Json> at =
-        serde::parse_json(serde::string_member(offset, "snapshot_at").value_or(""));
+    const Result<serde::Json> at = serde::parse_json(serde::text_member(offset, "snapshot_at"));
     const std::optional<TableRead> interrupted = at.ok() ? TableRead::of_json(*at) : std::nullopt;
     TRY_ASSIGN(std::vector<TableName> tables, log_->tables());
     TRY(recorder_->rules().check_topics(tables));

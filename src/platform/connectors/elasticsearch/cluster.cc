@@ -18,10 +18,10 @@ bool has_any(std::string_view text, std::initializer_list<std::string_view> part
 }  // namespace
 
 Refusal Refusal::of(int64_t status, const serde::Json& holder) {
-  Refusal refusal{status, "", serde::string_member(holder, "error").value_or("")};
+  Refusal refusal{status, "", serde::text_member(holder, "error")};
   for (const serde::Json* error = serde::find_member(holder, "error"); error != nullptr;
        error = serde::find_member(*error, "caused_by")) {
-    if (refusal.type.empty()) refusal.type = serde::string_member(*error, "type").value_or("");
+    if (refusal.type.empty()) refusal.type = serde::text_member(*error, "type");
     if (const auto reason = serde::string_member(*error, "reason"))
       refusal.reason += (refusal.reason.empty() ? "" : ": ") + *reason;
   }

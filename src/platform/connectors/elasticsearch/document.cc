@@ -73,10 +73,10 @@ struct Comparison {
     const Schema& schema = mapped_part(outer);
     TimeForms result{unmapped_form};
     if (is_time(schema) && mapping != nullptr) {
-      const std::string type = serde::string_member(*mapping, "type").value_or("");
+      const std::string type = serde::text_member(*mapping, "type");
       const bool number = type == "long" || type == "integer" || type == "double" || type == "float";
-      result.form = number ? TimeForms::Form::unchanged
-                           : form_for_format(serde::string_member(*mapping, "format").value_or(""));
+      result.form =
+          number ? TimeForms::Form::unchanged : form_for_format(serde::text_member(*mapping, "format"));
     }
     if (level > kLevelsMax || ++fields > kFieldsMax) return result;
     for (const auto& [name, member] : members_of(schema, compact_maps))

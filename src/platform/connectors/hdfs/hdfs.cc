@@ -76,7 +76,7 @@ Status status_of(const http::Response& response) {
   if (response.status == 401)
     return Error(ErrorCode::permission_denied, "HDFS requires a login; Kerberos is not supported");
   const serde::Json failure = answer_of(response, "RemoteException");
-  const std::string name = serde::string_member(failure, "exception").value_or("");
+  const std::string name = serde::text_member(failure, "exception");
   const std::string text =
       serde::string_member(failure, "message").value_or("this is not the HTTP port of a name node");
   std::string message = fmt::format("HTTP {} {}: {:.400}", response.status, bounded_text(name),

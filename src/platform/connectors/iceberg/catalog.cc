@@ -198,7 +198,7 @@ Properties Catalog::storage_properties(const Json& loaded, std::string_view loca
   Properties vended;
   size_t longest = 0;
   for (const Json& credentials : elements_of(loaded, "storage-credentials")) {
-    const std::string prefix = serde::string_member(credentials, "prefix").value_or("");
+    const std::string prefix = serde::text_member(credentials, "prefix");
     if (prefix.size() < longest || !fmt::format("{}/", location).starts_with(prefix)) continue;
     longest = prefix.size();
     vended = properties_of(credentials, "config");

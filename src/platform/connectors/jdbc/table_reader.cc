@@ -40,8 +40,8 @@ Result<Position> Position::parse(std::string_view json) {
         "replaced_up_to, and the texts table_id and last_rows");
   Position position{
       .number = serde::integer_member(*object, "incrementing"),
-      .table_id = serde::string_member(*object, "table_id").value_or(""),
-      .last_rows = LastRows::parse(serde::string_member(*object, "last_rows").value_or("")),
+      .table_id = serde::text_member(*object, "table_id"),
+      .last_rows = LastRows::parse(serde::text_member(*object, "last_rows")),
       .server_start = std::max<int64_t>(0, serde::integer_member(*object, "server_start").value_or(0)),
       .replaced_up_to = serde::integer_member(*object, "replaced_up_to")};
   // They are left over if a user has moved the offset.

@@ -59,8 +59,8 @@ Status outcome_of(const http::Response& response) {
                ? answer.error()
                : connect::unavailable("the answer of Neo4j is incomplete");
   }
-  const std::string code = serde::string_member(errors->front(), "code").value_or("");
-  const std::string reason = serde::string_member(errors->front(), "message").value_or("");
+  const std::string code = serde::text_member(errors->front(), "code");
+  const std::string reason = serde::text_member(errors->front(), "message");
   std::string message = code + ": " + reason.substr(0, kReasonBytesMax);
   const auto is_code = [&](std::string_view end) { return code.ends_with(end); };
   // Two faults of a value have general codes: a wrong type for date() and the like, and a text too long for an index.

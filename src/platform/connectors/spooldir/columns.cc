@@ -25,12 +25,12 @@ Result<const Schema*> schema_of(const serde::Json* json, connect::Schemas& schem
       {"FLOAT64", Type::float64}, {"STRING", Type::string}, {"BYTES", Type::bytes},
       {"ARRAY", Type::array},     {"MAP", Type::map},       {"STRUCT", Type::record}};
   if (json == nullptr) return bad_record("keySchema or valueSchema is missing");
-  const std::string word = serde::string_member(*json, "type").value_or("");
+  const std::string word = serde::text_member(*json, "type");
   const auto* type = std::ranges::find_if(kTypes, [&](const auto& known) { return known.first == word; });
   if (type == std::end(kTypes))
     return bad_record("'{}' is not a type such as STRING or INT64", bounded_text(word));
   Schema schema{.type = type->second,
-                .name = serde::string_member(*json, "name").value_or(""),
+                .name = serde::text_member(*json, "name"),
                 .doc = serde::string_member(*json, "doc")};
   const auto text_of = [](const serde::Json& value) {
     return value.is_string() ? value.get<std::string>() : serde::dump_json(value);

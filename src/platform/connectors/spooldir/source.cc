@@ -51,7 +51,7 @@ class Source final : public connect::SourceTask {
     std::vector<connect::SourceOffset> stale;  // of files that were put away just before a crash
     for (const connect::SourceOffset& stored : context_.stored_offsets()) {
       TRY_ASSIGN(const serde::Json partition, serde::parse_json(stored.partition));
-      const std::string name = serde::string_member(partition, "fileName").value_or("");
+      const std::string name = serde::text_member(partition, "fileName");
       if (!folders_.is_own(name)) continue;
       if (const auto file = folders_.find(name); file.ok() && !*file) stale.push_back({stored.partition, ""});
     }

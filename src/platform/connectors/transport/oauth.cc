@@ -46,8 +46,7 @@ Error refused_grant(int status, const serde::Json& answer) {
   constexpr std::string_view kPassing[] = {"server_error", "temporarily_unavailable", "rate_limit_exceeded",
                                            "unknown_error"};
   const bool is_transient =
-      is_transient_status(status) ||
-      std::ranges::count(kPassing, serde::string_member(answer, "error").value_or("")) > 0;
+      is_transient_status(status) || std::ranges::count(kPassing, serde::text_member(answer, "error")) > 0;
   return is_transient ? connect::unavailable(message) : Error(ErrorCode::permission_denied, message);
 }
 
@@ -133,7 +132,7 @@ Result<std::string> OAuthTokens::token(const http::Client& client) {
   if (!response) return transport_error(response.error(), "the token endpoint");
   const Result<serde::Json> answer = serde::parse_json(response->body, {.bytes_max = 1 << 20});
   if (!answer) return refused_grant(response->status, nullptr);
-  token_ = response->status / 100 == 2 ? serde::string_member(*answer, grant_.token_member).value_or("") : "";
+  token_ = response->status / 100 == 2 ? serde::text_member(*answer, grant_.token_member) : "";
   if (token_.empty()) return refused_grant(response->status, *answer);
   answer_ = response->body;
   // Some endpoints give the lifetime as text. Without one, a 401 shows that the token has expired.

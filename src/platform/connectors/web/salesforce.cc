@@ -51,8 +51,8 @@ struct RowPosition {
 
   static Result<RowPosition> parse(std::string_view text) {
     TRY_ASSIGN(const serde::Json json, serde::parse_json(text));
-    const auto stamp_ms = serde::parse_iso_time(serde::string_member(json, "time").value_or(""));
-    const std::string id = serde::string_member(json, "id").value_or("");
+    const auto stamp_ms = serde::parse_iso_time(serde::text_member(json, "time"));
+    const std::string id = serde::text_member(json, "id");
     if (stamp_ms && is_soql_word(id)) return RowPosition{*stamp_ms, id};
     return Error(ErrorCode::invalid_argument,
                  R"(expected an offset like {"time":"2024-05-17T13:45:00Z","id":""})");
@@ -123,9 +123,8 @@ class ObjectRows final : public Feed {
     serde::Schema row{.type = serde::Type::record, .name = "salesforce." + object_};
     columns_.clear();
     for (const serde::Json& field : *fields) {
-      const std::string name = serde::string_member(field, "name").value_or("");
-      const serde::Schema* schema =
-          schema_of_field(serde::string_member(field, "type").value_or(""), schemas);
+      const std::string name = serde::text_member(field, "name");
+      const serde::Schema* schema = schema_of_field(serde::text_member(field, "type"), schemas);
       if (schema == nullptr) continue;
       row.fields.push_back({name, schemas.optional(schema)});
       columns_.append(columns_.empty() ? "" : ",").append(name);

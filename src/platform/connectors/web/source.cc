@@ -33,8 +33,7 @@ struct PagePosition {
     const auto offset = serde::string_member(json, "offset");
     if (!offset) return Error(ErrorCode::invalid_argument, R"(expected an offset like {"offset":"17"})");
     return PagePosition{*offset, static_cast<size_t>(serde::integer_member(json, "taken").value_or(0)),
-                        serde::string_member(json, "digest").value_or(""),
-                        serde::string_member(json, "mode").value_or("")};
+                        serde::text_member(json, "digest"), serde::text_member(json, "mode")};
   }
 };
 

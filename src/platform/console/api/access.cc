@@ -33,7 +33,7 @@ Json acl_json(const Acl& acl) {
 }
 
 Result<Acl> acl_of(const Json& json) {
-  const auto text = [&](std::string_view key) { return serde::string_member(json, key).value_or(""); };
+  const auto text = [&](std::string_view key) { return serde::text_member(json, key); };
   const Acl acl{enumerator_named<security::ResourceType>(text("type")),
                 text("resource"),
                 enumerator_named<security::PatternType>(text("pattern")),

@@ -34,7 +34,7 @@ struct Call {
   std::string query(std::string_view key) const { return std::string(request.query(key).value_or("")); }
   /// nullopt if it is absent or empty. Error: invalid_argument.
   Result<std::optional<int64_t>> query_number(std::string_view key, int64_t max = INT64_MAX) const;
-  std::string text(std::string_view key) const { return serde::string_member(body, key).value_or(""); }
+  std::string text(std::string_view key) const { return serde::text_member(body, key); }
   /// `otherwise` if it is absent or null. Error: invalid_argument.
   Result<int64_t> number(std::string_view key, std::optional<int64_t> otherwise, int64_t min = 0,
                          int64_t max = INT32_MAX) const;

@@ -9,7 +9,7 @@ namespace {
 constexpr size_t kAskedPluginsMax = 100;
 
 std::string class_of(const Json& settings) {
-  return serde::string_member(settings, "connector.class").value_or("");
+  return serde::text_member(settings, "connector.class");
 }
 
 class ConnectRedactor {
@@ -63,7 +63,7 @@ class ConnectRedactor {
 
 SecretSettings::SecretSettings(const Json& settings, Declared keys) : declared_(std::move(keys)) {
   for (const auto& setting : settings.items()) {
-    const std::string value = serde::string_member(settings, setting.key()).value_or("");
+    const std::string value = serde::text_member(settings, setting.key());
     if (is_secret(setting.key(), value)) secrets_.add(value);
     secrets_.add_embedded(value);
   }
@@ -79,8 +79,7 @@ Result<SecretSettings::Declared> SecretSettings::declared(const Call& call, cons
   std::set<std::string> names;
   for (const Json& key : *keys) {
     if (member(key, "type") != "PASSWORD") continue;
-    for (const char* name : {"name", "older_name"})
-      names.insert(serde::string_member(key, name).value_or(""));
+    for (const char* name : {"name", "older_name"}) names.insert(serde::text_member(key, name));
   }
   return Declared(std::move(names));
 }
@@ -99,7 +98,7 @@ std::string SecretSettings::shown(const std::string& key, const std::string& val
 Json SecretSettings::shown(const Json& settings) const {
   Json out = Json::object();
   for (const auto& setting : settings.items())
-    out[setting.key()] = shown(setting.key(), serde::string_member(settings, setting.key()).value_or(""));
+    out[setting.key()] = shown(setting.key(), serde::text_member(settings, setting.key()));
   return out;
 }
 

@@ -171,8 +171,7 @@ Result<std::string> send_settings(const Call& call, const SecretSettings& secret
 Answer validate_connector(const Call& call) {
   TRY_ASSIGN(const Json settings, submitted_settings(call));
   TRY_ASSIGN(const SecretSettings secrets, SecretSettings::of(call, settings));
-  TRY_ASSIGN(const std::string plugin,
-             path_segment(serde::string_member(settings, "connector.class").value_or("")));
+  TRY_ASSIGN(const std::string plugin, path_segment(serde::text_member(settings, "connector.class")));
   TRY_ASSIGN(
       const std::string body,
       send_settings(call, secrets, "PUT", "/connector-plugins/" + plugin + "/config/validate", settings));

@@ -191,7 +191,7 @@ Answer set_offsets(const Call& call) {
     const int64_t offset = serde::integer_member(row, "to").value_or(-1);
     if (partition < 0 || partition > INT32_MAX || offset < 0)
       return bad_request("A row needs a partition and an offset.");
-    offsets[{serde::string_member(row, "topic").value_or(""), static_cast<int32_t>(partition)}] = offset;
+    offsets[{serde::text_member(row, "topic"), static_cast<int32_t>(partition)}] = offset;
   }
   TRY(client::check_offsets_in_range(call.session(), offsets));
   TRY(client::status_of_commit(client::set_group_offsets(call.session(), call.name(), offsets)));

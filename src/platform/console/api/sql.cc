@@ -74,8 +74,8 @@ Result<std::set<std::string>> topics_read_by(const Call& call, const sql::ast::S
   for (const Json& entity : entities) {
     for (const char* list : {"streams", "tables"}) {
       for (const Json& source : member(entity, list)) {
-        if (sources.contains(serde::string_member(source, "name").value_or("")))
-          topics.insert(serde::string_member(source, "topic").value_or(""));
+        if (sources.contains(serde::text_member(source, "name")))
+          topics.insert(serde::text_member(source, "topic"));
       }
     }
   }
@@ -124,7 +124,7 @@ class Script {
       properties_[entry.key()] = entry.value();
     const Json& variables = member(call.body, "variables");
     for (const auto& entry : variables.items())
-      variables_[entry.key()] = serde::string_member(variables, entry.key()).value_or("");
+      variables_[entry.key()] = serde::text_member(variables, entry.key());
   }
 
   Status run() {

@@ -188,9 +188,9 @@ Result<RegisteredSchema> Client::fetch(const std::string& path, const SchemaCont
     return Error(ErrorCode::corrupt, "the schema registry's answer has no schema");
   return RegisteredSchema{
       .id = static_cast<int32_t>(id.value_or(0)),
-      .subject = serde::string_member(answer, "subject").value_or(""),
+      .subject = serde::text_member(answer, "subject"),
       .version = static_cast<int32_t>(serde::integer_member(answer, "version").value_or(0)),
-      .guid = uuid_of_text(serde::string_member(answer, "guid").value_or("")).value_or(Uuid()),
+      .guid = uuid_of_text(serde::text_member(answer, "guid")).value_or(Uuid()),
       .content = std::make_shared<const SchemaContent>(std::move(*content))};
 }
 

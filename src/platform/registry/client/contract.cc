@@ -54,7 +54,7 @@ Result<Json> canonical_rules(const Json& rules) {
     if (given.is_object() && given["kind"].is_null()) given["kind"] = "TRANSFORM";
     if (given.is_object() && given["mode"].is_null()) given["mode"] = "WRITEREAD";
     TRY_ASSIGN(Json rule, canonical_object(given, kRuleMembers));
-    const std::string name = serde::string_member(rule, "name").value_or("");
+    const std::string name = serde::text_member(rule, "name");
     if (name.empty() || !names.insert(name).second)
       return Error(ErrorCode::invalid_argument, "each rule needs a name of its own");
     rule.emplace("disabled", false);
@@ -159,7 +159,7 @@ void append_leaves(const Json& value, bool with_keys, std::string& out) {
 /// Empty if the rule is valid in the list with this name.
 std::string_view rule_problem(const Json& rule, std::string_view list) {
   constexpr size_t kNameBytesMax = 256;
-  const auto text = [&](std::string_view member) { return serde::string_member(rule, member).value_or(""); };
+  const auto text = [&](std::string_view member) { return serde::text_member(rule, member); };
   const auto is_letter = [](char c) {
     return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || (c & 0x80) != 0;
   };
@@ -185,7 +185,7 @@ Status check_rules(const std::string& rule_set) {
   for (const Json lists = object_of(rule_set); const auto& list : lists.items()) {
     if (!list.value().is_array()) continue;
     for (const Json& rule : list.value()) {
-      const std::string name = serde::string_member(rule, "name").value_or("");
+      const std::string name = serde::text_member(rule, "name");
       const std::string_view problem =
           names.insert(name).second ? rule_problem(rule, list.key()) : "has the name of another rule";
       if (!problem.empty())
@@ -202,9 +202,8 @@ std::string without_rules(const std::string& rule_set, const std::vector<std::st
   Json lists = object_of(rule_set);
   for (Json& rules : lists) {
     if (!rules.is_array()) continue;
-    std::erase_if(rules.get_ref<Json::array_t&>(), [&](const Json& rule) {
-      return removed.contains(serde::string_member(rule, "name").value_or(""));
-    });
+    std::erase_if(rules.get_ref<Json::array_t&>(),
+                  [&](const Json& rule) { return removed.contains(serde::text_member(rule, "name")); });
   }
   const Result<std::string> canonical = canonical_rule_set(&lists);
   return canonical.ok() ? *canonical : serde::dump_json(lists);

@@ -156,7 +156,7 @@ Result<const RecordWriter*> JsonLineReader::writer_for(const Json& object, serde
   if (schemas_ == nullptr) return not_a_record("there is no schema registry");
   const std::string field(serde::part_name(part));
   TRY_ASSIGN(const int64_t id, get_number(object, field + "_schema_id", INT32_MAX));
-  const std::string message = serde::string_member(object, field + "_message").value_or("");
+  const std::string message = serde::text_member(object, field + "_message");
   const std::string key = fmt::format("{} {} {} {}", field, id, message, header ? as_text(*header) : "");
   if (const auto known = writers_.find(key); known != writers_.end()) return &known->second;
   if (writers_.size() == kWritersMax) writers_.clear();
@@ -184,8 +184,7 @@ Status OffsetOrder::check(const Json& object) {
                                offset = serde::integer_member(object, "offset");
   if (!partition || !offset) return {};
   if (last_.size() == kOrderedPartitionsMax) last_.clear();
-  const auto entry =
-      last_.try_emplace({serde::string_member(object, "topic").value_or(""), *partition}, *offset);
+  const auto entry = last_.try_emplace({serde::text_member(object, "topic"), *partition}, *offset);
   const int64_t before = std::exchange(entry.first->second, *offset);
   if (before <= *offset) return {};
   return Error(

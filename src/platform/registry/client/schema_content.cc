@@ -53,7 +53,7 @@ struct ReferenceWalk {
 
 Result<SchemaContent> content_from_json(const serde::Json& object) {
   SchemaContent content;
-  if (const std::string type = serde::string_member(object, "schemaType").value_or(""); !type.empty()) {
+  if (const std::string type = serde::text_member(object, "schemaType"); !type.empty()) {
     const auto format = serde::format_from_name(type);
     if (!format) return Error(ErrorCode::invalid_argument, "schemaType must be AVRO, PROTOBUF or JSON");
     content.format = *format;

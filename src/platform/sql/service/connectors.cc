@@ -20,8 +20,8 @@ Result<Json> ask_connect(const ClientCall& call, const char* method, const std::
   const Json answer = serde::parse_json_or_null(response->body);
   const int status = response->status;
   if (status / 100 == 2) return answer;
-  const std::string message = fmt::format("Kafka Connect answers {}: {}", status,
-                                          serde::string_member(answer, "message").value_or(""));
+  const std::string message =
+      fmt::format("Kafka Connect answers {}: {}", status, serde::text_member(answer, "message"));
   if (status == 404) return Error(ErrorCode::not_found, message);
   if (status == 401 || status == 403) return Error(ErrorCode::permission_denied, message);
   return status < 500 ? bad_statement(message) : refusal(Refusal::degraded, message);

@@ -79,7 +79,7 @@ class InsertStream {
 
   Status open(std::string_view line) {
     TRY_ASSIGN(const Json arguments, parse_body(line));
-    const std::string name = serde::string_member(arguments, "target").value_or("");
+    const std::string name = serde::text_member(arguments, "target");
     if (name.empty()) return refusal(Refusal::bad_request, "The first line has no member 'target'.");
     const bool quoted = name.size() > 2 && name.front() == name.back() && (name[0] == '`' || name[0] == '"');
     TRY_ASSIGN(const StatePtr state, call_.engine.current_state());

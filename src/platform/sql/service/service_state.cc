@@ -11,7 +11,7 @@ constexpr char kCommandMark[] = "millrace.command.version";
 constexpr int64_t kCommandVersion = 1;
 
 StoredCommand decode_command(const Json& json) {
-  const auto text = [&](std::string_view key) { return serde::string_member(json, key).value_or(""); };
+  const auto text = [&](std::string_view key) { return serde::text_member(json, key); };
   const auto texts = [&](std::string_view key) {
     SqlSettings all;
     if (const Json* object = serde::find_member(json, key)) {

@@ -69,11 +69,10 @@ class BinlogChangeLog final : public ChangeLog {
 
   Status start_at(const serde::Json& offset) override {
     const std::optional<int64_t> version = serde::integer_member(offset, Catalog::kVersionMember);
-    position_ = {serde::string_member(offset, "file").value_or(""),
-                 std::max(offset_number(offset, "pos"), kFirstPosition)};
+    position_ = {serde::text_member(offset, "file"), std::max(offset_number(offset, "pos"), kFirstPosition)};
     unix_micros_ =
         static_cast<int64_t>(std::min<uint64_t>(offset_number(offset, "ts_sec"), UINT32_MAX)) * 1'000'000;
-    TRY(take_gtids(serde::string_member(offset, "gtids").value_or("")));
+    TRY(take_gtids(serde::text_member(offset, "gtids")));
     if (position_.file.empty() && !starts_by_gtid_)
       return Error(ErrorCode::invalid_config,
                    "the offset needs the members file and pos, or gtids if the server has them");
@@ -193,8 +192,7 @@ class BinlogChangeLog final : public ChangeLog {
   }
   bool has_reached_mark() const override { return !(position_ < mark_); }
   bool is_past_mark(const serde::Json& offset) const override {
-    return !(Position{serde::string_member(offset, "file").value_or(""), offset_number(offset, "pos")} <
-             mark_);
+    return !(Position{serde::text_member(offset, "file"), offset_number(offset, "pos")} < mark_);
   }
 
   Result<Backlog> backlog() override {

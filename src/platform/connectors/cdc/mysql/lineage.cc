@@ -147,7 +147,7 @@ class LineageCheck {
 }  // namespace
 
 Lineage Lineage::of_offset(const serde::Json& offset) {
-  const auto text = [&](std::string_view key) { return serde::string_member(offset, key).value_or(""); };
+  const auto text = [&](std::string_view key) { return serde::text_member(offset, key); };
   const auto number = [&](std::string_view key) { return serde::integer_member(offset, key).value_or(0); };
   if (text("log_file").empty() || text("log_file") != text("file")) return {};
   Lineage lineage{text("log_server"), static_cast<uint32_t>(number("log_created"))};
@@ -163,7 +163,7 @@ Lineage Lineage::of_offset(const serde::Json& offset) {
 void Lineage::add_to(serde::Json& offset) const {
   if (file_created == 0) return;
   offset["log_server"] = server;
-  offset["log_file"] = serde::string_member(offset, "file").value_or("");
+  offset["log_file"] = serde::text_member(offset, "file");
   offset["log_created"] = file_created;
   if (!last) return;
   if (!last->start.file.empty()) {

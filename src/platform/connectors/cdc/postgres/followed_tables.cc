@@ -35,18 +35,18 @@ void FollowedTables::resume(Lsn end) {
     if (!partition.ok() || !offset.ok() || serde::string_member(*partition, "subject") != kTableSubject ||
         serde::string_member(*partition, "server") != events_.prefix())
       continue;
-    Followed& table = tables_[serde::string_member(*partition, "table").value_or("")];
+    Followed& table = tables_[serde::text_member(*partition, "table")];
     table.oid = static_cast<Oid>(serde::integer_member(*offset, "oid").value_or(0));
     table.since = std::min(static_cast<Lsn>(serde::integer_member(*offset, "since").value_or(0)), end);
     settled_ = std::max(settled_, table.since);
-    const std::string leaves = serde::string_member(*offset, "leaves").value_or("");
+    const std::string leaves = serde::text_member(*offset, "leaves");
     for (std::string_view leaf : split_list(leaves)) {
       const Oid oid = parse_integer<Oid>(take_until(leaf, ':')).value_or(0);
       const Oid file = parse_integer<Oid>(take_until(leaf, ':')).value_or(0);
       const std::string route(take_until(leaf, ':'));
       table.leaves[oid] = {route, file, parse_integer<uint32_t>(leaf).value_or(0)};
     }
-    table.columns = ColumnVersions::parse(serde::string_member(*offset, "columns").value_or(""));
+    table.columns = ColumnVersions::parse(serde::text_member(*offset, "columns"));
   }
 }
 

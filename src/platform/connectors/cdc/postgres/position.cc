@@ -28,7 +28,7 @@ Result<Position> Position::of_offset(const serde::Json& offset) {
                     .is_debeziums = !serde::boolean_member(offset, kExact).value_or(false)};
   if (position.complete == 0)
     return Error(ErrorCode::invalid_config, "the stored offset has no number `lsn`");
-  const std::string type = serde::string_member(offset, "messageType").value_or("");
+  const std::string type = serde::text_member(offset, "messageType");
   for (const auto& [event_kind, name] : kEventNames) {
     if (name != type || position.xid == 0) continue;
     position.kind = event_kind;
@@ -41,7 +41,7 @@ Result<Position> Position::of_offset(const serde::Json& offset) {
     if (event_kind == Message::Kind::update || event_kind == Message::Kind::remove)
       --position.partial->number;
   }
-  position.server = {serde::string_member(offset, "system_id").value_or(""), number("timeline")};
+  position.server = {serde::text_member(offset, "system_id"), number("timeline")};
   position.mark = {static_cast<Lsn>(number("mark_lsn")), static_cast<uint32_t>(number("mark_txId")),
                    number("mark_usec")};
   // A mark after the position is left over from before a user has moved the offset back.

@@ -153,10 +153,10 @@ Result<PartitionSpec> PartitionSpec::parse(const serde::Json& spec, const Field&
   PartitionSpec out{serde::integer_member(spec, "spec-id").value_or(0)};
   for (const serde::Json& json : elements_of(spec, "fields")) {
     PartitionField field{
-        serde::string_member(json, "name").value_or(""),
+        serde::text_member(json, "name"),
         serde::integer_member(json, "field-id").value_or(kFirstPartitionFieldId + std::ssize(out.fields)),
         serde::integer_member(json, "source-id").value_or(0)};
-    const std::string text = serde::string_member(json, "transform").value_or("");
+    const std::string text = serde::text_member(json, "transform");
     std::string_view rest = text;
     const std::string_view name = take_until(rest, '[');
     if (!set_transform(name, take_until(rest, ']'), field) || !resolve_source(row, field))

@@ -65,7 +65,7 @@ Status parse_type(const serde::Json& type, std::span<const serde::Json> identifi
       child.identifies |= number.is_number_integer() && number.get<int64_t>() == id;
     return parse_type(*inner, identifiers, child);
   };
-  const std::string kind = serde::string_member(type, "type").value_or("");
+  const std::string kind = serde::text_member(type, "type");
   field.type = kind == "list" ? Type::list : kind == "map" ? Type::map : Type::structure;
   if (field.type == Type::list) return add(type, "element", "element-");
   if (field.type == Type::map) {
@@ -73,7 +73,7 @@ Status parse_type(const serde::Json& type, std::span<const serde::Json> identifi
     return add(type, "value", "value-");
   }
   for (const serde::Json& member : elements_of(type, "fields"))
-    TRY(add(member, serde::string_member(member, "name").value_or(""), ""));
+    TRY(add(member, serde::text_member(member, "name"), ""));
   return {};
 }
 

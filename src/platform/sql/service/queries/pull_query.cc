@@ -222,8 +222,7 @@ Status serve_forwarded_pull(ClientCall& call) {
   TRY_ASSIGN(const Json body, parse_body(call.request().body));
   TRY(call.read_properties(body, "overrides"));
   call.overrides[kDialectKey] = "current";  // that of the sender, because KSQL 5 has no pull queries
-  TRY_ASSIGN(const ast::Statement statement,
-             parse_statement(serde::string_member(body, "statement").value_or("")));
+  TRY_ASSIGN(const ast::Statement statement, parse_statement(serde::text_member(body, "statement")));
   TRY_ASSIGN(const StatePtr state, call.engine.state());
   TRY_ASSIGN(const Selection selection,
              plan_select(statement.query,

@@ -126,7 +126,7 @@ Status serve_websocket_query(ClientCall& call) {
 
 Status serve_close_query(ClientCall& call) {
   TRY_ASSIGN(const Json body, parse_body(call.request().body));
-  const std::string id = serde::string_member(body, "queryId").value_or("");
+  const std::string id = serde::text_member(body, "queryId");
   // Database drivers close every cursor, also that of a pull query that has ended.
   if (!call.close_query(id) && !id.starts_with("pull_"))
     return refusal(Refusal::bad_request, "No query with id " + id);

@@ -17,7 +17,7 @@ void DefinitionHistory::load(std::optional<int64_t> version) {
       continue;
     const std::optional<std::string> database = serde::string_member(*partition, "database");
     if (!database) continue;
-    const QualifiedName name{*database, serde::string_member(*partition, "table").value_or("")};
+    const QualifiedName name{*database, serde::text_member(*partition, "table")};
     auto& versions = entries_[name];
     unpruned_.insert(name);
     for (const auto& [key, text] : texts->items()) {
