@@ -168,10 +168,8 @@ GroupRecordKind group_record_kind(int16_t type) {
       {22, "streams_group_current_member_assignment", "member_id"},
       {23, "streams_group_topology"},
   };
-  for (const GroupRecordKind& kind : kKinds) {
-    if (kind.type == type) return kind;
-  }
-  return {};
+  const auto* kind = std::ranges::find(kKinds, type, &GroupRecordKind::type);
+  return kind == std::end(kKinds) ? GroupRecordKind() : *kind;
 }
 
 std::string delivery_state_name(int8_t state) {

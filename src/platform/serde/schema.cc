@@ -76,10 +76,8 @@ bool in_range(Type type, int64_t number) {
 }
 
 const std::string* find_property(const std::vector<Property>& properties, std::string_view name) {
-  for (const Property& property : properties) {
-    if (property.name == name) return &property.json;
-  }
-  return nullptr;
+  const auto found = std::ranges::find(properties, name, &Property::name);
+  return found == properties.end() ? nullptr : &found->json;
 }
 
 Value in_branch(const Schema& variant, size_t branch, Value content, Arena& arena) {

@@ -158,10 +158,8 @@ class Comparison {
     // One part suffices for a reader's alternatives, and for a writer's allOf. A reader's allOf and a
     // writer's alternatives need all their parts, so they qualify only with a single one.
     if (parts(combination).size() > 1 && (combination.form == Form::all_of) == of_reader) return false;
-    for (const Term part : parts(combination)) {
-      if (of_reader ? fits(writer, part) : fits(part, reader)) return true;
-    }
-    return false;
+    const auto qualifies = [&](Term part) { return of_reader ? fits(writer, part) : fits(part, reader); };
+    return std::ranges::any_of(parts(combination), qualifies);
   }
 
   void report_forms(std::string_view rule, Term writer, Term reader) {
