@@ -8,15 +8,13 @@
 #include <unistd.h>
 #include <zlib.h>
 
-#include <fstream>
-#include <sstream>
-
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/cluster_status.h"
 #include "cli/groups/group_commands.h"
 #include "cli/groups/transaction_commands.h"
 #include "cli/monitoring/monitoring_commands.h"
 #include "cli/output/json.h"
+#include "cli/perf/process_cost.h"
 #include "cli/topics/config_commands.h"
 #include "cli/topics/partition_commands.h"
 #include "cli/topics/topic_commands.h"
@@ -31,12 +29,6 @@ namespace {
 
 constexpr size_t kBundleDetailsMax = 500;  // topics, and groups, that are described one by one
 
-std::string text_of_proc_file(const std::string& path) {
-  std::ostringstream text;
-  text << std::ifstream("/proc/" + path).rdbuf();
-  return text.str();
-}
-
 /// Keeps everything that is written to a descriptor in memory, as long as this object exists.
 class CapturedOutput {
  public:
@@ -47,7 +39,7 @@ class CapturedOutput {
     ::close(original_);
     ::close(memory_);
   }
-  std::string text() const { return text_of_proc_file(fmt::format("self/fd/{}", memory_)); }
+  std::string text() const { return perf::proc_file_text(fmt::format("/proc/self/fd/{}", memory_)); }
 
  private:
   const int descriptor_;
@@ -85,7 +77,7 @@ class BundleContents {
     files_["local/version.txt"] = std::string(kVersion) + "\n";
     for (const char* path :
          {"version", "loadavg", "meminfo", "diskstats", "net/sockstat", "pressure/cpu", "pressure/io"})
-      files_[fmt::format("local/proc/{}", path)] = text_of_proc_file(path);
+      files_[fmt::format("local/proc/{}", path)] = perf::proc_file_text(fmt::format("/proc/{}", path));
     TRY_ASSIGN(const std::vector<int32_t> brokers, collect_reports(pause_ms));
     for (const int32_t id : brokers) {
       ConfigGet config;

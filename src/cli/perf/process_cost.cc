@@ -11,13 +11,6 @@
 namespace millrace::cli::perf {
 namespace {
 
-std::string content_of(const std::string& path) {
-  std::ifstream in(path);
-  std::ostringstream out;
-  out << in.rdbuf();
-  return out.str();
-}
-
 // A line of the form "Name:   123 kB".
 uint64_t field_of(const std::string& text, const std::string& name) {
   const size_t at = text.find("\n" + name + ":");
@@ -25,6 +18,12 @@ uint64_t field_of(const std::string& text, const std::string& name) {
 }
 
 }  // namespace
+
+std::string proc_file_text(const std::string& path) {
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  return text.str();
+}
 
 ProcessCost ProcessCost::since(const ProcessCost& before) const {
   ProcessCost d = *this;
@@ -45,7 +44,7 @@ Result<ProcessCost> cost_of(int32_t pid) {
   }
   cost.cpu_ns = int64_t{t.tv_sec} * 1'000'000'000 + t.tv_nsec;
   const std::string folder = "/proc/" + std::to_string(pid);
-  const std::string stat = content_of(folder + "/stat");
+  const std::string stat = proc_file_text(folder + "/stat");
   // The process name, in brackets, may contain any characters. After it, state is field 3, utime 14, stime
   // 15.
   const size_t bracket = stat.rfind(')');
@@ -59,7 +58,7 @@ Result<ProcessCost> cost_of(int32_t pid) {
   const int64_t tick_ns = 1'000'000'000 / ::sysconf(_SC_CLK_TCK);
   cost.user_ns = user * tick_ns;
   cost.system_ns = system * tick_ns;
-  const std::string status = content_of(folder + "/status");
+  const std::string status = proc_file_text(folder + "/status");
   cost.resident_bytes = field_of(status, "VmRSS") << 10;
   cost.resident_peak_bytes = field_of(status, "VmHWM") << 10;
   const std::string tasks = folder + "/task";
@@ -67,7 +66,7 @@ Result<ProcessCost> cost_of(int32_t pid) {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream
     while (const dirent* e = ::readdir(d)) {
       if (e->d_name[0] == '.') continue;
-      const std::string text = content_of(tasks + "/" + e->d_name + "/status");
+      const std::string text = proc_file_text(tasks + "/" + e->d_name + "/status");
       cost.switches +=
           field_of(text, "voluntary_ctxt_switches") + field_of(text, "nonvoluntary_ctxt_switches");
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/result.h"
@@ -21,6 +22,8 @@ struct ProcessCost {
   ProcessCost since(const ProcessCost& before) const;
 };
 
+/// The content of a file below /proc; empty if it cannot be read.
+std::string proc_file_text(const std::string& path);
 /// Errors: not_found (no such process), io_error.
 Result<ProcessCost> cost_of(int32_t pid);
 Result<std::vector<ProcessCost>> costs_of(const std::vector<int32_t>& pids);
