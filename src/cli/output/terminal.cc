@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include <wchar.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 
@@ -132,16 +133,22 @@ Status confirm(bool yes, std::string_view what) {
                fmt::format("{}: this cannot be undone; use --yes to confirm", what));
 }
 
+size_t control_character_size(std::string_view text) {
+  if (text.empty()) return 0;
+  const auto first = static_cast<unsigned char>(text[0]);
+  if (first < 0x20 || first == 0x7f) return 1;
+  return first == 0xc2 && text.size() > 1 && (text[1] & 0xe0) == 0x80 ? 2 : 0;
+}
+
 std::string printable(std::string_view text) {
   std::string out;
   out.reserve(text.size());
-  for (const char c : text) {
-    const auto u = static_cast<unsigned char>(c);
-    if (u < 0x20 || u == 0x7f) {
-      out += fmt::format("\\x{:02x}", u);
-    } else {
-      out += c;
-    }
+  while (!text.empty()) {
+    const size_t control = control_character_size(text);
+    if (control == 0) out += text.front();
+    for (const char c : text.substr(0, control))
+      out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+    text.remove_prefix(std::max<size_t>(control, 1));
   }
   return out;
 }

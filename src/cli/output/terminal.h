@@ -39,6 +39,8 @@ void progress(std::string_view line);
 /// Succeeds if a destructive command may continue: if `yes` is set, or if standard input is not a terminal.
 Status confirm(bool yes, std::string_view what);
 
+/// The bytes of the control character with which `text` begins, or 0. U+0080 to U+009F take two in UTF-8.
+size_t control_character_size(std::string_view text);
 /// `text` with control characters as \xNN, so that text from a broker cannot move the cursor.
 std::string printable(std::string_view text);
 struct TextPrefix {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/strings/utf8.h"
+#include "cli/output/terminal.h"
 #include "cli/records/schema_records.h"
 #include "platform/serde/framing.h"
 
@@ -31,9 +32,12 @@ void escape_for_terminal(std::optional<Bytes>& data) {
   const std::string_view text = as_text(*data);
   const bool utf8 = is_utf8(*data);
   std::string out;
-  for (const char c : text) {
+  size_t control_end = 0;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
     const auto byte = static_cast<unsigned char>(c);
-    const bool plain = c == '\t' || c == '\n' || (byte >= 0x20 && byte != 0x7f && (utf8 || byte < 0x80));
+    control_end = std::max(control_end, i + control_character_size(text.substr(i)));
+    const bool plain = c == '\t' || c == '\n' || (i >= control_end && (utf8 || byte < 0x80));
     out += plain ? std::string(1, c) : fmt::format("\\x{:02x}", byte);
   }
   data = to_bytes(out);

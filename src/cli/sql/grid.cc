@@ -86,7 +86,7 @@ std::string Grid::rule() const {
 std::string printable_lines(std::string_view text) {
   std::string out;
   for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '\xC2' && i + 1 < text.size() && (text[i + 1] & 0xE0) == 0x80) {
+    if (control_character_size(text.substr(i)) == 2) {
       out += '?';
       ++i;
     } else if (text[i] == '\n' || text[i] == '\t') {

@@ -176,6 +176,8 @@ TEST_CASE("lines become records") {
 
 TEST_CASE("text that may be shown") {
   CHECK(printable("a\nb\x7f") == "a\\x0ab\\x7f");
+  CHECK(printable("\xc2\x85, \xc2\xa7") ==
+        "\\xc2\\x85, \xc2\xa7");  // U+0085 is a control character, U+00A7 is not
 }
 
 TEST_CASE("errors have exit codes and advice") {
