@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <map>
 
+#include "base/strings/topic_name.h"
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/partitions/placement.h"
-#include "control/topic_name.h"
 #include "meta/options.h"
 #include "meta/unsupported_settings.h"
 

@@ -191,3 +191,5 @@ CREATE STREAM x (k INT KEY, n INT) WITH (KAFKA_TOPIC='x', FORMAT='JSON', WINDOW_
 --@refused: WINDOW_SIZE is required
 CREATE STREAM `a b` AS SELECT * FROM s;
 --@refused: not a valid topic name
+CREATE STREAM x WITH (KAFKA_TOPIC='..') AS SELECT * FROM s;
+--@refused: not a valid topic name

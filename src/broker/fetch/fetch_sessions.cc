@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/strings/topic_name.h"
 #include "base/user_budget.h"
-#include "control/topic_name.h"
 
 namespace millrace::broker {
 namespace {
@@ -48,7 +48,7 @@ void update(FetchSession& session, const wire::FetchRequest& request) {
 size_t partition_count(const wire::FetchRequest& request) {
   size_t count = 0;
   for (const auto& t : request.topics)
-    count += t.topic.size() > control::kTopicNameMax ? kPartitionsMax + 1 : t.partitions.size();
+    count += t.topic.size() > kTopicNameMax ? kPartitionsMax + 1 : t.partitions.size();
   return count;
 }
 

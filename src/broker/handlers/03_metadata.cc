@@ -19,11 +19,11 @@
 #include <string>
 #include <utility>
 
+#include "base/strings/topic_name.h"
 #include "broker/handlers/handlers.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/internal_topics.h"
-#include "control/topic_name.h"
 #include "wire/messages/metadata.h"
 
 namespace millrace::broker {
@@ -121,7 +121,7 @@ class MetadataRun {
       return refuse(ErrorCode::topic_authorization_failed);
     if (const meta::Topic* known = image_.topic(*asked.name)) return describe(*known);
     t.topic_authorized_operations = operations_on(*asked.name);
-    if (!control::topic_name_fault(*asked.name).empty()) return refuse(ErrorCode::invalid_topic_exception);
+    if (!is_topic_name(*asked.name)) return refuse(ErrorCode::invalid_topic_exception);
     const bool may_create = call_.version() < 4 || request_.allow_auto_topic_creation;
     if (may_create) {
       if (meta::is_coordinator_topic(*asked.name) ||

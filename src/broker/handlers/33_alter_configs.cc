@@ -3,11 +3,11 @@
 // (KIP-339).
 //
 // The changes of one resource are all made or none; they are in force when the reply is sent.
+#include "base/strings/topic_name.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
-#include "control/topic_name.h"
 #include "wire/messages/alter_configs.h"
 #include "wire/messages/incremental_alter_configs.h"
 
@@ -26,7 +26,7 @@ struct AskedConfig {
 bool may_set_config(const Call& call, const std::string& key, const std::optional<std::string>& value) {
   if (!call.checks_acls() || key != "errors.deadletterqueue.topic.name" || !value || value->empty())
     return true;
-  return call.may(Operation::write, Resource::topic(*value)) && control::topic_name_fault(*value).empty();
+  return call.may(Operation::write, Resource::topic(*value)) && is_topic_name(*value);
 }
 
 template <class Message>

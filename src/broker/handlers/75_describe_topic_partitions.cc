@@ -2,9 +2,9 @@
 // all.
 #include <algorithm>
 
+#include "base/strings/topic_name.h"
 #include "broker/handlers/handlers.h"
 #include "broker/request/internal_topics.h"
-#include "control/topic_name.h"
 #include "wire/messages/describe_topic_partitions.h"
 
 namespace millrace::broker {
@@ -45,9 +45,8 @@ void handle(Call call, wire::DescribeTopicPartitionsRequest& request) {
     t.is_internal = meta::is_coordinator_topic(name);
     const meta::Topic* topic = image.topic(name);
     if (topic == nullptr) {
-      t.error_code =
-          static_cast<int16_t>(control::topic_name_fault(name).empty() ? ErrorCode::unknown_topic_or_partition
-                                                                       : ErrorCode::invalid_topic_exception);
+      t.error_code = static_cast<int16_t>(is_topic_name(name) ? ErrorCode::unknown_topic_or_partition
+                                                              : ErrorCode::invalid_topic_exception);
       continue;
     }
     t.topic_id = topic->id;

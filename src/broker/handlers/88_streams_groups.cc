@@ -2,6 +2,7 @@
 // If the coordinator finds that internal topics of the application are missing, the heartbeat's response waits until the controller has created them. If that fails, the response's status gives the reason.
 #include <fmt/format.h>
 
+#include "base/strings/topic_name.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/groups/describe_groups.h"
 #include "broker/handlers/handlers.h"
@@ -10,7 +11,6 @@
 #include "broker/request/internal_topics.h"
 #include "broker/request/throttling.h"
 #include "control/features.h"
-#include "control/topic_name.h"
 #include "group/streams/streams_protocol.h"
 #include "wire/messages/streams_group_describe.h"
 
@@ -22,7 +22,7 @@ Status check_names_to_create(const wire::StreamsGroupHeartbeatRequest& request) 
   for (const auto& sub : request.topology->subtopologies) {
     for (const auto* topics : {&sub.repartition_source_topics, &sub.state_changelog_topics}) {
       for (const auto& t : *topics) {
-        if (meta::is_coordinator_topic(t.name) || !control::topic_name_fault(t.name).empty())
+        if (meta::is_coordinator_topic(t.name) || !is_topic_name(t.name))
           return Error(ErrorCode::streams_invalid_topology,
                        fmt::format("A topology cannot use the topic name '{}'.", t.name.substr(0, 255)));
       }

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <string>
 
+#include "base/strings/topic_name.h"
 #include "control/controller.h"
-#include "control/topic_name.h"
 
 namespace millrace::broker {
 
@@ -16,7 +16,7 @@ inline constexpr size_t kNamedPartitionsMax = control::Limits{}.partitions_per_r
 /// Shortens a topic name that is too long, because the name is copied once for each partition. The result is
 /// still too long to be valid.
 inline void clip_topic_name(std::string& name) {
-  name.resize(std::min(name.size(), control::kTopicNameMax + 1));
+  name.resize(std::min(name.size(), kTopicNameMax + 1));
 }
 
 }  // namespace millrace::broker

@@ -19,7 +19,7 @@
 
 #include "base/error.h"
 #include "base/ids.h"
-#include "control/topic_name.h"
+#include "base/strings/topic_name.h"
 #include "record/batch.h"
 
 namespace millrace::broker {
@@ -50,7 +50,7 @@ class RefusedBatches {
   /// it will be committed.
   void note(uint64_t connection, std::string_view topic, int32_t partition, const BatchNumber& batch,
             ErrorCode why, bool appended, int64_t now_mono_ms) {
-    if (!batch.idempotent() || !is_retriable(why) || topic.size() > control::kTopicNameMax) return;
+    if (!batch.idempotent() || !is_retriable(why) || topic.size() > kTopicNameMax) return;
     if (last_.size() >= kEntriesMax && now_mono_ms >= swept_ms_ + kSweepEveryMs) {
       std::erase_if(last_, [now_mono_ms](const auto& e) { return e.second.until_mono_ms <= now_mono_ms; });
       swept_ms_ = now_mono_ms;

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/strings/topic_name.h"
+
 namespace millrace::group {
 namespace {
 
@@ -12,7 +14,6 @@ using SentTopology = wire::StreamsGroupHeartbeatRequest::Topology;
 using PartitionCounts = std::map<std::string, int32_t>;
 
 constexpr size_t kSubtopologiesMax = 1'000;
-constexpr size_t kTopologyTopicNameMax = 249;
 constexpr size_t kTopologyTopicsMax = 10'000;
 constexpr size_t kNamesInStatusMax = 5;
 
@@ -149,7 +150,7 @@ Status check_subtopology(const Topology::Subtopology& sub, size_t& named) {
   }
   named += names.size();
   for (const auto& name : names) {
-    if (name.empty() || name.size() > kTopologyTopicNameMax)
+    if (name.empty() || name.size() > kTopicNameMax)
       return bad_topology("A topic name is empty or too long.");
   }
   const auto within = [&](const std::vector<int16_t>& indexes, size_t size) {

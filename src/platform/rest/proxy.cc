@@ -1,6 +1,7 @@
 #include "platform/rest/proxy.h"
 
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 
 namespace millrace::rest {
 namespace {
@@ -49,7 +50,7 @@ std::string Proxy::base_url(const http::Request& request) const {
 }
 
 Result<std::shared_ptr<Caller>> Proxy::admit(const http::Request& request) {
-  if (request.param("topic_name").size() > kTopicNameBytesMax)
+  if (request.param("topic_name").size() > kTopicNameMax)
     return Error(ErrorCode::invalid_topic_exception, "the topic name is too long");
   Result<std::shared_ptr<Caller>> found = callers_.of(request.credentials);
   // With a password or a token, this code means that the proxy has refused a broker's certificate.

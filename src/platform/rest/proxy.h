@@ -46,7 +46,6 @@ class Proxy {
   ConsumerInstances instances_;
 };
 
-inline constexpr size_t kTopicNameBytesMax = 249;
 inline constexpr char kClusterPath[] = "/v3/clusters/{cluster_id}";
 
 }  // namespace millrace::rest

@@ -2,6 +2,7 @@
 #include <re2/re2.h>
 
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 #include "io/posix_random.h"
 #include "platform/rest/members.h"
 #include "platform/rest/routes.h"
@@ -33,7 +34,7 @@ Answer nothing_unless_failed(const Status& status) {
 
 Result<client::TopicPartition> partition_in(const Json& item) {
   TRY_ASSIGN(std::string topic, text_in(item, "topic"));
-  if (topic.size() > kTopicNameBytesMax) return ErrorCode::invalid_topic_exception;
+  if (topic.size() > kTopicNameMax) return ErrorCode::invalid_topic_exception;
   TRY_ASSIGN(const int64_t partition, integer_in(item, "partition", 0, INT32_MAX));
   return client::TopicPartition{std::move(topic), static_cast<int32_t>(partition)};
 }
@@ -115,7 +116,7 @@ Answer subscribe(ConsumerInstance& instance, const Json& body) {
   std::set<std::string> topics;
   for (const Json& name : names) {
     const std::string topic = name.is_string() ? name.get<std::string>() : "";
-    if (topic.empty() || topic.size() > kTopicNameBytesMax)
+    if (topic.empty() || topic.size() > kTopicNameMax)
       return problem(Problem::unprocessable, "topics must be a list of topic names");
     topics.insert(topic);
   }

@@ -1,6 +1,6 @@
 #include <set>
 
-#include "control/topic_name.h"
+#include "base/strings/topic_name.h"
 #include "unit/control/controller_fixture.h"
 
 using namespace millrace;

@@ -3,6 +3,7 @@
 #include <re2/re2.h>
 
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/config/catalog.h"
 #include "platform/connect/config/client_settings.h"

@@ -7,13 +7,6 @@
 
 namespace millrace::connect {
 
-bool is_topic_name(std::string_view name) {
-  constexpr size_t kTopicNameBytesMax = 249;
-  const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-'; };
-  return !name.empty() && name.size() <= kTopicNameBytesMax && name != "." && name != ".." &&
-         std::ranges::all_of(name, fits);
-}
-
 Status TopicRules::set(Rule& rule, std::string_view key, const std::string& value) {
   constexpr size_t kPatternsMax = 100;
   if (key == "include" || key == "exclude") {

@@ -10,9 +10,6 @@ class RE2;
 
 namespace millrace::connect {
 
-/// Whether brokers accept the name.
-bool is_topic_name(std::string_view name);
-
 class TopicRules {
  public:
   /// `keys` are those behind "topic.creation.". Error: wrong_setting(), with the whole key.

@@ -1,6 +1,7 @@
 #include "platform/connect/task/log_writer.h"
 
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 #include "client/admin/configs.h"
 
 namespace millrace::connect {

@@ -2,7 +2,7 @@
 
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
-#include "platform/connect/config/topic_rules.h"
+#include "base/strings/topic_name.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connectors/web/template.h"
 
@@ -17,7 +17,7 @@ Result<Reporter> Reporter::of(const service::Options& options, std::string_view 
     topic = fmt::format("{}-{}", kVariable, kind == "result" ? "success" : "error");
   if (const size_t at = topic.find(kVariable); at != topic.npos)
     topic.replace(at, kVariable.size(), context.connector());
-  if (!topic.empty() && !connect::is_topic_name(topic))
+  if (!topic.empty() && !is_topic_name(topic))
     return connect::wrong_setting(prefix + "name",
                                   fmt::format("'{}' is not a valid topic name", bounded_text(topic)));
   return Reporter{std::move(topic), static_cast<int32_t>(options.number(prefix + "partitions")),

@@ -2,6 +2,7 @@
 
 #include "base/contains.h"
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 #include "platform/sql/catalog/definition.h"
 #include "platform/sql/catalog/replacement.h"
 #include "platform/sql/planner/analyzer.h"

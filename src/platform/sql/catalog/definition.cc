@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 #include "platform/sql/functions/time_pattern.h"
 #include "platform/sql/planner/analyzer.h"
 #include "platform/sql/planner/dialect.h"
@@ -263,11 +264,9 @@ Status Definition::read_timestamp() {
 }
 
 Status Definition::read_topic_name(std::string fallback) {
-  constexpr size_t kTopicBytesMax = 249;
   const ast::Property* given = statement_.property("KAFKA_TOPIC");
   const std::string& topic = source_.topic = given ? given->value : std::move(fallback);
-  if (!topic.empty() && topic.size() <= kTopicBytesMax && std::ranges::all_of(topic, is_topic_character))
-    return {};
+  if (is_topic_name(topic)) return {};
   return refusal(given ? given->name.position : statement_.name.position,
                  "'{}' is not a valid topic name. Set KAFKA_TOPIC to letters, digits, '.', '_' and '-'.",
                  topic);
@@ -330,11 +329,6 @@ Result<std::map<std::string, std::string>> Definition::topic_configs() const {
     configs["retention.ms"] = std::to_string(retention_ms);
   }
   return configs;
-}
-
-bool is_topic_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' ||
-         c == '-';
 }
 
 }  // namespace millrace::sql

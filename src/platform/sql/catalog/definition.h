@@ -56,8 +56,6 @@ class Definition {
   Source source_;
 };
 
-bool is_topic_character(char c);
-
 /// The columns of CREATE, ALTER or ASSERT.
 Result<std::vector<Column>> declared_columns(const ast::Statement& statement, const Catalog& catalog);
 

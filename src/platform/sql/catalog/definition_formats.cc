@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/strings/text.h"
+#include "base/strings/topic_name.h"
 #include "platform/sql/catalog/definition.h"
 #include "platform/sql/formats/foreign_schema.h"
 #include "platform/sql/planner/messages.h"
