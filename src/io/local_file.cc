@@ -7,6 +7,7 @@
 
 #include <filesystem>
 
+#include "io/descriptor.h"
 #include "io/posix_error.h"
 
 namespace millrace::io {
@@ -38,6 +39,12 @@ Result<std::string> read_local_file(const std::string& path) {
   Result<std::string> content = read_regular_file(descriptor, path);
   ::close(descriptor);
   return content;
+}
+
+Status sync_local_path(const std::string& path) {
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  if (file.get() >= 0 && (::fsync(file.get()) == 0 || errno == EINVAL)) return {};
+  return posix_error(errno, "cannot sync", path);
 }
 
 bool is_world_readable(const std::string& path) {

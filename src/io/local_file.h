@@ -10,6 +10,10 @@ namespace millrace::io {
 /// The content of a regular file of at most 1 MiB. Errors name the path: not_found, limit_exceeded, io_error.
 Result<std::string> read_local_file(const std::string& path);
 
+/// Makes a file, or the entries of a directory, durable. Succeeds on the network file systems that cannot sync
+/// a directory, because nothing better can be done there. Errors: those of posix_error().
+Status sync_local_path(const std::string& path);
+
 /// Whether the modes of the file and of the directories above it let every user of the machine read it.
 bool is_world_readable(const std::string& path);
 

@@ -10,6 +10,7 @@
 
 #include "base/strings/hex.h"
 #include "base/strings/text.h"
+#include "io/local_file.h"
 #include "io/posix_error.h"
 #include "io/posix_random.h"
 
@@ -35,14 +36,6 @@ Status write_private_file(const std::string& path, const std::string& text) {
   return status;
 }
 
-Status sync_folder(const std::string& folder) {
-  const int file = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const int failure = file >= 0 && ::fsync(file) == 0 ? 0 : errno;
-  if (file >= 0) ::close(file);
-  if (failure == 0 || failure == EINVAL) return {};  // EINVAL: this file system cannot sync folders
-  return Error(ErrorCode::io_error, fmt::format("cannot sync {}: {}", folder, io::posix_message(failure)));
-}
-
 }  // namespace
 
 Bytes random_bytes(size_t count) {
@@ -60,7 +53,7 @@ Status write_private_files(const std::string& folder, const FileTexts& files) {
   std::filesystem::create_directories(folder, error);
   if (error) return Error(ErrorCode::io_error, fmt::format("cannot create {}: {}", folder, error.message()));
   for (const auto& [name, text] : files) TRY(write_private_file(folder + "/" + name, text));
-  return sync_folder(folder);
+  return io::sync_local_path(folder);
 }
 
 std::string absolute_path(const std::string& path) {

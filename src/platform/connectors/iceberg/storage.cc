@@ -5,6 +5,7 @@
 
 #include "base/strings/text.h"
 #include "io/descriptor.h"
+#include "io/local_file.h"
 #include "io/posix_error.h"
 
 namespace millrace::connectors::iceberg {
@@ -23,8 +24,8 @@ std::string folder_of(const std::string& path) {
 }
 
 Status sync_folder(const std::string& path) {
-  const io::Descriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return folder.get() < 0 || ::fsync(folder.get()) != 0 ? file_error("sync", path) : Status();
+  const Status synced = io::sync_local_path(path);
+  return synced.code() == ErrorCode::no_space ? connect::unavailable(synced.error().message) : synced;
 }
 
 Status make_folder(const std::string& path) {

@@ -1,14 +1,14 @@
 #include "platform/connectors/spooldir/folders.h"
 
-#include <fcntl.h>
 #include <re2/re2.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <filesystem>
 
 #include "base/binary/crc32c.h"
 #include "base/strings/utf8.h"
-#include "io/descriptor.h"
+#include "io/local_file.h"
 #include "io/posix_error.h"
 #include "platform/connect/api/plugin.h"
 #include "platform/serde/time/iso_time.h"
@@ -25,10 +25,8 @@ Error file_error(int number, std::string_view what, const std::string& path) {
 }
 
 Status sync_path(const fs::path& path) {
-  const io::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-  // Some network file systems cannot sync a folder.
-  return file.get() >= 0 && (::fsync(file.get()) == 0 || errno == EINVAL) ? Status()
-                                                                          : file_error(errno, "sync", path);
+  const Status synced = io::sync_local_path(path);
+  return synced.ok() ? synced : connect::unavailable(synced.error().message);
 }
 
 Status move_file(const fs::path& from, const fs::path& wanted) {
