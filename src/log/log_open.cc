@@ -291,6 +291,7 @@ Status LogOpener::scan_segments() {
     }
     TRY_ASSIGN(Segment::ScanResult scan,
                segment.scan({.checksums_from = checksums_from,
+                             .wall_ms = params_.now.wall_ms,
                              .index_interval_bytes = params_.config.index_interval_bytes,
                              .stop_at = is_active ? Offset(INT64_MAX) : next_base,
                              .trust_index_below = !whole},

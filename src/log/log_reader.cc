@@ -20,12 +20,10 @@ constexpr size_t kInflatedMax = 128u << 20;
 constexpr size_t kComparedBatchesMax = 100'000;  // in a search for the greatest timestamp
 
 /// BatchScanner::next() for a search that answers from a batch's timestamps, or passes over it because of them.
-Result<bool> next_verified(BatchScanner& scanner, const Segment& segment) {
+Result<bool> next_verified(BatchScanner& scanner) {
   TRY_ASSIGN(const bool more, scanner.next());
-  TRY_ASSIGN(const bool sound, more ? scanner.crc_matches() : true);
-  if (sound) return more;
-  return Error(ErrorCode::corrupt, fmt::format("{}: checksum does not match at position {}",
-                                               segment.file()->path(), scanner.position()));
+  if (more) TRY(scanner.verify());
+  return more;
 }
 
 }  // namespace
@@ -230,7 +228,7 @@ Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, 
   BatchScanner scanner(*segment.file(), place->position, segment.size_bytes(), segments_.scratch(),
                        kReadWindow);
   while (true) {
-    TRY_ASSIGN(const bool more, next_verified(scanner, segment));
+    TRY_ASSIGN(const bool more, next_verified(scanner));
     if (!more) return Found();
     const BatchHeader header = scanner.header();
     // Compaction leaves batches without records.
@@ -292,7 +290,7 @@ Result<std::optional<TimestampOffset>> LogReader::offset_of_max_timestamp(Offset
       BatchScanner scanner(*segment.file(), place ? place->position : segment.size_bytes(),
                            segment.size_bytes(), segments_.scratch(), 64 * 1024);
       while (true) {
-        TRY_ASSIGN(const bool more, next_verified(scanner, segment));
+        TRY_ASSIGN(const bool more, next_verified(scanner));
         if (!more || scanner.header().last_offset() >= upper_bound) break;
         candidate = std::max(candidate, scanner.header().indexed_timestamp());
       }
@@ -334,7 +332,7 @@ Result<std::optional<TimestampOffset>> LogReader::scan_for_max_timestamp(Offset 
       BatchScanner scanner(*segment.file(), place ? place->position : segment.size_bytes(),
                            segment.size_bytes(), segments_.scratch(), kReadWindow);
       for (;; ++compared) {
-        TRY_ASSIGN(const bool more, next_verified(scanner, segment));
+        TRY_ASSIGN(const bool more, next_verified(scanner));
         if (!more || scanner.header().last_offset() >= end) break;
         const BatchHeader& h = scanner.header();
         if (h.is_control() || h.indexed_timestamp() < best.timestamp) continue;

@@ -1,7 +1,5 @@
 #include "log/producers/producer_history.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <unordered_map>
 
@@ -199,7 +197,8 @@ void ProducerHistory::recall_in_flight(Offset end, int64_t mono_ms) {
       if (!h.has_producer() || h.is_control() || h.base_sequence < 0) continue;
       const ProducerEntry* known = state_.find(h.producer_id);
       if (known == nullptr || known->in_transaction() || h.is_transactional()) continue;
-      if (known->epoch != h.producer_epoch) continue;
+      // With a damaged sequence number, a new batch could be taken for a retry and dropped.
+      if (known->epoch != h.producer_epoch || !scanner.verify().ok()) continue;
       std::vector<BatchHeader>& batches = recent[h.producer_id];
       if (batches.size() == kProducerBatchesKept) batches.erase(batches.begin());
       batches.push_back(h);
@@ -273,14 +272,10 @@ Status ProducerHistory::replay(ProducerState& state, Offset from, Offset to, int
       TRY_ASSIGN(const bool more, scanner.next());
       if (!more || scanner.header().base_offset >= to) break;
       const BatchHeader header = scanner.header();
+      // One flipped bit could turn an abort into a commit, or a marker into data whose transaction never ends.
+      if (header.has_producer()) TRY(scanner.verify());
       ByteView bytes;
       if (header.is_control() && header.has_producer()) {
-        // One flipped bit turns an abort into a commit, or leaves the transaction open for ever.
-        TRY_ASSIGN(const bool is_intact, scanner.crc_matches());
-        if (!is_intact) {
-          return Error(ErrorCode::corrupt, fmt::format("{}: checksum does not match at position {}",
-                                                       segment.file()->path(), scanner.position()));
-        }
         TRY_ASSIGN(bytes, scanner.bytes());
       }
       if (const std::optional<AbortedTxn> aborted = apply_batch(state, header, bytes, mono_ms)) {

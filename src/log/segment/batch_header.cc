@@ -127,6 +127,13 @@ Result<bool> BatchScanner::crc_matches() {
   return crc == expected;
 }
 
+Status BatchScanner::verify() {
+  TRY_ASSIGN(const bool matches, crc_matches());
+  if (matches || would_block_) return {};
+  return Error(ErrorCode::corrupt,
+               file_.path() + ": checksum does not match at position " + std::to_string(current_));
+}
+
 Result<ByteView> BatchScanner::bytes() {
   if (header_.size > kBatchBytesMax) {
     return Error(ErrorCode::limit_exceeded,

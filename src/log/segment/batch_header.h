@@ -1,6 +1,6 @@
 // The 61 fixed bytes of a record batch (layout in record/batch.h) as a struct, and a scanner for the batches
-// of a file. The scanner reads headers and skips the records. It reads a whole batch only in crc_matches()
-// and bytes().
+// of a file. The scanner reads headers and skips the records. It reads a whole batch only in crc_matches(),
+// verify() and bytes().
 #pragma once
 
 #include <cstdint>
@@ -78,6 +78,8 @@ class BatchScanner {
   uint64_t next_position() const { return position_; }
   /// Whether the current batch's checksum is right; reads it in pieces of bounded size.
   Result<bool> crc_matches();
+  /// Like crc_matches(), but a wrong checksum is an error. Errors: corrupt (with position), io_error.
+  Status verify();
   /// The whole current batch; valid until the next call. Errors: limit_exceeded (kBatchBytesMax), io_error.
   Result<ByteView> bytes();
   bool would_block() const { return would_block_; }

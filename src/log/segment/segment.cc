@@ -23,11 +23,12 @@ Result<std::optional<Bytes>> read_index_file(io::Disk& disk, const std::string& 
   return std::move(content).error();
 }
 
-/// Whether the batch at `position` has a correct checksum.
-Result<bool> has_sound_batch(const io::File& file, uint64_t position, uint64_t end, Bytes& scratch) {
-  BatchScanner scanner(file, position, end, scratch);
-  TRY_ASSIGN(const bool found, scanner.next());
-  return found ? scanner.crc_matches() : false;
+/// A stand-in for the header of a batch with a wrong checksum. Retention must not believe its timestamp, or one
+/// flipped bit would delete new records on all replicas. `latest_ms` is a time by which the batch was written.
+BatchHeader with_safe_timestamp(BatchHeader damaged, int64_t latest_ms) {
+  damaged.max_timestamp = latest_ms;
+  damaged.record_count = std::max(damaged.record_count, 1);
+  return damaged;
 }
 
 }  // namespace
@@ -45,11 +46,14 @@ std::string Segment::path_of(FileKind kind) const {
 
 // --- growth ---
 
+void Segment::note_timestamp(const BatchHeader& batch) {
+  if (batch.indexed_timestamp() <= max_timestamp_) return;
+  max_timestamp_ = batch.max_timestamp;
+  max_timestamp_offset_ = batch.last_offset();
+}
+
 void Segment::index_batch(const BatchHeader& batch, uint64_t position, int32_t index_interval_bytes) {
-  if (batch.indexed_timestamp() > max_timestamp_) {
-    max_timestamp_ = batch.max_timestamp;
-    max_timestamp_offset_ = batch.last_offset();
-  }
+  note_timestamp(batch);
   const uint64_t last_entry =
       offset_index_.empty() ? 0 : static_cast<uint64_t>(offset_index_.entries().back().position);
   if (position - last_entry <= static_cast<uint64_t>(index_interval_bytes)) return;
@@ -107,6 +111,7 @@ Status Segment::truncate_to(Offset offset, Bytes& scratch) {
   offset_entries_written_ = std::min(offset_entries_written_, offset_index_.size());
   time_entries_written_ = std::min(time_entries_written_, time_index_.size());
   if (index_files_ == FileState::prefix) index_files_ = FileState::longer;
+  const int64_t greatest_before = max_timestamp_;
   max_timestamp_ = time_index_.empty() ? -1 : time_index_.last()->timestamp;
   max_timestamp_offset_ =
       time_index_.empty() ? kNoOffset : base_offset_ + int64_t{time_index_.last()->relative_offset};
@@ -117,10 +122,8 @@ Status Segment::truncate_to(Offset offset, Bytes& scratch) {
   while (true) {
     TRY_ASSIGN(const bool more, again.next());
     if (!more) break;
-    if (again.header().indexed_timestamp() > max_timestamp_) {
-      max_timestamp_ = again.header().max_timestamp;
-      max_timestamp_offset_ = again.header().last_offset();
-    }
+    TRY_ASSIGN(const bool is_intact, again.crc_matches());
+    note_timestamp(is_intact ? again.header() : with_safe_timestamp(again.header(), greatest_before));
   }
   max_timestamp_known_ = true;
   return {};
@@ -304,6 +307,7 @@ Status Segment::index_whole_file(Bytes& scratch, int32_t index_interval_bytes) {
                    fmt::format("{}: batch with offset {} at position {} does not belong here", file_->path(),
                                h.base_offset.v, scanner.position()));
     }
+    TRY(scanner.verify());  // retention and searches by time would trust a damaged timestamp
     index_batch(h, scanner.position(), index_interval_bytes);
   }
   finish_time_index();
@@ -448,15 +452,11 @@ Result<std::optional<Place>> Segment::locate(Offset offset, Bytes& scratch, int3
       // the batch before.
       if (before && offset < (place ? place->offset : next_offset_)) {
         BatchScanner last(*file_, *before, size_bytes_, scratch, 8192, mode);
-        TRY_ASSIGN(const bool there, last.next());
-        TRY_ASSIGN(const bool matches, there ? last.crc_matches() : Result<bool>(false));
+        TRY(last.next());
+        if (!last.would_block()) TRY(last.verify());
         if (last.would_block()) {
           would_block = true;
           return std::optional<Place>();
-        }
-        if (!matches) {
-          return Error(ErrorCode::corrupt,
-                       fmt::format("{}: checksum does not match at position {}", file_->path(), *before));
         }
       }
       return place;
@@ -695,6 +695,7 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
   ScanResult result;
   result.last_epoch = epoch_before;
   std::optional<BatchHeader> last;  // at size_bytes_; not accepted yet
+  bool is_last_intact = true;
   const auto accept_last = [&] {
     if (!last) return;
     result.last_epoch = std::max(result.last_epoch, last->leader_epoch);
@@ -738,24 +739,23 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
     } else if (const std::string_view fault = fault_of(h); !fault.empty()) {
       damaged_at(scanner.position(), fault);
     } else {
-      TRY_ASSIGN(const bool matches, unsynced ? scanner.crc_matches() : true);
-      if (!matches) {
+      // A synced batch stays in the log although it is damaged: the scrub and its readers report it.
+      TRY_ASSIGN(const bool matches, scanner.crc_matches());
+      if (!matches && unsynced) {
         damaged_at(scanner.position(), "checksum does not match");
       } else if (h.next_offset() > params.stop_at) {
         result.overrun = true;
       } else {
         accept_last();
-        last = h;
+        last = matches ? h : with_safe_timestamp(h, params.wall_ms);
+        is_last_intact = matches;
       }
     }
   }
-  if ((result.damaged || result.overrun) && last && last->next_offset() <= params.checksums_from) {
-    TRY_ASSIGN(const bool sound, has_sound_batch(*file_, size_bytes_, file_bytes, scratch));
-    if (!sound) {
-      last.reset();
-      result.overrun = false;
-      damaged_at(size_bytes_, "checksum does not match");
-    }
+  if ((result.damaged || result.overrun) && last && !is_last_intact) {
+    last.reset();
+    result.overrun = false;
+    damaged_at(size_bytes_, "checksum does not match");
   }
   accept_last();
   return result;

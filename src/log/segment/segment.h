@@ -81,7 +81,7 @@ class Segment {
   /// does not match the log file. A rebuild increments `rebuilt` (may be null). Errors: io_error, corrupt
   /// (the log file itself).
   Status load_indexes(Bytes& scratch, int32_t index_interval_bytes, uint32_t* rebuilt);
-  /// Rebuilds offset and time index from all batch headers up to next_offset()/size_bytes().
+  /// Rebuilds offset and time index from all batches up to size_bytes(). Errors: corrupt, io_error.
   Status rebuild_indexes(Bytes& scratch, int32_t index_interval_bytes);
   /// Replaces the index files that must be written as a whole. Blocks, because it syncs them.
   Status replace_index_files();
@@ -142,7 +142,8 @@ class Segment {
   /// Marks the segment as closed: it ends where the next one begins.
   void set_closed(Offset next_segment_base);
   struct ScanParams {
-    Offset checksums_from;  // verify the checksums of batches that end beyond it
+    Offset checksums_from;  // a wrong checksum ends the scan if its batch ends beyond this offset
+    int64_t wall_ms = 0;    // now; it replaces the timestamp of an earlier batch whose checksum is wrong
     int32_t index_interval_bytes = 4096;
     Offset stop_at{INT64_MAX};      // base of the next segment: a batch that reaches it does not belong here
     bool trust_index_below = true;  // begin at the last valid index entry below checksums_from
@@ -181,6 +182,7 @@ class Segment {
     unknown,  // must be replaced as a whole
   };
 
+  void note_timestamp(const BatchHeader& batch);
   void index_batch(const BatchHeader& batch, uint64_t position, int32_t index_interval_bytes);
   void clear_indexes();
   Status index_whole_file(Bytes& scratch, int32_t index_interval_bytes);

@@ -22,6 +22,15 @@ inline Now at_ms(int64_t ms) {
   return {.mono_ms = ms, .wall_ms = kT0 + ms};
 }
 
+// Positions in a batch, for tests that flip a bit.
+inline constexpr size_t kMagicAt = 16;
+inline constexpr size_t kAttributesLowAt = 22;  // bit 4: transactional; bit 5: control
+inline constexpr size_t kMaxTimestampAt = 35;
+inline constexpr size_t kProducerIdAt = 43;
+inline constexpr size_t kSequenceLowAt = 56;
+inline constexpr size_t kRecordCountLowAt = 60;
+inline constexpr size_t kMarkerTypeAt = 69;  // the low byte of the type, in a batch with a transaction marker
+
 struct BatchSpec {
   int count = 1;
   size_t value_bytes = 20;

@@ -771,6 +771,17 @@ TEST_CASE("a start knows the last five batches of a producer, whatever segments 
   }
 }
 
+TEST_CASE("a damaged sequence number does not make a new batch a duplicate after a start") {
+  Fixture f;
+  f.open();
+  BatchSpec spec{.producer = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = 0};
+  for (; spec.sequence < 4; ++spec.sequence) f.append(spec);
+  REQUIRE(f.log->sync().flush().ok());
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), batch({}).size() + kSequenceLowAt, 2);  // 1 becomes 5
+  f.reopen_clean();
+  for (; spec.sequence < 6; ++spec.sequence) CHECK_FALSE(f.append(spec).duplicate);
+}
+
 TEST_CASE("what is missing below the log start is no reason to cut what lies above") {
   Fixture f;
   const auto segments = sixty_batches(f);

@@ -4,9 +4,6 @@
 namespace millrace::log {
 namespace {
 
-constexpr size_t kMagicAt = 16;       // position in a batch
-constexpr size_t kMarkerTypeAt = 69;  // the low byte of the type, in a batch with a transaction marker
-
 using namespace fixture;
 
 /// Ten batches a segment, one record each, record n at kT0 + 100 n.
@@ -180,6 +177,12 @@ TEST_CASE("an expired segment is deleted although the producers cannot be read f
   SECTION("the type of the marker") {
     f.disk.flip_bit(path, 5 * batch_bytes + kMarkerTypeAt, 1);
   }
+  SECTION("the bit that makes the marker a control batch") {
+    f.disk.flip_bit(path, 5 * batch_bytes + kAttributesLowAt, 5);
+  }
+  SECTION("the producer id of a batch in the transaction") {
+    f.disk.flip_bit(path, 2 * batch_bytes + kProducerIdAt + 7, 0);
+  }
 
   REQUIRE(f.log->retention().advance_log_start(second).ok());
   const Result<DeletedSegments> deleted = f.log->retention().delete_old_segments(at_ms(0), Offset(31));
@@ -189,7 +192,7 @@ TEST_CASE("an expired segment is deleted although the producers cannot be read f
   CHECK(ProducerState::decode_snapshot(f.disk.content(f.path(second, FileKind::snapshot)))->empty());
 }
 
-TEST_CASE("a damaged abort marker is not replayed as a commit") {
+TEST_CASE("a damaged abort marker is not replayed as a commit, or as data") {
   Fixture f;
   f.open();
   const ProducerId producer(4);
@@ -198,7 +201,8 @@ TEST_CASE("a damaged abort marker is not replayed as a commit") {
   f.append(BatchSpec{});
   REQUIRE(f.log->sync().flush().ok());
   REQUIRE((*f.log->producer_history().rebuild_txn_index(0))->size() == 1);
-  f.disk.flip_bit(f.path(Offset(0), FileKind::log), batch({}).size() + kMarkerTypeAt, 0);
+  const auto [at, bit] = GENERATE(std::pair(kMarkerTypeAt, 0), std::pair(kAttributesLowAt, 5));
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), batch({}).size() + at, bit);
   CHECK(f.log->producer_history().rebuild_txn_index(0).code() == ErrorCode::corrupt);
 }
 
@@ -222,6 +226,38 @@ TEST_CASE("a segment whose timestamps cannot be read expires by its last write, 
   // The batches that can be read are old enough, but the damaged one might not be.
   if (!by_size) CHECK(deleted_at(500).empty());
   CHECK(deleted_at(by_size ? 500 : 1500) == std::vector<Offset>{Offset(0)});
+}
+
+TEST_CASE("a flipped bit does not make a new batch expire") {
+  Fixture f;
+  f.config.retention_ms = 1000;
+  f.open();
+  for (const int64_t timestamp : {kT0 - 5000, kT0, kT0 - 5000, kT0 - 5000})
+    f.append(BatchSpec{.timestamp = timestamp});
+  // The first makes the timestamp 35 years older, and the second hides the batch's only record.
+  const size_t at = GENERATE(kMaxTimestampAt + 2, kRecordCountLowAt);
+  const auto flip = [&] { f.disk.flip_bit(f.path(Offset(0), FileKind::log), batch({}).size() + at, 0); };
+  REQUIRE(f.log->sync().flush().ok());
+  SECTION("when a start reads the end of the active segment") {
+    flip();
+    f.reopen_clean();
+  }
+  SECTION("when a truncation reads it") {
+    flip();
+    REQUIRE(f.log->truncate_to(Offset(3), at_ms(0)).ok());
+  }
+  SECTION("when the time index of a closed segment is rebuilt") {
+    REQUIRE(f.log->roll(at_ms(0)).ok());
+    f.reopen_clean();
+    flip();
+    f.disk.erase(f.path(Offset(0), FileKind::time_index));
+  }
+  REQUIRE(f.log->roll(at_ms(0)).ok());
+  if (GENERATE(false, true)) f.reopen_clean();
+  REQUIRE(f.log->sync().flush().ok());
+
+  CHECK(f.log->retention().delete_old_segments(at_ms(900), f.log->log_end_offset())->empty());
+  CHECK_FALSE(f.log->retention().delete_old_segments(at_ms(1100), f.log->log_end_offset())->empty());
 }
 
 TEST_CASE("retention by size keeps at least that much") {
