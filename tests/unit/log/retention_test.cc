@@ -236,6 +236,7 @@ TEST_CASE("a flipped bit does not make a new batch expire") {
     f.append(BatchSpec{.timestamp = timestamp});
   // The first makes the timestamp 35 years older, and the second hides the batch's only record.
   const size_t at = GENERATE(kMaxTimestampAt + 2, kRecordCountLowAt);
+  const bool restarts = GENERATE(false, true);
   const auto flip = [&] { f.disk.flip_bit(f.path(Offset(0), FileKind::log), batch({}).size() + at, 0); };
   REQUIRE(f.log->sync().flush().ok());
   SECTION("when a start reads the end of the active segment") {
@@ -253,7 +254,7 @@ TEST_CASE("a flipped bit does not make a new batch expire") {
     f.disk.erase(f.path(Offset(0), FileKind::time_index));
   }
   REQUIRE(f.log->roll(at_ms(0)).ok());
-  if (GENERATE(false, true)) f.reopen_clean();
+  if (restarts) f.reopen_clean();
   REQUIRE(f.log->sync().flush().ok());
 
   CHECK(f.log->retention().delete_old_segments(at_ms(900), f.log->log_end_offset())->empty());
