@@ -92,8 +92,13 @@ Result<std::optional<TopicIdCheckpoint>> read_topic_ids(io::Disk& disk, const st
   const std::string path = io::join_path(data_directory, kTopicIdCheckpoint);
   Result<Bytes> content = read_checked_file(disk, path);
   if (content.code() == ErrorCode::not_found) {
-    // This program writes the topic ids before its first high watermarks. Kafka writes none.
-    TRY_ASSIGN(const bool ours, has_checksum(disk, io::join_path(data_directory, kHighWatermarkCheckpoint)));
+    // This program writes the topic ids before any other checkpoint. Kafka writes neither them nor checksums.
+    // One witness is not enough: a crash can end the first checkpoint after its first file.
+    bool ours = false;
+    for (const std::string_view name : {kRecoveryPointCheckpoint, kHighWatermarkCheckpoint}) {
+      TRY_ASSIGN(const bool is_checked, has_checksum(disk, io::join_path(data_directory, name)));
+      ours = ours || is_checked;
+    }
     if (!ours) return std::optional<TopicIdCheckpoint>();
     content = Error(ErrorCode::corrupt, "is lost");
   }
