@@ -24,9 +24,10 @@ Result<std::optional<Bytes>> read_index_file(io::Disk& disk, const std::string& 
 }
 
 /// A stand-in for the header of a batch with a wrong checksum. Retention must not believe its timestamp, or one
-/// flipped bit would delete new records on all replicas. `latest_ms` is a time by which the batch was written.
+/// flipped bit would delete new records on all replicas. `latest_ms` is a time by which the batch was written. It
+/// never lowers the timestamp, because the clock may be wrong, too.
 BatchHeader with_safe_timestamp(BatchHeader damaged, int64_t latest_ms) {
-  damaged.max_timestamp = latest_ms;
+  damaged.max_timestamp = std::max(damaged.max_timestamp, latest_ms);
   damaged.record_count = std::max(damaged.record_count, 1);
   return damaged;
 }

@@ -143,7 +143,7 @@ class Segment {
   void set_closed(Offset next_segment_base);
   struct ScanParams {
     Offset checksums_from;  // a wrong checksum ends the scan if its batch ends beyond this offset
-    int64_t wall_ms = 0;    // now; it replaces the timestamp of an earlier batch whose checksum is wrong
+    int64_t wall_ms = 0;    // now; an earlier batch with a wrong checksum counts as at least this new
     int32_t index_interval_bytes = 4096;
     Offset stop_at{INT64_MAX};      // base of the next segment: a batch that reaches it does not belong here
     bool trust_index_below = true;  // begin at the last valid index entry below checksums_from
