@@ -121,7 +121,11 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     return std::move(done).error();
   }
   if (from.state) from.state->forget_unreadable(name);
-  if (to.recorder) to.recorder->note_served(log_.commit_key());
+  if (to.recorder) {
+    to.recorder->note_served(log_.commit_key());
+    // First, so that one of the two directories has the durable end after a crash.
+    (void)to.recorder->flush();
+  }
   forget_offsets(from);
   return true;
 }

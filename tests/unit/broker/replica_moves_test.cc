@@ -270,6 +270,16 @@ TEST_CASE("a copy loses its mark before it takes appends", "[broker][moves]") {
   CHECK_FALSE(r.files.exists("/b/t-0/unconfirmed-copy"));
 }
 
+TEST_CASE("the new directory has recorded the durable end when a move is done", "[broker][moves]") {
+  MoveRig r;
+  r.start(false);
+  for (int i = 0; i < 3; ++i) REQUIRE(r.append());
+  r.move_to(1);
+  REQUIRE(r.moved == 1);
+  const auto recorded = log::CommitFile::replay(r.files.content(io::join_path("/b", log::kCommitFileName)));
+  CHECK(recorded.ends == log::DurableEnds{{{r.topic, PartitionId(0)}, Offset(3)}});
+}
+
 TEST_CASE("a move whose original cannot be renamed takes its copy back", "[broker][moves]") {
   MoveRig r;
   r.start(false);
