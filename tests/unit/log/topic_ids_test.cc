@@ -44,9 +44,10 @@ TEST_CASE("without topic ids the checkpoints are of the topics of these names, w
   // Lost together with its checksum: the recovery points may be those of an older topic of the same name.
   REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint").ok());
   REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint.tmp").ok());
-  REQUIRE(directory.write_checkpoint(kRecoveryPointCheckpoint, {}).ok());  // these alone prove nothing
+  const std::string_view name = GENERATE(kRecoveryPointCheckpoint, kHighWatermarkCheckpoint);
+  REQUIRE(disk.replace_file(io::join_path("/data", name), as_bytes("0\n0\n")).ok());  // as Kafka writes it
   CHECK_FALSE(read_topic_ids(disk, "/data")->has_value());
-  REQUIRE(directory.write_checkpoint(kHighWatermarkCheckpoint, {}).ok());
+  REQUIRE(directory.write_checkpoint(name, {}).ok());
   CHECK(read_topic_ids(disk, "/data").code() == ErrorCode::corrupt);
 }
 
