@@ -85,15 +85,14 @@ std::string Grid::rule() const {
 
 std::string printable_lines(std::string_view text) {
   std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (control_character_size(text.substr(i)) == 2) {
-      out += '?';
-      ++i;
-    } else if (text[i] == '\n' || text[i] == '\t') {
-      out += text[i];
-    } else if (!text.substr(i).starts_with("\r\n")) {
-      out += printable(text.substr(i, 1));
+  while (!text.empty()) {
+    const std::string_view character = text.substr(0, std::max<size_t>(control_character_size(text), 1));
+    if (character == "\n" || character == "\t") {
+      out += character;
+    } else if (!text.starts_with("\r\n")) {
+      out += printable(character);
     }
+    text.remove_prefix(character.size());
   }
   return out;
 }

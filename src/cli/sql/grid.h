@@ -33,7 +33,7 @@ class Grid {
   GridStyle style_;
 };
 
-/// printable() that keeps line ends, and also replaces the control characters U+0080 to U+009F.
+/// printable() that keeps line ends and tabs.
 std::string printable_lines(std::string_view text);
 
 }  // namespace millrace::cli

@@ -108,7 +108,7 @@ def test_terminal(node, orders):
         assert len(widths) == 1 and max(widths) <= COLUMNS and "".join(table).count("茶") == 40, (
             f"a table is aligned and fits: {shown}"
         )
-        assert "\\x1b?" in shown, "control characters of a record are replaced"
+        assert "\\x1b\\xc2\\x9b" in shown, "control characters of a record are escaped"
         assert "WIDE" in shell.enter("\x1b[A"), "Up repeats all lines of a statement"
 
         shell.type("desc\t", "DESCRIBE")
