@@ -199,7 +199,7 @@ bool ReplicaFetcher::fill(wire::FetchRequest& request) {
   const Now now = env_.clock->now();
   int64_t next_ms = kNoDeadline;
   std::vector<uint64_t> asked;
-  const bool whole = session_id_ == 0;
+  const bool whole = session_epoch_ == 0;
   for (auto it = idle_.begin(); it != idle_.end();) {
     const uint64_t tag = *it;
     Entry& e = entries_.at(tag);
@@ -327,7 +327,14 @@ void ReplicaFetcher::on_response(Result<wire::FetchResponse> response) {
   for (const auto& topic : response->responses) {
     for (const auto& p : topic.partitions) {
       const auto tag = tags_.find({topic.topic_id, p.partition_index});
-      if (tag != tags_.end() && entries_.at(tag->second).out) on_partition(tag->second, p);
+      if (tag == tags_.end()) continue;
+      if (entries_.at(tag->second).out) {
+        on_partition(tag->second, p);
+      } else {
+        // The fetch was given up, but the session counts this log start and high watermark as known. Without them
+        // the follower might never join the ISR. Epoch 0 replaces the session by a new one (KIP-227).
+        session_epoch_ = 0;
+      }
     }
   }
   pump();
