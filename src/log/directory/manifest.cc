@@ -15,7 +15,7 @@ constexpr size_t kManifestChecked = 12;  // the checksum covers the file from he
 constexpr size_t kManifestHead = 24;
 constexpr size_t kManifestTopicHead = 16 + 2;
 constexpr size_t kManifestEntry = 88;
-constexpr size_t kTopicNameMax = 255;
+constexpr size_t kStoredNameMax = 255;  // a limit of the file format; topic names are shorter
 
 void encode_entry(uint8_t* p, const Manifest::Entry& e) {
   const RestingLog& l = e.log;
@@ -88,7 +88,7 @@ const RestingLog* Manifest::find(const Topic& topic, PartitionId partition) {
 Bytes encode_manifest(const Manifest& manifest) {
   size_t size = kManifestHead;
   for (const Manifest::Topic& t : manifest.topics) {
-    ASSERT(t.name.size() <= kTopicNameMax);
+    ASSERT(t.name.size() <= kStoredNameMax);
     size += kManifestTopicHead + t.name.size() + 4 + t.partitions.size() * kManifestEntry;
   }
   Bytes out(size);
@@ -133,7 +133,7 @@ Result<Manifest> parse_manifest(ByteView file) {
     std::copy_n(rest.begin(), t.id.bytes.size(), t.id.bytes.begin());
     const size_t name = load_be<uint16_t>(&rest[16]);
     rest = rest.subspan(kManifestTopicHead);
-    if (name > kTopicNameMax || rest.size() < name + 4) return damaged_manifest("it ends in a topic's name");
+    if (name > kStoredNameMax || rest.size() < name + 4) return damaged_manifest("it ends in a topic's name");
     t.name = as_text(rest.first(name));
     const auto partitions = load_be<int32_t>(&rest[name]);
     rest = rest.subspan(name + 4);
