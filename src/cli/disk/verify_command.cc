@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/strings/text.h"
 #include "check/history_file.h"
 #include "check/timeline.h"
 #include "cli/output/json.h"
@@ -15,13 +14,6 @@ namespace millrace::cli {
 namespace {
 
 constexpr size_t kHistoryPieceBytes = size_t{1} << 20;
-
-/// Names come from the file: their control characters must not move the cursor.
-std::string printable_lines(std::string_view text) {
-  std::string out;
-  while (!text.empty()) out += printable(take_until(text, '\n')) + "\n";
-  return out;
-}
 
 Json json_of_violation(const check::History& history, const check::Violation& v) {
   Json j;

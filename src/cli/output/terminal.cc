@@ -153,6 +153,20 @@ std::string printable(std::string_view text) {
   return out;
 }
 
+std::string printable_lines(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const std::string_view character = text.substr(0, std::max<size_t>(control_character_size(text), 1));
+    if (character == "\n" || character == "\t") {
+      out += character;
+    } else if (!text.starts_with("\r\n")) {
+      out += printable(character);
+    }
+    text.remove_prefix(character.size());
+  }
+  return out;
+}
+
 TextPrefix fitting_prefix(std::string_view text, size_t limit) {
   // Whatever the environment says: containers set no locale.
   static const locale_t kUtf8 = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);

@@ -43,6 +43,8 @@ Status confirm(bool yes, std::string_view what);
 size_t control_character_size(std::string_view text);
 /// `text` with control characters as \xNN, so that text from a broker cannot move the cursor.
 std::string printable(std::string_view text);
+/// printable() that keeps line ends and tabs.
+std::string printable_lines(std::string_view text);
 struct TextPrefix {
   size_t bytes = 0;
   size_t width = 0;  // columns of a terminal

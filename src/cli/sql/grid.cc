@@ -83,18 +83,4 @@ std::string Grid::rule() const {
   return out + "+\n";
 }
 
-std::string printable_lines(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    const std::string_view character = text.substr(0, std::max<size_t>(control_character_size(text), 1));
-    if (character == "\n" || character == "\t") {
-      out += character;
-    } else if (!text.starts_with("\r\n")) {
-      out += printable(character);
-    }
-    text.remove_prefix(character.size());
-  }
-  return out;
-}
-
 }  // namespace millrace::cli

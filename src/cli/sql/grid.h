@@ -33,7 +33,4 @@ class Grid {
   GridStyle style_;
 };
 
-/// printable() that keeps line ends and tabs.
-std::string printable_lines(std::string_view text);
-
 }  // namespace millrace::cli

@@ -12,7 +12,7 @@
 #include <set>
 
 #include "base/strings/text.h"
-#include "cli/sql/grid.h"
+#include "cli/output/terminal.h"
 #include "io/shared_library.h"
 
 namespace millrace::cli {
