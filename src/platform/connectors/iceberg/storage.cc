@@ -14,9 +14,13 @@ namespace {
 constexpr uint64_t kReadBytesMax = 128 << 20;
 constexpr size_t kBucketsMax = 16;
 
-Error file_error(std::string_view what, const std::string& path) {
-  Error error = io::posix_error(errno, what, path);
+/// A full disk may get room again, so the task retries.
+Error retriable_if_full(const Error& error) {
   return error.code == ErrorCode::no_space ? connect::unavailable(error.message) : error;
+}
+
+Error file_error(std::string_view what, const std::string& path) {
+  return retriable_if_full(io::posix_error(errno, what, path));
 }
 
 std::string folder_of(const std::string& path) {
@@ -25,7 +29,7 @@ std::string folder_of(const std::string& path) {
 
 Status sync_folder(const std::string& path) {
   const Status synced = io::sync_local_path(path);
-  return synced.code() == ErrorCode::no_space ? connect::unavailable(synced.error().message) : synced;
+  return synced.ok() ? synced : retriable_if_full(synced.error());
 }
 
 Status make_folder(const std::string& path) {
