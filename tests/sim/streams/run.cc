@@ -65,7 +65,7 @@ class Run final : private TraceSink {
     });
     while (!driver_->ended()) {
       ASSERT(site_.scheduler.run_one(INT64_MAX));
-      if (fault_after_events_ > 0 && --fault_after_events_ == 0 && !over_) strike();
+      if (counts_toward_fault() && fault_after_events_ > 0 && --fault_after_events_ == 0 && !over_) strike();
     }
     outcome_.hash = site_.scheduler.hash();
     outcome_.counts["simulated seconds"] = static_cast<uint64_t>(now_ms() / 1'000);
@@ -115,6 +115,8 @@ class Run final : private TraceSink {
         {"topic.min.cleanable.dirty.ratio", "0.01"},
         {"topic.segment.ms", "1000"},
         {"transaction.timeout.ms", std::to_string(kTransactionMs)}};
+    // Then a replay often covers several rounds, and meets state in which its windows have expired.
+    if (strikes_at_writes_) values["commit.interval.ms"] = std::to_string(dice_.between(500, 1'500));
     if (dice_.percent(75))
       values["processing.guarantee"] = dice_.percent(60) ? "exactly_once_v2" : "at_least_once";
     Servers::Setup setup{
@@ -163,6 +165,13 @@ class Run final : private TraceSink {
   }
 
   // --- short faults ---
+
+  /// Few events lie between two writes of a server, such as its changelog and its commit. So some runs count only the
+  /// events in which the broker has written, and their faults strike before the writer gets the answer.
+  bool counts_toward_fault() {
+    const uint64_t used = broker_.disk().device(0).used;
+    return !strikes_at_writes_ || std::exchange(broker_bytes_, used) < used;
+  }
 
   /// The machine (or, for size(), the broker) suffers nothing else until `heal` has run.
   void lasts(size_t victim, int64_t ms, std::function<void()> heal) {
@@ -547,7 +556,8 @@ class Run final : private TraceSink {
 
   Status play_round() {
     for (int64_t chunks = dice_.between(1, 3); chunks > 0 && !failed_for_good_; --chunks) {
-      if (dice_.percent(70)) fault_after_events_ = dice_.skewed(1, 1'500);
+      if (dice_.percent(70))
+        fault_after_events_ = strikes_at_writes_ ? dice_.between(1, 12) : dice_.skewed(1, 1'500);
       TRY(produce(draw_rows()));
       site_.sleep(dice_.skewed(0, 2'000));
     }
@@ -626,6 +636,7 @@ class Run final : private TraceSink {
   Site site_;
   Dice dice_;
   Program program_;
+  const bool strikes_at_writes_ = Dice(site_.seed, "aim").percent(40);
   const int32_t partitions_ = static_cast<int32_t>(dice_.between(1, 3));
   // Events of last month are past the retention that Kafka Streams gives a changelog.
   const int64_t first_time_ms_ = NodeClock::kEpochWallMs - (dice_.percent(50) ? int64_t{30} * 86'400'000 : 0);
@@ -641,7 +652,8 @@ class Run final : private TraceSink {
   std::set<client::TopicPartition> reported_;
   std::set<size_t> troubled_;  // see lasts()
   int64_t fault_after_events_ = 0;
-  bool doomed_ = false;  // after an accident from which the query need not recover
+  uint64_t broker_bytes_ = 0;  // on its disk, after the last event
+  bool doomed_ = false;        // after an accident from which the query need not recover
   bool failed_for_good_ = false;
   bool over_ = false;
 };
