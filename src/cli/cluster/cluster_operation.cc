@@ -268,6 +268,7 @@ Result<ExitCode> rebalance(Work& work, const ClusterRebalance& options) {
 // Two steps, each committed before the next: remove the lost directory, then add the new one once it has
 // caught up. In one step, a vote that the lost directory gave could be given again.
 Result<ExitCode> replace_voter(Work& work, const ClusterReplace& options) {
+  constexpr int kReportSeconds = 10;  // after which a running node has surely reported its directory
   bool removed = false;
   while (true) {
     TRY_ASSIGN(auto quorum, work.quorum());
@@ -277,7 +278,7 @@ Result<ExitCode> replace_voter(Work& work, const ClusterReplace& options) {
       if (removed || voter->node == quorum.leader) break;
       // A node that votes with the directory known to the quorum appears only as a voter. A node that has
       // come back empty reports its new directory within about a second.
-      if (work.seconds() > 10) {
+      if (work.seconds() > kReportSeconds) {
         if (quorum.silent_ms(*voter).value_or(INT64_MAX) < kSilentMs) break;
         return Error(ErrorCode::not_found,
                      fmt::format("node {} is a voter but does not respond: start it first", options.node));
@@ -295,13 +296,18 @@ Result<ExitCode> replace_voter(Work& work, const ClusterReplace& options) {
       if (done.code() != ErrorCode::invalid_request || work.over())
         return about("adding the voter with the new directory", done.error());
       // invalid_request: the new directory is still too far behind.
-    } else if (!removed && work.seconds() > 10) {
+    } else if (!removed && work.seconds() > kReportSeconds) {
       return Error(
           ErrorCode::not_found,
           fmt::format("node {} neither votes nor follows the metadata log: start it first", options.node));
     }
     if (work.over()) {
-      complain(fmt::format("node {} does not vote yet: repeat the command", options.node));
+      complain(voter != nullptr && newcomer == nullptr
+                   ? fmt::format(
+                         "node {} is a voter, but may still report a new directory: repeat the command with "
+                         "a --timeout of more than {} seconds",
+                         options.node, kReportSeconds)
+                   : fmt::format("node {} does not vote yet: repeat the command", options.node));
       return ExitCode::unfinished;
     }
     progress(fmt::format("waiting for node {} to follow the metadata log, {:.0f} s", options.node,

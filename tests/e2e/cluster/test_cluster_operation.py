@@ -203,6 +203,8 @@ def operate(cluster):
     assert json.loads(cluster.tool("cluster", "replace", str(lost), "--json")[1])["replaced"] is False, (
         "there is nothing to replace yet"
     )
+    code, _, errors = cluster.tool("cluster", "replace", str(lost), "--timeout", "1")
+    assert code == UNFINISHED and "a --timeout of more than 10 seconds" in errors, errors
     node.lose_disk()
     node.spawn()
     assert eventually(node.healthy, 30), "it serves with an empty directory"
