@@ -45,7 +45,7 @@ void SimProducer::make_batch() {
     options.producer_id = ProducerId(identity_.id);
     options.producer_epoch = ProducerEpoch(identity_.epoch);
     const auto known = sequences_.find({b.topic, b.partition});
-    const int32_t expected = known == sequences_.end() ? first_sequence_ : known->second;
+    const int32_t expected = known == sequences_.end() ? first_sequence_ : known->second.sequence;
     // A batch of this producer is in the partition: a gap after it must be refused.
     b.gap = known != sequences_.end() && dice_.per_million(kGapsPerMillion);
     options.base_sequence = b.gap ? record::advance_sequence(expected, 1'000) : expected;
@@ -109,7 +109,8 @@ void SimProducer::answered(Result<wire::ProduceResponse> response) {
   }
   if (code != ErrorCode::none) world_.count("produce: " + std::string(error_name(code)));
   note_rare(code, base);
-  if (b.gap && (code == ErrorCode::none || code == ErrorCode::duplicate_sequence_number)) {
+  if (b.gap && !may_be_unknown() &&
+      (code == ErrorCode::none || code == ErrorCode::duplicate_sequence_number)) {
     return world_.fail(fmt::format("sequence: a batch of {} to {}-{} was accepted at {} after a gap", name_,
                                    b.topic, b.partition, base));
   }
@@ -127,6 +128,13 @@ void SimProducer::answered(Result<wire::ProduceResponse> response) {
     return end(b.doubtful ? check::Outcome::info : check::Outcome::fail);
   }
   later(dice_.between(20, 300), [this] { attempt(); });
+}
+
+// A replica that began at a later log start has never seen this producer, and accepts any sequence number, as in Kafka.
+bool SimProducer::may_be_unknown() const {
+  const std::pair where{batch_->topic, batch_->partition};
+  const auto deleted = world_.offsets.deleted_to.find(where);
+  return deleted != world_.offsets.deleted_to.end() && sequences_.at(where).offset <= deleted->second;
 }
 
 int32_t SimProducer::known_leader() {
@@ -162,7 +170,9 @@ void SimProducer::end(check::Outcome outcome, int64_t base_offset) {
   Batch& b = *batch_;
   finish_send(world_, b, outcome, base_offset);
   if (idempotent_) {
-    if (outcome == check::Outcome::ok) sequences_[{b.topic, b.partition}] = b.next_sequence();
+    if (outcome == check::Outcome::ok)
+      sequences_[{b.topic, b.partition}] = {b.next_sequence(),
+                                            base_offset < 0 ? INT64_MAX : base_offset + b.records};
     // It is not known whether the sequence numbers were used: the producer continues with its next epoch, or
     // with a new id (KIP-360).
     if (outcome == check::Outcome::info) {

@@ -23,12 +23,18 @@ class SimProducer final : public ClientProcess {
     int32_t first_broker = -1;   // the known leader at the first attempt
     int64_t end_at_attempt = 0;  // log end offset when this attempt began
   };
+  struct Next {
+    int32_t sequence = 0;
+    int64_t offset = 0;  // after this producer's last batch
+  };
   void begin() override { next(); }
   void drop() override;
   void next();
   void make_batch();
   void attempt();
   void answered(Result<wire::ProduceResponse> response);
+  /// Whether DeleteRecords may have removed all batches of this producer from the partition of `batch_`.
+  bool may_be_unknown() const;
   int32_t known_leader();
   void note_rare(ErrorCode code, int64_t base_offset);
   void end(check::Outcome outcome, int64_t base_offset = -1);
@@ -36,8 +42,8 @@ class SimProducer final : public ClientProcess {
   const bool idempotent_;
   const int16_t acks_;
   ProducerIdentity identity_;
-  /// Next sequence number, for partitions that have stored a batch.
-  std::map<std::pair<std::string, int32_t>, int32_t> sequences_;
+  /// For partitions that have stored a batch.
+  std::map<std::pair<std::string, int32_t>, Next> sequences_;
   int32_t first_sequence_ = 0;  // sequence number to use in all other partitions
   std::unique_ptr<Batch> batch_;
 };
