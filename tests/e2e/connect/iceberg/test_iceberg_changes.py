@@ -226,6 +226,12 @@ def copy_into(postgres):
     return settings | {"primary.key.mode": "record_key", "schema.evolution": "basic", "delete.enabled": "true"}
 
 
+def await_first_rows(worker, *sinks):
+    """A sink commits the offset 0 when it starts, before it has created its table."""
+    for name in sinks:
+        worker.wait(name, lambda name=name: any(entry["offset"]["kafka_offset"] > 0 for entry in worker.offsets(name)))
+
+
 @pytest.mark.parametrize("converter", ["Json", "Avro", "Protobuf", "JsonSchema"])
 def test_both_sinks_apply_change_events_behind_each_converter(platform, table, folder, converter):
     """A transform has renamed the schema of the events, as a SQL query would."""
@@ -237,8 +243,7 @@ def test_both_sinks_apply_change_events_behind_each_converter(platform, table, f
         formats["topics"] = "shop.public.items"
         platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
         platform.worker.create("copy", copy_into(postgres) | formats)
-        for name in "lake", "copy":
-            platform.worker.wait(name, lambda name=name: platform.worker.offsets(name))
+        await_first_rows(platform.worker, "lake", "copy")
         postgres.run("UPDATE items SET n = 5 WHERE id = 2; DELETE FROM items WHERE id = 1")
         in_lake = [{"id": 2, "n": 5, "seen": 86_400_000_000, "clock": 60_000_000}]
         assert_becomes(table.rows, in_lake, "the changes in Iceberg", 60)
@@ -331,8 +336,7 @@ def test_both_sinks_take_the_unit_of_a_key_from_the_row(platform, table, folder,
         formats["topics"] = "shop.public.shifts"
         platform.worker.create("lake", table.settings | formats | {"iceberg.tables": table.name, INTERVAL: 0} | UPSERTS)
         platform.worker.create("copy", copy_into(postgres) | formats)
-        for name in "lake", "copy":
-            platform.worker.wait(name, lambda name=name: platform.worker.offsets(name))
+        await_first_rows(platform.worker, "lake", "copy")
         postgres.run("DELETE FROM shifts WHERE id = '00:00:01'; INSERT INTO shifts VALUES ('00:00:02', '{}')")
         assert_becomes(lambda: sorted(row["id"] for row in table.rows()), [2_000_000, 1_000_000_000], "the keys in Iceberg", 60)
         in_copy = [("00:00:02", "{}"), ("00:16:40", "{1.5,20.25}")]
