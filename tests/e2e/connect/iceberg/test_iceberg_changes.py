@@ -408,7 +408,7 @@ def test_the_jdbc_sink_does_not_guess_which_row_a_tombstone_means(platform, fold
         assert reason in platform.worker.await_task("copy", "FAILED", seconds=30)["trace"]
         if remedy:
             platform.worker.create("copy", config | remedy)
-            assert eventually(lambda: platform.worker.offsets("copy"), 30)
+            assert eventually(lambda: any(entry["offset"]["kafka_offset"] > 0 for entry in platform.worker.offsets("copy")), 30)
 
 
 def test_the_jdbc_sink_does_not_guess_whether_a_timestamp_is_local(platform, folder):
