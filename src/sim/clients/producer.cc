@@ -109,8 +109,7 @@ void SimProducer::answered(Result<wire::ProduceResponse> response) {
   }
   if (code != ErrorCode::none) world_.count("produce: " + std::string(error_name(code)));
   note_rare(code, base);
-  if (b.gap && !may_be_unknown() &&
-      (code == ErrorCode::none || code == ErrorCode::duplicate_sequence_number)) {
+  if (b.gap && (code == ErrorCode::none ? !may_be_unknown() : code == ErrorCode::duplicate_sequence_number)) {
     return world_.fail(fmt::format("sequence: a batch of {} to {}-{} was accepted at {} after a gap", name_,
                                    b.topic, b.partition, base));
   }
@@ -131,10 +130,12 @@ void SimProducer::answered(Result<wire::ProduceResponse> response) {
 }
 
 // A replica that began at a later log start has never seen this producer, and accepts any sequence number, as in Kafka.
-bool SimProducer::may_be_unknown() const {
+bool SimProducer::may_be_unknown() {
   const std::pair where{batch_->topic, batch_->partition};
   const auto deleted = world_.offsets.deleted_to.find(where);
-  return deleted != world_.offsets.deleted_to.end() && sequences_.at(where).offset <= deleted->second;
+  const Next& next = sequences_.at(where);
+  return next.broker != known_leader() && deleted != world_.offsets.deleted_to.end() &&
+         next.offset <= deleted->second;
 }
 
 int32_t SimProducer::known_leader() {
@@ -171,8 +172,8 @@ void SimProducer::end(check::Outcome outcome, int64_t base_offset) {
   finish_send(world_, b, outcome, base_offset);
   if (idempotent_) {
     if (outcome == check::Outcome::ok)
-      sequences_[{b.topic, b.partition}] = {b.next_sequence(),
-                                            base_offset < 0 ? INT64_MAX : base_offset + b.records};
+      sequences_[{b.topic, b.partition}] = {
+          b.next_sequence(), base_offset < 0 ? INT64_MAX : base_offset + b.records, known_leader()};
     // It is not known whether the sequence numbers were used: the producer continues with its next epoch, or
     // with a new id (KIP-360).
     if (outcome == check::Outcome::info) {

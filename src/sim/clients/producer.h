@@ -25,7 +25,8 @@ class SimProducer final : public ClientProcess {
   };
   struct Next {
     int32_t sequence = 0;
-    int64_t offset = 0;  // after this producer's last batch
+    int64_t offset = 0;   // after this producer's last batch
+    int32_t broker = -1;  // that acknowledged it
   };
   void begin() override { next(); }
   void drop() override;
@@ -33,8 +34,8 @@ class SimProducer final : public ClientProcess {
   void make_batch();
   void attempt();
   void answered(Result<wire::ProduceResponse> response);
-  /// Whether DeleteRecords may have removed all batches of this producer from the partition of `batch_`.
-  bool may_be_unknown() const;
+  /// Whether the partition of `batch_` has a new leader, and DeleteRecords has covered all batches of this producer.
+  bool may_be_unknown();
   int32_t known_leader();
   void note_rare(ErrorCode code, int64_t base_offset);
   void end(check::Outcome outcome, int64_t base_offset = -1);
