@@ -229,7 +229,7 @@ def copy_into(postgres):
 def await_first_rows(worker, *sinks):
     """A sink commits the offset 0 when it starts, before it has created its table."""
     for name in sinks:
-        worker.wait(name, lambda name=name: any(entry["offset"]["kafka_offset"] > 0 for entry in worker.offsets(name)))
+        worker.wait(name, lambda name=name: worker.committed(name) > 0)
 
 
 @pytest.mark.parametrize("converter", ["Json", "Avro", "Protobuf", "JsonSchema"])
@@ -374,7 +374,7 @@ def test_topics_that_a_transform_merges_do_not_share_the_unit_of_their_keys(plat
         return {"key": json.dumps({"id": number}), "value": json.dumps({"schema": schema, "payload": {"id": number}})}
 
     def stored():
-        return [sum(entry["offset"]["kafka_offset"] for entry in platform.worker.offsets(name)) for name in ("lake", "copy")]
+        return [platform.worker.committed(name) for name in ("lake", "copy")]
 
     with LogicalPostgres(folder) as postgres:
         produce(platform.bootstrap, "fine", [row("MicroTime", 1_000_000)])
@@ -408,7 +408,7 @@ def test_the_jdbc_sink_does_not_guess_which_row_a_tombstone_means(platform, fold
         assert reason in platform.worker.await_task("copy", "FAILED", seconds=30)["trace"]
         if remedy:
             platform.worker.create("copy", config | remedy)
-            assert eventually(lambda: any(entry["offset"]["kafka_offset"] > 0 for entry in platform.worker.offsets("copy")), 30)
+            assert eventually(lambda: platform.worker.committed("copy") > 0, 30)
 
 
 def test_the_jdbc_sink_does_not_guess_whether_a_timestamp_is_local(platform, folder):

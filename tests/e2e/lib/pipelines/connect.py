@@ -81,9 +81,13 @@ class Connect(Http):
         assert tasks, self.tasks(name)
         return tasks[0]
 
+    def committed(self, name):
+        """The sum of a sink's committed offsets."""
+        return sum(entry["offset"]["kafka_offset"] for entry in self.offsets(name))
+
     def await_committed(self, name, count, seconds=60):
         """Waits until the committed offsets of a sink add up to `count`."""
-        self.wait(name, lambda: sum(entry["offset"]["kafka_offset"] for entry in self.offsets(name)) == count, seconds)
+        self.wait(name, lambda: self.committed(name) == count, seconds)
 
 
 class Worker(Service):
