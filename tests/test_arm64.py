@@ -9,9 +9,10 @@ from lib.programs import ARM64, CORES, QEMU, RELEASE, passes
 pytestmark = [pytest.mark.arm64, pytest.mark.packages("arm64"), pytest.mark.timeout(3000)]
 
 
+@pytest.mark.builds("millrace")
 @pytest.mark.builds("millrace", preset="arm64")
 def test_the_program_starts_on_arm64():
-    assert passes(*QEMU, ARM64 / "millrace", "--version").startswith("millrace")
+    assert passes(*QEMU, ARM64 / "millrace", "--version") == passes(RELEASE / "millrace", "--version")
 
 
 @pytest.mark.builds("millrace-sim")
