@@ -10,6 +10,10 @@ else()
   target_link_libraries(catch_main INTERFACE Catch2::Catch2WithMain)
 endif()
 target_include_directories(catch_main INTERFACE ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
+if(CMAKE_CROSSCOMPILING_EMULATOR)
+  add_library(qemu_statx OBJECT support/qemu_statx.cc)
+  target_link_libraries(catch_main INTERFACE qemu_statx $<TARGET_OBJECTS:qemu_statx>)
+endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # Tests count allocations by replacing operator new with malloc; g++ inlines one side of the pair and frets.

@@ -22,7 +22,7 @@ Outcome run_msgc(const std::string& text, const std::string& name = "x.schema") 
   fs::create_directories(dir);
   const fs::path file = dir / name;
   std::ofstream(file) << text;
-  const std::string command = std::string(MILLRACE_BINARY_DIR) + "/msgc --root " + dir.string() +
+  const std::string command = MILLRACE_EMULATOR " " MILLRACE_BINARY_DIR "/msgc --root " + dir.string() +
                               " --dump-json " + file.string() + " 2>&1";
   Outcome out;
   FILE* pipe = popen(command.c_str(), "r");
