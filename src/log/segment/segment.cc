@@ -362,13 +362,15 @@ Status Segment::write_index(FileKind kind, FileState state, const Bytes& bytes, 
 Status Segment::write_indexes(std::vector<std::shared_ptr<io::File>>& files) {
   ASSERT(indexes_loaded_);
   if (index_files_ == FileState::unknown) return write_txn_index(files);
-  const bool all = index_files_ != FileState::prefix;
+  // If a write fails, the files may hold entries that are not counted. They must not outlive a truncation.
+  const FileState state = std::exchange(index_files_, FileState::longer);
+  const bool all = state != FileState::prefix;
   if (all || offset_entries_written_ != offset_index_.size()) {
-    TRY(write_index(FileKind::offset_index, index_files_, offset_index_.encode(offset_entries_written_),
+    TRY(write_index(FileKind::offset_index, state, offset_index_.encode(offset_entries_written_),
                     offset_entries_written_ * OffsetIndex::kEntrySize, files));
   }
   if (all || time_entries_written_ != time_index_.size()) {
-    TRY(write_index(FileKind::time_index, index_files_, time_index_.encode(time_entries_written_),
+    TRY(write_index(FileKind::time_index, state, time_index_.encode(time_entries_written_),
                     time_entries_written_ * TimeIndex::kEntrySize, files));
   }
   offset_entries_written_ = offset_index_.size();
@@ -391,7 +393,8 @@ Status Segment::write_txn_index(std::vector<std::shared_ptr<io::File>>& files) {
   if (!txn_loaded_ || txn_file_ == FileState::unknown) return {};
   const bool clean = txn_file_ == FileState::prefix || txn_file_ == FileState::absent;
   if (clean && txn_entries_written_ == txn_index_.size()) return {};
-  TRY(write_index(FileKind::txn_index, txn_file_, txn_index_.encode(txn_entries_written_),
+  const FileState state = std::exchange(txn_file_, FileState::longer);  // as in write_indexes()
+  TRY(write_index(FileKind::txn_index, state, txn_index_.encode(txn_entries_written_),
                   txn_entries_written_ * TxnIndex::kEntrySize, files));
   txn_entries_written_ = txn_index_.size();
   txn_file_ = FileState::prefix;

@@ -475,6 +475,44 @@ TEST_CASE("a full disk at the roll refuses the append and heals") {
   CHECK(base_offsets(f.everything()).size() == 4);
 }
 
+TEST_CASE("index entries that were written before the disk filled up do not survive a truncation") {
+  const auto truncated_after_a_roll = [](Fixture& f, uint64_t free_bytes) {
+    f.config.index_interval_bytes = 10;
+    f.open();
+    f.append(BatchSpec{});
+    REQUIRE(f.log->roll(at_ms(0)).ok());  // the new segment has no index files yet
+    for (const int64_t producer : {1, 2}) {
+      BatchSpec open_txn = idempotent(0, 1, 0, producer);
+      open_txn.transactional = true;
+      f.append(open_txn);
+    }
+    for (const int64_t producer : {1, 2}) f.append(marker(producer, 0, false));
+    for (int i = 1; i <= 3; ++i) f.append(BatchSpec{.timestamp = kT0 + i});
+    f.disk.capacity = f.disk.used() + free_bytes;
+    const bool rolled = f.log->roll(at_ms(0)).ok();
+    f.disk.capacity = UINT64_MAX;
+    REQUIRE(f.log->truncate_to(Offset(3), at_ms(0)).ok());
+    for (const int64_t producer : {1, 2}) f.append(marker(producer, 0, true));
+    REQUIRE(f.log->roll(at_ms(0)).ok());
+    return rolled;
+  };
+  Fixture with_room;
+  REQUIRE(truncated_after_a_roll(with_room, 1 << 20));
+  bool rolled = false;
+  for (uint64_t free_bytes = 0; !rolled; ++free_bytes) {
+    CAPTURE(free_bytes);
+    Fixture f;
+    rolled = truncated_after_a_roll(f, free_bytes);
+    for (const FileKind kind : {FileKind::offset_index, FileKind::time_index}) {
+      const std::string path = f.path(Offset(1), kind);
+      CHECK(f.disk.content(path) == with_room.disk.content(path));
+    }
+    f.reopen_clean();
+    const auto aborted = f.log->reader().aborted_transactions(Offset(0), Offset(5));
+    CHECK((aborted.ok() && aborted->empty()));
+  }
+}
+
 TEST_CASE("a write error that cannot be cut fails the log") {
   Fixture f;
   f.open();
