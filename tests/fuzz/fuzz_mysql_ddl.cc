@@ -1,6 +1,10 @@
-// The first byte chooses a dialect. The others are statements that 0xff separates, applied to one table, and then a
-// table map. Random bytes are seldom SQL, so the first byte of a statement chooses how it begins, and each byte from 0x80
-// on stands for a phrase.
+// The first byte chooses a dialect and one of two modes:
+//   - The other bytes are statements that 0xff separates, applied to one table. The last one is also read as a table map.
+//   - They are one table map.
+// Random bytes are seldom SQL, so the first byte of a statement chooses how it begins, and each byte from 0x80 on stands for
+// a phrase.
+#include <utility>
+
 #include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
 #include "platform/connectors/cdc/mysql/tables/table_map.h"
@@ -10,8 +14,10 @@ using namespace millrace::connectors::cdc::mysql;
 
 namespace {
 
-// In a longer input, most mutations fall behind its first syntax error.
-constexpr size_t kInputBytesMax = 64;
+// In longer statements, most mutations fall behind the first syntax error.
+constexpr size_t kStatementBytesMax = 64;
+// Sets the high bit of the next byte, so that statements can contain any bytes outside ASCII.
+constexpr uint8_t kHighBit = 0x7f;
 
 // clang-format off
 constexpr std::string_view kBeginnings[] = {
@@ -23,13 +29,14 @@ constexpr std::string_view kPhrases[] = {
   // Types
   "TINYINT", "INT", "BIGINT", "SERIAL", "BOOL", "DECIMAL(9,2)", "DECIMAL", "FLOAT", "DOUBLE(7,3)", "BIT(9)", "YEAR", "DATE",
   "TIME(3)", "DATETIME(6)", "TIMESTAMP", "CHAR(4)", "NATIONAL VARCHAR(9)", "BINARY(4)", "VARBINARY(9)", "TEXT", "BLOB(300)",
-  "ENUM('x','y',x'7a')", "SET('x','y')", "JSON", "VECTOR(2)", "POINT", "UUID", "INET6",
+  "ENUM('x','é',x'7a')", "SET('x','y','€')", "JSON", "VECTOR(2)", "POINT", "UUID", "INET6",
   // Attributes and defaults
   "UNSIGNED", "ZEROFILL", "NULL", "NOT NULL", "AUTO_INCREMENT", "INVISIBLE", "COMPRESSED", "BINARY", "CHARSET latin1",
   "CHARSET binary", "CHARSET utf16", "COLLATE utf8mb4_bin", "AS (a + 1) STORED", "AS ROW START", "AS ROW END", "COMMENT 'x'",
   "CHECK (a > 0)", "FIRST", "AFTER a", "DEFAULT", "DEFAULT 1", "DEFAULT -12.345", "DEFAULT 1e3", "DEFAULT 'x'", "DEFAULT 'x,y'",
-  "DEFAULT '7'", "DEFAULT 0x41", "DEFAULT b'101'", "DEFAULT _latin1'x'", "DEFAULT TRUE", "DEFAULT (a + 1)", "DEFAULT NOW(3)",
-  "DEFAULT '2026-01-02 03:04:05.678'", "DEFAULT '12:30:45'", "DEFAULT 20260102", "ON UPDATE CURRENT_TIMESTAMP",
+  "DEFAULT 'é'", "DEFAULT '7'", "DEFAULT 0x41", "DEFAULT b'101'", "DEFAULT _latin1'x'", "DEFAULT TRUE", "DEFAULT (a + 1)",
+  "DEFAULT NOW(3)", "DEFAULT '2026-01-02 03:04:05.678'", "DEFAULT '12:30:45'", "DEFAULT 20260102",
+  "ON UPDATE CURRENT_TIMESTAMP",
   // Keys
   "PRIMARY KEY", "UNIQUE", "KEY", "INDEX i", "FULLTEXT", "CONSTRAINT k", "FOREIGN KEY (a)", "REFERENCES p (a)",
   "ON DELETE CASCADE", "ON UPDATE SET NULL", "USING HASH", "(a)", "(b(2), a DESC)", "((a + 1))", "PERIOD FOR SYSTEM_TIME (a, b)",
@@ -41,7 +48,7 @@ constexpr std::string_view kPhrases[] = {
   "TABLE", "DATABASE", "OR REPLACE", "TEMPORARY", "LIKE", "ON t", "TRUNCATE", "INSERT INTO", "UPDATE", "DELETE FROM", "SELECT",
   "JOIN", "/*!50100", "*/",
   // Names and separators
-  "a", "b", "`c`", "d", "d.t", ",",
+  "a", "b", "`c`", "d", "größe", "d.t", ",",
 };
 // clang-format on
 static_assert(std::size(kPhrases) < 0x80);
@@ -49,8 +56,13 @@ static_assert(std::size(kPhrases) < 0x80);
 std::string statement_of(std::string_view bytes) {
   if (bytes.empty()) return "";
   std::string sql(kBeginnings[static_cast<uint8_t>(bytes[0]) % std::size(kBeginnings)]);
+  bool high = false;
   for (const uint8_t byte : as_bytes(bytes.substr(1))) {
-    if (byte < 0x80) {
+    if (std::exchange(high, false)) {
+      sql += static_cast<char>(byte | 0x80);
+    } else if (byte == kHighBit) {
+      high = true;
+    } else if (byte < 0x80) {
       sql += static_cast<char>(byte);
     } else {
       sql.append(" ").append(kPhrases[(byte - 0x80u) % std::size(kPhrases)]).append(" ");
@@ -62,7 +74,9 @@ std::string statement_of(std::string_view bytes) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  if (size == 0 || size > kInputBytesMax) return -1;  // libFuzzer does not keep it
+  if (size == 0) return -1;  // libFuzzer does not keep it
+  const bool only_map = (data[0] & 8) != 0;
+  if (!only_map && size > kStatementBytesMax) return -1;
   static Charsets charsets([](const std::string&) { return Result<std::string>(std::string(256, 'a')); });
   const DdlEnvironment stored{
       .dialect = {(data[0] & 1) != 0 ? ServerVersion{true, 101119} : ServerVersion{false, 90600}},
@@ -76,8 +90,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   TableDefinition table = *parse_definition(
       "CREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(9) UNIQUE, c TEXT) CHARSET latin1", stored);
-  std::string_view input = as_text(ByteView(data + 1, size - 1)), part;
-  while (!input.empty()) {
+  std::string_view input = as_text(ByteView(data + 1, size - 1)), part = input;
+  while (!only_map && !input.empty()) {
     part = take_until(input, '\xff');
     const DdlStatement statement = parse_ddl(statement_of(part), "d", session.dialect);
     const bool creates = statement.kind == DdlStatement::Kind::create_table;
