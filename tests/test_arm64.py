@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.arm64, pytest.mark.packages("arm64"), pytest.mark.time
 @pytest.mark.builds("millrace")
 @pytest.mark.builds("millrace", preset="arm64")
 def test_the_program_starts_on_arm64():
-    assert passes(*QEMU, ARM64 / "millrace", "--version") == passes(RELEASE / "millrace", "--version")
+    assert passes(QEMU, ARM64 / "millrace", "--version") == passes(RELEASE / "millrace", "--version")
 
 
 @pytest.mark.builds("millrace-sim")
@@ -26,4 +26,4 @@ def test_a_seed_is_one_run_on_either_processor(seed):
 
     native = hashes(RELEASE / "millrace-sim")
     assert len(native) == 4
-    assert hashes(*QEMU, ARM64 / "millrace-sim") == native
+    assert hashes(QEMU, ARM64 / "millrace-sim") == native

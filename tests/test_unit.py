@@ -57,7 +57,7 @@ def test_with_sanitizers(program):
 @pytest.mark.timeout(3000)
 @pytest.mark.parametrize("program", [pytest.param(name, marks=pytest.mark.builds(name, preset="arm64")) for name in FOLDERS])
 def test_on_arm64(program):
-    assert "All tests passed" in passes(*QEMU, ARM64 / program, cwd=ARM64, idle=True)
+    assert "All tests passed" in passes(QEMU, ARM64 / program, cwd=ARM64, idle=True)
 
 
 @pytest.mark.long_unit

@@ -9,8 +9,7 @@ from lib.harness import ROOT
 
 RELEASE = ROOT / "build/release"
 ARM64 = ROOT / "build/arm64"
-# The processor of AWS Graviton 2. The default one has pointer authentication, whose emulation makes a test 19 times slower.
-QEMU = ("qemu-aarch64", "-cpu", "neoverse-n1", "-L", ROOT / "build/roots/arm64")
+QEMU = ROOT / "scripts/dev/run_arm64"
 SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
 CORES = len(os.sched_getaffinity(0))
 LINES_SHOWN = 80
