@@ -146,7 +146,7 @@ Outcome UncleanRecovery::elect() {
   const Replica* chosen = best();
   if (chosen == nullptr) {
     return {ErrorCode::eligible_leaders_not_available,
-            fmt::format("No live replica has a log: {}. Start the brokers that are down. Only if the records "
+            fmt::format("No live replica has a log: {}. Start any broker that is down. Only if the records "
                         "are lost for good, `millrace partition reset` starts the partition empty.",
                         text())};
   }
@@ -229,7 +229,9 @@ std::string UncleanRecovery::text() const {
     parts.push_back(fmt::format("broker {} {}{}", r.broker.v, r.text(),
                                 complete ? " and had all committed records" : ""));
   }
-  for (const BrokerId broker : possible_holders())
+  std::vector<BrokerId> others = possible_holders();
+  for (const Replica& r : replicas_) std::erase(others, r.broker);  // a reset may have replaced one of them
+  for (const BrokerId broker : others)
     parts.push_back(fmt::format("broker {} is down and may have the log from a move", broker.v));
   return fmt::format("{}", fmt::join(parts, "; "));
 }

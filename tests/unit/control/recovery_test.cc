@@ -166,6 +166,20 @@ TEST_CASE("a restored last leader is compared with all other replicas") {
   CHECK(c.leader() == 2);
 }
 
+TEST_CASE("a reset on another broker names the replaced one only once") {
+  Recovering c;
+  RegisterBroker restored = c.registration(1);
+  restored.restored = true;
+  REQUIRE(c.run(restored).outcome.ok());
+  for (const int32_t broker : {1, 2, 3}) c.crash(broker);
+  const Outcome reset =
+      c.run(ElectLeaders{ElectionType::reset, {{{"t", PartitionId(0)}}}}).partitions.at(0).outcome;
+  CAPTURE(reset.message);
+  CHECK(c.leader() == 4);
+  CHECK(reset.message.find("broker 1 is down") != std::string::npos);
+  CHECK(reset.message.find("broker 1 is down") == reset.message.rfind("broker 1 is down"));
+}
+
 TEST_CASE("no move deletes a good copy and keeps an outdated one") {
   Cluster c(5);
   c.create("t", {{1, 2, 3}});
