@@ -13,7 +13,7 @@ from lib import harness
 from lib.clients.recorded_clients import clock
 from lib.clients.traffic import Traffic, abort_hanging_transactions
 from lib.clusters.cluster_under_test import Node
-from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, restore, restore_and_accept
+from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, reason, restore, restore_and_accept
 from lib.harness import batch, eventually, free_ports, poll_until
 
 SECTIONS = {}
@@ -220,6 +220,8 @@ def test_lost_majority(site):
     for node in one, two, three:
         node.spawn()
     site.says(one, "millrace disk recover-quorum")
+    assert "This node has no metadata" not in reason(one)
+    site.says(two, "This node has no metadata and may not know the voters")
     assert eventually(lambda: "has lost its directory" in one.log(), PATIENCE, 0.1), "node 1 logs it, too"
     site.down(one, two, three)
     assert offline("disk", "recover-quorum", two.directory, "--yes")[0] != 0, "a node that lost its disk is not recovered"
