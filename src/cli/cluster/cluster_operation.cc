@@ -307,7 +307,8 @@ Result<ExitCode> replace_voter(Work& work, const ClusterReplace& options) {
                          "node {} is a voter, but may still report a new directory: repeat the command with "
                          "a --timeout of more than {} seconds",
                          options.node, kReportSeconds)
-                   : fmt::format("node {} does not vote yet: repeat the command", options.node));
+                   : fmt::format("node {} does not vote yet: check that it runs, and repeat the command",
+                                 options.node));
       return ExitCode::unfinished;
     }
     progress(fmt::format("waiting for node {} to follow the metadata log, {:.0f} s", options.node,

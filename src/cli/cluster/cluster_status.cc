@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
+#include <ranges>
 
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
@@ -56,12 +56,10 @@ std::string suspension_of(Session& session, int32_t broker) {
 
 constexpr size_t kNamesMax = 20;
 
-std::string some_of(const std::set<std::string>& names) {
+template <class Names>
+std::string some_of(const Names& names) {
   std::vector<std::string> shown;
-  for (const std::string& name : names) {
-    if (shown.size() == kNamesMax) break;
-    shown.push_back(printable(name));
-  }
+  for (const std::string& name : names | std::views::take(kNamesMax)) shown.push_back(printable(name));
   std::string text = fmt::format("{}", fmt::join(shown, ", "));
   if (names.size() > kNamesMax) text += fmt::format(" and {} more", names.size() - kNamesMax);
   return text;
@@ -211,13 +209,15 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
     text += "\"millrace partition elect --unclean --all --dry-run\" shows why partitions have no leader\n";
   for (const client::QuorumReplica& voter : quorum.voters) {
     if (quorum.observer(voter.node) == nullptr) continue;
-    text += fmt::format("node {0} has a new directory, and no vote until \"millrace cluster replace {0}\"\n",
-                        voter.node);
+    text += fmt::format(
+        "node {0} has a new directory and no vote. If its old disk still exists, see \"A disk was not "
+        "mounted\" in docs/operating/recovery.md. Otherwise run \"millrace cluster replace {0}\"\n",
+        voter.node);
   }
   if (!drained.empty())
     text += fmt::format("drained, taking no new replicas: {}\n", fmt::join(drained, ", "));
   if (!health.damaged.empty())
-    text += fmt::format("damaged, or in a failed directory: {}\n", fmt::join(health.damaged, ", "));
+    text += fmt::format("damaged, missing or in a failed directory: {}\n", some_of(health.damaged));
   if (!health.refusing.empty()) {
     text += fmt::format("refusing acks=all (fewer in-sync replicas than min.insync.replicas): {}\n",
                         some_of(health.refusing));
