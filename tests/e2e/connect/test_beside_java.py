@@ -4,6 +4,7 @@ import json
 import time
 
 import pytest
+from confluent_kafka.admin import AdminClient
 
 from lib.harness import eventually, poll_until
 from lib.peers.apache_kafka import Kafka
@@ -100,7 +101,7 @@ def comparable(answer):
     return sorted(map(comparable, answer), key=str) if isinstance(answer, list) else answer
 
 
-def conversation(connect, folder, side):
+def conversation(connect, broker, folder, side):
     """Yields (what was asked, status, answer)."""
     (folder / f"{side}.txt").write_text("one\ntwo\n")
     source = {"connector.class": SOURCE, "file": f"{folder}/{side}.txt", "topic": side}
@@ -172,6 +173,10 @@ def conversation(connect, folder, side):
         yield ask("GET", "/connectors/out/status", what=f"status after {verb}")
     connect.set_state("in", "stop")
     settled("in", "STOPPED", 0)
+    # The restarts can leave an unused member id, and Java cannot alter the offsets until that has expired
+    # (findings/kafka-group-without-members-is-not-empty.sh).
+    admin = AdminClient({"bootstrap.servers": f"127.0.0.1:{broker.port}"})
+    eventually(lambda: admin.describe_consumer_groups(["connect-out"])["connect-out"].result().state.name == "EMPTY", 120, 0.2)
     for name, position in (("in", at_start), ("out", at_one)):
         path = f"/connectors/{name}/offsets"
         yield ask("PATCH", path, {"offsets": []}, "no offsets")
@@ -204,9 +209,9 @@ def conversation(connect, folder, side):
 
 def test_the_rest_interface_answers_call_by_call_as_kafkas(broker, folder):
     with JavaWorker(folder, broker, worker_keys("a")) as java:
-        theirs = list(conversation(java.http, folder, "side-a"))
+        theirs = list(conversation(java.http, broker, folder, "side-a"))
     with our_worker(folder, broker, worker_keys("b")) as worker:
-        ours = list(conversation(worker.http, folder, "side-b"))
+        ours = list(conversation(worker.http, broker, folder, "side-b"))
     differences = []
     for expected, found in zip(theirs, ours, strict=True):
         if found[0] in OTHER_STATUS:
