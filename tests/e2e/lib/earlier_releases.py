@@ -1,5 +1,6 @@
 """Programs of earlier commits, for tests of upgrades."""
 
+import fcntl
 import subprocess
 
 from lib.harness import ROOT
@@ -11,11 +12,12 @@ LAST_WITHOUT_CLOCK_CHECK = "9754994d900daf8946aeb30da89bfea3712f5676"
 def earlier_release(revision):
     """The program of that commit. The first call compiles it, in build/previous."""
     source = ROOT / "build/previous" / revision
-    if not (source / "build/release/millrace").exists():
-        source.mkdir(parents=True, exist_ok=True)
-        subprocess.run(
-            ["tar", "-x"], input=subprocess.check_output(["git", "archive", revision], cwd=ROOT), cwd=source, check=True
-        )
-        subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
-        subprocess.run(["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True)
+    source.mkdir(parents=True, exist_ok=True)
+    with (source / "build.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # several tests need the same release at the same time
+        if not (source / "build/release/millrace").exists():
+            archive = subprocess.check_output(["git", "archive", revision], cwd=ROOT)
+            subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
+            subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
+            subprocess.run(["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True)
     return source / "build/release/millrace"
