@@ -1,8 +1,8 @@
 """Programs of earlier commits, for tests of upgrades."""
 
-import fcntl
 import subprocess
 
+from lib import zoo
 from lib.harness import ROOT
 
 OLDEST_SUPPORTED = "63baa2cea128c6c215ea903da6398a03d959431c"
@@ -12,10 +12,9 @@ LAST_WITHOUT_CLOCK_CHECK = "9754994d900daf8946aeb30da89bfea3712f5676"
 def earlier_release(revision):
     """The program of that commit. The first call compiles it, in build/previous."""
     source = ROOT / "build/previous" / revision
-    source.mkdir(parents=True, exist_ok=True)
-    with (source / "build.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # several tests need the same release at the same time
+    with zoo.lock(f"release-{revision}"):  # several tests need the same release at the same time
         if not (source / "build/release/millrace").exists():
+            source.mkdir(parents=True, exist_ok=True)
             archive = subprocess.check_output(["git", "archive", revision], cwd=ROOT)
             subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
             subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
