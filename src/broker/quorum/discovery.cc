@@ -355,7 +355,8 @@ std::string Discovery::waiting_for() const {
   std::string text = fmt::format("a leader of the metadata log, which needs {} of the {} voters{}",
                                  members.majority(), members.voters.size(), faults);
   if (members.voters.size() - lost < members.majority()) {
-    if (!raft_.started() || raft_.end_index() == LogIndex(0))  // it knows only the founding voters
+    const bool is_empty = raft_.started() ? raft_.end_index() == LogIndex(0) : raft_.is_blank();
+    if (is_empty)  // it knows only the founding voters
       text += ". This node has no metadata and may not know the voters, so first ask one that has its disk";
     return text +
            ". Start these nodes with their disks again; if the disks are gone or were restored, run "
