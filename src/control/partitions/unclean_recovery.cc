@@ -52,7 +52,7 @@ std::vector<BrokerId> UncleanRecovery::possible_holders() const {
   if (!state_.awaits_comparison() || (!recovered && std::ranges::any_of(replicas_, &Replica::has_records)))
     return absent;
   draft_.image().brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
-    if (broker->fenced && !contains(state_.replicas, id)) absent.push_back(id);
+    if (broker->fenced && std::ranges::count(replicas_, id, &Replica::broker) == 0) absent.push_back(id);
   });
   return absent;
 }
@@ -229,9 +229,7 @@ std::string UncleanRecovery::text() const {
     parts.push_back(fmt::format("broker {} {}{}", r.broker.v, r.text(),
                                 complete ? " and had all committed records" : ""));
   }
-  std::vector<BrokerId> others = possible_holders();
-  for (const Replica& r : replicas_) std::erase(others, r.broker);  // a reset may have replaced one of them
-  for (const BrokerId broker : others)
+  for (const BrokerId broker : possible_holders())
     parts.push_back(fmt::format("broker {} is down and may have the log from a move", broker.v));
   return fmt::format("{}", fmt::join(parts, "; "));
 }
