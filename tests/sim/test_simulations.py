@@ -11,7 +11,7 @@ FAILED_BEFORE = ("--listed", "tests/sim/failed_seeds.txt")
 STORAGE, CLUSTER, STREAMS = "millrace-storage-sim", "millrace-sim", "millrace-streams-sim"
 BLOCKS = 20  # a long run is cut into so many tests, so that CI can run some of them
 PLANTS = sorted(ROOT.glob("tests/sim/plants/*/*.patch"))
-SHORT_PLANTS = PLANTS[commit_number() % 8 :: 8]  # each commit tries another eighth; `long_plants` has the rest
+SHORT_PLANTS = PLANTS[commit_number() % 8 :: 8]  # each commit tries another eighth
 
 pytestmark = pytest.mark.timeout(1800)  # they run at the lowest priority, beside all other tests
 
@@ -66,11 +66,19 @@ def test_many_seeds(program, count, block, seed):
 
 def plant(patch):
     program = re.search(r"^Found by: (\S+)", patch.read_text(), re.M)[1]
-    group = pytest.mark.plants if patch in SHORT_PLANTS else pytest.mark.long_plants
-    return pytest.param(patch.name, id=patch.stem, marks=[group, pytest.mark.builds(program)])
+    return pytest.param(patch.name, id=patch.stem, marks=pytest.mark.builds(program))
 
 
+@pytest.mark.plants
+@pytest.mark.timeout(1500)
+@pytest.mark.parametrize("patch", [plant(patch) for patch in SHORT_PLANTS])
+def test_planted_bug_of_this_commit_is_found(patch):
+    passes("tests/sim/plants/run", patch, idle=True)
+
+
+@pytest.mark.long_plants
 @pytest.mark.timeout(1500)
 @pytest.mark.parametrize("patch", [plant(patch) for patch in PLANTS])
 def test_planted_bug_is_found(patch):
+    """All of them: the two groups seldom run at the same commit, so that "the rest" would leave some to neither."""
     passes("tests/sim/plants/run", patch, idle=True)
