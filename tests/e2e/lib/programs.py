@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import tempfile
 
 import pytest
 
@@ -22,19 +23,21 @@ def passes(*command, idle=False, cwd=ROOT, **environment):
     """
     __tracebackhide__ = True
     words = [str(word) for word in command]
-    done = subprocess.run(
-        ["nice", "-n", "19", *words] if idle else words,
-        cwd=cwd,
-        env={**os.environ, **SANITIZER_OPTIONS, **environment},
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        errors="replace",
-    )
-    lines = done.stdout.splitlines()
+    # A file, not a pipe: a process that the program leaves behind would hold a pipe open, and the test would wait for it.
+    with tempfile.TemporaryFile("w+", errors="replace") as file:
+        done = subprocess.run(
+            ["nice", "-n", "19", *words] if idle else words,
+            cwd=cwd,
+            env={**os.environ, **SANITIZER_OPTIONS, **environment},
+            stdin=subprocess.DEVNULL,
+            stdout=file,
+            stderr=subprocess.STDOUT,
+        )
+        file.seek(0)
+        output = file.read()
+    lines = output.splitlines()
     if done.returncode != 0:
         earlier = [line for line in lines[:-LINES_SHOWN] if line.startswith(("FAIL", "-- to see it"))][:LINES_SHOWN]
         pytest.fail("\n".join([f"exit code {done.returncode} of {' '.join(words)}", *earlier, *lines[-LINES_SHOWN:]]), False)
     print(*lines[-LINES_SHOWN:], sep="\n")
-    return done.stdout
+    return output
