@@ -131,6 +131,9 @@ def test_compression(folder, long):
                 assert c.produce(topic, data)[0] == (0 if topic == "t" else 3)
 
             c.create_topic("t")
+            # The loop keeps a receive buffer of each size up to 4 MiB. Which ones a frame needs depends on how its bytes arrive.
+            for bits in range(12, 23):
+                produce(batch([bytes(3 << bits - 2)]), "absent")
             for number, (name, compress) in enumerate(codecs.items(), 1):
                 produce(
                     batch([0], attributes=number, records=compress(record(bytes(1000))))
