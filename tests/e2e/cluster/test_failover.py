@@ -26,6 +26,10 @@ from lib.clients.recorded_clients import Lonely, Scene, figures, load
 from lib.clusters.cluster_under_test import Namespaces
 from lib.harness import eventually, poll_until
 
+# If the silent broker also led the metadata log: an election (up to 2 s), the broker's session (3 s), which the new controller
+# counts from its own start, and librdkafka's retry.backoff.max.ms (1 s).
+SILENT_LEADER_GAP_SECONDS_MAX = 2 + 3 + 1
+
 
 @dataclasses.dataclass
 class Size:
@@ -144,7 +148,9 @@ def test_controller(cluster, size):
 
 @every_size
 def test_pause(cluster, size):
-    with Scene(cluster, "pause", pause=0.005) as s:
+    # By default librdkafka waits a minute for a broker that hangs. docs/operating/cluster.md advises this setting.
+    settings = {"socket.timeout.ms": 2000} if size.speed else None
+    with Scene(cluster, "pause", pause=0.005, settings=settings) as s:
         gaps, answers = [], []
         for i in range(size.rounds):
             s.settle(f"round {i}")
@@ -176,7 +182,7 @@ def test_pause(cluster, size):
             eventually(lambda: all(any(t > resumed for t in w.answered[p][-1:]) for w in s.writers for p in led), 30, 0.05)
             gaps.append(s.gap(led, at, size.pause))
             s.settle("after the pause")
-        figures("gap when the leader is paused", gaps, None, 5.0, size.speed)
+        figures("gap when the leader is paused", gaps, None, SILENT_LEADER_GAP_SECONDS_MAX, size.speed)
         figures("until the leader that goes on has answered what waited", answers, None, 2.0, size.speed)
 
 
@@ -242,7 +248,7 @@ def test_cut(cluster, size):
             joined.append(time.monotonic() - healed)
             time.sleep(1)
             gaps.append(s.gap(led, at, size.cut))
-        figures("gap when the leader is cut off", gaps, None, 5.0, size.speed)
+        figures("gap when the leader is cut off", gaps, None, SILENT_LEADER_GAP_SECONDS_MAX, size.speed)
         figures("until the leader that is cut off steps down", stepped_down, None, 7.0, size.speed)
         figures("in sync again after healing", joined, None, 15.0, size.speed)
 
