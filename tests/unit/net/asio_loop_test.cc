@@ -1,7 +1,9 @@
 #include "net/asio_loop.h"
 
+#include <algorithm>
 #include <chrono>
 #include <future>
+#include <map>
 #include <numeric>
 #include <thread>
 
@@ -144,24 +146,35 @@ TEST_CASE("an end of tick that never ends does not stop the loop", "[loop]") {
 }
 
 TEST_CASE("timers run in the order of their times", "[loop]") {
+  using Clock = std::chrono::steady_clock;
+  // The thread may be preempted between two calls, so a timer's time is known only within these bounds.
+  struct Due {
+    Clock::time_point earliest;
+    Clock::time_point latest;
+  };
+  const std::vector<int> delays_ms = {30, 10, 0, 20, -5};
   LoopThread loop({});
   loop.start();
+  std::map<int, Due> due;
   std::vector<int> order;
   std::promise<void> done;
-  loop.post([&] {
-    loop.call_after(30, [&] {
-      order.push_back(30);
-      done.set_value();
-    });
-    loop.call_after(10, [&] { order.push_back(10); });
-    loop.call_after(0, [&] { order.push_back(0); });
-    loop.call_after(20, [&] { order.push_back(20); });
-    loop.call_after(-5, [&] { order.push_back(1); });
-    order.push_back(-1);
+  on_loop(loop, [&] {
+    for (const int delay_ms : delays_ms) {
+      const std::chrono::milliseconds delay(std::max(delay_ms, 0));
+      due[delay_ms].earliest = Clock::now() + delay;
+      loop.call_after(delay_ms, [&, delay_ms] {
+        order.push_back(delay_ms);
+        if (order.size() == delays_ms.size()) done.set_value();
+      });
+      due[delay_ms].latest = Clock::now() + delay;
+    }
+    CHECK(order.empty());
   });
   done.get_future().get();
   loop.stop();
-  CHECK(order == std::vector<int>{-1, 0, 1, 10, 20, 30});
+  CAPTURE(order);
+  CHECK(std::ranges::is_permutation(order, delays_ms));
+  for (size_t i = 1; i < order.size(); ++i) CHECK(due[order[i - 1]].earliest <= due[order[i]].latest);
 }
 
 TEST_CASE("a timer is never early", "[loop]") {
@@ -184,6 +197,7 @@ TEST_CASE("cancelled timers do not run", "[loop]") {
   loop.start();
   std::vector<std::string> ran;
   std::promise<void> done;
+  io::TimerId third = 0;
   loop.post([&] {
     const io::TimerId first = loop.call_after(1, [&] { ran.push_back("first"); });
     const io::TimerId second = loop.call_after(2, [&] { ran.push_back("second"); });
@@ -193,11 +207,11 @@ TEST_CASE("cancelled timers do not run", "[loop]") {
     loop.cancel(first);
     loop.cancel(0);
     loop.cancel(12345);
-    const io::TimerId third = loop.call_after(10, [&] { ran.push_back("third"); });
-    loop.call_after(5, [&, third, second] {
+    loop.call_after(5, [&, second] {
       loop.cancel(third);
       loop.cancel(second);  // has run
     });
+    third = loop.call_after(10, [&] { ran.push_back("third"); });
     loop.call_after(15, [&] { done.set_value(); });
   });
   done.get_future().get();
