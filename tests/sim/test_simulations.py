@@ -64,21 +64,19 @@ def test_many_seeds(program, count, block, seed):
     simulate(program, 10 * seed + block * count, count)
 
 
-def plant(patch):
+def plant(patch, group, prefix=""):
     program = re.search(r"^Found by: (\S+)", patch.read_text(), re.M)[1]
-    return pytest.param(patch.name, id=patch.stem, marks=pytest.mark.builds(program))
+    return pytest.param(patch.name, id=prefix + patch.stem, marks=[group, pytest.mark.builds(program)])
 
 
-@pytest.mark.plants
 @pytest.mark.timeout(1500)
-@pytest.mark.parametrize("patch", [plant(patch) for patch in SHORT_PLANTS])
-def test_planted_bug_of_this_commit_is_found(patch):
-    passes("tests/sim/plants/run", patch, idle=True)
-
-
-@pytest.mark.long_plants
-@pytest.mark.timeout(1500)
-@pytest.mark.parametrize("patch", [plant(patch) for patch in PLANTS])
+@pytest.mark.parametrize(
+    "patch",
+    [
+        *(plant(patch, pytest.mark.plants, "short-") for patch in SHORT_PLANTS),
+        # The two groups seldom run at the same commit, so the long one cannot leave any plant to the short one.
+        *(plant(patch, pytest.mark.long_plants) for patch in PLANTS),
+    ],
+)
 def test_planted_bug_is_found(patch):
-    """All of them: the two groups seldom run at the same commit, so that "the rest" would leave some to neither."""
     passes("tests/sim/plants/run", patch, idle=True)
