@@ -1,12 +1,16 @@
 """The plan of CI, and the last line and the exit code of a run."""
 
 import collections
+import contextlib
 import re
 import subprocess
 import sys
 
+import psutil
 import pytest
 
+from lib import programs
+from lib.harness import eventually
 from runner import ci, passes
 from runner.groups import GROUPS, ROOT
 
@@ -85,3 +89,16 @@ def test_the_last_line_and_the_exit_code(folder, source, last_line, succeeds):
     command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", f"--basetemp={folder}/tests", folder / "test_it.py"]
     done = subprocess.run(command, capture_output=True, text=True)
     assert (done.stdout.splitlines()[-1], done.returncode == 0) == (last_line, succeeds), done.stdout
+
+
+@pytest.mark.parametrize("exit_code", [0, 1])
+def test_what_a_program_leaves_behind_is_ended(folder, exit_code):
+    def runs(pid):
+        with contextlib.suppress(psutil.NoSuchProcess):
+            return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
+
+    bystander = subprocess.Popen(["sleep", "60"])
+    with pytest.raises(pytest.fail.Exception) if exit_code else contextlib.nullcontext():
+        programs.passes("sh", "-c", f"(sleep 60; true) & echo $! > left; exit {exit_code}", cwd=folder)
+    eventually(lambda: not runs(int((folder / "left").read_text())))
+    assert bystander.poll() is None
