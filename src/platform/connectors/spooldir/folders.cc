@@ -93,7 +93,7 @@ Status Folders::test() const {
 bool Folders::is_own(std::string_view name) const {
   const std::string_view base = name.substr(name.rfind('/') + 1);
   return int64_t{crc32c(as_bytes(base))} % std::max(context_->task_count(), 1) == context_->task() &&
-         RE2::FullMatch(base, *pattern_);
+         RE2::FullMatch({base.data(), base.size()}, *pattern_);
 }
 
 Result<std::optional<File>> Folders::find(const std::string& name) const {

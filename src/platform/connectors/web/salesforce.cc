@@ -87,7 +87,7 @@ class ObjectRows final : public Feed {
     if (row_ == nullptr || described_ms_ < before_ms) TRY(describe(caller));
     TRY_ASSIGN(body_, get(caller, "/queryAll?q=" + http::percent_encode(query(before_ms))));
     TRY_ASSIGN(const serde::Value page, decoder_->decode(as_bytes(body_), batch.arena));
-    for (const serde::Value value : page[1].items()) {
+    for (const serde::Value records = page[1]; const serde::Value value : records.items()) {
       const connect::Datum row{row_, value};
       const connect::Datum id = *member_of(row, "Id");
       const serde::Value stamp = member_of(row, stamp_)->value;
