@@ -129,11 +129,11 @@ void RecordFormat::append(std::string& out, const client::ConsumedRecord& record
 }
 
 std::string record_json(const client::ConsumedRecord& record, registry::JsonParts embedded) {
-  return render_json_line(registry::json_of_record(record, embedded));
+  return serde::dump_exact(registry::json_of_record(record, embedded)) + "\n";
 }
 
 Result<Json> parse_line(std::string_view line) {
-  Result<Json> object = serde::parse_json(line, {.bytes_max = line.size()});
+  Result<Json> object = serde::parse_exact(line, {.bytes_max = line.size()});
   return object.ok() ? std::move(object)
                      : Error(ErrorCode::invalid_argument, "not JSON: " + object.error().message);
 }

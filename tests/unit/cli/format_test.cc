@@ -73,6 +73,15 @@ TEST_CASE("records as JSON") {
   CHECK(record_of_line(record_json(r, {.value = true}))->value == r.value);
 }
 
+TEST_CASE("a number in a JSON line keeps its digits") {
+  client::ConsumedRecord r;
+  r.value =
+      to_bytes(GENERATE("1.123456789012345678", R"({"id":12345678901234567890123,"a":[1e-400,1.50,-0.0]})"));
+  const std::string line = record_json(r, {.value = true});
+  CHECK(line.find(as_text(*r.value)) != line.npos);
+  CHECK(record_of_line(line)->value == r.value);
+}
+
 TEST_CASE("tables") {
   Table t({{"name", "NAME"}, {"count", "COUNT"}, {"on", "ON"}});
   t.add({std::string("a"), int64_t{5}, true});

@@ -5,7 +5,7 @@
 #include "base/strings/text.h"
 #include "platform/connectors/formats/record_json.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json/exact.h"
+#include "platform/serde/json/document.h"
 
 namespace millrace::connectors::web {
 namespace {
@@ -19,11 +19,9 @@ Result<Value> value_of(const serde::Json& json, serde::Arena& arena) {
     return serde::decimal_from_text(std::to_string(json.get<uint64_t>()), arena);
   if (json.is_number_integer()) return Value::integer(json.get<int64_t>());
   if (json.is_binary()) {
-    const std::string_view text = as_text(ByteView(json.get_binary().data(), json.get_binary().size()));
+    const std::string_view text = as_text(json.get_binary());
     if (!fits_double(text)) return serde::decimal_from_text(text, arena);
-    double number = 0;
-    std::from_chars(text.begin(), text.end(), number);
-    return Value::real(number);
+    return Value::real(parse_real<double>(text).value_or(0));
   }
   if (json.is_null()) return Value();
   const std::span<Value> items = arena.values(json.size() * (json.is_object() ? 2 : 1));

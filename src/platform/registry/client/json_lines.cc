@@ -21,7 +21,7 @@ constexpr size_t kOrderedPartitionsMax = 100'000;
 
 void put_bytes(Json& object, const std::string& field, const std::optional<Bytes>& bytes,
                bool is_json = false) {
-  if (Result<Json> parsed = bytes && is_json ? serde::parse_json(as_text(*bytes)) : ErrorCode::parse_error;
+  if (Result<Json> parsed = bytes && is_json ? serde::parse_exact(as_text(*bytes)) : ErrorCode::parse_error;
       parsed.ok()) {
     const bool ambiguous = parsed->is_string() || parsed->is_null();
     object[field] = std::move(*parsed);
@@ -45,10 +45,11 @@ Result<std::optional<Bytes>> get_bytes(const Json& object, const std::string& fi
   const Json* found = serde::find_member(object, field);
   const Json* encoding = serde::find_member(object, field + "_encoding");
   if (encoding != nullptr && *encoding == "json")
-    return std::optional(to_bytes(found ? serde::dump_json(*found) : "null"));
+    return std::optional(to_bytes(found ? serde::dump_exact(*found) : "null"));
   if (found == nullptr || found->is_null()) return std::optional<Bytes>();
   if (encoding == nullptr)
-    return std::optional(to_bytes(found->is_string() ? found->get<std::string>() : serde::dump_json(*found)));
+    return std::optional(
+        to_bytes(found->is_string() ? found->get<std::string>() : serde::dump_exact(*found)));
   if (*encoding != "base64")
     return not_a_record(field + "_encoding must be base64, json, schema, plain or tagged");
   const auto bytes = found->is_string() ? security::from_base64(found->get<std::string>()) : std::nullopt;

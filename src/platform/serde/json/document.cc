@@ -5,8 +5,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "base/bytes.h"
+#include "base/strings/json_string.h"
 #include "base/strings/text.h"
-#include "platform/serde/json/exact.h"
 
 namespace millrace::serde {
 
@@ -106,6 +107,27 @@ Result<Json> build_json(std::string_view text, const JsonLimits& limits, bool ex
   return builder.result();
 }
 
+void append_exact(const Json& json, bool sorted, NumberNotation notation, std::string& out) {
+  if (json.is_string()) return append_json_string(json.get_ref<const std::string&>(), out);
+  if (!json.is_structured()) {
+    const std::string text = json.is_binary() ? std::string(as_text(json.get_binary())) : dump_json(json);
+    out += json.is_binary() && notation != nullptr ? notation(text) : text;
+    return;
+  }
+  std::vector<std::pair<std::string_view, const Json*>> items;
+  for (auto item = json.begin(); item != json.end(); ++item)
+    items.emplace_back(json.is_object() ? std::string_view(item.key()) : "", &*item);
+  if (sorted && json.is_object()) std::sort(items.begin(), items.end());
+  out += json.is_object() ? '{' : '[';
+  for (const auto& [name, value] : items) {
+    if (value != items.front().second) out += ',';
+    if (json.is_object()) append_json_string(name, out);
+    if (json.is_object()) out += ':';
+    append_exact(*value, sorted, notation, out);
+  }
+  out += json.is_object() ? '}' : ']';
+}
+
 }  // namespace
 
 Result<Json> parse_json(std::string_view text, const JsonLimits& limits) {
@@ -117,8 +139,14 @@ Json parse_json_or_null(std::string_view text) {
   return json.ok() ? std::move(*json) : Json();
 }
 
-Result<Json> parse_exact(std::string_view text) {
-  return build_json(text, {.members_max = JsonLimits().values_max}, true);
+Result<Json> parse_exact(std::string_view text, const JsonLimits& limits) {
+  return build_json(text, limits, true);
+}
+
+std::string dump_exact(const Json& json, bool sorted, NumberNotation notation) {
+  std::string text;
+  append_exact(json, sorted, notation, text);
+  return text;
 }
 
 std::string dump_json(const Json& json) {

@@ -28,6 +28,12 @@ Json parse_json_or_null(std::string_view text);
 /// Compact text. Invalid UTF-8 is replaced.
 std::string dump_json(const Json& json);
 
+/// For users' data: as parse_json(), but a number that is no 64-bit integer becomes a binary value that has its text.
+Result<Json> parse_exact(std::string_view text, const JsonLimits& limits = {.members_max = 1'000'000});
+using NumberNotation = std::string (*)(const std::string& number);
+/// Compact text of such a document. Without a `notation`, its numbers are written as they were read.
+std::string dump_exact(const Json& json, bool sorted = false, NumberNotation notation = nullptr);
+
 // Nothing if `object` is not an object, or the member is absent or has another type.
 const Json* find_member(const Json& object, std::string_view key);
 std::optional<std::string> string_member(const Json& object, std::string_view key);

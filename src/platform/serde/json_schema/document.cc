@@ -8,7 +8,6 @@
 
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
-#include "platform/serde/json/codec.h"
 #include "platform/serde/json_schema/instance.h"
 
 namespace millrace::serde::json_schema {
@@ -27,27 +26,6 @@ std::string big_decimal_text(const std::string& number) {
   const std::optional<int32_t> power = rest.empty() ? 0 : parse_integer<int32_t>(rest);
   if (!power) return number;
   return java_decimal_text(negative, digits.append(fraction), std::ssize(fraction) - *power);
-}
-
-void append_exact(const Json& json, bool sorted, std::string& out) {
-  if (json.is_string()) return append_json_string(json.get_ref<const std::string&>(), out);
-  if (!json.is_structured()) {
-    out += json.is_binary() ? big_decimal_text({json.get_binary().begin(), json.get_binary().end()})
-                            : dump_json(json);
-    return;
-  }
-  std::vector<std::pair<std::string_view, const Json*>> items;
-  for (auto item = json.begin(); item != json.end(); ++item)
-    items.emplace_back(json.is_object() ? std::string_view(item.key()) : "", &*item);
-  if (sorted && json.is_object()) std::sort(items.begin(), items.end());
-  out += json.is_object() ? '{' : '[';
-  for (const auto& [name, value] : items) {
-    if (value != items.front().second) out += ',';
-    if (json.is_object()) append_json_string(name, out);
-    if (json.is_object()) out += ':';
-    append_exact(*value, sorted, out);
-  }
-  out += json.is_object() ? '}' : ']';
 }
 
 /// One of the things that a subschema demands. Several make it an "allof". The names sort as Confluent sorts
@@ -208,9 +186,7 @@ const Json* entity_at(const Json* schema, std::string_view path, bool is_field) 
 }  // namespace
 
 std::string exact_text(const Json& document, bool sorted) {
-  std::string text;
-  append_exact(document, sorted, text);
-  return text;
+  return dump_exact(document, sorted, big_decimal_text);
 }
 
 std::vector<TaggedEntity> tags_of(const Json& schema) {

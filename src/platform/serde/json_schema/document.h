@@ -1,7 +1,7 @@
 // A JSON Schema or a record as a document whose numbers keep their digits: its texts, and the tags of a schema.
 #pragma once
 
-#include "platform/serde/json/exact.h"
+#include "platform/serde/json/document.h"
 #include "platform/serde/tags.h"
 
 namespace millrace::serde::json_schema {
