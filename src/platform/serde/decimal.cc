@@ -137,4 +137,34 @@ Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena) {
   return from_digits(number, scale, arena);
 }
 
+Digits significant_digits(std::string_view number) {
+  const size_t end = std::min({number.find('e'), number.find('E'), number.size()});
+  std::string_view exponent = number.substr(std::min(end + 1, number.size()));
+  take_prefix(exponent, "+");
+  Digits digits{.places = -int64_t{parse_integer<int32_t>(exponent).value_or(0)}};
+  bool is_fraction = false;
+  for (const char c : number.substr(0, end)) {
+    is_fraction |= c == '.';
+    if (c < '0' || c > '9') continue;
+    if (c != '0' || !digits.text.empty()) digits.text += c;
+    if (is_fraction) ++digits.places;
+  }
+  for (; digits.text.ends_with('0'); --digits.places) digits.text.pop_back();
+  return digits;
+}
+
+template <class Real>
+bool real_loses_digits(std::string_view number) {
+  constexpr size_t kDigitsMax = 800;  // no double has more
+  const Digits digits = significant_digits(number);
+  Real stored = 0;  // stays 0 if the number is out of range
+  if (digits.text.empty() || std::from_chars(number.begin(), number.end(), stored).ptr != number.end())
+    return false;
+  const size_t places = std::min(digits.text.size(), kDigitsMax) - 1;
+  return digits != significant_digits(fmt::format("{}", stored)) &&
+         digits != significant_digits(fmt::format("{:.{}e}", stored, places));
+}
+template bool real_loses_digits<float>(std::string_view);
+template bool real_loses_digits<double>(std::string_view);
+
 }  // namespace millrace::serde

@@ -28,4 +28,16 @@ std::string java_decimal_text(bool negative, std::string digits, int64_t scale);
 /// The same number in the scale of `schema`. Fails if digits would be lost or the precision is exceeded.
 Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena);
 
+/// "-0.01250e1" has the significant digits "125", and 3 places after the point. Zero has no digits.
+struct Digits {
+  std::string text{};
+  int64_t places = 0;
+  bool operator==(const Digits&) const = default;
+};
+Digits significant_digits(std::string_view number);
+
+/// No float or double is exactly 0.1. So a number counts as kept if the nearest one can be printed with the same digits.
+template <class Real>
+bool real_loses_digits(std::string_view number);
+
 }  // namespace millrace::serde

@@ -90,8 +90,10 @@ TEST_CASE("cdc: a payload of the outbox that fits no struct stays a string") {
   RecorderRig rig({}, {"id", "aggregatetype", "aggregateid", "payload"});
   const auto router = rig.transform("EventRouter", {{"table.expand.json.payload", "true"}});
   REQUIRE(router.ok());
-  for (const auto& [payload, kind] :
-       {std::pair{R"({"a":[1,2.5]})", serde::Kind::record}, {R"({"a":[1,"x"]})", serde::Kind::string}}) {
+  for (const auto& [payload, kind] : {std::pair{R"({"a":[1,2.5]})", serde::Kind::record},
+                                      {R"({"a":[1,"x"]})", serde::Kind::string},
+                                      {R"({"a":1.123456789012345678})", serde::Kind::string},
+                                      {R"({"a":[9007199254740993,0.5]})", serde::Kind::string}}) {
     rig.write(Change::Operation::insert, {"1", "Order", "7", payload});
     connect::Record& record = rig.batch.records.back();
     REQUIRE((*router)->apply(record, rig.batch.arena).ok());

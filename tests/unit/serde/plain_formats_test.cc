@@ -58,6 +58,17 @@ TEST_CASE("plain json: without a schema all valid text is read, and nothing else
   CHECK(decoded(*decoder, std::string(300, '[') + std::string(300, ']')).ends_with("too many elements"));
 }
 
+TEST_CASE("plain json: without a schema a number is a double only if that keeps its digits") {
+  const auto decoder = schemaless_json_decoder();
+  Arena arena;
+  for (const char* json : {"1.123456789012345678", "-12345678901234567890.5", "9007199254740993.0"})
+    CHECK(decoded(*decoder, json) == json);
+  // Doubles, as programs print them: in the shortest form, with 17 digits, and with more.
+  for (const char* json :
+       {"0.30000000000000004", "0.10000000000000001", "0.10000000000000000555", "5.684341886080802e-14"})
+    CHECK(decoder->decode(as_bytes(json), arena).value().kind() == Kind::real);
+}
+
 TEST_CASE_METHOD(PlainRow, "plain json: fields, defaults, projections and coercion") {
   const auto strict = json_decoder(row);
   CHECK(decoded(*strict, R"({"x":[{"id":3}],"id":1.0})") == "[1,null,1.00]");

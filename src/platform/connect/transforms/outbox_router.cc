@@ -5,6 +5,7 @@
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/transforms/change_event.h"
 #include "platform/connect/transforms/renaming.h"
+#include "platform/serde/decimal.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::connect::transforms {
@@ -23,7 +24,7 @@ constexpr service::Option kOutboxOptions[] = {
   {.name = "table.fields.additional.error.on.missing", .type = service::OptionType::flag, .default_value = "true",
    .doc = "If false, a further column that the table lacks is left out."},
   {.name = "table.expand.json.payload", .type = service::OptionType::flag, .default_value = "false",
-   .doc = "A payload that is a JSON object becomes a struct. Another payload stays a string, as does one with an array of mixed types."},
+   .doc = "A payload that is a JSON object becomes a struct. Another payload stays a string, as does one with an array of mixed types or a number that a double would round."},
   {.name = "table.json.payload.null.behavior", .type = service::OptionType::choice, .default_value = "ignore", .allowed = "ignore,optional_bytes",
    .doc = "Whether a member that is null is left out of that struct, or is optional bytes."},
   {.name = "table.op.invalid.behavior", .type = service::OptionType::choice, .default_value = "warn", .allowed = "warn,error,fatal",
@@ -83,15 +84,18 @@ class JsonExpansion {
     return schema.type == Type::null ? nullptr : schemas_.optional(schemas_.add(std::move(schema)));
   }
 
-  /// `json` was a sample of `schema`. Error: it would have too many values.
+  /// `json` was a sample of `schema`. Error: it would have too many values, or a rounded number.
   Result<Value> value_of(const serde::Json& json, const Schema& optional, Arena& arena) {
     const Schema& schema = required(optional);
     if (json.is_null() || schema.type == Type::bytes) return Value();
     if (json.is_string()) return arena.string(json.get_ref<const std::string&>());
     if (json.is_boolean()) return Value::boolean(json.get<bool>());
-    if (json.is_number())
-      return schema.type == Type::float64 ? Value::real(json.get<double>())
-                                          : Value::integer(json.get<int64_t>());
+    if (schema.type == Type::float64) {
+      const std::string number = serde::dump_exact(json);
+      if (serde::real_loses_digits<double>(number)) return bad_record("a double would round a number");
+      return Value::real(std::strtod(number.c_str(), nullptr));
+    }
+    if (json.is_number()) return Value::integer(json.get<int64_t>());
     const size_t count = json.is_array() ? json.size() : schema.fields.size();
     value_count_ += count;
     if (value_count_ > kValuesMax) return bad_record("the payload has too many values");
@@ -110,7 +114,7 @@ class JsonExpansion {
   static constexpr size_t kValuesMax = 1'000'000;
 
   static Type type_of(const serde::Json& json) {
-    if (json.is_number_float() || (json.is_number_unsigned() && json.get<uint64_t>() > INT64_MAX))
+    if (json.is_binary() || (json.is_number_unsigned() && json.get<uint64_t>() > INT64_MAX))
       return Type::float64;
     if (json.is_number())
       return serde::in_range(Type::int32, json.get<int64_t>()) ? Type::int32 : Type::int64;
@@ -219,7 +223,7 @@ class OutboxRouter final : public Transform {
     if ((is_empty && empty_is_tombstone_) || (payload.value.is_null() && !has_envelope_)) return Datum();
     if (!expands_ || !is_text) return payload;
     const Result<serde::Json> json =
-        serde::parse_json(payload.value.as_string(), {.depth_max = kSchemaDepthMax / 2});
+        serde::parse_exact(payload.value.as_string(), {.depth_max = kSchemaDepthMax / 2});
     if (!json.ok() || !json->is_object()) return payload;
     JsonExpansion expansion(context_->schemas(), keeps_null_);
     const Result<const Schema*> schema = expansion.schema_of({&*json}, payload_);

@@ -66,50 +66,14 @@ void append_sorted_json(const serde::Json& json, std::string& out) {
   }
 }
 
-/// The significant digits of a number. "-0.01250e1" has "125", and 3 places after the point. Zero has no digits.
-struct Digits {
-  static Digits of(std::string_view number) {
-    size_t end = 0;
-    while (end < number.size() && number[end] != 'e' && number[end] != 'E') ++end;
-    std::string_view exponent = number.substr(std::min(end + 1, number.size()));
-    take_prefix(exponent, "+");
-    Digits digits{.places = -int64_t{parse_integer<int32_t>(exponent).value_or(0)}};
-    bool is_fraction = false;
-    for (const char c : number.substr(0, end)) {
-      is_fraction |= c == '.';
-      if (c < '0' || c > '9') continue;
-      if (c != '0' || !digits.text.empty()) digits.text += c;
-      if (is_fraction) ++digits.places;
-    }
-    for (; digits.text.ends_with('0'); --digits.places) digits.text.pop_back();
-    return digits;
-  }
-  bool operator==(const Digits&) const = default;
-
-  std::string text{};
-  int64_t places = 0;
-};
-
 bool decimal_loses_digits(std::string_view number, int scale) {
   // Most numbers have no exponent and no more places than the column.
   const size_t places = number.size() - std::min(number.find('.'), number.size() - 1) - 1;
   if (std::cmp_less_equal(places, scale) && number.find('e') == number.npos &&
       number.find('E') == number.npos)
     return false;
-  const Digits digits = Digits::of(number);
+  const serde::Digits digits = serde::significant_digits(number);
   return !digits.text.empty() && digits.places > scale;
-}
-
-/// No binary number is exactly 0.1. So a number is kept if the stored one can be printed with the same digits.
-template <class Real>
-bool real_loses_digits(std::string_view number) {
-  constexpr size_t kDigitsMax = 800;  // no double has more
-  const Digits digits = Digits::of(number);
-  Real stored = 0;  // stays 0 if the number is out of range
-  if (digits.text.empty() || std::from_chars(number.begin(), number.end(), stored).ptr != number.end())
-    return false;
-  return digits != Digits::of(fmt::format("{}", stored)) &&
-         digits != Digits::of(fmt::format("{:.{}e}", stored, std::min(digits.text.size(), kDigitsMax) - 1));
 }
 
 /// Whether the digits, colons and points at the start of `text` have a digit other than 0 after the first `skipped`.
@@ -124,8 +88,8 @@ bool scalar_loses_digits(std::string_view given, const database::Column& column)
   using enum database::SqlType;
   constexpr size_t kTimeSizeMax = std::string_view("23:59:59.123456789").size();
   if (column.type == decimal) return decimal_loses_digits(given, column.scale);
-  if (column.type == float32) return real_loses_digits<float>(given);
-  if (column.type == float64) return real_loses_digits<double>(given);
+  if (column.type == float32) return serde::real_loses_digits<float>(given);
+  if (column.type == float64) return serde::real_loses_digits<double>(given);
   const size_t colon = given.find(':');
   if (colon == given.npos) return false;
   if (column.type == date) {

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "platform/serde/decimal.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::registry {
@@ -12,55 +13,32 @@ namespace {
 
 using serde::Json;
 
-constexpr const char* kNumberMember = "\x01number";
 constexpr size_t kDoubleDigits = 17;
+constexpr size_t kValuesMax = 2'000'000;
 
-/// A decimal has more digits than the parser keeps, so each number becomes {kNumberMember: TEXT}.
-Result<Json> parse_with_number_texts(std::string_view json) {
-  std::string marked;
-  for (size_t at = 0, end = 0; at < json.size(); at = end) {
-    end = at + 1;
-    if (json[at] == '-' || (json[at] >= '0' && json[at] <= '9')) {
-      end = std::min(json.find_first_not_of("0123456789+-.eE", at), json.size());
-      marked += fmt::format(R"({{"\u0001number":"{}"}})", json.substr(at, end - at));
-      continue;
-    }
-    for (bool is_open = json[at] == '"'; is_open && end < json.size(); ++end) {
-      is_open = json[end] != '"';
-      if (json[end] == '\\') ++end;
-    }
-    marked += json.substr(at, end - at);
-  }
-  return serde::parse_json(marked, {.bytes_max = marked.size(), .values_max = 2'000'000});
-}
-
-std::string significant_digits(std::string_view number) {
-  std::string digits(number.substr(0, number.find_first_of("eE")));
-  std::erase_if(digits, [](char c) { return c == '-' || c == '.'; });
-  digits.erase(digits.find_last_not_of('0') + 1);
-  return digits.erase(0, digits.find_first_not_of('0'));
+bool is_number(const Json& exact) {
+  return exact.is_number() || exact.is_binary();
 }
 
 bool is_same_number(const std::string& typed, const std::string& stored) {
   const double as_double = std::strtod(stored.c_str(), nullptr);
   const auto as_float = static_cast<double>(std::strtof(stored.c_str(), nullptr));
-  const std::string digits = significant_digits(typed);
+  const std::string digits = serde::significant_digits(typed).text;
   // Programs print floats and doubles with up to 17 digits. A whole number is meant as it stands.
   const bool is_printed_double = digits.size() <= kDoubleDigits && typed.find_first_of(".eE") != typed.npos;
-  const long double meant = is_printed_double || digits == significant_digits(stored)
+  const long double meant = is_printed_double || digits == serde::significant_digits(stored).text
                                 ? static_cast<long double>(std::strtod(typed.c_str(), nullptr))
                                 : std::strtold(typed.c_str(), nullptr);
   return meant == static_cast<long double>(as_double) || meant == static_cast<long double>(as_float);
 }
 
 Status compare(const Json& typed, const Json& stored, const std::string& name, MissingMembers missing) {
-  const std::optional<std::string> stored_number = serde::string_member(stored, kNumberMember);
-  if (const std::optional<std::string> number = serde::string_member(typed, kNumberMember)) {
-    if (stored_number ? is_same_number(*number, *stored_number)
-                      : stored != "Infinity" && stored != "-Infinity")
-      return {};
-    return Error(ErrorCode::invalid_record, fmt::format("{} would be stored as {}", name,
-                                                        stored_number.value_or(serde::dump_json(stored))));
+  if (is_number(typed)) {
+    const std::string text = serde::dump_exact(stored);
+    const bool is_kept = is_number(stored) ? is_same_number(serde::dump_exact(typed), text)
+                                           : stored != "Infinity" && stored != "-Infinity";
+    if (!is_kept)
+      return Error(ErrorCode::invalid_record, fmt::format("{} would be stored as {}", name, text));
   }
   if (typed.is_array() && stored.is_array()) {
     if (typed.size() > stored.size()) return Error(ErrorCode::invalid_record, name + " would lose an item");
@@ -79,8 +57,10 @@ Status compare(const Json& typed, const Json& stored, const std::string& name, M
 }  // namespace
 
 Status check_kept(std::string_view typed, std::string_view stored, MissingMembers missing) {
-  TRY_ASSIGN(const Json typed_json, parse_with_number_texts(typed));
-  TRY_ASSIGN(const Json stored_json, parse_with_number_texts(stored));
+  TRY_ASSIGN(const Json typed_json,
+             serde::parse_exact(typed, {.bytes_max = typed.size(), .values_max = kValuesMax}));
+  TRY_ASSIGN(const Json stored_json,
+             serde::parse_exact(stored, {.bytes_max = stored.size(), .values_max = kValuesMax}));
   return compare(typed_json, stored_json, "the value", missing);
 }
 

@@ -23,7 +23,8 @@ struct JsonOptions {
 };
 
 /// Unknown members are skipped. An absent field has its default, or is null if it is nullable. A variant
-/// takes the branch that fits and skips the fewest members. With Type::any, integers beyond int64 become decimals.
+/// takes the branch that fits and skips the fewest members. With Type::any, a number becomes a decimal if an int64 or
+/// a double would change it.
 std::unique_ptr<Decoder> json_decoder(const Schema& schema, const Projection& projection = {},
                                       JsonOptions options = {});
 /// Reads Type::any.

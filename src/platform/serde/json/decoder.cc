@@ -484,7 +484,8 @@ class PlainJsonDecoder final : public Decoder {
     if (const auto whole = std::from_chars(token.text.data(), end, integer); whole.ptr == end) {
       if (whole.ec == std::errc()) return Value::integer(integer);
     } else if (std::from_chars(token.text.data(), end, real).ec == std::errc()) {
-      return Value::real(real);
+      const bool is_short = token.text.size() <= std::numeric_limits<double>::digits10;
+      if (is_short || !real_loses_digits<double>(token.text)) return Value::real(real);
     }
     return decimal_from_text(token.text, *arena_);
   }
