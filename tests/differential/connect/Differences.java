@@ -143,6 +143,8 @@ final class Differences {
       return "a time beyond int64 is an error; Java takes the limit";
     if (is("TimestampConverter apply") && ourError.endsWith("'2024-02-30' is not a date: there is no such day") && javaError.isEmpty())
       return "a day that does not exist is an error; Java counts on";
+    if (is("TimestampConverter apply") && ourError.matches(".*\\.000\\d{3} .*must have three digits") && javaError.isEmpty())
+      return "six digits after the point are an error; Java reads them as a count of milliseconds";
     if (is("TimestampRouter apply") && c.ours().has("refused") && ourError.contains("qq") && javaError.matches(".*(character 'q'|Timestamp missing).*"))
       return "a wrong pattern is refused; Java fails at the first record";
     if (is("InsertField apply") && ourError.matches("the record has no value for the required field '.*") && javaError.isEmpty()

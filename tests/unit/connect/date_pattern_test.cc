@@ -21,5 +21,18 @@ TEST_CASE("a year of two digits is at most 80 years ago") {
   CHECK(year.format(*pattern.parse("13.11.43", kNow)) == "2043");
 }
 
+TEST_CASE("a fraction of a second is not read as a count of milliseconds") {
+  const auto parse = [](const char* pattern, const char* text) {
+    return DatePattern::compile(pattern)->parse(text, 0);
+  };
+  CHECK(!parse("ss.SSSSSS", "00.000999").ok());
+  CHECK(!parse("ss.S", "00.5").ok());
+  CHECK(!parse("ss,SSS", "00,05").ok());
+  CHECK(parse("ss.S", "01.0").value() == 1000);
+  CHECK(parse("ss.S", "00.050").value() == 50);
+  CHECK(parse("ss S", "00 5").value() == 5);
+  CHECK(parse("ss.'000'SSS", "00.000999").value() == 999);
+}
+
 }  // namespace
 }  // namespace millrace::connect

@@ -191,8 +191,14 @@ Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms, Rest p
   Fields fields;
   std::string_view rest = text;
   for (size_t i = 0; i < parts_.size(); ++i) {
-    if (take(i, rest, fields)) continue;
     const Part& part = parts_[i];
+    const std::string_view before = text.substr(0, text.size() - rest.size());
+    const bool fits = take(i, rest, fields);
+    // Java reads ".5" as 5 ms and ".000123" as 123 ms, but most writers of such a text mean a fraction.
+    const bool is_fraction = part.letter == 'S' && (before.ends_with('.') || before.ends_with(','));
+    if (is_fraction && fields.millis != 0 && text.size() - rest.size() - before.size() != 3)
+      return refuse("S counts milliseconds, so the fraction of a second must have three digits");
+    if (fits) continue;
     if (part.letter == 'Y') return refuse("Y is the year of the week; write y");
     return refuse(
         fmt::format("it does not fit '{}' of the format", part.text + std::string(part.count, part.letter)));
