@@ -546,6 +546,27 @@ def test_the_limit_of_a_poll_is_in_the_zone_of_the_column(platform, db, session_
     await_ids(platform, "in", "t-orders", [2, 3])
 
 
+@on("sqlite", slow=SERVERS)
+def test_a_number_without_a_schema_keeps_its_digits(platform, db):
+    db.run("CREATE TABLE t (amount text, whole bigint)")
+    produce(platform.bootstrap, "t", ['{"amount": 1.123456789012345678, "whole": 9007199254740993.0}'])
+    platform.worker.create("out", sink(db, topics="t"))
+    platform.worker.await_committed("out", 1)
+    assert db.rows("SELECT * FROM t") == [("1.123456789012345678", "9007199254740993")]
+
+
+@on("sqlite")
+def test_sqlites_seconds_and_julian_days_are_not_read_as_milliseconds(platform, db):
+    db.run("CREATE TABLE t (id int, at timestamp, day date)")
+    db.run("INSERT INTO t VALUES (1, unixepoch('2026-07-01 12:00'), NULL), (2, NULL, julianday('2026-07-01 12:00'))")
+    db.run("INSERT INTO t VALUES (3, 1782907200001, 86400000)")
+    for number in (1, 2, 3):
+        platform.worker.create(f"in{number}", source(db, query=f"SELECT * FROM t WHERE id = {number}", topic_prefix=f"t{number}"))
+    platform.worker.await_task("in1", "FAILED", says="column at")
+    platform.worker.await_task("in2", "FAILED", says="column day")
+    assert await_values(platform, "in3", "t3", 1)[0] == {"id": 3, "at": 1782907200001, "day": 1}
+
+
 @on(slow=SERVERS)
 def test_a_bad_record_fails_the_task_and_nothing_is_cut_or_written_twice(platform, db):
     db.run("CREATE TABLE t (id int PRIMARY KEY, name varchar(3))")

@@ -93,8 +93,8 @@ TEST_CASE("every time is read back from its SQL text") {
     REQUIRE((parsed && parsed->is_utc && parsed->time == time && time.count(1'000'000) == micros));
   }
   CHECK(serde::parse_timestamp("1970-01-01T00:53:28+00:53:28").value().time == serde::Time());
-  for (const char* text :
-       {"", "0000-00-00", "2026-02-29", "2026-01-01 24:00:01", "2026-01-01 10", "2026-01-01 10:00+"})
+  for (const char* text : {"", "0000-00-00", "2026-02-29", "2026-01-01 24:00:01", "2026-01-01 10",
+                           "2026-01-01 10:00+", "2026-01-01 10:00+24", "2026-01-01 10:00+01:60"})
     CHECK(!serde::parse_timestamp(text));
 }
 

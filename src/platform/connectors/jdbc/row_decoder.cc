@@ -26,12 +26,17 @@ std::optional<Value> real_of(std::string_view text) {
   return Value::real(static_cast<double>(*number));
 }
 
-/// SQLite's Java driver stores dates and times as milliseconds.
-std::optional<serde::ParsedTime> time_in_cell(std::string_view text) {
+/// SQLite's Java driver stores dates and times as milliseconds, but SQLite's own functions give Unix seconds or Julian
+/// days. So a small number is refused as a date, unless it is a whole quarter of an hour, as every midnight is.
+std::optional<serde::ParsedTime> time_in_cell(std::string_view text, bool with_date) {
+  constexpr int64_t kSecondsMax = 10'000'000'000;  // the year 2286, or April 1970 in milliseconds
+  constexpr int64_t kQuarterHourMs = 900'000;
   if (const auto parsed = serde::parse_timestamp(text)) return parsed;
   if (const auto time = serde::parse_time_of_day(text)) return serde::ParsedTime{*time, false};
   const std::optional<int64_t> ms = parse_integer(text);
-  return ms ? std::optional(serde::ParsedTime{serde::Time::of(*ms, 1000), true}) : std::nullopt;
+  if (!ms) return std::nullopt;
+  if (with_date && *ms > -kSecondsMax && *ms < kSecondsMax && *ms % kQuarterHourMs != 0) return std::nullopt;
+  return serde::ParsedTime{serde::Time::of(*ms, 1000), true};
 }
 
 bool has_date(const database::Column& column) {
@@ -111,7 +116,7 @@ std::optional<Value> RowDecoder::value_of(const database::Column& column, const 
     return timestamp_of(schema, text, arena);
   if (column.type == SqlType::date || column.type == SqlType::time) {
     if (text.ends_with("infinity")) return Value::integer(text.starts_with('-') ? INT32_MIN : INT32_MAX);
-    const std::optional<serde::ParsedTime> parsed = time_in_cell(text);
+    const std::optional<serde::ParsedTime> parsed = time_in_cell(text, column.type == SqlType::date);
     if (!parsed) return std::nullopt;
     const int64_t number =
         column.type == SqlType::date ? parsed->time.days() : parsed->time.count(1000).value_or(INT64_MAX);
@@ -147,7 +152,7 @@ std::optional<Value> RowDecoder::timestamp_of(const serde::Schema& schema, std::
   const bool is_logical = schema.logical != serde::Logical::none;
   if (is_logical && text.ends_with("infinity"))
     return Value::integer(text.starts_with('-') ? database::kMinusInfinityMs : database::kInfinityMs);
-  const std::optional<serde::ParsedTime> parsed = time_in_cell(text);
+  const std::optional<serde::ParsedTime> parsed = time_in_cell(text, true);
   if (!parsed) return std::nullopt;
   const serde::Zone& zone = settings_->login.zone;
   const serde::Time utc = parsed->is_utc ? parsed->time : zone.to_utc(parsed->time);

@@ -133,7 +133,7 @@ std::optional<int64_t> days_of_date(int64_t year, int64_t month, int64_t day) {
   for (int64_t unit = 3600; sign != 0 && unit > 0 && (unit == 3600 || !text.empty()); unit /= 60) {
     take_char(text, ':');
     const int64_t part = take_digits(text, 2, 2);
-    if (part < 0) return std::nullopt;
+    if (part < 0 || part > (unit == 3600 ? 23 : 59)) return std::nullopt;
     parsed.time.seconds -= sign * part * unit;
   }
   return text.empty() ? std::optional(parsed) : std::nullopt;
