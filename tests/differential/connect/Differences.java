@@ -83,14 +83,23 @@ final class Differences {
       return "NaN, the infinities and -0.0 are read as they were written; Java reads 0.0";
     if (input.isEmpty() && ourError.contains("no JSON found") && c.settings().containsKey("schema.content"))
       return "a value that does not fit its type is an error; Java makes it 0, or wraps it";
-    String wrapped = Pattern.compile("\"d:(-?\\d{19,})e0\"").matcher(ours).replaceAll(big -> "" + new BigDecimal(big.group(1)).longValue());
-    if (c.ours().path(0).isNull() && zeroed(wrapped).equals(zeroed(java)))
-      return "an integer beyond int64 without a schema is a decimal; Java wraps it";
+    String narrowed = Pattern.compile("\"d:(-?\\d{16,}e-?\\d+)\"").matcher(ours).replaceAll(big -> asJavaReads(big, input));
+    if (c.ours().path(0).isNull() && zeroed(narrowed).equals(zeroed(java)))
+      return "without a schema, a number that no long or double holds is a decimal; Java wraps or rounds it";
     if (c.settings().get("replace.null.with.default").equals("false") && ourError.isEmpty() && hasDefaultFor(input))
       return "a field that is absent, or null and required, has its default whatever replace.null.with.default is";
     if (ourError.contains("a Decimal needs") && input.contains("\"parameters\":{\"other\""))
       return "a Decimal without a scale is an error also if its value is null";
     return null;
+  }
+
+  /** The long or double that Java makes of a decimal. One that a double holds stays, and so counts as a difference. */
+  private static String asJavaReads(MatchResult decimal, String input) {
+    BigDecimal number = new BigDecimal(decimal.group(1));
+    boolean isInteger = number.scale() == 0 && Pattern.compile("(?<![\\d.])" + number + "(?![\\d.eE])").matcher(input).find();
+    if (isInteger) return number.toBigInteger().bitLength() > 63 ? "" + number.longValue() : decimal.group();
+    boolean isRounded = BigDecimal.valueOf(number.doubleValue()).compareTo(number) != 0;
+    return isRounded ? "\"r:" + Double.doubleToLongBits(number.doubleValue()) + "\"" : decimal.group();
   }
 
   private static String zeroed(String text) {
