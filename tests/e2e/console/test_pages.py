@@ -196,6 +196,8 @@ def test_what_is_stuck_is_shown_everywhere_with_its_reason(open_tab, folder):
         reported = tab.page.get_by_text("The lag of asleep only grows")
         assert eventually(lambda: produce(servers, "unread", ["x"]) or reported.count(), 90, 0.5)
         tab.go("/groups", "growing")
+        tab.audit()
+        tab.refusals_expected = True  # the node ends before the page does
 
 
 def test_the_catalogue_of_connectors(tab):
