@@ -51,12 +51,15 @@ def test_a_seed_is_one_run_with_either_compiler(seed):
         pytest.skip("addresses are not randomized on this machine")
 
 
-@pytest.mark.long_simulations
 @pytest.mark.parametrize(
     ("program", "count"),
     [
-        pytest.param(program, count // BLOCKS, id=program, marks=pytest.mark.builds(program))
-        for program, count in ((STORAGE, 100_000), (CLUSTER, 5_000), (STREAMS, 20_000))
+        pytest.param(program, count // BLOCKS, id=program, marks=[group, pytest.mark.builds(program)])
+        for program, count, group in (
+            (STORAGE, 100_000, pytest.mark.long_storage_sim),
+            (CLUSTER, 5_000, pytest.mark.long_cluster_sim),
+            (STREAMS, 20_000, pytest.mark.long_streams_sim),
+        )
     ],
 )
 @pytest.mark.parametrize("block", range(BLOCKS))
