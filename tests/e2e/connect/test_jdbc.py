@@ -567,6 +567,23 @@ def test_sqlites_seconds_and_julian_days_are_not_read_as_milliseconds(platform, 
     assert await_values(platform, "in3", "t3", 1)[0] == {"id": 3, "at": 1782907200001, "day": 1}
 
 
+@on("mariadb")
+def test_only_the_zero_date_is_converted_to_null(platform, db):
+    db.run("CREATE TABLE t (id int, at datetime(3), day date)")
+    db.run(
+        """SET STATEMENT sql_mode = '' FOR INSERT INTO t VALUES
+        (1, '0000-00-00', '0000-00-00'), (2, NULL, '2026-00-00'), (3, '0000-00-00 12:00:00', NULL)"""
+    )
+    url = db.access["connection.url"]
+    url += ("&" if "?" in url else "?") + "zeroDateTimeBehavior=CONVERT_TO_NULL"
+    for number in (1, 2, 3):
+        query = f"SELECT * FROM t WHERE id = {number}"
+        platform.worker.create(f"in{number}", source(db, connection_url=url, query=query, topic_prefix=f"t{number}"))
+    assert await_values(platform, "in1", "t1", 1)[0] == {"id": 1, "at": None, "day": None}
+    platform.worker.await_task("in2", "FAILED", says="column day")
+    platform.worker.await_task("in3", "FAILED", says="column at")
+
+
 @on(slow=SERVERS)
 def test_a_bad_record_fails_the_task_and_nothing_is_cut_or_written_twice(platform, db):
     db.run("CREATE TABLE t (id int PRIMARY KEY, name varchar(3))")

@@ -43,6 +43,11 @@ bool has_date(const database::Column& column) {
   return column.type == SqlType::date || column.type == SqlType::timestamp;
 }
 
+/// MySQL's "0000-00-00 00:00:00". A date such as "2026-00-00" has a year, which NULL would drop.
+bool is_zero_date(const database::Column& column, std::string_view text) {
+  return has_date(column) && text.starts_with("0000-") && text.find_first_not_of("0-:. ") == text.npos;
+}
+
 }  // namespace
 
 RowDecoder::RowDecoder(const std::string& name, std::vector<database::Column> columns,
@@ -96,15 +101,15 @@ Result<connect::Datum> RowDecoder::decode(std::span<const database::Cell> row, s
         return connect::unavailable(fmt::format("the column {} has been changed to allow NULL", column.name));
     } else if (const std::optional<Value> value = value_of(column, *types_[i], *row[i], arena)) {
       fields[i] = *value;
-    } else if (!(has_date(column) && settings_->login.address.zero_date_is_null)) {
+    } else if (!is_zero_date(column, *row[i]) || !settings_->login.address.zero_date_is_null) {
       return Error(
           ErrorCode::invalid_record,
           fmt::format(
               "a value of the column {} does not fit Connect's type {}; correct it, or read it through a "
               "query or a view that casts it{}",
               column.name, types_[i]->name.empty() ? type_name(types_[i]->type) : types_[i]->name,
-              row[i]->starts_with("0000-") ? ", or add zeroDateTimeBehavior=CONVERT_TO_NULL to the URL"
-                                           : ""));
+              is_zero_date(column, *row[i]) ? ", or add zeroDateTimeBehavior=CONVERT_TO_NULL to the URL"
+                                            : ""));
     }
   }
   return connect::Datum{schema_, Value::record(fields)};
