@@ -17,6 +17,7 @@ from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, eventually, poll_until
 from lib.page_reader import follow, reader_shell
 from lib.pipelines.connect import Connect, consume
 from lib.platform.sql_client import Sql
+from lib.programs import runs
 from lib.services import Http
 
 EXAMPLES = ROOT / "examples"
@@ -117,9 +118,3 @@ class Demo:
         self.worker.await_task(f"{topic}-generator", state="PAUSED")
         yield self.records(topic)
         assert self.worker.put(f"/connectors/{topic}-generator/resume")[0] == 202
-
-
-def runs(process):
-    with contextlib.suppress(psutil.NoSuchProcess):
-        return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
-    return False

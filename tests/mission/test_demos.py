@@ -20,12 +20,13 @@ import urllib.parse
 
 import pytest
 
-from demos import EXAMPLES, PORTS, Demo, runs
+from demos import EXAMPLES, PORTS, Demo
 from lib import zoo
 from lib.debian_package import unpacked
 from lib.harness import BINARY, ROOT, assert_becomes, eventually, free_ports
 from lib.pipelines.connect import consume
 from lib.platform.sql_client import websocket
+from lib.programs import runs
 from lib.services import Http
 from lib.targets.neo4j import rows_of
 

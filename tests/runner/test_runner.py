@@ -93,12 +93,10 @@ def test_the_last_line_and_the_exit_code(folder, source, last_line, succeeds):
 
 @pytest.mark.parametrize("exit_code", [0, 1])
 def test_what_a_program_leaves_behind_is_ended(folder, exit_code):
-    def runs(pid):
-        with contextlib.suppress(psutil.NoSuchProcess):
-            return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
-
     bystander = subprocess.Popen(["sleep", "60"])
     with pytest.raises(pytest.fail.Exception) if exit_code else contextlib.nullcontext():
         programs.passes("sh", "-c", f"(sleep 60; true) & echo $! > left; exit {exit_code}", cwd=folder)
-    eventually(lambda: not runs(int((folder / "left").read_text())))
+    with contextlib.suppress(psutil.NoSuchProcess):
+        left = psutil.Process(int((folder / "left").read_text()))
+        eventually(lambda: not programs.runs(left))
     assert bystander.poll() is None

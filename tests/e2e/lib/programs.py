@@ -35,6 +35,13 @@ def marked_processes():
                     process.kill()
 
 
+def runs(process):
+    """Whether a psutil.Process has not ended. A zombie has."""
+    with contextlib.suppress(psutil.NoSuchProcess):
+        return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
+    return False
+
+
 def passes(*command, idle=False, cwd=ROOT, **environment):
     """Fails the test unless the exit code is 0. Returns the output.
 
