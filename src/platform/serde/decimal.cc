@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <cstdlib>
 
 #include "base/binary/endian.h"
@@ -25,25 +26,70 @@ ByteView without_sign_extension(ByteView number) {
   return number;
 }
 
-/// An unscaled value in base 10.
+/// A decimal in base 10, of any size.
 struct DecimalDigits {
   bool negative = false;
   std::string digits;  // without leading zeros, so empty for 0
-
-  void trim() { digits.erase(0, digits.find_first_not_of('0')); }
+  int64_t scale = 0;
 };
 
 DecimalDigits digits_of(Value decimal) {
   const BigInteger unscaled(decimal);
-  return {unscaled.sign() < 0, unscaled.digits()};
+  return {unscaled.sign() < 0, unscaled.digits(), decimal.scale()};
 }
 
-Result<Value> from_digits(const DecimalDigits& number, int64_t scale, Arena& arena) {
-  if (std::ssize(number.digits) > kDecimalDigitsMax || std::abs(scale) > kDecimalDigitsMax)
+/// Nothing if `text` is not a number, or if its exponent has more than 32 bits.
+std::optional<DecimalDigits> parse_digits(std::string_view text) {
+  const auto take_minus = [&] { return !take_prefix(text, "+") && take_prefix(text, "-"); };
+  const auto take_digits = [&] {
+    const auto digits = text.substr(0, text.find_first_not_of("0123456789"));
+    text.remove_prefix(digits.size());
+    return digits;
+  };
+  DecimalDigits number;
+  number.negative = take_minus();
+  number.digits = take_digits();
+  const auto fraction = take_prefix(text, ".") ? take_digits() : std::string_view();
+  number.digits += fraction;
+  number.scale = std::ssize(fraction);
+  if (take_prefix(text, "e") || take_prefix(text, "E")) {
+    const bool minus = take_minus();
+    const std::optional<int32_t> exponent = parse_integer<int32_t>(take_digits());
+    if (!exponent) return std::nullopt;
+    number.scale += minus ? *exponent : -*exponent;
+  }
+  if (number.digits.empty() || !text.empty()) return std::nullopt;
+  number.digits.erase(0, number.digits.find_first_not_of('0'));
+  return number;
+}
+
+std::string java_text(DecimalDigits number) {
+  auto& [negative, digits, scale] = number;
+  const std::string sign = negative && !digits.empty() ? "-" : "";
+  if (digits.empty()) digits += '0';
+  const int64_t exponent = std::ssize(digits) - 1 - scale;
+  if (scale < 0 || exponent < -6) {
+    if (digits.size() > 1) digits.insert(1, 1, '.');
+    return fmt::format("{}{}E{:+}", sign, digits, exponent);
+  }
+  if (exponent < 0) digits.insert(0, static_cast<size_t>(-exponent), '0');
+  if (scale > 0) digits.insert(digits.size() - static_cast<size_t>(scale), 1, '.');
+  return sign + digits;
+}
+
+Result<Value> from_digits(const DecimalDigits& number, Arena& arena) {
+  if (std::ssize(number.digits) > kDecimalDigitsMax || std::abs(number.scale) > kDecimalDigitsMax)
     return decimal_too_long();
+  const auto scale = static_cast<int16_t>(number.scale);
   const BigInteger unscaled = BigInteger::from_digits(number.digits, number.negative);
-  if (const auto small = unscaled.small()) return Value::decimal(*small, static_cast<int16_t>(scale));
-  return decimal_from_bytes(unscaled.to_bytes(arena), static_cast<int16_t>(scale));
+  if (const auto small = unscaled.small()) return Value::decimal(*small, scale);
+  return decimal_from_bytes(unscaled.to_bytes(arena), scale);
+}
+
+/// A subnormal number has fewer digits than its type promises.
+template <class Real>
+bool always_fits(const Digits& digits, Real nearest) {
+  return std::ssize(digits.text) <= std::numeric_limits<Real>::digits10 && std::isnormal(nearest);
 }
 
 }  // namespace
@@ -65,31 +111,9 @@ ByteView decimal_to_bytes(Value decimal, Arena& arena) {
 }
 
 Result<Value> decimal_from_text(std::string_view text, Arena& arena) {
-  std::string_view rest = text;
-  const auto take_minus = [&] { return !take_prefix(rest, "+") && take_prefix(rest, "-"); };
-  const auto take_digits = [&] {
-    const auto digits = rest.substr(0, rest.find_first_not_of("0123456789"));
-    rest.remove_prefix(digits.size());
-    return digits;
-  };
-  DecimalDigits number;
-  number.negative = take_minus();
-  number.digits = take_digits();
-  const auto fraction = take_prefix(rest, ".") ? take_digits() : std::string_view();
-  number.digits += fraction;
-  int64_t scale = std::ssize(fraction);
-  bool valid = !number.digits.empty();
-  if (valid && (take_prefix(rest, "e") || take_prefix(rest, "E"))) {
-    const bool minus = take_minus();
-    const auto digits = take_digits();
-    int32_t exponent = 0;
-    valid = std::from_chars(digits.data(), digits.data() + digits.size(), exponent).ec == std::errc();
-    scale += minus ? exponent : -exponent;
-  }
-  if (!valid || !rest.empty())
-    return Error(ErrorCode::invalid_record, "expected decimal, found " + bounded_text(text));
-  number.trim();
-  return from_digits(number, scale, arena);
+  const std::optional<DecimalDigits> number = parse_digits(text);
+  if (!number) return Error(ErrorCode::invalid_record, "expected decimal, found " + bounded_text(text));
+  return from_digits(*number, arena);
 }
 
 std::string decimal_to_text(Value decimal) {
@@ -105,22 +129,12 @@ std::string decimal_to_text(Value decimal) {
 }
 
 std::string java_decimal_text(Value decimal) {
-  DecimalDigits number = digits_of(decimal);
-  return java_decimal_text(number.negative, std::move(number.digits), decimal.scale());
+  return java_text(digits_of(decimal));
 }
 
-std::string java_decimal_text(bool negative, std::string digits, int64_t scale) {
-  digits.erase(0, digits.find_first_not_of('0'));
-  const std::string sign = negative && !digits.empty() ? "-" : "";
-  if (digits.empty()) digits += '0';
-  const int64_t exponent = std::ssize(digits) - 1 - scale;
-  if (scale < 0 || exponent < -6) {
-    if (digits.size() > 1) digits.insert(1, 1, '.');
-    return fmt::format("{}{}E{:+}", sign, digits, exponent);
-  }
-  if (exponent < 0) digits.insert(0, static_cast<size_t>(-exponent), '0');
-  if (scale > 0) digits.insert(digits.size() - static_cast<size_t>(scale), 1, '.');
-  return sign + digits;
+std::string java_number_text(std::string_view number) {
+  std::optional<DecimalDigits> parsed = parse_digits(number);
+  return parsed ? java_text(std::move(*parsed)) : std::string(number);
 }
 
 Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena) {
@@ -134,7 +148,8 @@ Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena) {
   }
   if (scale == decimal.scale()) return decimal;
   number.digits.append(static_cast<size_t>(shift), '0');
-  return from_digits(number, scale, arena);
+  number.scale = scale;
+  return from_digits(number, arena);
 }
 
 Digits significant_digits(std::string_view number) {
@@ -153,13 +168,21 @@ Digits significant_digits(std::string_view number) {
   return digits;
 }
 
+bool fits_double(std::string_view number) {
+  const Digits digits = significant_digits(number);
+  return digits.text.empty() || always_fits(digits, parse_real(number).value_or(0));
+}
+
 template <class Real>
 bool real_loses_digits(std::string_view number) {
   constexpr size_t kDigitsMax = 800;  // no double has more
+  number = trim(number);
+  take_prefix(number, "+");
   const Digits digits = significant_digits(number);
   Real stored = 0;  // stays 0 if the number is out of range
   if (digits.text.empty() || std::from_chars(number.begin(), number.end(), stored).ptr != number.end())
     return false;
+  if (always_fits(digits, stored)) return false;
   const size_t places = std::min(digits.text.size(), kDigitsMax) - 1;
   return digits != significant_digits(fmt::format("{}", stored)) &&
          digits != significant_digits(fmt::format("{:.{}e}", stored, places));

@@ -22,8 +22,8 @@ Result<Value> decimal_from_text(std::string_view text, Arena& arena);
 std::string decimal_to_text(Value decimal);
 /// As Java's BigDecimal.toString(): with an exponent if the scale is negative or the number is below 0.000001.
 std::string java_decimal_text(Value decimal);
-/// The same for a number of any size. `digits` is the magnitude of the unscaled value, and can have leading zeros.
-std::string java_decimal_text(bool negative, std::string digits, int64_t scale);
+/// The same for the text of a number of any size. Other text, and an exponent of more than 32 bits, stay as they are.
+std::string java_number_text(std::string_view number);
 
 /// The same number in the scale of `schema`. Fails if digits would be lost or the precision is exceeded.
 Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena);
@@ -34,7 +34,11 @@ struct Digits {
   int64_t places = 0;
   bool operator==(const Digits&) const = default;
 };
+/// Skips other characters, because databases accept spaces and underscores in a number.
 Digits significant_digits(std::string_view number);
+
+/// Whether the number has at most 15 significant digits and is not huge or tiny, so that every program can hold it in a double.
+bool fits_double(std::string_view number);
 
 /// No float or double is exactly 0.1. So a number counts as kept if the nearest one can be printed with the same digits.
 template <class Real>

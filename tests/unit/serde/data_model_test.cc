@@ -121,6 +121,27 @@ TEST_CASE("data model: decimals at the limits of 64 bits and of the precision") 
   CHECK_FALSE(fit_decimal({.precision = 3, .scale = int16_t{2}}, Value::decimal(10, 0), arena).ok());
 }
 
+TEST_CASE("data model: which numbers a double or a float would round") {
+  for (const char* kept :
+       {"0.1", "0.30000000000000004", "0.10000000000000001", "5e-324", "0e999", "1.5000000000000000000"})
+    CHECK_FALSE(real_loses_digits<double>(kept));
+  for (const char* rounded :
+       {"9007199254740993", " +9007199254740993 ", "1.23456e-321", "1e999", "1e-999", "1e99999999999"})
+    CHECK(real_loses_digits<double>(rounded));
+  CHECK_FALSE(real_loses_digits<float>("1.1"));
+  for (const char* rounded : {"16777217", "1.2345e-44", "1e39"}) CHECK(real_loses_digits<float>(rounded));
+  CHECK(fits_double("-123456789.012345000"));
+  for (const char* other : {"0.30000000000000004", "5e-324", "1e999"}) CHECK_FALSE(fits_double(other));
+}
+
+TEST_CASE("data model: a number of any size is written as Java writes it") {
+  CHECK(java_number_text("-0.0") == "0.0");
+  CHECK(java_number_text("1.50e1") == "15.0");
+  CHECK(java_number_text("0.00000012") == "1.2E-7");
+  CHECK(java_number_text("12e5000") == "1.2E+5001");
+  CHECK(java_number_text("1e99999999999") == "1e99999999999");
+}
+
 TEST_CASE("data model: a clone outlives its source, and an arena reuses its memory") {
   Arena batch, state;
   const auto make = [&](std::string_view text) {

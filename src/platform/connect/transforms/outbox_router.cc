@@ -93,7 +93,7 @@ class JsonExpansion {
     if (schema.type == Type::float64) {
       const std::string number = serde::dump_exact(json);
       if (serde::real_loses_digits<double>(number)) return bad_record("a double would round a number");
-      return Value::real(std::strtod(number.c_str(), nullptr));
+      return Value::real(parse_real(number).value_or(0));
     }
     if (json.is_number()) return Value::integer(json.get<int64_t>());
     const size_t count = json.is_array() ? json.size() : schema.fields.size();

@@ -1,9 +1,5 @@
 #include "platform/connectors/formats/record_json.h"
 
-#include <algorithm>
-#include <charconv>
-#include <cmath>
-
 #include "platform/serde/json/codec.h"
 #include "platform/serde/json/writer.h"
 #include "platform/serde/time/iso_time.h"
@@ -48,16 +44,6 @@ connect::Datum part_at(connect::Datum whole, size_t index) {
   if (schema->type == serde::Type::record) return {schema->fields[index].schema, whole.value[index]};
   return {schema->type == serde::Type::map && index % 2 == 0 ? schema->key : schema->element,
           whole.value[index]};
-}
-
-bool fits_double(std::string_view number) {
-  const std::string_view digits = number.substr(0, number.find_first_of("eE"));
-  const size_t first = digits.find_first_not_of("-0.");
-  if (first == std::string_view::npos) return true;
-  const std::string_view counting = digits.substr(first, digits.find_last_not_of("0.") + 1 - first);
-  double value = 0;
-  return std::ssize(counting) - std::ranges::count(counting, '.') <= 15 &&
-         std::from_chars(number.begin(), number.end(), value).ec == std::errc() && std::isnormal(value);
 }
 
 }  // namespace millrace::connectors

@@ -20,7 +20,4 @@ Status enter_part(connect::Datum& part, int depth, size_t bytes);
 /// An element of an array, a field of a struct, or a key (even index) or value of a map, after enter_part(`whole`).
 connect::Datum part_at(connect::Datum whole, size_t index);
 
-/// Whether a double has all digits of this decimal number: it has at most 15 that count, and is not huge or tiny.
-bool fits_double(std::string_view number);
-
 }  // namespace millrace::connectors

@@ -3,7 +3,6 @@
 #include <nlohmann/json.hpp>
 
 #include "base/strings/text.h"
-#include "platform/connectors/formats/record_json.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/document.h"
 
@@ -20,7 +19,7 @@ Result<Value> value_of(const serde::Json& json, serde::Arena& arena) {
   if (json.is_number_integer()) return Value::integer(json.get<int64_t>());
   if (json.is_binary()) {
     const std::string_view text = as_text(json.get_binary());
-    if (!fits_double(text)) return serde::decimal_from_text(text, arena);
+    if (!serde::fits_double(text)) return serde::decimal_from_text(text, arena);
     return Value::real(parse_real<double>(text).value_or(0));
   }
   if (json.is_null()) return Value();

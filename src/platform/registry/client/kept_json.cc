@@ -34,11 +34,12 @@ bool is_same_number(const std::string& typed, const std::string& stored) {
 
 Status compare(const Json& typed, const Json& stored, const std::string& name, MissingMembers missing) {
   if (is_number(typed)) {
-    const std::string text = serde::dump_exact(stored);
-    const bool is_kept = is_number(stored) ? is_same_number(serde::dump_exact(typed), text)
-                                           : stored != "Infinity" && stored != "-Infinity";
+    const bool is_kept = is_number(stored)
+                             ? is_same_number(serde::dump_exact(typed), serde::dump_exact(stored))
+                             : stored != "Infinity" && stored != "-Infinity";
     if (!is_kept)
-      return Error(ErrorCode::invalid_record, fmt::format("{} would be stored as {}", name, text));
+      return Error(ErrorCode::invalid_record,
+                   fmt::format("{} would be stored as {}", name, serde::dump_exact(stored)));
   }
   if (typed.is_array() && stored.is_array()) {
     if (typed.size() > stored.size()) return Error(ErrorCode::invalid_record, name + " would lose an item");

@@ -32,12 +32,6 @@ std::string_view json_number_in(std::string_view token) {
   return token.find_first_not_of(" \t\r\n", end) == token.npos ? token.substr(0, end) : std::string_view();
 }
 
-/// A number beyond the limits of a decimal stays as it is.
-std::string java_number_text(std::string_view number, Arena& arena) {
-  const Result<Value> decimal = decimal_from_text(number, arena);
-  return decimal ? java_decimal_text(*decimal) : std::string(number);
-}
-
 class PlainJsonDecoder final : public Decoder {
  public:
   /// nullptr stands for Type::any.
@@ -257,7 +251,7 @@ class PlainJsonDecoder final : public Decoder {
     } else if (auto code = read_text(json, token)) {
       return malformed_json(code);
     } else if (token.shape == Shape::number) {
-      out += java_number_text(token.text, *arena_);
+      out += java_number_text(token.text);
     } else if (token.shape == Shape::string && in_object) {
       append_json_string(token.text, out);
     } else {
@@ -434,7 +428,7 @@ class PlainJsonDecoder final : public Decoder {
 
   Result<Value> convert_scalar(Token token, const Schema& schema, bool coerce) {
     if (coerce && options_.lenient && token.shape == Shape::number && schema.type == Type::string)
-      return arena_->string(java_number_text(token.text, *arena_));
+      return arena_->string(java_number_text(token.text));
     Result<Value> value = scalar_from_text(schema, token.text, *arena_);
     if (!value && coerce) value = second_reading(token, schema, std::move(value));
     constexpr int64_t kDayMs = 86'400'000;
@@ -484,8 +478,7 @@ class PlainJsonDecoder final : public Decoder {
     if (const auto whole = std::from_chars(token.text.data(), end, integer); whole.ptr == end) {
       if (whole.ec == std::errc()) return Value::integer(integer);
     } else if (std::from_chars(token.text.data(), end, real).ec == std::errc()) {
-      const bool is_short = token.text.size() <= std::numeric_limits<double>::digits10;
-      if (is_short || !real_loses_digits<double>(token.text)) return Value::real(real);
+      if (!real_loses_digits<double>(token.text)) return Value::real(real);
     }
     return decimal_from_text(token.text, *arena_);
   }

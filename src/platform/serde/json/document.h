@@ -30,7 +30,7 @@ std::string dump_json(const Json& json);
 
 /// For users' data: as parse_json(), but a number that is no 64-bit integer becomes a binary value that has its text.
 Result<Json> parse_exact(std::string_view text, const JsonLimits& limits = {.members_max = 1'000'000});
-using NumberNotation = std::string (*)(const std::string& number);
+using NumberNotation = std::string (*)(std::string_view number);
 /// Compact text of such a document. Without a `notation`, its numbers are written as they were read.
 std::string dump_exact(const Json& json, bool sorted = false, NumberNotation notation = nullptr);
 

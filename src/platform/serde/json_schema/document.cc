@@ -15,19 +15,6 @@ namespace {
 
 constexpr size_t kTagPathBytesMax = 4096;
 
-/// BigDecimal.toString() of a JSON number. One whose exponent has more than 32 bits stays as it is.
-std::string big_decimal_text(const std::string& number) {
-  const std::string lower = lower_case(number);
-  std::string_view rest = lower;
-  const bool negative = take_prefix(rest, "-");
-  std::string_view fraction = take_until(rest, 'e');
-  std::string digits(take_until(fraction, '.'));
-  take_prefix(rest, "+");
-  const std::optional<int32_t> power = rest.empty() ? 0 : parse_integer<int32_t>(rest);
-  if (!power) return number;
-  return java_decimal_text(negative, digits.append(fraction), std::ssize(fraction) - *power);
-}
-
 /// One of the things that a subschema demands. Several make it an "allof". The names sort as Confluent sorts
 /// the parts of a combination; its paths use a part's position in that order.
 struct Aspect {
@@ -186,7 +173,7 @@ const Json* entity_at(const Json* schema, std::string_view path, bool is_field) 
 }  // namespace
 
 std::string exact_text(const Json& document, bool sorted) {
-  return dump_exact(document, sorted, big_decimal_text);
+  return dump_exact(document, sorted, java_number_text);
 }
 
 std::vector<TaggedEntity> tags_of(const Json& schema) {
