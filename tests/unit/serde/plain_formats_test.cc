@@ -42,6 +42,23 @@ TEST_CASE("plain json: its text is cut into pieces without a parser") {
   }
 }
 
+TEST_CASE("plain json: a number of any length becomes the nearest double") {
+  SchemaPool pool;
+  const Schema& row = *pool.record("Row", {{"v", pool.primitive(Type::float64)}});
+  const std::string digits = "5000000000000000000033333333337182818284590452353";
+  for (const char* head : {"0.", "-0.", "0.000", "1.", "18446744073.", "9"}) {
+    for (size_t count = 1; count <= digits.size(); ++count) {
+      const std::string number = head + digits.substr(0, count), json = R"({"v":)" + number + "}";
+      CAPTURE(number);
+      Arena arena;
+      const auto decoder = json_decoder(row);
+      for (int record = 0; record < 3; ++record)  // later records take a faster way
+        CHECK(must(decoder->decode(as_bytes(json), arena))[0].as_real() ==
+              std::strtod(number.c_str(), nullptr));
+    }
+  }
+}
+
 TEST_CASE("plain json: without a schema all valid text is read, and nothing else") {
   const auto decoder = schemaless_json_decoder();
   for (const char* json :
@@ -61,11 +78,11 @@ TEST_CASE("plain json: without a schema all valid text is read, and nothing else
 TEST_CASE("plain json: without a schema a number is a double only if that keeps its digits") {
   const auto decoder = schemaless_json_decoder();
   Arena arena;
-  for (const char* json : {"1.123456789012345678", "-12345678901234567890.5", "9007199254740993.0"})
+  for (const char* json : {"1.123456789012345678", "-12345678901234567890.5", "9007199254740993.0",
+                           "0.10000000000000001", "70368744177664.09"})
     CHECK(decoded(*decoder, json) == json);
-  // Doubles, as programs print them: in the shortest form, with 17 digits, and with more.
-  for (const char* json :
-       {"0.30000000000000004", "0.10000000000000001", "0.10000000000000000555", "5.684341886080802e-14"})
+  // Only the shortest form of a double is written again with the same digits.
+  for (const char* json : {"0.30000000000000004", "0.10000000000000000000", "5.684341886080802e-14"})
     CHECK(decoder->decode(as_bytes(json), arena).value().kind() == Kind::real);
 }
 

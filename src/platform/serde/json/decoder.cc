@@ -360,9 +360,9 @@ class PlainJsonDecoder final : public Decoder {
       return true;
     }
     if (schema.type == Type::float64) {
-      // simdjson would round a very small number to 0.
+      // simdjson would round a very small number to 0. Version 3.0 misreads "0." with 20 digits or more.
       double real = 0;
-      if (token.size() > 32 || token.find('-', 1) != token.npos || json.get_double().get(real)) return false;
+      if (token.size() > 20 || token.find('-', 1) != token.npos || json.get_double().get(real)) return false;
       value = Value::real(real);
       return true;
     }
