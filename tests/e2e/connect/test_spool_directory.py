@@ -96,6 +96,13 @@ def test_declared_types(sink, folder, kind):
     ]
 
 
+def test_a_date_with_an_offset_is_the_day_that_is_written(sink, folder):
+    own = {"value.schema": struct(day=logical("INT32", "Date")), "parser.timestamp.date.formats": "dd.MM.yyyyXXX"}
+    source = spool(sink, "Csv", own).start()
+    drop(folder, "a.csv", b"day\n1970-01-03+02:00\n1970-01-03T23:30:00-02:00\n03.01.1970+01:00\n")
+    assert [message.value() for message in source.messages(3)] == [b'{"day":2}'] * 3
+
+
 @pytest.mark.devices
 @pytest.mark.parametrize("kind", ["Json", "SchemaLessJson", "LineDelimited"])
 def test_json_lines(sink, folder, kind):

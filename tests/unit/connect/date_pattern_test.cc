@@ -32,6 +32,15 @@ TEST_CASE("a fraction of a second is not read as a count of milliseconds") {
   CHECK(parse("ss.S", "00.050").value() == 50);
   CHECK(parse("ss S", "00 5").value() == 5);
   CHECK(parse("ss.'000'SSS", "00.000999").value() == 999);
+  CHECK(!parse("ssSSSSSS", "00000123").ok());
+  CHECK(!parse("ss:SSSSSS", "00:000123").ok());
+  CHECK(parse("ssSSS", "01023").value() == 1023);
+}
+
+TEST_CASE("the hour 12 is not read as midnight without AM") {
+  CHECK(!DatePattern::compile("hh:mm")->parse("12:30", 0).ok());
+  CHECK(DatePattern::compile("hh:mm a")->parse("12:00 AM", 0).value() == 0);
+  CHECK(DatePattern::compile("hh:mm a")->parse("12:00 PM", 0).value() == 12 * 3'600'000);
 }
 
 }  // namespace

@@ -136,7 +136,8 @@ void DatePattern::append(int64_t unix_ms, const cctz::time_zone& zone, std::stri
 
 struct DatePattern::Fields {
   int64_t era = 1, year = 1970, month = 1, day = 1, day_of_year = 0, weekday = 0;
-  int64_t hour = -1, half_day = 0, half_day_hour = 0, minute = 0, second = 0, millis = 0, offset_minutes = 0;
+  int64_t hour = -1, half_day = -1, half_day_hour = 0, minute = 0, second = 0, millis = 0;
+  std::optional<int64_t> offset_minutes;
   bool short_year = false;
 };
 
@@ -178,13 +179,18 @@ bool DatePattern::take(size_t index, std::string_view& text, Fields& fields) con
     case 'S': return number(fields.millis, 0, 999);
     case 'z':
     case 'Z':
-    case 'X': return set(fields.offset_minutes, take_zone_offset(text));
+    case 'X': return set(fields.offset_minutes.emplace(), take_zone_offset(text));
     default: return false;
   }
   // clang-format on
 }
 
-Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms, Rest policy) const {
+Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms) const {
+  TRY_ASSIGN(const serde::ParsedTime parsed, read(text, now_ms, Rest::ignored));
+  return parsed.time.count(1000).value_or(0);  // a year has at most six digits
+}
+
+Result<serde::ParsedTime> DatePattern::read(std::string_view text, int64_t now_ms, Rest policy) const {
   const auto refuse = [&](std::string_view why) {
     return Error(ErrorCode::invalid_record, fmt::format("'{}' is not a date: {}", bounded_text(text), why));
   };
@@ -195,7 +201,8 @@ Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms, Rest p
     const std::string_view before = text.substr(0, text.size() - rest.size());
     const bool fits = take(i, rest, fields);
     // Java reads ".5" as 5 ms and ".000123" as 123 ms, but most writers of such a text mean a fraction.
-    const bool is_fraction = part.letter == 'S' && (before.ends_with('.') || before.ends_with(','));
+    const bool is_fraction =
+        part.letter == 'S' && (part.count > 3 || before.ends_with('.') || before.ends_with(','));
     if (is_fraction && fields.millis != 0 && text.size() - rest.size() - before.size() != 3)
       return refuse("S counts milliseconds, so the fraction of a second must have three digits");
     if (fits) continue;
@@ -217,9 +224,14 @@ Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms, Rest p
                             by_day_of_year ? fields.day_of_year : fields.day);
   if (by_day_of_year ? day.year() != fields.year : day.day() != fields.day)
     return refuse("there is no such day");
-  const int64_t hour = fields.hour >= 0 ? fields.hour % 24 : fields.half_day * 12 + fields.half_day_hour % 12;
-  const int64_t minutes = hour * 60 + fields.minute - fields.offset_minutes;
-  return (cctz::civil_second(day) - epoch + minutes * 60 + fields.second) * 1000 + fields.millis;
+  if (fields.hour < 0 && fields.half_day < 0 && fields.half_day_hour == 12)
+    return refuse("h needs AM or PM, without which 12 would be midnight; write H");
+  const int64_t hour =
+      fields.hour >= 0 ? fields.hour % 24 : (fields.half_day == 1 ? 12 : 0) + fields.half_day_hour % 12;
+  const int64_t offset = fields.offset_minutes.value_or(0) * 60;
+  const int64_t seconds =
+      cctz::civil_second(day) - epoch + hour * 3600 + fields.minute * 60 + fields.second - offset;
+  return serde::ParsedTime{{seconds, fields.millis * 1'000'000}, fields.offset_minutes.has_value(), offset};
 }
 
 }  // namespace millrace::connect

@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "platform/serde/time/date_elements.h"
+#include "platform/serde/time/time.h"
 
 namespace millrace::connect {
 
@@ -31,9 +32,11 @@ class DatePattern {
   void append(int64_t unix_ms, const cctz::time_zone& zone, std::string& out) const;
   std::string format(int64_t unix_ms, const cctz::time_zone& zone = cctz::utc_time_zone()) const;
 
-  /// Unix milliseconds; UTC unless the text has an offset. A field that is out of range is refused, and so is every text if
+  /// A field that is out of range is refused, and so is every text if
   /// the pattern counts weeks. A year of two digits is at most 80 years before `now_ms`. Error: invalid_record.
-  Result<int64_t> parse(std::string_view text, int64_t now_ms, Rest policy = Rest::ignored) const;
+  Result<serde::ParsedTime> read(std::string_view text, int64_t now_ms, Rest policy) const;
+  /// The same in Unix milliseconds, as Java reads it. UTC unless the text has an offset.
+  Result<int64_t> parse(std::string_view text, int64_t now_ms) const;
 
  private:
   using Part = serde::DateElement;

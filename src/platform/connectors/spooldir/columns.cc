@@ -75,13 +75,6 @@ Result<const Schema*> schema_setting(const service::Options& options, std::strin
   return &(*schema)->non_null();
 }
 
-bool has_zone_letter(std::string_view pattern) {
-  for (; !pattern.empty(); take_until(pattern, '\'')) {
-    if (take_until(pattern, '\'').find_first_of("XZz") != pattern.npos) return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 const Schema* struct_of_strings(std::string name, const std::vector<std::string>& fields,
@@ -117,7 +110,7 @@ Status Columns::read_time_settings(const service::Options& options) {
     const Result<connect::DatePattern> pattern = connect::DatePattern::compile(text);
     if (!pattern.ok())
       return connect::wrong_setting("parser.timestamp.date.formats", pattern.error().message);
-    formats_.push_back({*pattern, has_zone_letter(text)});
+    formats_.push_back(*pattern);
   }
   if (options.text("timestamp.mode") != "FIELD") return {};
   if (!generated_name_) timestamp_field_ = value_.schema->find(options.text("timestamp.field"));
@@ -206,9 +199,8 @@ Result<Value> Columns::value_of(const Schema& field, Value cell, serde::Arena& a
 std::optional<int64_t> Columns::time_of(Logical logical, std::string_view text) const {
   std::optional<serde::ParsedTime> parsed;
   for (size_t i = 0; i < formats_.size() && !parsed; ++i) {
-    if (const Result<int64_t> ms =
-            formats_[i].pattern.parse(text, context_->wall_ms(), connect::DatePattern::Rest::refused))
-      parsed = {serde::Time::of(*ms, 1000), formats_[i].has_offset};
+    if (const auto found = formats_[i].read(text, context_->wall_ms(), connect::DatePattern::Rest::refused))
+      parsed = *found;
   }
   if (!parsed)
     parsed =
@@ -216,7 +208,7 @@ std::optional<int64_t> Columns::time_of(Logical logical, std::string_view text) 
   if (!parsed)
     return logical == Logical::timestamp_millis && formats_.empty() ? parse_integer(text) : std::nullopt;
   serde::Time time = parsed->time;
-  if (logical == Logical::date) return time.days();
+  if (logical == Logical::date) return floor_div(time.seconds + parsed->offset_seconds, serde::kDaySeconds);
   if (logical == Logical::timestamp_millis) return (parsed->is_utc ? time : zone_.to_utc(time)).count(1000);
   time.seconds -= time.days() * serde::kDaySeconds;
   return time.count(1000);

@@ -26,10 +26,6 @@ class Columns {
     const serde::Schema* schema = nullptr;
     std::vector<size_t> cells{};  // for each field; beyond the row if it has no column
   };
-  struct TimeFormat {
-    connect::DatePattern pattern;
-    bool has_offset;
-  };
 
   explicit Columns(connect::Context& context) : context_(&context) {}
   Status read_time_settings(const service::Options& options);
@@ -42,7 +38,7 @@ class Columns {
   Part value_;
   std::optional<std::string> generated_name_;
   std::optional<size_t> timestamp_field_;
-  std::vector<TimeFormat> formats_;
+  std::vector<connect::DatePattern> formats_;
   serde::Zone zone_;
   std::map<const serde::Schema*, std::shared_ptr<serde::Decoder>> decoders_;  // for cells that hold JSON
 };

@@ -134,8 +134,9 @@ std::optional<int64_t> days_of_date(int64_t year, int64_t month, int64_t day) {
     take_char(text, ':');
     const int64_t part = take_digits(text, 2, 2);
     if (part < 0 || part > (unit == 3600 ? 23 : 59)) return std::nullopt;
-    parsed.time.seconds -= sign * part * unit;
+    parsed.offset_seconds += sign * part * unit;
   }
+  parsed.time.seconds -= parsed.offset_seconds;
   return text.empty() ? std::optional(parsed) : std::nullopt;
 }
 

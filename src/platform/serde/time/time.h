@@ -31,7 +31,8 @@ std::optional<int64_t> days_of_date(int64_t year, int64_t month, int64_t day);
 
 struct ParsedTime {
   Time time;
-  bool is_utc = false;  ///< the text had an offset, which has been applied
+  bool is_utc = false;         ///< the text had an offset, which has been applied
+  int64_t offset_seconds = 0;  ///< east of UTC
 };
 
 /// From "2026-11-21" to "2026-11-21 13:45:00.123456789+01:00 BC", also with 'T', 'Z' and a sign before the year.
