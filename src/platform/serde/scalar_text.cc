@@ -13,12 +13,6 @@ namespace millrace::serde {
 namespace {
 
 template <class Number>
-bool read_whole_number(std::string_view text, Number& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
-template <class Number>
 void append_digits(Number number, std::string& out) {
   char buffer[24];
   out.append(buffer, static_cast<size_t>(std::to_chars(buffer, std::end(buffer), number).ptr - buffer));
@@ -26,10 +20,10 @@ void append_digits(Number number, std::string& out) {
 
 std::optional<int64_t> integer_from_text(const Schema& schema, std::string_view text, Arena& arena) {
   if (schema.logical == Logical::uint64) {
-    uint64_t bits = 0;
-    return read_whole_number(text, bits) ? std::optional(static_cast<int64_t>(bits)) : std::nullopt;
+    const std::optional<uint64_t> bits = parse_integer<uint64_t>(text);
+    return bits ? std::optional(static_cast<int64_t>(*bits)) : std::nullopt;
   }
-  if (int64_t number = 0; read_whole_number(text, number)) return number;
+  if (const auto number = parse_integer(text)) return number;
   // 1.0 and 1e3 are integers, too.
   auto decimal = decimal_from_text(text, arena);
   if (decimal) decimal = fit_decimal({.precision = 19, .scale = int16_t{0}}, *decimal, arena);
@@ -56,10 +50,9 @@ Result<Value> scalar_from_text(const Schema& schema, std::string_view text, Aren
       text = trim(text);
       if (!text.starts_with("+-")) take_prefix(text, "+");
       if (schema.type == Type::float32) {
-        if (float number = 0; read_whole_number(text, number))
-          return Value::real(static_cast<double>(number));
-      } else if (double number = 0; read_whole_number(text, number)) {
-        return Value::real(number);
+        if (const auto number = parse_real<float>(text)) return Value::real(static_cast<double>(*number));
+      } else if (const auto number = parse_real(text)) {
+        return Value::real(*number);
       }
       break;
     case Kind::decimal: {

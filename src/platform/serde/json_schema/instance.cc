@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
 #include "base/strings/text.h"
@@ -16,25 +15,6 @@ namespace {
 constexpr std::pair<std::string_view, Types> kTypeNames[] = {
     {"null", kNull},     {"boolean", kBoolean}, {"number", kNumber}, {"integer", kInteger},
     {"string", kString}, {"array", kArray},     {"object", kObject}};
-
-// The magnitude of a number is digits * 10^exponent. There are no trailing zeros; zero has no digits.
-struct Digits {
-  std::string digits;
-  int exponent = 0;
-};
-
-Digits digits_of(Value number) {
-  const std::string text = text_of(number);
-  std::string_view rest = text;
-  take_prefix(rest, "-");
-  std::string_view fraction = take_until(rest, 'E');
-  Digits result{std::string(take_until(fraction, '.'))};
-  if (!rest.empty()) std::from_chars(rest.data(), rest.data() + rest.size(), result.exponent);
-  result.digits += fraction;
-  result.exponent -= static_cast<int>(fraction.size());
-  for (; result.digits.ends_with('0'); ++result.exponent) result.digits.pop_back();
-  return result;
-}
 
 void append_sorted(Value value, bool unify_numbers, std::string& out) {
   const size_t first = out.size() + 1;
@@ -133,18 +113,17 @@ bool is_multiple(Value number, Value divisor) {
     return number.as_integer() % divisor.as_integer() == 0;
   }
   // By decimal digits, because in binary floating point 0.3 is no multiple of 0.1.
-  Digits above = digits_of(number);
-  const Digits below = digits_of(divisor);
-  if (above.digits.empty()) return true;
-  if (above.exponent < below.exponent) return false;
-  uint64_t modulus = 0;
-  std::from_chars(below.digits.data(), below.digits.data() + below.digits.size(), modulus);
+  Digits above = significant_digits(text_of(number));
+  const Digits below = significant_digits(text_of(divisor));
+  if (above.text.empty()) return true;
+  if (above.places > below.places) return false;
+  const uint64_t modulus = parse_integer<uint64_t>(below.text).value_or(0);
   if (modulus == 0 || modulus >= UINT64_MAX / 10)
     return std::fmod(number_of(number), number_of(divisor)) == 0;
   // The modulus has fewer than 64 factors of 2 or 5, so further zeros change nothing.
-  above.digits.append(static_cast<size_t>(std::min(above.exponent - below.exponent, 64)), '0');
+  above.text.append(static_cast<size_t>(std::min<int64_t>(below.places - above.places, 64)), '0');
   uint64_t remainder = 0;
-  for (const char digit : above.digits)
+  for (const char digit : above.text)
     remainder = (remainder * 10 + static_cast<uint64_t>(digit - '0')) % modulus;
   return remainder == 0;
 }

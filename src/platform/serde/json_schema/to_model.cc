@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "base/contains.h"
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/json_schema/graph.h"
@@ -84,10 +84,7 @@ struct Conjunction {
     const Value parameters = node ? *node->find("connect.parameters") : Value();
     const Value* value = parameters.kind() == Kind::map ? parameters.find(key) : nullptr;
     if (!value || value->kind() != Kind::string) return std::nullopt;
-    const std::string_view digits = value->as_string();
-    int32_t number = min - 1;
-    std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    return number >= min && number <= max ? std::optional(number) : std::nullopt;
+    return parse_integer<int32_t>(value->as_string(), min, max);
   }
 };
 

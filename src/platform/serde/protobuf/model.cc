@@ -1,7 +1,6 @@
 #include "platform/serde/protobuf/model.h"
 
-#include <charconv>
-
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/protobuf/descriptors.h"
@@ -45,10 +44,7 @@ struct ConfluentMeta {
   }
 
   std::optional<int16_t> digits(const std::string& key) {
-    const std::string& text = params[key];
-    int16_t count = -1;
-    std::from_chars(text.data(), text.data() + text.size(), count);
-    return count >= 0 && count <= kDecimalDigitsMax ? std::optional(count) : std::nullopt;
+    return parse_integer<int16_t>(params[key], 0, kDecimalDigitsMax);
   }
 
   std::optional<std::string> doc;
