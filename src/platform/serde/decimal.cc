@@ -174,7 +174,7 @@ bool fits_double(std::string_view number) {
 }
 
 template <class Real>
-bool real_loses_digits(std::string_view number) {
+bool real_loses_digits(std::string_view number, Printed printed) {
   constexpr size_t kDigitsMax = 800;  // no double has more
   number = trim(number);
   take_prefix(number, "+");
@@ -183,11 +183,11 @@ bool real_loses_digits(std::string_view number) {
   if (digits.text.empty() || std::from_chars(number.begin(), number.end(), stored).ptr != number.end())
     return false;
   if (always_fits(digits, stored)) return false;
+  if (digits == significant_digits(fmt::format("{}", stored))) return false;
   const size_t places = std::min(digits.text.size(), kDigitsMax) - 1;
-  return digits != significant_digits(fmt::format("{}", stored)) &&
-         digits != significant_digits(fmt::format("{:.{}e}", stored, places));
+  return printed == Printed::shortest || digits != significant_digits(fmt::format("{:.{}e}", stored, places));
 }
-template bool real_loses_digits<float>(std::string_view);
-template bool real_loses_digits<double>(std::string_view);
+template bool real_loses_digits<float>(std::string_view, Printed);
+template bool real_loses_digits<double>(std::string_view, Printed);
 
 }  // namespace millrace::serde

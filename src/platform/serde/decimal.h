@@ -40,8 +40,10 @@ Digits significant_digits(std::string_view number);
 /// Whether the number has at most 15 significant digits and is not huge or tiny, so that every program can hold it in a double.
 bool fits_double(std::string_view number);
 
-/// No float or double is exactly 0.1. So a number counts as kept if the nearest one can be printed with the same digits.
+/// No float or double is exactly 0.1. So a number counts as kept if the nearest one is printed with the same digits.
+/// Writers print the shortest form. Any length will do only if the number is meant to be a float or a double.
+enum class Printed : uint8_t { shortest, in_any_length };
 template <class Real>
-bool real_loses_digits(std::string_view number);
+bool real_loses_digits(std::string_view number, Printed printed = Printed::shortest);
 
 }  // namespace millrace::serde

@@ -555,6 +555,21 @@ def test_a_number_without_a_schema_keeps_its_digits(platform, db):
     assert db.rows("SELECT * FROM t") == [("1.123456789012345678", "9007199254740993")]
 
 
+@on("postgres")
+def test_a_tombstone_without_a_schema_deletes_the_row_with_exactly_its_digits(platform, db):
+    db.run("CREATE TABLE t (id numeric(18,2) PRIMARY KEY)")
+    db.run("INSERT INTO t VALUES (1234567890123456), (1234567890123456.01), (70368744177664.09), (70368744177664.1)")
+    produce(
+        platform.bootstrap,
+        "t",
+        [{"key": f'{{"id": {key}}}', "value": None} for key in ("1234567890123456.01", "70368744177664.09")],
+    )
+    config = sink(db, topics="t", pk_mode="record_key", delete_enabled="true")
+    platform.worker.create("out", config | {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false"})
+    platform.worker.await_committed("out", 2)
+    assert db.rows("SELECT id FROM t ORDER BY id") == [("70368744177664.10",), ("1234567890123456.00",)]
+
+
 @on("sqlite")
 def test_sqlites_seconds_and_julian_days_are_not_read_as_milliseconds(platform, db):
     db.run("CREATE TABLE t (id int, at timestamp, day date)")
@@ -567,6 +582,74 @@ def test_sqlites_seconds_and_julian_days_are_not_read_as_milliseconds(platform, 
     assert await_values(platform, "in3", "t3", 1)[0] == {"id": 3, "at": 1782907200001, "day": 1}
 
 
+@on("sqlite")
+def test_a_time_that_sqlite_cannot_compare_stops_the_source(platform, db):
+    unreadable = ["unixepoch()", "1767268800.25", "1767268800000000", "'1767268800000'", "'2026-01-01T10:00:01+0200'"]
+    for number in range(len(unreadable)):
+        db.run(f"CREATE TABLE t{number} (id int, at NOT NULL)")
+        db.run(f"INSERT INTO t{number} VALUES (1, '2025-01-01T10:00:00+02:00'), (2, 1767268800000)")
+        config = source(db, mode="timestamp", timestamp_column_name="at", table_whitelist=f"t{number}", topic_prefix="in-")
+        platform.worker.create(f"in{number}", config)
+    for number, value in enumerate(unreadable):
+        await_ids(platform, f"in{number}", f"in-t{number}", [1, 2])
+        db.run(f"INSERT INTO t{number} VALUES (3, {value})")
+        platform.worker.await_task(f"in{number}", "FAILED", says="ISO 8601 text or Unix milliseconds")
+
+
+@on("sqlite")
+def test_sqlite_rounds_no_wide_number(platform, db):
+    db.run("CREATE TABLE t (id int, d decimal(20,2), whole integer, j json, untyped)")
+    good = '{"id": 1, "d": 12345678901234.5, "whole": 9007199254740993, "j": "12:00:00.5", "untyped": 18446744073709551615}'
+    bad = ['{"d": "1234567890123456.78"}', '{"d": 18446744073709551615}', '{"whole": 18446744073709551615}', '{"j": 1e400}']
+    produce(platform.bootstrap, "t", [{"value": row, "partition": 0} for row in (good, *bad)])
+    platform.worker.create("out", sink(db, topics="t") | TOLERANT)
+    platform.worker.await_committed("out", 1 + len(bad))
+    assert [message.value().decode() for message in consume(platform.bootstrap, "dead")] == bad
+    assert db.rows("SELECT whole, untyped FROM t") == [("9007199254740993", "18446744073709551615")]
+
+    db.run("CREATE TABLE s (id int, d decimal(20,2), n numeric)")
+    db.run("INSERT INTO s VALUES (1, 12345678901234.56, 1), (2, 0.1 + 0.2, 0.1 + 0.2), (3, 1, 9007199254740993)")
+    for name, condition in (("in", "id < 3"), ("wide", "id = 3")):
+        config = source(db, query=f"SELECT * FROM s WHERE {condition}", topic_prefix=name)
+        platform.worker.create(name, config | {"value.converter.decimal.format": "NUMERIC"})
+    assert [row["d"] for row in await_values(platform, "in", "in", 2)[:2]] == [12345678901234.56, 0.3]
+    platform.worker.await_task("wide", "FAILED", says="column n")
+
+
+@on(slow=SERVERS)
+def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platform, db):
+    columns = {"at": "timestamp" if db.product == "postgresql" else "datetime", "day": "date", "clock": "time"}
+    good = [{"at": "2026-01-01T12:00:00+02:00", "day": "20260101", "clock": "12:30"}, {"at": "2026/1/2 3:04:05"}]
+    bad = [{"at": "Thu, 01 Jan 2026 12:00:00 +0200"}, {"at": "2026-01-01 12:00:00 PST"}, {"at": "2026-01-01 12:00:00-2"}]
+    bad += [{"day": "20260101T123000"}, {"day": "20260101123000"}, {"clock": "2026-01-01 12:30"}, {"clock": "12:30:00+02:00"}]
+    if db.product == "postgresql":
+        db.run("CREATE DOMAIN price AS numeric(10,2); CREATE DOMAIN fee AS price; CREATE DOMAIN moment AS timestamp(0)")
+        columns |= {"fee": "fee", "moment": "moment", "cash": "money", "zoned": "timetz(0)", "days": "date[]"}
+        good += [{"fee": 1.01, "cash": 1.01, "zoned": "12:00:00+02", "days": ["2026-01-01", None]}, {"cash": "$1,234.56"}]
+        bad += [{"fee": 1.005}, {"moment": "2026-01-01 12:00:00.5"}, {"cash": 1.005}, {"zoned": "12:00:00.5+02"}]
+    db.run(f"CREATE TABLE t ({', '.join(f'{name} {kind}' for name, kind in columns.items())})")
+    produce(platform.bootstrap, "t", [{"value": json.dumps(row), "partition": 0} for row in good + bad])
+    platform.worker.create("out", sink(db, topics="t") | TOLERANT)
+    platform.worker.await_committed("out", len(good + bad))
+    assert values(platform, "dead") == bad
+
+
+@on("mariadb")
+def test_after_a_zero_date_the_next_timestamp_column_counts(platform, db):
+    db.run("CREATE TABLE t (id int, updated datetime, created datetime NOT NULL)")
+    db.run("INSERT INTO t VALUES (1, '2026-01-02', '2026-01-01')")
+    config = source(db, connection_url=with_null_for_zero_dates(db), mode="timestamp", timestamp_column_name="updated,created")
+    platform.worker.create("in", config | {"topic.prefix": "in-"})
+    await_ids(platform, "in", "in-t", [1])
+    db.run("SET STATEMENT sql_mode = '' FOR INSERT INTO t VALUES (2, '0000-00-00', '2026-01-03')")
+    await_ids(platform, "in", "in-t", [1, 2])
+
+
+def with_null_for_zero_dates(db):
+    url = db.access["connection.url"]
+    return url + ("&" if "?" in url else "?") + "zeroDateTimeBehavior=CONVERT_TO_NULL"
+
+
 @on("mariadb")
 def test_only_the_zero_date_is_converted_to_null(platform, db):
     db.run("CREATE TABLE t (id int, at datetime(3), day date)")
@@ -574,8 +657,7 @@ def test_only_the_zero_date_is_converted_to_null(platform, db):
         """SET STATEMENT sql_mode = '' FOR INSERT INTO t VALUES
         (1, '0000-00-00', '0000-00-00'), (2, NULL, '2026-00-00'), (3, '0000-00-00 12:00:00', NULL)"""
     )
-    url = db.access["connection.url"]
-    url += ("&" if "?" in url else "?") + "zeroDateTimeBehavior=CONVERT_TO_NULL"
+    url = with_null_for_zero_dates(db)
     for number in (1, 2, 3):
         query = f"SELECT * FROM t WHERE id = {number}"
         platform.worker.create(f"in{number}", source(db, connection_url=url, query=query, topic_prefix=f"t{number}"))

@@ -122,12 +122,15 @@ TEST_CASE("data model: decimals at the limits of 64 bits and of the precision") 
 }
 
 TEST_CASE("data model: which numbers a double or a float would round") {
-  for (const char* kept :
-       {"0.1", "0.30000000000000004", "0.10000000000000001", "5e-324", "0e999", "1.5000000000000000000"})
+  for (const char* kept : {"0.1", "0.30000000000000004", "5e-324", "0e999", "1.5000000000000000000"})
     CHECK_FALSE(real_loses_digits<double>(kept));
   for (const char* rounded :
        {"9007199254740993", " +9007199254740993 ", "1.23456e-321", "1e999", "1e-999", "1e99999999999"})
     CHECK(real_loses_digits<double>(rounded));
+  for (const char* longer : {"0.10000000000000001", "70368744177664.09", "9223372036854775808"}) {
+    CHECK(real_loses_digits<double>(longer));
+    CHECK_FALSE(real_loses_digits<double>(longer, Printed::in_any_length));
+  }
   CHECK_FALSE(real_loses_digits<float>("1.1"));
   for (const char* rounded : {"16777217", "1.2345e-44", "1e39"}) CHECK(real_loses_digits<float>(rounded));
   CHECK(fits_double("-123456789.012345000"));

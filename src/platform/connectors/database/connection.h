@@ -42,6 +42,8 @@ struct Column {
   int32_t precision = 0;         ///< of a decimal; 0 if it has no declared precision and scale
   int16_t scale = 0;             ///< digits after the point, of a decimal or a time
   bool in_session_zone = false;  ///< a timestamp that the server converts to the session's time zone
+  /// SQLite: the column stores a number that is no 64-bit integer as a double, and other text as it is.
+  bool has_affinity = false;
 
   // Not known for the columns of a result.
   bool nullable = true;
@@ -182,7 +184,8 @@ class Connection {
   virtual std::string folded(std::string_view identifier) const { return std::string(identifier); }
   /// For CREATE TABLE.
   virtual std::string type_name(const Column& column, bool is_key) const = 0;
-  /// A timestamp column in a form that can be sorted, and compared with timestamp_literal().
+  /// A timestamp column in a form that can be sorted, and compared with timestamp_literal(). In SQLite it is ''
+  /// for a value that is not a time.
   virtual std::string comparable_timestamp(const std::string& expression) const { return expression; }
   /// `time` is UTC for a zoned column, otherwise local.
   virtual std::string timestamp_literal(serde::Time time, bool is_zoned) const;

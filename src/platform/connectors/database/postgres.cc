@@ -52,6 +52,7 @@ struct Libpq {
 };
 
 constexpr Oid kByteaOid = 17, kTextOid = 25, kByteaArrayOid = 1001, kTextArrayOid = 1009;
+constexpr Oid kMoneyOid = 790, kTimeTzOid = 1266;
 /// The application_name of sessions whose transactions need not be waited for.
 constexpr const char* kReaderName = "millrace-reader";
 
@@ -68,7 +69,7 @@ Column postgres_column(std::string name, Oid oid, int modifier) {
   for (const auto& [known, type] : kTypes) {
     if (known == oid) column.type = type;
   }
-  if (column.type >= time && column.type <= zoned_timestamp)
+  if ((column.type >= time && column.type <= zoned_timestamp) || oid == kTimeTzOid || oid == kMoneyOid)
     column.scale = static_cast<int16_t>(modifier >= 0 ? modifier : 6);
   column.is_padded = oid == 1042;
   if (column.type == decimal && modifier >= 4) {
@@ -235,12 +236,15 @@ class Postgres final : public ReplicationSession {
   Result<std::vector<Column>> describe(const TableName& table) override {
     TRY_ASSIGN(const Rows rows, query(R"(
         WITH RECURSIVE typed AS (
-          SELECT attnum AS number, atttypid AS type, attrelid AS relation FROM pg_attribute
+          SELECT attnum AS number, atttypid AS type, atttypmod AS modifier, attrelid AS relation FROM pg_attribute
           WHERE attnum > 0 AND NOT attisdropped AND attrelid = to_regclass()" +
                                           postgres_literal(quoted(table)) + R"()
-          UNION ALL SELECT number, typbasetype, relation FROM typed JOIN pg_type t ON t.oid = type AND typtype = 'd')
-        SELECT attname, CASE typcategory WHEN 'A' THEN typelem ELSE t.oid END, atttypmod, typcategory = 'A', attnotnull,
-          atthasdef, attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE 'nextval(%', format_type(t.oid, -1)
+          UNION ALL SELECT number, typbasetype, greatest(modifier, typtypmod), relation
+            FROM typed JOIN pg_type t ON t.oid = type AND typtype = 'd')
+        SELECT attname, CASE typcategory WHEN 'A' THEN typelem ELSE t.oid END,
+          CASE WHEN typname IN ('money', '_money') THEN scale(0::money::numeric) ELSE modifier END,
+          typcategory = 'A', attnotnull, atthasdef,
+          attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE 'nextval(%', format_type(t.oid, -1)
         FROM typed JOIN pg_type t ON t.oid = type AND typtype <> 'd'
           JOIN pg_attribute ON attrelid = relation AND attnum = number
           LEFT JOIN pg_attrdef ON adrelid = relation AND adnum = number

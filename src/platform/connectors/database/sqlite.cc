@@ -2,9 +2,12 @@
 #include <poll.h>
 #include <sqlite3.h>
 
+#include <cmath>
+
 #include "base/strings/text.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/drivers.h"
+#include "platform/serde/decimal.h"
 
 namespace millrace::connectors::database {
 namespace {
@@ -52,6 +55,7 @@ Column sqlite_column(std::string name, std::string_view declared) {
   const auto* word =
       std::ranges::find_if(kWords, [&](const auto& w) { return upper.find(w.first) != upper.npos; });
   Column column{.name = std::move(name), .type = word == std::end(kWords) ? other : word->second};
+  column.has_affinity = !declared.empty() && column.type != text && column.type != binary;
   if (column.type == time || column.type == timestamp) column.scale = 9;  // they are stored as text
   if (column.type != decimal) return column;
   take_until(declared, '(');
@@ -60,6 +64,11 @@ Column sqlite_column(std::string name, std::string_view declared) {
   column.scale = parse_integer<int16_t>(trim(declared), 0, 1000).value_or(0);
   if (column.precision == 0) column.type = float64;
   return column;
+}
+
+/// SQLite's own text of a double has 15 digits. That hides the noise of a sum such as 0.1 + 0.2 in a decimal column.
+bool is_read_with_15_digits(const Column& column, double real) {
+  return column.type == SqlType::decimal && std::abs(real) < std::pow(10.0, 15 - column.scale);
 }
 
 class Sqlite final : public Connection {
@@ -124,7 +133,7 @@ class Sqlite final : public Connection {
       if (stored == SQLITE_NULL) {
         row_[i].reset();
       } else if (stored == SQLITE_FLOAT &&
-                 columns_[i].type != SqlType::decimal) {  // SQLite's own text has 15 digits
+                 !is_read_with_15_digits(columns_[i], lite_.column_double(statement_, index))) {
         row_[i] = reals_[i] = fmt::format("{}", lite_.column_double(statement_, index));
       } else {
         const auto* data = static_cast<const char*>(lite_.column_blob(statement_, index));
@@ -196,11 +205,13 @@ class Sqlite final : public Connection {
                                  : "TEXT";
   }
 
-  /// A time is stored as one of several texts, or as milliseconds, which is what the Java driver writes.
+  /// A time is stored as one of several texts, or as milliseconds, which is what the Java driver writes. A small
+  /// integer is probably Unix seconds, and would lie in 1970, where no row is held back until its second is over.
   std::string comparable_timestamp(const std::string& expression) const override {
     return fmt::format(
-        "strftime('%Y-%m-%d %H:%M:%f', CASE typeof({0}) WHEN 'integer' THEN "
-        "julianday({0} / 1000.0, 'unixepoch') ELSE {0} END)",
+        "coalesce(strftime('%Y-%m-%d %H:%M:%f', CASE WHEN typeof({0}) <> 'integer' THEN {0} "
+        "WHEN {0} NOT BETWEEN 1 AND 9999999999 THEN julianday({0} / 1000.0, 'unixepoch') END), "
+        "CASE WHEN {0} NOTNULL THEN '' END)",
         expression);
   }
   std::string timestamp_literal(serde::Time time, bool) const override {
@@ -246,9 +257,10 @@ class Sqlite final : public Connection {
     if (value.kind == Parameter::Kind::number) {
       if (const auto integer = parse_integer(value.data))
         return lite_.bind_int64(statement_, index, *integer);
-      double real = 0;  // SQLite's own conversion is not always the nearest double
-      if (std::from_chars(data, data + value.data.size(), real).ec == std::errc())
-        return lite_.bind_double(statement_, index, real);
+      // SQLite's own conversion is not always the nearest double. A column without a type keeps a long number as text.
+      const std::optional<double> real = parse_real(value.data);
+      if (real && !serde::real_loses_digits<double>(value.data, serde::Printed::in_any_length))
+        return lite_.bind_double(statement_, index, *real);
     }
     return lite_.bind_text64(statement_, index, data, value.data.size(), nullptr, SQLITE_UTF8);
   }

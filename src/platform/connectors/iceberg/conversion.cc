@@ -8,7 +8,6 @@
 #include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/api/members.h"
-#include "platform/connectors/inexact_number.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
@@ -94,9 +93,6 @@ Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) cons
     value = type == Type::list ? Value::array(items) : Value::map(items);
     return {};
   }
-  if (source_ == nullptr && kind == Kind::real && (type == Type::decimal || type == Type::int64) &&
-      may_be_rounded(value.as_real()))
-    return Error(ErrorCode::invalid_record, kInexactNumber);
   if (!numbers_are_ms_ && kind == Kind::integer && !meaning_.type && type >= Type::time &&
       type <= Type::timestamptz)
     return Error(ErrorCode::invalid_record, connect::kUnknownTimeUnit);

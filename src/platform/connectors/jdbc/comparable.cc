@@ -84,19 +84,35 @@ bool has_digit_after(std::string_view text, size_t skipped) {
   return false;
 }
 
+/// A database reads many spellings of a time, and drops the parts that the column lacks, such as a zone or a date.
+bool may_lose_part_of_time(std::string_view given, database::SqlType type) {
+  if (type == database::SqlType::time) {
+    take_prefix(given, "-");  // MySQL's TIME is a duration
+    return given.find_first_not_of("0123456789:.Z") != given.npos;
+  }
+  if (type != database::SqlType::date && type != database::SqlType::timestamp) return false;
+  if (serde::parse_timestamp(given) || given.ends_with("infinity")) return false;
+  const size_t colon = given.find(':');
+  if (colon == given.npos && type == database::SqlType::date && given.size() > sizeof("2026-01-01"))
+    return true;
+  return given.find_first_not_of("0123456789:./- ") != given.npos || given.find('-', colon) != given.npos;
+}
+
 bool scalar_loses_digits(std::string_view given, const database::Column& column) {
   using enum database::SqlType;
-  constexpr size_t kTimeSizeMax = std::string_view("23:59:59.123456789").size();
+  if (column.type == float32) return serde::real_loses_digits<float>(given, serde::Printed::in_any_length);
+  if (column.type == float64) return serde::real_loses_digits<double>(given, serde::Printed::in_any_length);
+  if (column.has_affinity && !parse_integer(given) && serde::real_loses_digits<double>(given)) return true;
   if (column.type == decimal) return decimal_loses_digits(given, column.scale);
-  if (column.type == float32) return serde::real_loses_digits<float>(given);
-  if (column.type == float64) return serde::real_loses_digits<double>(given);
+  if (column.native_type.starts_with("money"))
+    return parse_real(given) && decimal_loses_digits(given, column.scale);
+  if (!column.has_affinity && may_lose_part_of_time(given, column.type)) return true;
   const size_t colon = given.find(':');
-  if (colon == given.npos) return false;
+  if (colon == given.npos || (column.has_affinity && column.type != date)) return false;
   if (column.type == date) {
     const size_t separator = given.find_last_of(" T", colon);
     return separator != given.npos && has_digit_after(given.substr(separator + 1), 0);
   }
-  if (column.type == time && given.size() > kTimeSizeMax && serde::parse_timestamp(given)) return true;
   const size_t point = given.find('.', colon);
   return point != given.npos &&
          has_digit_after(given.substr(point + 1), static_cast<size_t>(std::max<int>(column.scale, 0)));
@@ -106,8 +122,11 @@ bool scalar_loses_digits(std::string_view given, const database::Column& column)
 
 bool can_lose_digits(database::SqlType given, const database::Column& column) {
   using enum database::SqlType;
-  if (column.type == decimal) return column.precision > 0;
   if (column.type == float32 || column.type == float64) return given != float32 && given != column.type;
+  if (column.has_affinity || column.native_type.starts_with("money") ||
+      column.native_type.starts_with("time with"))
+    return true;
+  if (column.type == decimal) return column.precision > 0;
   return column.type >= date && column.type <= zoned_timestamp;
 }
 
@@ -117,8 +136,9 @@ bool loses_digits(std::string_view given, const database::Column& column) {
   // The elements are numbers or times, so they contain neither commas nor escapes.
   std::string elements(given);
   std::erase_if(elements, [](char c) { return c == '{' || c == '}' || c == '"'; });
-  return std::ranges::any_of(split_list(elements),
-                             [&](std::string_view element) { return scalar_loses_digits(element, column); });
+  return std::ranges::any_of(split_list(elements), [&](std::string_view element) {
+    return element != "NULL" && scalar_loses_digits(element, column);
+  });
 }
 
 bool is_comparable(const database::Column& column) {

@@ -140,6 +140,8 @@ std::optional<Value> RowDecoder::value_of(const database::Column& column, const 
     case Type::float32:
       return real_of<float>(text);
     case Type::float64:
+      if (column.has_affinity && parse_integer(text) && serde::real_loses_digits<double>(text))
+        return std::nullopt;
       return real_of<double>(text);
     case Type::bytes:
       return arena.bytes(as_bytes(text));

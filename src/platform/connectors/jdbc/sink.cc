@@ -2,7 +2,6 @@
 #include <filesystem>
 
 #include "platform/connect/api/change_event.h"
-#include "platform/connectors/inexact_number.h"
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/jdbc/options.h"
 #include "platform/connectors/jdbc/row_batch.h"
@@ -73,7 +72,7 @@ class JdbcSinkTask final : public connect::SinkTask {
     const database::Column& column = layout_->columns[i];
     const connect::Datum datum = change_.fields[i].datum;
     const bool is_key = i < change_.key_count;
-    if (!holds_times(column)) return layout_->may_have_been_rounded(i, datum) ? kInexactNumber : "";
+    if (!holds_times(column)) return "";
     using Source = connect::KeyTypes::Source;
     const Source source = is_key ? change_.type_sources[i] : Source::key;
     if (source == Source::other_row) return connect::kUnknownKeyUnit;
@@ -137,8 +136,11 @@ class JdbcSinkTask final : public connect::SinkTask {
     }
     return Error(
         ErrorCode::invalid_record,
-        fmt::format("column {} of the table {} would round the value: widen the column{}",
+        fmt::format("column {} of the table {} would round the value: {}widen the column{}",
                     layout_->columns[i].name, layout_->table.text(),
+                    holds_times(layout_->columns[i])
+                        ? "send it in ISO 8601 with only the parts that the column has, or "
+                        : "",
                     i < layout_->key_count ? ", which is in the key" : ", or name it in rounded.columns"));
   }
 

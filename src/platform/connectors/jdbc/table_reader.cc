@@ -1,5 +1,7 @@
 #include "platform/connectors/jdbc/table_reader.h"
 
+#include <fmt/ranges.h>
+
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -138,7 +140,7 @@ Result<std::string> TableReader::find_time_expression(std::span<const database::
   const std::vector<std::string> names = settings_.columns_of(settings_.time_columns, table_);
   if (names.empty())
     return connect::wrong_setting(kKey, fmt::format("a column of {} must be named", title()));
-  std::string list;
+  std::vector<std::string> times;
   bool nullable = true;
   for (const std::string& name : names) {
     TRY_ASSIGN(const database::Column column, named_column(columns, kKey, name));
@@ -147,14 +149,19 @@ Result<std::string> TableReader::find_time_expression(std::span<const database::
       return connect::wrong_setting(
           kKey, fmt::format("the column {} of {} is not a timestamp", column.name, title()));
     nullable = nullable && column.nullable;
-    list += (list.empty() ? "q." : ", q.") + connection_.quoted(column.name);
+    // MySQL's zero date stands for no time, so the next column counts.
+    const bool skips_zero =
+        settings_.login.address.product == database::Product::mysql && &name != &names.back();
+    times.push_back(
+        fmt::format(fmt::runtime(skips_zero ? "NULLIF(q.{}, 0)" : "q.{}"), connection_.quoted(column.name)));
   }
   if (nullable && settings_.validate_non_null && !table_.name.empty())
     return connect::wrong_setting("validate.non.null",
                                   fmt::format("the timestamp of {} can be NULL, and such rows would "
                                               "never be read; make it NOT NULL, or set this to false",
                                               title()));
-  return connection_.comparable_timestamp(names.size() == 1 ? list : "COALESCE(" + list + ")");
+  return connection_.comparable_timestamp(
+      times.size() == 1 ? times[0] : fmt::format("COALESCE({})", fmt::join(times, ", ")));
 }
 
 Status TableReader::restore(const connect::SourceContext& context) {
@@ -315,6 +322,9 @@ std::string TableReader::time_condition(const database::DatabaseClock& clock, in
       sql +=
           fmt::format(" AND ({} > {} OR {} > {})", time_expression_, last, number_column_, *position_.number);
   }
+  // A row without a valid time comes first and stops the task. Otherwise it would never be read.
+  if (settings_.login.address.product == database::Product::sqlite)
+    sql += " OR " + time_expression_ + " = ''";
   return fmt::format("{} ORDER BY {}{}", sql, time_expression_,
                      settings_.by_number ? ", " + number_column_ : "");
 }
@@ -389,7 +399,8 @@ Status TableReader::advance(std::span<const database::Cell> row) {
     const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(row.back().value_or(""));
     if (!parsed)
       return Error(ErrorCode::invalid_record,
-                   "a value of the timestamp column is not a valid time; timestamp.initial skips such rows");
+                   "a value of the timestamp column is not a valid time; correct it, or use a query that "
+                   "converts or omits it. SQLite needs ISO 8601 text or Unix milliseconds, not seconds");
     row = row.first(row.size() - 1);
     if (settings_.by_number) {
       position_.time = parsed->time;

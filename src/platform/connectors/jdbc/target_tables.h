@@ -1,7 +1,6 @@
 // The tables of a sink task as the database describes them. Creates them and adds columns, if the settings allow it.
 #pragma once
 
-#include "platform/connectors/inexact_number.h"
 #include "platform/connectors/jdbc/change.h"
 #include "platform/connectors/jdbc/comparable.h"
 #include "platform/connectors/jdbc/field_encoder.h"
@@ -39,12 +38,6 @@ struct Layout {
     // This saves the slow check for the doubles of records without a schema.
     if (value.kind() == serde::Kind::real && columns[i].type == database::SqlType::float64) return false;
     return loses_digits(text, columns[i]);
-  }
-  /// Whether field `i` is a number without a schema that may have lost digits as a double, in a column where they count.
-  bool may_have_been_rounded(size_t i, connect::Datum datum) const {
-    return datum.schema == nullptr && datum.value.kind() == serde::Kind::real &&
-           columns[i].type == database::SqlType::decimal && (i < key_count || fields[i].checks_digits) &&
-           may_be_rounded(datum.value.as_real());
   }
   /// A delete also fits the layout of a write, whose key comes first.
   bool fits(const Change& change) const;

@@ -395,7 +395,6 @@ def test_topics_that_a_transform_merges_do_not_share_the_unit_of_their_keys(plat
     [
         ("timestamp", "0", "UTC or local time", {"timestamp.fields.list": "id", "timestamp.precision.mode": "milliseconds"}),
         ("timestamp", '"1970-01-01T00:00:00Z"', "UTC or local time", {"use.time.zone": "UTC"}),
-        ("numeric(18,2)", "1234567890123456.01", "not exact beyond 15 digits", None),
     ],
 )
 def test_the_jdbc_sink_does_not_guess_which_row_a_tombstone_means(platform, folder, column, key, reason, remedy):
@@ -406,9 +405,8 @@ def test_the_jdbc_sink_does_not_guess_which_row_a_tombstone_means(platform, fold
         config |= {"key.converter": "JsonConverter", "key.converter.schemas.enable": "false", "value.converter": "AvroConverter"}
         platform.worker.create("copy", config)
         assert reason in platform.worker.await_task("copy", "FAILED", seconds=30)["trace"]
-        if remedy:
-            platform.worker.create("copy", config | remedy)
-            assert eventually(lambda: platform.worker.committed("copy") > 0, 30)
+        platform.worker.create("copy", config | remedy)
+        assert eventually(lambda: platform.worker.committed("copy") > 0, 30)
 
 
 def test_the_jdbc_sink_does_not_guess_whether_a_timestamp_is_local(platform, folder):

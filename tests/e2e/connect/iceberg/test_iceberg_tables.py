@@ -165,8 +165,8 @@ def test_values_are_converted_for_an_existing_table_and_never_rounded(sink, tabl
 
 
 DOUBTFUL = {
-    "rounded-decimal": b'{"price": 1234567890123456.78}',
-    "rounded-long": b'{"id": 9007199254740993.0}',
+    "rounded-decimal": b'{"price": 1234567890123456.785}',
+    "rounded-long": b'{"id": 9007199254740993.5}',
     "two-cases": {"id": 2, "ID": 3},
     "same-path": {"a.b": 1, "a": {"b": 2}},
     "long-path": {"a" * 600_000: {"b": 1, "c": 2}},
@@ -176,11 +176,11 @@ DOUBTFUL = {
 @pytest.mark.parametrize("kind", DOUBTFUL)
 def test_a_doubtful_record_is_a_dead_letter(sink, table, kind):
     table.create({"id": "long", "price": "decimal(20, 2)"})
-    sink.produce([DOUBTFUL[kind], b'{"id": 1.0, "price": 1234567890123.45}'])
+    sink.produce([DOUBTFUL[kind], b'{"id": 9007199254740993.0, "price": 1234567890123456.78}'])
     sink.create(table.settings, sink.DEAD_LETTERS, {"iceberg.tables.schema-case-insensitive": "true"})
     sink.await_committed(2)
     assert len(table.columns()) == 2
-    assert table.rows() == [{"id": 1, "price": "1234567890123.45"}] and sink.dead_offsets() == [0]
+    assert table.rows() == [{"id": 9007199254740993, "price": "1234567890123456.78"}] and sink.dead_offsets() == [0]
 
 
 def test_evolution_ends_while_the_metadata_can_still_be_read(sink, table):
