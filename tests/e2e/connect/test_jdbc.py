@@ -555,6 +555,17 @@ def test_a_number_without_a_schema_keeps_its_digits(platform, db):
     assert db.rows("SELECT * FROM t") == [("1.123456789012345678", "9007199254740993")]
 
 
+@on("sqlite")
+def test_transforms_take_a_long_number_without_a_schema_for_a_double(platform, db):
+    db.run("CREATE TABLE t (whole int, masked real)")
+    produce(platform.bootstrap, "t", ['{"whole": 30000000000.099998, "masked": 19.989999999999998}'])
+    steps = {"transforms": "c,m", "transforms.c.type": "Cast$Value", "transforms.c.spec": "whole:int32"}
+    steps |= {"transforms.m.type": "MaskField$Value", "transforms.m.fields": "masked", "transforms.m.replacement": "1.5"}
+    platform.worker.create("out", sink(db, topics="t") | steps)
+    platform.worker.await_committed("out", 1)
+    assert db.rows("SELECT * FROM t") == [("2147483647", "1.5")]
+
+
 @on("postgres")
 def test_a_tombstone_without_a_schema_deletes_the_row_with_exactly_its_digits(platform, db):
     db.run("CREATE TABLE t (id numeric(18,2) PRIMARY KEY)")
@@ -609,10 +620,11 @@ def test_sqlite_rounds_no_wide_number(platform, db):
 
     db.run("CREATE TABLE s (id int, d decimal(20,2), n numeric)")
     db.run("INSERT INTO s VALUES (1, 12345678901234.56, 1), (2, 0.1 + 0.2, 0.1 + 0.2), (3, 1, 9007199254740993)")
+    db.run("INSERT INTO s VALUES (0, 12345678901234.564, 1)")  # the double nearest to it has noise in its 17th digit
     for name, condition in (("in", "id < 3"), ("wide", "id = 3")):
         config = source(db, query=f"SELECT * FROM s WHERE {condition}", topic_prefix=name)
         platform.worker.create(name, config | {"value.converter.decimal.format": "NUMERIC"})
-    assert [row["d"] for row in await_values(platform, "in", "in", 2)[:2]] == [12345678901234.56, 0.3]
+    assert [row["d"] for row in await_values(platform, "in", "in", 3)[:3]] == [12345678901234.56, 0.3, 12345678901234.56]
     platform.worker.await_task("wide", "FAILED", says="column n")
 
 
@@ -620,13 +632,14 @@ def test_sqlite_rounds_no_wide_number(platform, db):
 def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platform, db):
     columns = {"at": "timestamp" if db.product == "postgresql" else "datetime", "day": "date", "clock": "time"}
     good = [{"at": "2026-01-01T12:00:00+02:00", "day": "20260101", "clock": "12:30"}, {"at": "2026/1/2 3:04:05"}]
+    good += [{"at": "2026-01-01 12:30:00 UTC"}]
     bad = [{"at": "Thu, 01 Jan 2026 12:00:00 +0200"}, {"at": "2026-01-01 12:00:00 PST"}, {"at": "2026-01-01 12:00:00-2"}]
     bad += [{"day": "20260101T123000"}, {"day": "20260101123000"}, {"clock": "2026-01-01 12:30"}, {"clock": "12:30:00+02:00"}]
     if db.product == "postgresql":
         db.run("CREATE DOMAIN price AS numeric(10,2); CREATE DOMAIN fee AS price; CREATE DOMAIN moment AS timestamp(0)")
         columns |= {"fee": "fee", "moment": "moment", "cash": "money", "zoned": "timetz(0)", "days": "date[]"}
         good += [{"fee": 1.01, "cash": 1.01, "zoned": "12:00:00+02", "days": ["2026-01-01", None]}, {"cash": "$1,234.56"}]
-        bad += [{"fee": 1.005}, {"moment": "2026-01-01 12:00:00.5"}, {"cash": 1.005}, {"zoned": "12:00:00.5+02"}]
+        bad += [{"fee": 1.005}, {"moment": "2026-01-01 12:00:00.5"}, {"cash": "$1,234.567"}, {"zoned": "12:00:00.5+02"}]
     db.run(f"CREATE TABLE t ({', '.join(f'{name} {kind}' for name, kind in columns.items())})")
     produce(platform.bootstrap, "t", [{"value": json.dumps(row), "partition": 0} for row in good + bad])
     platform.worker.create("out", sink(db, topics="t") | TOLERANT)

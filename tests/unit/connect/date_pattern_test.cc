@@ -39,6 +39,8 @@ TEST_CASE("a fraction of a second is not read as a count of milliseconds") {
 
 TEST_CASE("the hour 12 is not read as midnight without AM") {
   CHECK(!DatePattern::compile("hh:mm")->parse("12:30", 0).ok());
+  CHECK(!DatePattern::compile("HH:mm a")->parse("01:30 PM", 0).ok());
+  CHECK(DatePattern::compile("HH:mm a")->parse("13:30 PM", 0).ok());
   CHECK(DatePattern::compile("hh:mm a")->parse("12:00 AM", 0).value() == 0);
   CHECK(DatePattern::compile("hh:mm a")->parse("12:00 PM", 0).value() == 12 * 3'600'000);
 }

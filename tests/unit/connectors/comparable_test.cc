@@ -48,7 +48,15 @@ TEST_CASE("a value loses digits only if the column cannot hold them") {
   CHECK(loses_digits("9007199254740993", {.type = float64}));
   CHECK(!loses_digits("2020-01-01T00:00:00.000+01:00", {.type = date}));
   CHECK(loses_digits("2020-01-01 10:00:00", {.type = date}));
-  CHECK(loses_digits("2020-01-01 10:00:00", {.type = time}));
+  for (const char* kept : {"3:04 PM", "12:30:00+00", "12:30:00Z", "-838:59:59", "1 02:00:00"})
+    CHECK(!loses_digits(kept, {.type = time}));
+  for (const char* lost : {"2020-01-01 10:00:00", "Jan 5 2026 12:30", "12:30:00+02:00"})
+    CHECK(loses_digits(lost, {.type = time}));
+  for (const char* kept : {"05-JAN-2026", "Jan 5, 2026", "infinity", "0000-00-00"})
+    CHECK(!loses_digits(kept, {.type = date}));
+  for (const char* kept : {"1/5/2026 3:04:05 PM", "20260105T123000", "0000-00-00 00:00:00"})
+    CHECK(!loses_digits(kept, {.type = timestamp}));
+  CHECK(loses_digits("20260105T123000+02", {.type = timestamp}));
   CHECK(!loses_digits("2020-01-01 10:00:00.123000+01:00", {.type = zoned_timestamp, .scale = 3}));
   CHECK(loses_digits("2020-01-01 10:00:00.1234", {.type = timestamp, .scale = 3}));
 }

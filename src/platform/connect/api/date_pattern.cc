@@ -226,6 +226,8 @@ Result<serde::ParsedTime> DatePattern::read(std::string_view text, int64_t now_m
     return refuse("there is no such day");
   if (fields.hour < 0 && fields.half_day < 0 && fields.half_day_hour == 12)
     return refuse("h needs AM or PM, without which 12 would be midnight; write H");
+  if (fields.hour >= 0 && fields.half_day >= 0 && fields.hour % 24 / 12 != fields.half_day)
+    return refuse("H counts to 23, and does not agree with AM or PM; write h");
   const int64_t hour =
       fields.hour >= 0 ? fields.hour % 24 : (fields.half_day == 1 ? 12 : 0) + fields.half_day_hour % 12;
   const int64_t offset = fields.offset_minutes.value_or(0) * 60;

@@ -226,7 +226,8 @@ class MaskField final : public PartTransform {
 
   /// `type` is not optional, and is null without a schema.
   Result<Value> masked(const Schema* type, Value value, Arena& arena) const {
-    const Kind kind = value.kind();
+    const bool is_long_real = type == nullptr && value.kind() == Kind::decimal && value.scale() != 0;
+    const Kind kind = is_long_real ? Kind::real : value.kind();
     if (kind == Kind::null) return value;
     if (kind == Kind::string) return Value::string(replacement_ ? *replacement_ : std::string_view());
     if (replacement_) {

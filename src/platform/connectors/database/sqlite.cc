@@ -2,8 +2,6 @@
 #include <poll.h>
 #include <sqlite3.h>
 
-#include <cmath>
-
 #include "base/strings/text.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/drivers.h"
@@ -66,9 +64,13 @@ Column sqlite_column(std::string name, std::string_view declared) {
   return column;
 }
 
-/// SQLite's own text of a double has 15 digits. That hides the noise of a sum such as 0.1 + 0.2 in a decimal column.
-bool is_read_with_15_digits(const Column& column, double real) {
-  return column.type == SqlType::decimal && std::abs(real) < std::pow(10.0, 15 - column.scale);
+/// SQLite's own text has only 15 digits. A decimal loses no more than the noise of a sum such as 0.1 + 0.2.
+std::string text_of_real(double real, const Column& column) {
+  std::string text = fmt::format("{}", real);
+  for (int digits = 16; digits >= 15 && column.type == SqlType::decimal; --digits) {
+    if (serde::significant_digits(text).places > column.scale) text = fmt::format("{:.{}g}", real, digits);
+  }
+  return text;
 }
 
 class Sqlite final : public Connection {
@@ -132,9 +134,8 @@ class Sqlite final : public Connection {
       const int stored = lite_.column_type(statement_, index);
       if (stored == SQLITE_NULL) {
         row_[i].reset();
-      } else if (stored == SQLITE_FLOAT &&
-                 !is_read_with_15_digits(columns_[i], lite_.column_double(statement_, index))) {
-        row_[i] = reals_[i] = fmt::format("{}", lite_.column_double(statement_, index));
+      } else if (stored == SQLITE_FLOAT) {
+        row_[i] = reals_[i] = text_of_real(lite_.column_double(statement_, index), columns_[i]);
       } else {
         const auto* data = static_cast<const char*>(lite_.column_blob(statement_, index));
         row_[i].emplace(data == nullptr ? "" : data,

@@ -1,6 +1,5 @@
 #include "platform/connectors/jdbc/comparable.h"
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -39,9 +38,9 @@ std::optional<std::string> comparable_decimal(std::string_view text, std::option
 
 template <class Real>
 std::optional<std::string> comparable_real(std::string_view text, const char* pattern) {
-  Real number = 0;
-  if (std::from_chars(text.begin(), text.end(), number).ptr != text.end()) return std::nullopt;
-  return fmt::format(fmt::runtime(pattern), number == 0 ? 0 : number);
+  const std::optional<Real> number = parse_real<Real>(text);
+  if (!number) return std::nullopt;
+  return fmt::format(fmt::runtime(pattern), *number == 0 ? 0 : *number);
 }
 
 serde::Time in_precision(serde::Time time, int digits, bool rounds) {
@@ -86,16 +85,17 @@ bool has_digit_after(std::string_view text, size_t skipped) {
 
 /// A database reads many spellings of a time, and drops the parts that the column lacks, such as a zone or a date.
 bool may_lose_part_of_time(std::string_view given, database::SqlType type) {
-  if (type == database::SqlType::time) {
-    take_prefix(given, "-");  // MySQL's TIME is a duration
-    return given.find_first_not_of("0123456789:.Z") != given.npos;
-  }
-  if (type != database::SqlType::date && type != database::SqlType::timestamp) return false;
-  if (serde::parse_timestamp(given) || given.ends_with("infinity")) return false;
+  using enum database::SqlType;
+  if (type < date || type > timestamp || (type != time && serde::parse_timestamp(given))) return false;
   const size_t colon = given.find(':');
-  if (colon == given.npos && type == database::SqlType::date && given.size() > sizeof("2026-01-01"))
-    return true;
-  return given.find_first_not_of("0123456789:./- ") != given.npos || given.find('-', colon) != given.npos;
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  if (colon == given.npos)  // as in "20260101T123000+02"
+    return std::ranges::count_if(given, is_digit) > (type == timestamp ? 14 : 8);
+  const std::string rest =
+      upper_case(trim(given.substr(std::min(given.find_first_not_of("0123456789:.", colon), given.size()))));
+  // MySQL's TIME is a duration, such as "-1 02:00".
+  if (type == time && given.find_first_not_of("0123456789 ", 1) < colon) return true;
+  return !rest.empty() && !contains(split_list(type == time ? "AM,PM,Z,+00,+00:00" : "AM,PM"), rest);
 }
 
 bool scalar_loses_digits(std::string_view given, const database::Column& column) {
@@ -105,7 +105,7 @@ bool scalar_loses_digits(std::string_view given, const database::Column& column)
   if (column.has_affinity && !parse_integer(given) && serde::real_loses_digits<double>(given)) return true;
   if (column.type == decimal) return decimal_loses_digits(given, column.scale);
   if (column.native_type.starts_with("money"))
-    return parse_real(given) && decimal_loses_digits(given, column.scale);
+    return given.find(',', given.find('.')) == given.npos && decimal_loses_digits(given, column.scale);
   if (!column.has_affinity && may_lose_part_of_time(given, column.type)) return true;
   const size_t colon = given.find(':');
   if (colon == given.npos || (column.has_affinity && column.type != date)) return false;
@@ -136,9 +136,8 @@ bool loses_digits(std::string_view given, const database::Column& column) {
   // The elements are numbers or times, so they contain neither commas nor escapes.
   std::string elements(given);
   std::erase_if(elements, [](char c) { return c == '{' || c == '}' || c == '"'; });
-  return std::ranges::any_of(split_list(elements), [&](std::string_view element) {
-    return element != "NULL" && scalar_loses_digits(element, column);
-  });
+  return std::ranges::any_of(split_list(elements),
+                             [&](std::string_view element) { return scalar_loses_digits(element, column); });
 }
 
 bool is_comparable(const database::Column& column) {

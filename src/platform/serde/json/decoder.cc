@@ -4,7 +4,6 @@
 #include <simdjson.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
 #include "base/strings/text.h"
@@ -472,14 +471,10 @@ class PlainJsonDecoder final : public Decoder {
   Result<Value> convert_untyped(Token token) {
     if (token.shape == Shape::string) return arena_->string(token.text);
     if (token.shape == Shape::boolean) return Value::boolean(token.text == "true");
-    const char* end = token.text.data() + token.text.size();
-    int64_t integer = 0;
-    double real = 0;
-    if (const auto whole = std::from_chars(token.text.data(), end, integer); whole.ptr == end) {
-      if (whole.ec == std::errc()) return Value::integer(integer);
-    } else if (std::from_chars(token.text.data(), end, real).ec == std::errc()) {
-      if (!real_loses_digits<double>(token.text)) return Value::real(real);
-    }
+    if (const auto integer = parse_integer(token.text)) return Value::integer(*integer);
+    const bool is_whole = token.text.find_first_of(".eE") == token.text.npos;
+    if (const auto real = parse_real(token.text); real && !is_whole && !real_loses_digits<double>(token.text))
+      return Value::real(*real);
     return decimal_from_text(token.text, *arena_);
   }
 

@@ -70,7 +70,7 @@ Types type_of(Value value) {
     case Kind::integer:
       return kInteger;
     case Kind::decimal:
-      return value.scale() <= 0 ? kInteger : kFraction;
+      return value.scale() <= 0 || significant_digits(text_of(value)).places <= 0 ? kInteger : kFraction;
     case Kind::real:
       return std::trunc(value.as_real()) == value.as_real() ? kInteger : kFraction;
     case Kind::string:
@@ -105,7 +105,9 @@ const Value* find_sorted(const std::vector<Member>& members, std::string_view na
 long double number_of(Value number) {
   if (number.kind() == Kind::integer) return static_cast<long double>(number.as_integer());
   if (number.kind() == Kind::real) return static_cast<long double>(number.as_real());
-  return std::strtold(text_of(number).c_str(), nullptr);
+  const std::string text = text_of(number);  // 0.29999999999999999 is the double 0.3, and not above it
+  if (real_loses_digits<double>(text, Printed::in_any_length)) return std::strtold(text.c_str(), nullptr);
+  return static_cast<long double>(parse_real(text).value_or(0));
 }
 
 bool is_multiple(Value number, Value divisor) {

@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "base/strings/take_char.h"
+#include "base/strings/text.h"
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::serde {
@@ -129,7 +130,7 @@ std::optional<int64_t> days_of_date(int64_t year, int64_t month, int64_t day) {
   ParsedTime parsed{{*days * kDaySeconds + time->seconds, time->nanos}};
   take_char(text, ' ');
   const int64_t sign = take_sign(text);
-  parsed.is_utc = sign != 0 || take_char(text, 'Z');
+  parsed.is_utc = sign != 0 || take_char(text, 'Z') || take_prefix(text, "UTC");
   for (int64_t unit = 3600; sign != 0 && unit > 0 && (unit == 3600 || !text.empty()); unit /= 60) {
     take_char(text, ':');
     const int64_t part = take_digits(text, 2, 2);

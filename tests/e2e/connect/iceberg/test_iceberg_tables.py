@@ -164,6 +164,13 @@ def test_values_are_converted_for_an_existing_table_and_never_rounded(sink, tabl
     assert sink.dead_offsets() == list(range(6)) and "the field other is left out" in sink.log()
 
 
+def test_doubles_that_are_printed_with_17_digits_get_a_column_of_doubles(sink, table):
+    sink.produce([b'{"id": 1, "v": 19.989999999999998}', b'{"id": 2, "v": 0.10000000000000001}'])
+    sink.create(table.settings)
+    sink.await_committed(2)
+    assert table.rows() == [{"id": 1, "v": 19.99}, {"id": 2, "v": 0.1}]
+
+
 DOUBTFUL = {
     "rounded-decimal": b'{"price": 1234567890123456.785}',
     "rounded-long": b'{"id": 9007199254740993.5}',

@@ -62,6 +62,13 @@ def test_types_and_variables(sink, server, graph):
     assert server.rows(f"MATCH (p) RETURN p.id, p.h, p.ms, {equal}") == [["k", "v", 5000, *[True] * len(columns)]]
 
 
+def test_a_double_that_is_printed_with_17_digits_is_a_float(sink, server, graph):
+    sink.produce([b'{"id": 19.989999999999998}', b'{"id": 1.123456789012345678}'])
+    sink.create(graph, sink.DEAD_LETTERS, {NEW: "CREATE (p:Person {id: event.id})"})
+    sink.await_committed(2)
+    assert server.rows(IDS) == [[19.99]] and sink.dead_offsets() == [1]
+
+
 def test_the_changes_of_a_batch_keep_their_order(sink, server, graph):
     sink.produce([{"a": 1}, None, {"b": 2}, {"c": 3}, None], keys=list("xxxyy"))
     template = "MERGE (p:Person {id: __key}) SET p += coalesce(__value, {}) WITH p, __value WHERE __value IS NULL DETACH DELETE p"
