@@ -113,7 +113,10 @@ def read_all(broker, topic, group="reader"):
 
 
 def size(broker, topic):
-    return sum(p.stat().st_size for p in (broker.directory / f"{topic}-0").iterdir() if p.suffix == ".log")
+    try:
+        return sum(segment.stat().st_size for segment in (broker.directory / f"{topic}-0").glob("*.log"))
+    except FileNotFoundError:  # the cleaner has replaced a segment meanwhile
+        return size(broker, topic)
 
 
 def cleaned_end(broker, topic):
