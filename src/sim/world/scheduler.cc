@@ -95,8 +95,9 @@ io::TimerId NodeLoop::call_after(int64_t delay_ms, std::function<void()> f) {
   const auto id = std::make_shared<io::TimerId>();
   *id = scheduler_.at(due, kTimerEvent, [this, id, life = std::weak_ptr<int>(life_), f = std::move(f)] {
     if (life.expired()) return;
-    timers_.erase(*id);
-    post(f);
+    post([this, id, f] {
+      if (timers_.erase(*id) > 0) f();  // it can be cancelled until it runs
+    });
   });
   timers_.insert(*id);
   return *id;

@@ -87,6 +87,18 @@ ErrorCode connect_outcome(NetworkWorld& w, const io::Endpoint& to, int64_t wait_
   return code;
 }
 
+TEST_CASE("a timer that is due can be cancelled until it runs") {
+  NetworkWorld world(1);
+  bool has_run = false;
+  const io::TimerId timer = world.loop_a.call_after(1, [&] { has_run = true; });
+  world.loop_a.pause();
+  world.loop_a.post([&] { world.loop_a.cancel(timer); });
+  world.run(2);
+  world.loop_a.resume();
+  world.run(2);
+  CHECK(!has_run);
+}
+
 TEST_CASE("what is sent arrives whole and in order, however it is cut on the way") {
   for (uint64_t seed = 0; seed < 30; ++seed) {
     NetworkWorld w(seed);
