@@ -176,6 +176,8 @@ bool fits_double(std::string_view number) {
 template <class Real>
 bool real_loses_digits(std::string_view number, Printed printed) {
   constexpr size_t kDigitsMax = 800;  // no double has more
+  if (std::ssize(number) <= std::numeric_limits<Real>::digits10 && number.find_first_of("eE") == number.npos)
+    return false;
   number = trim(number);
   take_prefix(number, "+");
   const Digits digits = significant_digits(number);
@@ -189,5 +191,10 @@ bool real_loses_digits(std::string_view number, Printed printed) {
 }
 template bool real_loses_digits<float>(std::string_view, Printed);
 template bool real_loses_digits<double>(std::string_view, Printed);
+
+bool is_printed_double(const Schema* schema, Value value) {
+  return is_long_real(schema, value) &&
+         !real_loses_digits<double>(decimal_to_text(value), Printed::in_any_length);
+}
 
 }  // namespace millrace::serde

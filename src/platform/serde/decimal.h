@@ -46,4 +46,12 @@ enum class Printed : uint8_t { shortest, in_any_length };
 template <class Real>
 bool real_loses_digits(std::string_view number, Printed printed = Printed::shortest);
 
+/// Whether `value` has no schema and was written with a fraction or an exponent, in more digits than Kind::real keeps.
+/// It can be an exact amount, or a double from a program such as C's "%.17g", which prints 19.99 as 19.989999999999998.
+inline bool is_long_real(const Schema* schema, Value value) {
+  return schema == nullptr && value.kind() == Kind::decimal && value.scale() != 0;
+}
+/// Whether is_long_real() holds and the nearest double gives all the digits back.
+bool is_printed_double(const Schema* schema, Value value);
+
 }  // namespace millrace::serde

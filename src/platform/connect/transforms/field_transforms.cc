@@ -4,6 +4,7 @@
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/transforms/part_transform.h"
+#include "platform/serde/decimal.h"
 #include "platform/serde/hash_map_order.h"
 #include "platform/serde/scalar_text.h"
 
@@ -226,8 +227,7 @@ class MaskField final : public PartTransform {
 
   /// `type` is not optional, and is null without a schema.
   Result<Value> masked(const Schema* type, Value value, Arena& arena) const {
-    const bool is_long_real = type == nullptr && value.kind() == Kind::decimal && value.scale() != 0;
-    const Kind kind = is_long_real ? Kind::real : value.kind();
+    const Kind kind = serde::is_long_real(type, value) ? Kind::real : value.kind();
     if (kind == Kind::null) return value;
     if (kind == Kind::string) return Value::string(replacement_ ? *replacement_ : std::string_view());
     if (replacement_) {

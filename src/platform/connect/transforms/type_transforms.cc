@@ -203,8 +203,10 @@ class Cast final : public TypeTransform {
       if (kind != Kind::string) text_.append_header(from, value, buffer_);
       return kind == Kind::string ? value : arena.string(buffer_);
     }
-    if (from == nullptr && kind == Kind::decimal && value.scale() > 0 && to.type != Type::int64)
-      value = Value::real(to_real(value, Type::float64));  // Java has read it as a double
+    if (serde::is_long_real(from, value) &&
+        (to.type != Type::int64 || std::abs(to_real(value, Type::float64)) > 0x1p63))
+      value =
+          Value::real(to_real(value, Type::float64));  // as Java reads it, unless an int64 holds it exactly
     if (kind == Kind::boolean) value = Value::integer(value.as_boolean() ? 1 : 0);
     if (kind == Kind::string) {
       TRY_ASSIGN(value, from_text(value.as_string(), to));

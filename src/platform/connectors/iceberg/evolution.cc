@@ -25,11 +25,8 @@ std::optional<Type> type_for(Datum datum) {
       return schema == nullptr || schema->type == serde::Type::int64 ? Type::int64 : Type::int32;
     case Kind::real:
       return schema == nullptr || schema->type == serde::Type::float64 ? Type::float64 : Type::float32;
-    case Kind::decimal:  // C's "%.17g" prints the double 19.99 as 19.989999999999998
-      if (schema != nullptr || datum.value.scale() <= 0 ||
-          serde::real_loses_digits<double>(decimal_to_text(datum.value), serde::Printed::in_any_length))
-        return Type::decimal;
-      return Type::float64;
+    case Kind::decimal:
+      return serde::is_printed_double(schema, datum.value) ? Type::float64 : Type::decimal;
     case Kind::string:
       return Type::string;
     case Kind::bytes:

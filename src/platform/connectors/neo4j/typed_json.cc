@@ -29,9 +29,7 @@ Status append_number(connect::Datum datum, std::string& out) {
   if (datum.value.kind() == Kind::decimal) {
     text = serde::decimal_to_text(datum.value);
     if (parse_integer(text)) return append_leaf("Integer", text, out);
-    const bool may_be_double = datum.schema == nullptr && datum.value.scale() > 0;  // as "%.17g" prints it
-    if (may_be_double ? !serde::real_loses_digits<double>(text, serde::Printed::in_any_length)
-                      : serde::fits_double(text))
+    if (serde::fits_double(text) || serde::is_printed_double(datum.schema, datum.value))
       return append_leaf("Float", text, out);
     return Error(ErrorCode::invalid_record,
                  "Neo4j would round this number; use the transform Cast to choose string or float64");
