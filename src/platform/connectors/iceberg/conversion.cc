@@ -154,7 +154,8 @@ Value Conversion::scalar_of(Value value, serde::Arena& arena) const {
     case Type::float32:
       if (kind != Kind::real) return parsed({.type = serde::Type::float32});
       return std::isinf(static_cast<float>(value.as_real())) == std::isinf(value.as_real()) ? value : Value();
-    case Type::float64:
+    case Type::float64:  // the sink itself may have chosen this type, from a first value such as 0.5
+      if (serde::real_loses_digits<double>(text_of(value), serde::Printed::in_any_length)) return {};
       return parsed({.type = serde::Type::float64});
     case Type::decimal:
       if (kind == Kind::decimal && value.scale() == target_->scale) return value;

@@ -171,6 +171,21 @@ def test_doubles_that_are_printed_with_17_digits_get_a_column_of_doubles(sink, t
     assert table.rows() == [{"id": 1, "v": 19.99}, {"id": 2, "v": 0.1}]
 
 
+def test_a_column_of_doubles_rejects_a_number_that_it_would_round(sink, table):
+    numbers = (
+        "0.5",
+        "1.123456789012345678",
+        "9007199254740993",
+        '"9007199254740993"',
+        "9007199254740992",
+        "9.9999999999999992e22",
+    )
+    sink.produce([f'{{"id": {i}, "v": {number}}}'.encode() for i, number in enumerate(numbers)])
+    sink.create(table.settings, sink.DEAD_LETTERS)
+    sink.await_committed(6)
+    assert [row["v"] for row in table.rows()] == [0.5, 2**53, 1e23] and sink.dead_offsets() == [1, 2, 3]
+
+
 DOUBTFUL = {
     "rounded-decimal": b'{"price": 1234567890123456.785}',
     "rounded-long": b'{"id": 9007199254740993.5}',
