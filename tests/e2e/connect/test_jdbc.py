@@ -660,6 +660,18 @@ def test_after_a_zero_date_the_next_timestamp_column_counts(platform, db):
     await_ids(platform, "in", "in-t", [1, 2])
 
 
+@on("mariadb")
+@pytest.mark.parametrize("columns", ["updated", "created,updated"])
+def test_a_later_row_that_has_only_zero_dates_stops_the_source(platform, db, columns):
+    db.run("CREATE TABLE t (id int, created datetime, updated timestamp NOT NULL)")
+    db.run("INSERT INTO t VALUES (1, NULL, '2026-01-01')")
+    config = source(db, connection_url=with_null_for_zero_dates(db), mode="timestamp", timestamp_column_name=columns)
+    platform.worker.create("in", config | {"topic.prefix": "in-"})
+    await_ids(platform, "in", "in-t", [1])
+    db.run("SET STATEMENT sql_mode = '' FOR INSERT INTO t VALUES (2, '0000-00-00', '0000-00-00')")
+    platform.worker.await_task("in", "FAILED", says="not a valid time")
+
+
 def with_null_for_zero_dates(db):
     url = db.access["connection.url"]
     return url + ("&" if "?" in url else "?") + "zeroDateTimeBehavior=CONVERT_TO_NULL"

@@ -36,29 +36,30 @@ TEST_CASE("a value loses digits only if the column cannot hold them") {
   using enum database::SqlType;
   const database::Column money{.type = decimal, .precision = 9, .scale = 2};
   for (const char* kept : {"", "1", "-1.25", "1.2500", "0.000", "125e-2", "1.234e+1", "NaN"})
-    CHECK(!loses_digits(kept, money));
-  for (const char* lost : {"0.001", "1e-3", "1.25E-1"}) CHECK(loses_digits(lost, money));
-  CHECK(loses_digits("150", {.type = decimal, .precision = 9, .scale = -2}));
-  CHECK(!loses_digits("1500", {.type = decimal, .precision = 9, .scale = -2}));
-  CHECK(loses_digits(R"({{"1.25"},{"1.255"}})",
-                     {.type = decimal, .is_array = true, .precision = 9, .scale = 2}));
+    CHECK(!loses_precision(kept, money));
+  for (const char* lost : {"0.001", "1e-3", "1.25E-1"}) CHECK(loses_precision(lost, money));
+  CHECK(loses_precision("150", {.type = decimal, .precision = 9, .scale = -2}));
+  CHECK(!loses_precision("1500", {.type = decimal, .precision = 9, .scale = -2}));
+  CHECK(loses_precision(R"({{"1.25"},{"1.255"}})",
+                        {.type = decimal, .is_array = true, .precision = 9, .scale = 2}));
   for (const char* kept : {"1.1", "1.100000023841858", "16777216", "-0", "Infinity"})
-    CHECK(!loses_digits(kept, {.type = float32}));
-  for (const char* lost : {"16777217", "1.23456789", "1e-50"}) CHECK(loses_digits(lost, {.type = float32}));
-  CHECK(loses_digits("9007199254740993", {.type = float64}));
-  CHECK(!loses_digits("2020-01-01T00:00:00.000+01:00", {.type = date}));
-  CHECK(loses_digits("2020-01-01 10:00:00", {.type = date}));
+    CHECK(!loses_precision(kept, {.type = float32}));
+  for (const char* lost : {"16777217", "1.23456789", "1e-50"})
+    CHECK(loses_precision(lost, {.type = float32}));
+  CHECK(loses_precision("9007199254740993", {.type = float64}));
+  CHECK(!loses_precision("2020-01-01T00:00:00.000+01:00", {.type = date}));
+  CHECK(loses_precision("2020-01-01 10:00:00", {.type = date}));
   for (const char* kept : {"3:04 PM", "12:30:00+00", "12:30:00Z", "-838:59:59", "1 02:00:00"})
-    CHECK(!loses_digits(kept, {.type = time}));
+    CHECK(!loses_precision(kept, {.type = time}));
   for (const char* lost : {"2020-01-01 10:00:00", "Jan 5 2026 12:30", "12:30:00+02:00"})
-    CHECK(loses_digits(lost, {.type = time}));
+    CHECK(loses_precision(lost, {.type = time}));
   for (const char* kept : {"05-JAN-2026", "Jan 5, 2026", "infinity", "0000-00-00"})
-    CHECK(!loses_digits(kept, {.type = date}));
+    CHECK(!loses_precision(kept, {.type = date}));
   for (const char* kept : {"1/5/2026 3:04:05 PM", "20260105T123000", "0000-00-00 00:00:00"})
-    CHECK(!loses_digits(kept, {.type = timestamp}));
-  CHECK(loses_digits("20260105T123000+02", {.type = timestamp}));
-  CHECK(!loses_digits("2020-01-01 10:00:00.123000+01:00", {.type = zoned_timestamp, .scale = 3}));
-  CHECK(loses_digits("2020-01-01 10:00:00.1234", {.type = timestamp, .scale = 3}));
+    CHECK(!loses_precision(kept, {.type = timestamp}));
+  CHECK(loses_precision("20260105T123000+02", {.type = timestamp}));
+  CHECK(!loses_precision("2020-01-01 10:00:00.123000+01:00", {.type = zoned_timestamp, .scale = 3}));
+  CHECK(loses_precision("2020-01-01 10:00:00.1234", {.type = timestamp, .scale = 3}));
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "platform/connectors/database/connection.h"
 
+#include <fmt/ranges.h>
+
 #include "base/strings/text.h"
 #include "platform/connectors/database/drivers.h"
 
@@ -63,6 +65,10 @@ std::string Connection::quoted(std::string_view identifier) const {
 std::string Connection::quoted(const TableName& table) const {
   return (table.catalog.empty() ? "" : quoted(table.catalog) + ".") +
          (table.schema.empty() ? "" : quoted(table.schema) + ".") + quoted(table.name);
+}
+
+std::string Connection::first_timestamp(std::vector<std::string> columns) const {
+  return columns.size() == 1 ? columns[0] : fmt::format("COALESCE({})", fmt::join(columns, ", "));
 }
 
 std::string Connection::timestamp_literal(serde::Time time, bool is_zoned) const {

@@ -35,6 +35,10 @@ enum class SqlType : uint8_t {
   other,  ///< is read and written as text
 };
 
+/// Where a number can be Unix seconds or milliseconds, a smaller one is taken for seconds: up to the year 2286, or
+/// April 1970 in milliseconds.
+inline constexpr int64_t kUnixSecondsMax = 9'999'999'999;
+
 struct Column {
   std::string name{};
   SqlType type = SqlType::other;
@@ -44,6 +48,8 @@ struct Column {
   bool in_session_zone = false;  ///< a timestamp that the server converts to the session's time zone
   /// SQLite: the column stores a number that is no 64-bit integer as a double, and other text as it is.
   bool has_affinity = false;
+  SqlType rounds_like =
+      SqlType::other;  ///< for a `type` of other that has a scale: PostgreSQL's money and timetz
 
   // Not known for the columns of a result.
   bool nullable = true;
@@ -184,9 +190,10 @@ class Connection {
   virtual std::string folded(std::string_view identifier) const { return std::string(identifier); }
   /// For CREATE TABLE.
   virtual std::string type_name(const Column& column, bool is_key) const = 0;
-  /// A timestamp column in a form that can be sorted, and compared with timestamp_literal(). In SQLite it is ''
-  /// for a value that is not a time.
-  virtual std::string comparable_timestamp(const std::string& expression) const { return expression; }
+  /// The first of `columns` that has a time, in a form that can be sorted and compared with timestamp_literal().
+  virtual std::string first_timestamp(std::vector<std::string> columns) const;
+  /// What that expression gives for a value that is not a time. It sorts first. Empty if there is no such value.
+  virtual std::string_view invalid_timestamp() const { return ""; }
   /// `time` is UTC for a zoned column, otherwise local.
   virtual std::string timestamp_literal(serde::Time time, bool is_zoned) const;
 

@@ -404,6 +404,13 @@ class Mysql final : public Connection {
 
   void* handle() override { return connection_; }
 
+  /// The zero date stands for no time, so the next column counts.
+  std::string first_timestamp(std::vector<std::string> columns) const override {
+    for (size_t i = 0; i + 1 < columns.size(); ++i) columns[i] = "NULLIF(" + columns[i] + ", 0)";
+    return Connection::first_timestamp(std::move(columns));
+  }
+  std::string_view invalid_timestamp() const override { return "0"; }
+
   std::string type_name(const Column& column, bool is_key) const override {
     using enum SqlType;
     constexpr const char* kNumbers[] = {"TINYINT(1)", "TINYINT", "SMALLINT", "INT",

@@ -69,7 +69,8 @@ Column postgres_column(std::string name, Oid oid, int modifier) {
   for (const auto& [known, type] : kTypes) {
     if (known == oid) column.type = type;
   }
-  if ((column.type >= time && column.type <= zoned_timestamp) || oid == kTimeTzOid || oid == kMoneyOid)
+  column.rounds_like = oid == kMoneyOid ? decimal : oid == kTimeTzOid ? time : other;
+  if ((column.type >= time && column.type <= zoned_timestamp) || column.rounds_like != other)
     column.scale = static_cast<int16_t>(modifier >= 0 ? modifier : 6);
   column.is_padded = oid == 1042;
   if (column.type == decimal && modifier >= 4) {

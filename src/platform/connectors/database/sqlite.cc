@@ -208,13 +208,14 @@ class Sqlite final : public Connection {
 
   /// A time is stored as one of several texts, or as milliseconds, which is what the Java driver writes. A small
   /// integer is probably Unix seconds, and would lie in 1970, where no row is held back until its second is over.
-  std::string comparable_timestamp(const std::string& expression) const override {
+  std::string first_timestamp(std::vector<std::string> columns) const override {
     return fmt::format(
         "coalesce(strftime('%Y-%m-%d %H:%M:%f', CASE WHEN typeof({0}) <> 'integer' THEN {0} "
-        "WHEN {0} NOT BETWEEN 1 AND 9999999999 THEN julianday({0} / 1000.0, 'unixepoch') END), "
+        "WHEN {0} NOT BETWEEN 1 AND {1} THEN julianday({0} / 1000.0, 'unixepoch') END), "
         "CASE WHEN {0} NOTNULL THEN '' END)",
-        expression);
+        Connection::first_timestamp(std::move(columns)), kUnixSecondsMax);
   }
+  std::string_view invalid_timestamp() const override { return "''"; }
   std::string timestamp_literal(serde::Time time, bool) const override {
     return fmt::format("strftime('%Y-%m-%d %H:%M:%f', {})", Connection::timestamp_literal(time, false));
   }

@@ -98,13 +98,13 @@ bool may_lose_part_of_time(std::string_view given, database::SqlType type) {
   return !rest.empty() && !contains(split_list(type == time ? "AM,PM,Z,+00,+00:00" : "AM,PM"), rest);
 }
 
-bool scalar_loses_digits(std::string_view given, const database::Column& column) {
+bool scalar_loses_precision(std::string_view given, const database::Column& column) {
   using enum database::SqlType;
   if (column.type == float32) return serde::real_loses_digits<float>(given, serde::Printed::in_any_length);
   if (column.type == float64) return serde::real_loses_digits<double>(given, serde::Printed::in_any_length);
   if (column.has_affinity && !parse_integer(given) && serde::real_loses_digits<double>(given)) return true;
   if (column.type == decimal) return decimal_loses_digits(given, column.scale);
-  if (column.native_type.starts_with("money"))
+  if (column.rounds_like == decimal)
     return given.find(',', given.find('.')) == given.npos && decimal_loses_digits(given, column.scale);
   if (!column.has_affinity && may_lose_part_of_time(given, column.type)) return true;
   const size_t colon = given.find(':');
@@ -120,24 +120,23 @@ bool scalar_loses_digits(std::string_view given, const database::Column& column)
 
 }  // namespace
 
-bool can_lose_digits(database::SqlType given, const database::Column& column) {
+bool can_lose_precision(database::SqlType given, const database::Column& column) {
   using enum database::SqlType;
   if (column.type == float32 || column.type == float64) return given != float32 && given != column.type;
-  if (column.has_affinity || column.native_type.starts_with("money") ||
-      column.native_type.starts_with("time with"))
-    return true;
+  if (column.has_affinity || column.rounds_like != other) return true;
   if (column.type == decimal) return column.precision > 0;
   return column.type >= date && column.type <= zoned_timestamp;
 }
 
-bool loses_digits(std::string_view given, const database::Column& column) {
+bool loses_precision(std::string_view given, const database::Column& column) {
   if (given.empty()) return false;
-  if (!column.is_array) return scalar_loses_digits(given, column);
+  if (!column.is_array) return scalar_loses_precision(given, column);
   // The elements are numbers or times, so they contain neither commas nor escapes.
   std::string elements(given);
   std::erase_if(elements, [](char c) { return c == '{' || c == '}' || c == '"'; });
-  return std::ranges::any_of(split_list(elements),
-                             [&](std::string_view element) { return scalar_loses_digits(element, column); });
+  return std::ranges::any_of(split_list(elements), [&](std::string_view element) {
+    return scalar_loses_precision(element, column);
+  });
 }
 
 bool is_comparable(const database::Column& column) {

@@ -13,9 +13,10 @@ bool is_comparable(const database::Column& column);
 /// column's type stays as it is.
 std::string comparable_text(std::string_view given, const database::Column& column, bool rounds_times);
 
-/// False if loses_digits() need not be called for the values of a field that has the type `given`.
-bool can_lose_digits(database::SqlType given, const database::Column& column);
-/// Whether the column would round or cut a number or a time without an error. `given` is a Parameter's text.
-bool loses_digits(std::string_view given, const database::Column& column);
+/// False if loses_precision() need not be called for the values of a field that has the type `given`.
+bool can_lose_precision(database::SqlType given, const database::Column& column);
+/// Whether the column would round a number or a time, or drop the zone, date or time of day of a text, without an
+/// error. `given` is a Parameter's text.
+bool loses_precision(std::string_view given, const database::Column& column);
 
 }  // namespace millrace::connectors::jdbc

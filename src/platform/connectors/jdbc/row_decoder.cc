@@ -29,13 +29,14 @@ std::optional<Value> real_of(std::string_view text) {
 /// SQLite's Java driver stores dates and times as milliseconds, but SQLite's own functions give Unix seconds or Julian
 /// days. So a small number is refused as a date, unless it is a whole quarter of an hour, as every midnight is.
 std::optional<serde::ParsedTime> time_in_cell(std::string_view text, bool with_date) {
-  constexpr int64_t kSecondsMax = 10'000'000'000;  // the year 2286, or April 1970 in milliseconds
+  using database::kUnixSecondsMax;
   constexpr int64_t kQuarterHourMs = 900'000;
   if (const auto parsed = serde::parse_timestamp(text)) return parsed;
   if (const auto time = serde::parse_time_of_day(text)) return serde::ParsedTime{*time, false};
   const std::optional<int64_t> ms = parse_integer(text);
   if (!ms) return std::nullopt;
-  if (with_date && *ms > -kSecondsMax && *ms < kSecondsMax && *ms % kQuarterHourMs != 0) return std::nullopt;
+  if (with_date && *ms >= -kUnixSecondsMax && *ms <= kUnixSecondsMax && *ms % kQuarterHourMs != 0)
+    return std::nullopt;
   return serde::ParsedTime{serde::Time::of(*ms, 1000), true};
 }
 

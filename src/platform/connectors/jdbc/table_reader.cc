@@ -1,6 +1,6 @@
 #include "platform/connectors/jdbc/table_reader.h"
 
-#include <fmt/ranges.h>
+#include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
 #include <set>
@@ -149,19 +149,14 @@ Result<std::string> TableReader::find_time_expression(std::span<const database::
       return connect::wrong_setting(
           kKey, fmt::format("the column {} of {} is not a timestamp", column.name, title()));
     nullable = nullable && column.nullable;
-    // MySQL's zero date stands for no time, so the next column counts.
-    const bool skips_zero =
-        settings_.login.address.product == database::Product::mysql && &name != &names.back();
-    times.push_back(
-        fmt::format(fmt::runtime(skips_zero ? "NULLIF(q.{}, 0)" : "q.{}"), connection_.quoted(column.name)));
+    times.push_back("q." + connection_.quoted(column.name));
   }
   if (nullable && settings_.validate_non_null && !table_.name.empty())
     return connect::wrong_setting("validate.non.null",
                                   fmt::format("the timestamp of {} can be NULL, and such rows would "
                                               "never be read; make it NOT NULL, or set this to false",
                                               title()));
-  return connection_.comparable_timestamp(
-      times.size() == 1 ? times[0] : fmt::format("COALESCE({})", fmt::join(times, ", ")));
+  return connection_.first_timestamp(std::move(times));
 }
 
 Status TableReader::restore(const connect::SourceContext& context) {
@@ -323,8 +318,8 @@ std::string TableReader::time_condition(const database::DatabaseClock& clock, in
           fmt::format(" AND ({} > {} OR {} > {})", time_expression_, last, number_column_, *position_.number);
   }
   // A row without a valid time comes first and stops the task. Otherwise it would never be read.
-  if (settings_.login.address.product == database::Product::sqlite)
-    sql += " OR " + time_expression_ + " = ''";
+  if (const std::string_view invalid = connection_.invalid_timestamp(); !invalid.empty())
+    sql += fmt::format(" OR {} = {}", time_expression_, invalid);
   return fmt::format("{} ORDER BY {}{}", sql, time_expression_,
                      settings_.by_number ? ", " + number_column_ : "");
 }

@@ -116,7 +116,7 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
       field.type = FieldType::of(field.type.column.name, nullptr, settings_);
     const bool may_round =
         contains(settings_.rounded_columns, "*") || contains(settings_.rounded_columns, column.name);
-    field.checks_digits = (is_key || !may_round) && can_lose_digits(field.type.column.type, column);
+    field.checks_digits = (is_key || !may_round) && can_lose_precision(field.type.column.type, column);
     layout->columns.push_back(column);
   }
   layout->generation = table.generation;

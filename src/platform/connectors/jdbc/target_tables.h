@@ -37,7 +37,7 @@ struct Layout {
     if (!fields[i].checks_digits) return false;
     // This saves the slow check for the doubles of records without a schema.
     if (value.kind() == serde::Kind::real && columns[i].type == database::SqlType::float64) return false;
-    return loses_digits(text, columns[i]);
+    return loses_precision(text, columns[i]);
   }
   /// A delete also fits the layout of a write, whose key comes first.
   bool fits(const Change& change) const;
