@@ -1,21 +1,20 @@
 // Keys of a Kafka 4.x broker that Millrace accepts and ignores, sorted. The keys that it uses are in the
 // table of broker options. For listener.name.<listener>.<key> the last part decides.
 #include <algorithm>
+#include <array>
 
 #include "meta/options.h"
 
 namespace millrace::meta {
 namespace {
 
-constexpr std::string_view kKnownKeys[] = {
+constexpr std::string_view kReadOnlyKeys[] = {
     "alter.config.policy.class.name",
     "alter.config.policy.kraft.compatibility.enable",
     "alter.log.dirs.replication.quota.window.num",
     "alter.log.dirs.replication.quota.window.size.seconds",
     "auto.include.jmx.reporter",
-    "background.threads",
     "client.quota.callback.class",
-    "config.providers",
     "controlled.shutdown.enable",
     "controller.performance.always.log.threshold.ms",
     "controller.performance.sample.period.ms",
@@ -24,7 +23,6 @@ constexpr std::string_view kKnownKeys[] = {
     "controller.quorum.fetch.max.bytes",
     "controller.quorum.fetch.snapshot.max.bytes",
     "controller.socket.timeout.ms",
-    "cordoned.log.dirs",
     "create.topic.policy.class.name",
     "create.topic.policy.kraft.compatibility.enable",
     "delete.records.purgatory.purge.interval.requests",
@@ -33,7 +31,6 @@ constexpr std::string_view kKnownKeys[] = {
     "group.consumer.regex.refresh.interval.ms",
     "group.coordinator.append.linger.ms",
     "group.coordinator.append.max.buffer.size",
-    "group.coordinator.cached.buffer.max.bytes",
     "group.coordinator.rebalance.protocols",
     "group.coordinator.threads",
     "group.share.assignors",
@@ -52,32 +49,19 @@ constexpr std::string_view kKnownKeys[] = {
     "metadata.max.idle.interval.ms",
     "metadata.max.retention.bytes",
     "metadata.max.retention.ms",
-    "metric.reporters",
     "metrics.num.samples",
     "metrics.recording.level",
     "metrics.sample.window.ms",
-    "num.io.threads",
-    "num.network.threads",
     "num.replica.alter.log.dirs.threads",
-    "num.replica.fetchers",
     "offsets.commit.timeout.ms",
     "offsets.load.buffer.size",
     "offsets.topic.compression.codec",
-    "principal.builder.class",
     "producer.id.expiration.check.interval.ms",
     "producer.purgatory.purge.interval.requests",
-    "remote.fetch.max.wait.ms",
-    "remote.list.offsets.request.timeout.ms",
-    "remote.log.index.file.cache.total.size.bytes",
-    "remote.log.manager.copier.thread.pool.size",
-    "remote.log.manager.copy.max.bytes.per.second",
     "remote.log.manager.copy.quota.window.num",
     "remote.log.manager.copy.quota.window.size.seconds",
-    "remote.log.manager.expiration.thread.pool.size",
-    "remote.log.manager.fetch.max.bytes.per.second",
     "remote.log.manager.fetch.quota.window.num",
     "remote.log.manager.fetch.quota.window.size.seconds",
-    "remote.log.manager.follower.thread.pool.size",
     "remote.log.manager.task.interval.ms",
     "remote.log.manager.task.retry.backoff.max.ms",
     "remote.log.manager.task.retry.backoff.ms",
@@ -89,7 +73,6 @@ constexpr std::string_view kKnownKeys[] = {
     "remote.log.metadata.manager.impl.prefix",
     "remote.log.metadata.manager.listener.name",
     "remote.log.reader.max.pending.tasks",
-    "remote.log.reader.threads",
     "remote.log.storage.manager.class.name",
     "remote.log.storage.manager.class.path",
     "remote.log.storage.manager.impl.prefix",
@@ -100,20 +83,10 @@ constexpr std::string_view kKnownKeys[] = {
     "replication.quota.window.size.seconds",
     "request.timeout.ms",
     "sasl.client.callback.handler.class",
-    "sasl.kerberos.kinit.cmd",
-    "sasl.kerberos.min.time.before.relogin",
-    "sasl.kerberos.principal.to.local.rules",
-    "sasl.kerberos.service.name",
-    "sasl.kerberos.ticket.renew.jitter",
-    "sasl.kerberos.ticket.renew.window.factor",
     "sasl.login.callback.handler.class",
     "sasl.login.class",
     "sasl.login.connect.timeout.ms",
     "sasl.login.read.timeout.ms",
-    "sasl.login.refresh.buffer.seconds",
-    "sasl.login.refresh.min.period.seconds",
-    "sasl.login.refresh.window.factor",
-    "sasl.login.refresh.window.jitter",
     "sasl.login.retry.backoff.max.ms",
     "sasl.login.retry.backoff.ms",
     "sasl.oauthbearer.assertion.algorithm",
@@ -158,7 +131,6 @@ constexpr std::string_view kKnownKeys[] = {
     "ssl.secure.random.implementation",
     "ssl.trustmanager.algorithm",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms",
-    "transaction.partition.verification.enable",
     "transaction.remove.expired.transaction.cleanup.interval.ms",
     "transaction.state.log.load.buffer.size",
     "transaction.two.phase.commit.enable",
@@ -199,6 +171,12 @@ constexpr std::string_view kAlterableKeys[] = {
     "sasl.login.refresh.window.jitter",
     "transaction.partition.verification.enable",
 };
+
+constexpr auto kKnownKeys = [] {
+  std::array<std::string_view, std::size(kReadOnlyKeys) + std::size(kAlterableKeys)> keys;
+  std::ranges::merge(kReadOnlyKeys, kAlterableKeys, keys.begin());
+  return keys;
+}();
 
 constexpr std::string_view kSecretKeys[] = {
     "sasl.oauthbearer.assertion.private.key.passphrase",
