@@ -218,11 +218,9 @@ class ConnectTool {
     if (!command_.file.empty()) {
       TRY_ASSIGN(out, connect::read_connector_file(command_.file));
     }
-    for (std::string_view value : command_.settings) {
-      if (value.find('=') == std::string_view::npos)
-        return Error(ErrorCode::invalid_argument, "--set takes KEY=VALUE");
-      const std::string key(take_until(value, '='));
-      out.properties[key] = value;
+    for (const std::string& text : command_.settings) {
+      TRY_ASSIGN(const auto setting, parse_pair(text));
+      out.properties[setting.first] = setting.second;
     }
     if (!command_.name.empty()) out.properties["name"] = command_.name;
     for (const char* key : {"connector.class", "name"}) {
@@ -252,11 +250,9 @@ class ConnectTool {
   /// By PATCH (KIP-477), so the secrets that are not named never pass through here.
   Status alter() const {
     Json changes = Json::object();
-    for (std::string_view value : command_.settings) {
-      if (value.find('=') == std::string_view::npos)
-        return Error(ErrorCode::invalid_argument, "--set takes KEY=VALUE");
-      const std::string key(take_until(value, '='));
-      changes[key] = value;
+    for (const std::string& text : command_.settings) {
+      TRY_ASSIGN(const auto setting, parse_pair(text));
+      changes[setting.first] = setting.second;
     }
     for (const std::string& key : command_.unset) changes[key] = nullptr;
     if (changes.empty())
