@@ -203,10 +203,10 @@ class Cast final : public TypeTransform {
       if (kind != Kind::string) text_.append_header(from, value, buffer_);
       return kind == Kind::string ? value : arena.string(buffer_);
     }
-    if (serde::is_long_real(from, value) &&
-        (to.type != Type::int64 || std::abs(to_real(value, Type::float64)) > 0x1p63))
-      value =
-          Value::real(to_real(value, Type::float64));  // as Java reads it, unless an int64 holds it exactly
+    if (serde::is_long_real(from, value)) {  // Java reads a double; only an int64 keeps more digits
+      const double real = to_real(value, Type::float64);
+      if (to.type != Type::int64 || std::abs(real) > 0x1p63) value = Value::real(real);
+    }
     if (kind == Kind::boolean) value = Value::integer(value.as_boolean() ? 1 : 0);
     if (kind == Kind::string) {
       TRY_ASSIGN(value, from_text(value.as_string(), to));
