@@ -194,6 +194,16 @@ class Broker:
     def log(self):
         return self.log_path.read_text(errors="replace") if self.log_path.exists() else ""
 
+    def segments(self, topic):
+        """The segment files of partition 0, oldest first."""
+        return sorted((self.directory / f"{topic}-0").glob("*.log"))
+
+    def segment_bytes(self, topic):
+        try:
+            return sum(segment.stat().st_size for segment in self.segments(topic))
+        except FileNotFoundError:  # the cleaner or retention has removed one meanwhile
+            return self.segment_bytes(topic)
+
     def memory_mb(self, field="VmRSS"):
         for line in pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines():
             if line.startswith(field + ":"):

@@ -112,13 +112,6 @@ def read_all(broker, topic, group="reader"):
     return out
 
 
-def size(broker, topic):
-    try:
-        return sum(segment.stat().st_size for segment in (broker.directory / f"{topic}-0").glob("*.log"))
-    except FileNotFoundError:  # the cleaner has replaced a segment meanwhile
-        return size(broker, topic)
-
-
 def cleaned_end(broker, topic):
     path = broker.directory / "cleaner-offset-checkpoint"
     found = re.search(rf"^{topic} 0 (\d+)$", path.read_text(), re.M) if path.exists() else None
@@ -171,10 +164,12 @@ def compacts(broker):
     write(broker, "few", 1, last, tombstones=gone)
     write(broker, "few", 3, last)  # tombstones are followed by values again
     # Nothing more is written: the active segment stays, the rest becomes one value a key.
-    small = poll_until(lambda: size(broker, "few") < 4 * SEGMENT and metric(broker, "millrace_cleaner_running") == 0, 30, 0.2)
+    small = poll_until(
+        lambda: broker.segment_bytes("few") < 4 * SEGMENT and metric(broker, "millrace_cleaner_running") == 0, 30, 0.2
+    )
     stop.set()
     reader.join()
-    assert small, f"25 MB over 200 keys become small: {size(broker, 'few')} bytes"
+    assert small, f"25 MB over 200 keys become small: {broker.segment_bytes('few')} bytes"
     assert broken == [], "readers went on meanwhile"
     assert seen[0] >= 2, "... several times"
     verify(broker, "few", last, "after compaction")
@@ -219,8 +214,8 @@ def group_offsets(broker):
         for n in range(1500):
             c.commit_offset(f"g-{n % 5}", "plain", n, metadata="m" * 4000)
         expected = {g: c.committed_offset(f"g-{g}", "plain") for g in range(5)}
-    small = poll_until(lambda: size(broker, "__consumer_offsets") < 1.5 * SEGMENT, 15, 0.2)
-    assert small, f"__consumer_offsets is compacted: {size(broker, '__consumer_offsets')} bytes"
+    small = poll_until(lambda: broker.segment_bytes("__consumer_offsets") < 1.5 * SEGMENT, 15, 0.2)
+    assert small, f"__consumer_offsets is compacted: {broker.segment_bytes('__consumer_offsets')} bytes"
     return expected
 
 

@@ -37,10 +37,6 @@ def fill(broker, topic, count, size=100_000):
                 raise RuntimeError(f"produce to {topic}: {error}")
 
 
-def segments(broker, topic):
-    return sorted((broker.directory / f"{topic}-0").glob("*.log"))
-
-
 def offsets_read(broker, topic, start, end):
     """Offsets of whole, sound batches that can be fetched; a refused one is stepped over."""
     out, at = [], start
@@ -70,7 +66,7 @@ def test_scrub(folder):
             code, out, err = tool("verify", "disk", "--force", "--config", config.name)
         assert code == 0, f"unless told to look anyway: {(code, out[-300:], err)}"
 
-        closed = segments(broker, "hurt")[:-1]
+        closed = broker.segments("hurt")[:-1]
         assert len(closed) >= 4, "there are closed segments"
         for i, path in enumerate(closed):
             flip(path, 100_000 + 7777 * i, i % 8)  # in the first or second batch
@@ -85,7 +81,7 @@ def test_scrub(folder):
         assert len(got) == 60 - len(closed), f"what is sound is served: {sorted(set(range(60)) - got)}"
 
         fill(broker, "index", 40)
-        index = segments(broker, "index")[0].with_suffix(".index")
+        index = broker.segments("index")[0].with_suffix(".index")
         before = poll_until(lambda: index.exists() and index.read_bytes())
         assert before, "a closed segment has its index"
         flip(index, 7)
@@ -112,8 +108,8 @@ def test_repair(folder):
         code, out, _ = tool("verify", "disk", "--records", broker.directory)
         assert code == 0, f"a stopped broker's directory is sound: {out[-500:]}"
         for topic in ("skip", "drop"):
-            flip(segments(broker, topic)[1], 100_200, 2)
-        second = int(segments(broker, "skip")[1].stem)
+            flip(broker.segments(topic)[1], 100_200, 2)
+        second = int(broker.segments("skip")[1].stem)
         code, out, _ = tool("verify", "disk", broker.directory)
         assert code == EXIT_DAMAGED and out.count("DAMAGE") == 2, f"two damages are found: {out[-600:]}"
         partition = broker.directory / "skip-0"

@@ -5,7 +5,6 @@ files and environments; settings changed at run time; what must survive a restar
 """
 
 import base64
-import contextlib
 import gzip
 import os
 import pathlib
@@ -72,19 +71,6 @@ def values(broker, topic, offset=0):
 
 def numbered(prefix, count, first=0):
     return [b"%s %d" % (prefix, i) for i in range(first, first + count)]
-
-
-def segments(broker, topic):
-    return sorted(p for p in (broker.directory / f"{topic}-0").iterdir() if p.suffix == ".log")
-
-
-def size_of(broker, topic):
-    """Bytes of its segments; one may go while they are counted."""
-    total = 0
-    for path in segments(broker, topic):
-        with contextlib.suppress(FileNotFoundError):
-            total += path.stat().st_size
-    return total
 
 
 # --- ends and starts ---
@@ -157,7 +143,7 @@ def test_torn_tail(broker):
     }
     for what, tail in tails.items():
         broker.kill()
-        active = segments(broker, "torn")[-1]
+        active = broker.segments("torn")[-1]
         size = active.stat().st_size
         with active.open("ab") as f:
             f.write(tail)
@@ -168,7 +154,7 @@ def test_torn_tail(broker):
         assert produce(broker, "torn", [next_value]) == [len(sent)], "... and appends go on"
         sent.append(next_value)
     broker.kill()
-    active = segments(broker, "torn")[-1]
+    active = broker.segments("torn")[-1]
     os.truncate(active, active.stat().st_size - 7)
     broker.start()
     assert values(broker, "torn") == sent[:-1], "the last batch cut short: served up to the one before"
@@ -216,7 +202,7 @@ def test_lost_indexes(broker):
     look_ups("indexes overwritten with noise")
     broker.stop()
     rebuilt = [p for p in folder.iterdir() if p.suffix == ".index"]
-    assert len(rebuilt) == len(segments(broker, "indexed")), "the indexes are files again"
+    assert len(rebuilt) == len(broker.segments("indexed")), "the indexes are files again"
     broker.start()
 
 
@@ -383,17 +369,17 @@ def test_retention(folder):
 
         with Connection(b.port) as c:
             append(6)
-            assert len(segments(b, "rolled")) == 1, "1.8 MB under segment.bytes of 1 GiB: one segment"
+            assert len(b.segments("rolled")) == 1, "1.8 MB under segment.bytes of 1 GiB: one segment"
             assert c.alter_config("rolled", {"segment.bytes": str(1 << 20)}) == 0, "segment.bytes is set to 1 MiB while running"
             append(9)
-            many = segments(b, "rolled")
+            many = b.segments("rolled")
             assert len(many) >= 4, f"... then 2.7 MB more roll three segments: {[p.name for p in many]}"
             assert c.list_offset("rolled", -2)[2] == 0, "log start before"
             assert c.alter_config("rolled", {"retention.bytes": str(1 << 20)}) == 0, "retention.bytes is set to 1 MiB"
             start = poll_until(lambda: c.list_offset("rolled", -2)[2])
             # The log starts later at once; the files go behind it, on the disk's own time.
-            eventually(lambda: size_of(b, "rolled") < 2 << 20)
-            size = size_of(b, "rolled")
+            eventually(lambda: b.segment_bytes("rolled") < 2 << 20)
+            size = b.segment_bytes("rolled")
             assert 0 < start < 15 and 1 << 20 <= size < 2 << 20, f"... old segments go, never below the limit: {(start, size)}"
             assert c.fetch("rolled", 0)["error"] == 1, "a fetch below the log start"
             got = batches_of(c.fetch("rolled", start)["records"])
