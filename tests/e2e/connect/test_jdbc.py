@@ -16,7 +16,7 @@ from lib.harness import assert_becomes, poll_until
 from lib.pipelines.connect import PLAIN_JSON, consume, produce
 from lib.pipelines.sinks import MICROS, MICROS_VALUE, avro_bytes
 from lib.services import await_services
-from lib.targets.databases import PASSWORD, USER, Mariadb, Postgres, Sqlite, odbc_environment
+from lib.targets.databases import PASSWORD, USER, Mariadb, Mysql8, Postgres, Sqlite, odbc_environment
 from lib.targets.dialects import PRODUCTS, Translator
 
 SOURCE = {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "poll.interval.ms": "50", **PLAIN_JSON}
@@ -50,6 +50,12 @@ def mariadb(authority, tmp_path_factory):
         yield server
 
 
+@pytest.fixture(scope="module")
+def mysql(tmp_path_factory):
+    with Mysql8(tmp_path_factory.mktemp("mysql"), ["innodb-flush-log-at-trx-commit=2", "sync-binlog=0"]) as server:
+        yield server
+
+
 @pytest.fixture
 def sqlite(folder):
     return Sqlite(folder / "shop.db")
@@ -65,13 +71,15 @@ def data_sources(folder, postgres, mariadb, sqlite, monkeypatch):
 def db(request, folder, postgres, mariadb, sqlite):
     """The database that the parameter names, without tables. `db.access` has the settings of a connector."""
     database = {"sqlite": sqlite, "mariadb": mariadb}.get(request.param.removeprefix("odbc-"), postgres)
+    if request.param == "mysql":
+        database = request.getfixturevalue("mysql")
     database.access, database.route = database.login(), request.param
     if request.param.startswith("odbc"):
         database.access["connection.url"] = f"jdbc:odbc:{database.product}"
     if database is postgres:
         postgres.start().run(f"DROP SCHEMA public CASCADE; CREATE SCHEMA public AUTHORIZATION {USER}")
-    if database is mariadb:
-        mariadb.start().run("DROP DATABASE demo; CREATE DATABASE demo; USE demo")
+    if isinstance(database, Mariadb):
+        database.start().run("DROP DATABASE demo; CREATE DATABASE demo; USE demo")
     if request.param not in DIALECTS:
         yield database
         return
@@ -84,9 +92,9 @@ def db(request, folder, postgres, mariadb, sqlite):
 
 def on(*names, slow=()):
     """The databases of the default level, and those of the group `databases`."""
-    return pytest.mark.parametrize(
-        "db", [*names, *(pytest.param(name, marks=pytest.mark.databases) for name in slow)], indirect=True
-    )
+    needs = {"mysql": [pytest.mark.clients("mysql-8")]}
+    slow = [pytest.param(name, marks=[pytest.mark.databases, *needs.get(name, [])]) for name in slow]
+    return pytest.mark.parametrize("db", [*names, *slow], indirect=True)
 
 
 def source(db, **settings):
@@ -649,27 +657,38 @@ def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platf
     assert values(platform, "dead") == bad
 
 
-@on("mariadb")
+@on("mariadb", slow=["mysql"])
 def test_after_a_zero_date_the_next_timestamp_column_counts(platform, db):
     db.run("CREATE TABLE t (id int, updated datetime, created datetime NOT NULL)")
     db.run("INSERT INTO t VALUES (1, '2026-01-02', '2026-01-01')")
     config = source(db, connection_url=with_null_for_zero_dates(db), mode="timestamp", timestamp_column_name="updated,created")
     platform.worker.create("in", config | {"topic.prefix": "in-"})
     await_ids(platform, "in", "in-t", [1])
-    db.run("SET STATEMENT sql_mode = '' FOR INSERT INTO t VALUES (2, '0000-00-00', '2026-01-03')")
+    db.run("INSERT IGNORE INTO t VALUES (2, '0000-00-00', '2026-01-03')")
     await_ids(platform, "in", "in-t", [1, 2])
 
 
-@on("mariadb")
-@pytest.mark.parametrize("columns", ["updated", "created,updated"])
-def test_a_later_row_that_has_only_zero_dates_stops_the_source(platform, db, columns):
+@on("mariadb", slow=["mysql"])
+@pytest.mark.parametrize("columns", ["updated", "created,updated", "updated,created"])
+def test_a_later_row_without_a_real_time_stops_the_source(platform, db, columns):
     db.run("CREATE TABLE t (id int, created datetime, updated timestamp NOT NULL)")
     db.run("INSERT INTO t VALUES (1, NULL, '2026-01-01')")
     config = source(db, connection_url=with_null_for_zero_dates(db), mode="timestamp", timestamp_column_name=columns)
     platform.worker.create("in", config | {"topic.prefix": "in-"})
     await_ids(platform, "in", "in-t", [1])
-    db.run("SET STATEMENT sql_mode = '' FOR INSERT INTO t VALUES (2, '0000-00-00', '0000-00-00')")
+    db.run("INSERT IGNORE INTO t VALUES (2, NULL, '0000-00-00')")
     platform.worker.await_task("in", "FAILED", says="not a valid time")
+
+
+@on(slow=["mariadb", "mysql"])
+@pytest.mark.parametrize("column", ["datetime(1)", "datetime(6)", "timestamp(3)"])
+def test_two_timestamp_columns_are_compared_as_times_and_not_as_texts(platform, db, column):
+    db.run(f"CREATE TABLE t (id int PRIMARY KEY, updated {column} NULL, created {column} NOT NULL)")
+    rows = [f"({i}, NULL, '2026-01-01 00:00:0{'0' if i <= 5 else '1.1'}')" for i in range(1, 11)]
+    db.run(f"INSERT INTO t VALUES {', '.join(rows)}")
+    config = source(db, mode="timestamp+incrementing", timestamp_column_name="updated,created", incrementing_column_name="id")
+    platform.worker.create("in", config | {"topic.prefix": "in-", "query.suffix": "LIMIT 2"})
+    await_ids(platform, "in", "in-t", list(range(1, 11)))
 
 
 def with_null_for_zero_dates(db):

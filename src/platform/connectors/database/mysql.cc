@@ -404,9 +404,11 @@ class Mysql final : public Connection {
 
   void* handle() override { return connection_; }
 
-  /// The zero date stands for no time, so the next column counts.
+  /// A date with a zero month or day counts only if no column has a real one. NULLIF() would make MySQL compare texts.
   std::string first_timestamp(std::vector<std::string> columns) const override {
-    for (size_t i = 0; i + 1 < columns.size(); ++i) columns[i] = "NULLIF(" + columns[i] + ", 0)";
+    for (size_t i = 0, count = columns.size(); count > 1 && i < count; ++i)
+      columns.push_back(
+          std::exchange(columns[i], fmt::format("IF(MONTH({0}) AND DAY({0}), {0}, NULL)", columns[i])));
     return Connection::first_timestamp(std::move(columns));
   }
   std::string_view invalid_timestamp() const override { return "0"; }
