@@ -650,6 +650,10 @@ def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platf
         columns |= {"fee": "fee", "moment": "moment", "cash": "money", "zoned": "timetz(0)", "days": "date[]"}
         good += [{"fee": 1.01, "cash": 1.01, "zoned": "12:00:00+02", "days": ["2026-01-01", None]}, {"cash": "$1,234.56"}]
         bad += [{"fee": 1.005}, {"moment": "2026-01-01 12:00:00.5"}, {"cash": "$1,234.567"}, {"zoned": "12:00:00.5+02"}]
+        columns |= {"fees": "fee[]", "moments": "moment[]", "prices": "numeric(10,2)[]", "sums": "money[]"}
+        good += [{"fees": [1.01, None], "moments": ["2026-01-01 12:00:00"], "prices": [1.01], "sums": [1.01]}]
+        bad += [{"fees": [1.005]}, {"moments": ["2026-01-01 12:00:00.7"]}, {"prices": [1.005]}, {"sums": [1.005]}]
+        bad += [{"zoned": "2026-01-01 12:30:00+02"}, {"zoned": "123000.5+02"}]
     db.run(f"CREATE TABLE t ({', '.join(f'{name} {kind}' for name, kind in columns.items())})")
     produce(platform.bootstrap, "t", [{"value": json.dumps(row), "partition": 0} for row in good + bad])
     platform.worker.create("out", sink(db, topics="t") | TOLERANT)

@@ -237,16 +237,16 @@ class Postgres final : public ReplicationSession {
   Result<std::vector<Column>> describe(const TableName& table) override {
     TRY_ASSIGN(const Rows rows, query(R"(
         WITH RECURSIVE typed AS (
-          SELECT attnum AS number, atttypid AS type, atttypmod AS modifier, attrelid AS relation FROM pg_attribute
-          WHERE attnum > 0 AND NOT attisdropped AND attrelid = to_regclass()" +
+          SELECT attnum AS number, atttypid AS type, atttypmod AS modifier, attrelid AS relation, NULL::oid AS list
+          FROM pg_attribute WHERE attnum > 0 AND NOT attisdropped AND attrelid = to_regclass()" +
                                           postgres_literal(quoted(table)) + R"()
-          UNION ALL SELECT number, typbasetype, greatest(modifier, typtypmod), relation
-            FROM typed JOIN pg_type t ON t.oid = type AND typtype = 'd')
-        SELECT attname, CASE typcategory WHEN 'A' THEN typelem ELSE t.oid END,
-          CASE WHEN typname IN ('money', '_money') THEN scale(0::money::numeric) ELSE modifier END,
-          typcategory = 'A', attnotnull, atthasdef,
-          attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE 'nextval(%', format_type(t.oid, -1)
-        FROM typed JOIN pg_type t ON t.oid = type AND typtype <> 'd'
+          UNION ALL SELECT number, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,
+              greatest(modifier, typtypmod), relation, CASE typtype WHEN 'd' THEN list ELSE t.oid END
+            FROM typed JOIN pg_type t ON t.oid = type AND (typtype = 'd' OR typcategory = 'A' AND list IS NULL))
+        SELECT attname, t.oid, CASE typname WHEN 'money' THEN scale(0::money::numeric) ELSE modifier END,
+          list IS NOT NULL, attnotnull, atthasdef,
+          attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE 'nextval(%', format_type(coalesce(list, t.oid), -1)
+        FROM typed JOIN pg_type t ON t.oid = type AND typtype <> 'd' AND (typcategory <> 'A' OR list IS NOT NULL)
           JOIN pg_attribute ON attrelid = relation AND attnum = number
           LEFT JOIN pg_attrdef ON adrelid = relation AND adnum = number
         ORDER BY number)",

@@ -84,8 +84,9 @@ bool has_digit_after(std::string_view text, size_t skipped) {
 }
 
 /// A database reads many spellings of a time, and drops the parts that the column lacks, such as a zone or a date.
-bool may_lose_part_of_time(std::string_view given, database::SqlType type) {
+bool may_lose_part_of_time(std::string_view given, const database::Column& column) {
   using enum database::SqlType;
+  const database::SqlType type = column.type == other ? column.rounds_like : column.type;
   if (type < date || type > timestamp || (type != time && serde::parse_timestamp(given))) return false;
   const size_t colon = given.find(':');
   const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
@@ -95,7 +96,9 @@ bool may_lose_part_of_time(std::string_view given, database::SqlType type) {
       upper_case(trim(given.substr(std::min(given.find_first_not_of("0123456789:.", colon), given.size()))));
   // MySQL's TIME is a duration, such as "-1 02:00".
   if (type == time && given.find_first_not_of("0123456789 ", 1) < colon) return true;
-  return !rest.empty() && !contains(split_list(type == time ? "AM,PM,Z,+00,+00:00" : "AM,PM"), rest);
+  const bool keeps_zone = column.rounds_like == time;
+  return !keeps_zone && !rest.empty() &&
+         !contains(split_list(type == time ? "AM,PM,Z,+00,+00:00" : "AM,PM"), rest);
 }
 
 bool scalar_loses_precision(std::string_view given, const database::Column& column) {
@@ -106,7 +109,7 @@ bool scalar_loses_precision(std::string_view given, const database::Column& colu
   if (column.type == decimal) return decimal_loses_digits(given, column.scale);
   if (column.rounds_like == decimal)
     return given.find(',', given.find('.')) == given.npos && decimal_loses_digits(given, column.scale);
-  if (!column.has_affinity && may_lose_part_of_time(given, column.type)) return true;
+  if (!column.has_affinity && may_lose_part_of_time(given, column)) return true;
   const size_t colon = given.find(':');
   if (colon == given.npos || (column.has_affinity && column.type != date)) return false;
   if (column.type == date) {
