@@ -205,7 +205,7 @@ class Cast final : public TypeTransform {
     }
     if (serde::is_long_real(from, value)) {  // Java reads a double; only an int64 keeps more digits
       const double real = to_real(value, Type::float64);
-      if (to.type != Type::int64 || std::abs(real) > 0x1p63) value = Value::real(real);
+      if (to.type != Type::int64 || std::abs(real) >= 0x1p63) value = Value::real(real);
     }
     if (kind == Kind::boolean) value = Value::integer(value.as_boolean() ? 1 : 0);
     if (kind == Kind::string) {
