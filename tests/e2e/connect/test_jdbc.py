@@ -353,6 +353,18 @@ def test_gaps_prepared_transactions_and_the_limit_of_waiting(platform, db):
 
 
 @on(slow=["mariadb"])
+def test_many_sources_do_not_keep_the_list_of_transactions_stale_for_each_other(platform, db):
+    db.run("CREATE TABLE t (id int, at datetime NOT NULL)")
+    names = [f"in{i}" for i in range(30)]
+    for name in names:
+        config = source(db, mode="timestamp", timestamp_column_name="at", topic_prefix=name, poll_interval_ms="2000")
+        platform.worker.create(name, config)
+    db.run("INSERT INTO t VALUES (1, NOW())")
+    for name in names:
+        await_ids(platform, name, f"{name}t", [1])
+
+
+@on(slow=["mariadb"])
 def test_a_user_who_cannot_see_transactions_is_warned(platform, db):
     create_orders(db)
     db.run("CREATE OR REPLACE USER reader; GRANT SELECT ON demo.* TO reader; INSERT INTO orders (n, at) VALUES (1, '2020-01-01')")

@@ -394,8 +394,9 @@ class Mysql final : public Connection {
         }
         return open;
       }
-      ::poll(nullptr, 0,
-             110 + static_cast<int>(mark / 1000 % (int64_t{50} * attempt)));  // tasks must not retry in step
+      // The random pause doubles, or a few dozen tasks would keep the cache stale for each other.
+      for (int64_t ms = 110 + mark / 1000 % (50 << attempt); ms > 0 && !context_.stopping(); ms -= 100)
+        ::poll(nullptr, 0, static_cast<int>(std::min<int64_t>(ms, 100)));
       if (context_.stopping()) break;
     }
     return Error(ErrorCode::timed_out,
