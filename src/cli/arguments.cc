@@ -50,7 +50,10 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms)
 Result<std::pair<std::string, std::string>> parse_pair(std::string_view text) {
   const size_t equals = text.find('=');
   if (equals == std::string_view::npos || equals == 0) {
-    return Error(ErrorCode::invalid_argument, "\"" + std::string(text) + "\" is not of the form key=value");
+    // The rest can be a secret, as in "password:...".
+    const std::string start(text.substr(0, text.find_first_of("=: ")));
+    return Error(ErrorCode::invalid_argument,
+                 "the argument that starts with \"" + start + "\" is not of the form key=value");
   }
   return std::pair<std::string, std::string>(text.substr(0, equals), text.substr(equals + 1));
 }

@@ -145,6 +145,7 @@ TEST_CASE("pairs and lists of partitions") {
   CHECK(parse_pair("a=")->second.empty());
   CHECK(parse_pair("=b").code() == ErrorCode::invalid_argument);
   CHECK(parse_pair("ab").code() == ErrorCode::invalid_argument);
+  CHECK(parse_pair("password:secret").error().message.find("secret") == std::string::npos);
   CHECK(*parse_partitions("0,3,5-7") == std::vector<int32_t>{0, 3, 5, 6, 7});
   for (const char* bad : {"", ",", "a", "1-", "-1", "7-5", "1,,2", "0-2147483648", "0-99999999"}) {
     CAPTURE(bad);
