@@ -373,7 +373,7 @@ class Mysql final : public Connection {
 
     // innodb_trx is a cache that is refreshed only if it has not been read for 100 ms, by any client. It is current
     // if it shows this very statement. See findings/mariadb-innodb-trx-stays-stale.sh.
-    for (int attempt = 1; attempt <= 8; ++attempt) {
+    for (int attempt = 1; attempt <= 8 && !context_.stopping(); ++attempt) {
       const int64_t mark = io::PosixClock().mono_ns();
       TRY(execute("START TRANSACTION WITH CONSISTENT SNAPSHOT"));
       const Result<Rows> rows =
@@ -397,7 +397,6 @@ class Mysql final : public Connection {
       // The random pause doubles, or a few dozen tasks would keep the cache stale for each other.
       for (int64_t ms = 110 + mark / 1000 % (50 << attempt); ms > 0 && !context_.stopping(); ms -= 100)
         ::poll(nullptr, 0, static_cast<int>(std::min<int64_t>(ms, 100)));
-      if (context_.stopping()) break;
     }
     return Error(ErrorCode::timed_out,
                  "information_schema.innodb_trx is not current, because other clients read it all the time");

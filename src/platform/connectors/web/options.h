@@ -120,6 +120,31 @@ inline constexpr service::Option kSourceOptions[] = {
             "string converter."},
 };
 
+constexpr service::Option report_partitions(std::string_view name) {
+  return {.name = name,
+          .type = service::OptionType::number,
+          .default_value = "1",
+          .min = 1,
+          .doc = "The number of partitions if the topic has to be created."};
+}
+
+constexpr service::Option report_replication_factor(std::string_view name) {
+  return {.name = name,
+          .type = service::OptionType::number,
+          .default_value = "-1",
+          .min = -1,
+          .max = INT16_MAX,
+          .doc = "The replication factor if the topic has to be created. -1 means the broker's default."};
+}
+
+constexpr service::Option report_format(std::string_view name) {
+  return {.name = name,
+          .type = service::OptionType::choice,
+          .default_value = "json",
+          .allowed = "json,string",
+          .doc = "Whether this part of a report is a JSON string or plain text."};
+}
+
 inline constexpr service::Option kSinkOptions[] = {
     {.name = "http.api.url",
      .address = true,
@@ -181,51 +206,17 @@ inline constexpr service::Option kSinkOptions[] = {
     {.name = "reporter.result.topic.name",
      .doc = "Gets the response for each record that the server has accepted. The name can have "
             "`${connector}`. With `reporter.bootstrap.servers` the default is `${connector}-success`."},
-    {.name = "reporter.result.topic.partitions",
-     .type = service::OptionType::number,
-     .default_value = "1",
-     .min = 1,
-     .doc = "The number of partitions if the topic has to be created."},
-    {.name = "reporter.result.topic.replication.factor",
-     .type = service::OptionType::number,
-     .default_value = "-1",
-     .min = -1,
-     .max = INT16_MAX,
-     .doc = "The replication factor if the topic has to be created. -1 means the broker's default."},
-    {.name = "reporter.result.topic.key.format",
-     .type = service::OptionType::choice,
-     .default_value = "json",
-     .allowed = "json,string",
-     .doc = "Whether the key is a JSON string or plain text."},
-    {.name = "reporter.result.topic.value.format",
-     .type = service::OptionType::choice,
-     .default_value = "json",
-     .allowed = "json,string",
-     .doc = "Whether the value is a JSON string or plain text."},
+    report_partitions("reporter.result.topic.partitions"),
+    report_replication_factor("reporter.result.topic.replication.factor"),
+    report_format("reporter.result.topic.key.format"),
+    report_format("reporter.result.topic.value.format"),
     {.name = "reporter.error.topic.name",
      .doc =
          "The same for each record that the server has rejected; then the default is `${connector}-error`."},
-    {.name = "reporter.error.topic.partitions",
-     .type = service::OptionType::number,
-     .default_value = "1",
-     .min = 1,
-     .doc = "The number of partitions if the topic has to be created."},
-    {.name = "reporter.error.topic.replication.factor",
-     .type = service::OptionType::number,
-     .default_value = "-1",
-     .min = -1,
-     .max = INT16_MAX,
-     .doc = "The replication factor if the topic has to be created. -1 means the broker's default."},
-    {.name = "reporter.error.topic.key.format",
-     .type = service::OptionType::choice,
-     .default_value = "json",
-     .allowed = "json,string",
-     .doc = "Whether the key is a JSON string or plain text."},
-    {.name = "reporter.error.topic.value.format",
-     .type = service::OptionType::choice,
-     .default_value = "json",
-     .allowed = "json,string",
-     .doc = "Whether the value is a JSON string or plain text."},
+    report_partitions("reporter.error.topic.partitions"),
+    report_replication_factor("reporter.error.topic.replication.factor"),
+    report_format("reporter.error.topic.key.format"),
+    report_format("reporter.error.topic.value.format"),
     {.name = "report.errors.as",
      .type = service::OptionType::choice,
      .default_value = "error_string",

@@ -1,6 +1,5 @@
 #include "platform/sql/service/jobs.h"
 
-#include <nlohmann/json.hpp>
 #include "platform/sql/service/errors.h"
 
 namespace millrace::sql {
