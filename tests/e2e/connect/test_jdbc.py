@@ -52,7 +52,9 @@ def mariadb(authority, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def mysql(tmp_path_factory):
-    with Mysql8(tmp_path_factory.mktemp("mysql"), ["innodb-flush-log-at-trx-commit=2", "sync-binlog=0"]) as server:
+    settings = ["innodb-flush-log-at-trx-commit=2", "sync-binlog=0", "character-set-server=utf8mb4"]
+    with Mysql8(tmp_path_factory.mktemp("mysql"), settings) as server:
+        server.product = "mariadb"  # the tests choose their SQL by it
         yield server
 
 
@@ -194,7 +196,7 @@ OWN_TYPES = {
 }
 
 
-@on(*ALL, slow=["odbc-mariadb", *DIALECTS])
+@on(*ALL, slow=["odbc-mariadb", *DIALECTS, "mysql"])
 def test_types_both_ways(platform, db):
     """Into a topic; from there into a table like the first and into a new one; and from the new one into a topic."""
     types = COMMON_TYPES + (OWN_TYPES.get(db.route) or OWN_TYPES["odbc" if db.route in DIALECTS else db.product])
@@ -285,7 +287,7 @@ def test_a_task_that_a_transaction_blocks_is_waiting(platform, db, folder):
     assert_becomes(waiting, set(), "afterwards")
 
 
-@on(*SERVERS)
+@on(*SERVERS, slow=["mysql"])
 def test_a_row_that_commits_late_is_not_lost(platform, db):
     create_orders(db)
     modes = {"number-": "incrementing", "time-": "timestamp", "both-": "timestamp+incrementing"}
@@ -375,7 +377,7 @@ def test_a_user_who_cannot_see_transactions_is_warned(platform, db):
     platform.worker.await_task("in", says="rows that commit late can be missed: the database user lacks the privilege PROCESS")
 
 
-@on(slow=[*ALL, "odbc-mariadb", *DIALECTS])
+@on(slow=[*ALL, "odbc-mariadb", *DIALECTS, "mysql"])
 def test_offsets_have_the_format_of_the_java_connector(platform, db):
     kind = "datetime(6)" if db.product == "mariadb" else "timestamp"
     db.run(f"CREATE TABLE t (id int NOT NULL, at {kind} NOT NULL)")
@@ -519,7 +521,7 @@ def valid_history(db, table, kind):
     return records
 
 
-@on("mariadb", slow=["postgres", "odbc", "odbc-mariadb"])
+@on("mariadb", slow=["postgres", "odbc", "odbc-mariadb", "mysql"])
 def test_a_batch_gives_the_same_table_as_its_records_one_by_one(platform, db, seed):
     kinds = {f"{kind}{number}": kind for kind in DEPENDENT_ROWS for number in range(5)}
     count = 0
@@ -534,7 +536,7 @@ def test_a_batch_gives_the_same_table_as_its_records_one_by_one(platform, db, se
         assert db.rows(f"SELECT * FROM {name} ORDER BY id") == db.rows(f"SELECT * FROM original_{name} ORDER BY id"), name
 
 
-@on(slow=[*SERVERS, "sqlite"])
+@on(slow=[*SERVERS, "sqlite", "mysql"])
 def test_a_batch_follows_second_keys_and_collations(platform, db):
     def send(topic, *changes):
         produce(platform.bootstrap, topic, [{"key": k, "value": v and json.dumps(v), "partition": 0} for k, v in changes])
@@ -650,7 +652,7 @@ def test_sqlite_rounds_no_wide_number(platform, db):
     platform.worker.await_task("wide", "FAILED", says="column n")
 
 
-@on(slow=SERVERS)
+@on(slow=[*SERVERS, "mysql"])
 def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platform, db):
     columns = {"at": "timestamp" if db.product == "postgresql" else "datetime", "day": "date", "clock": "time"}
     good = [{"at": "2026-01-01T12:00:00+02:00", "day": "20260101", "clock": "12:30"}, {"at": "2026/1/2 3:04:05"}]
@@ -745,7 +747,7 @@ def test_a_bad_record_fails_the_task_and_nothing_is_cut_or_written_twice(platfor
     assert db.rows("SELECT count(*), min(name) FROM t") == [("10", "long")]
 
 
-@on(slow=[*ALL, "odbc-mariadb", *DIALECTS])
+@on(slow=[*ALL, "odbc-mariadb", *DIALECTS, "mysql"])
 def test_create_evolve_update_and_kafka_keys(platform, db):
     first = struct(id="int32", name="string")
     second = struct(id="int32", name="string", place=struct(optional=True, x="int32"))
@@ -852,7 +854,7 @@ def test_a_tombstone_that_names_no_table_is_reported(platform, db):
     assert (db.rows("SELECT id FROM a"), db.rows("SELECT id FROM b")) == ([], [("2",)])
 
 
-@on(slow=["mariadb"])
+@on(slow=["mariadb", "mysql"])
 def test_the_bits_of_debezium_keep_their_value(platform, db):
     db.run("CREATE TABLE bits (id int, b bit(10), raw blob)")
     bits = {"type": "bytes", "name": "io.debezium.data.Bits"}
@@ -963,7 +965,7 @@ def test_a_database_that_is_killed_is_waited_for(platform, db):
     assert PASSWORD not in platform.log_path.read_text()
 
 
-@on(slow=SERVERS)
+@on(slow=[*SERVERS, "mysql"])
 def test_the_database_changes_no_key_number_or_name(platform, db):
     counted = "AUTO_INCREMENT" if db.product == "mariadb" else "GENERATED ALWAYS AS IDENTITY"
     db.run(f"CREATE TABLE numbers (id int {counted} PRIMARY KEY, n bigint)")
@@ -982,7 +984,7 @@ def test_the_database_changes_no_key_number_or_name(platform, db):
         platform.worker.await_task("long", "FAILED", says="63 bytes")
 
 
-@on(slow=SERVERS)
+@on(slow=[*SERVERS, "mysql"])
 def test_a_value_that_would_lose_digits_is_rejected(platform, db):
     def send(*rows):
         sent.extend(rows)
