@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <deque>
 
 #include "base/strings/text.h"
@@ -133,9 +134,10 @@ class GraphTask final : public Task, private OperatorContext {
     if (!take_prefix(text, kClocksPrefix)) return;
     std::vector<int64_t> numbers;
     for (const std::string_view item : split_list(text)) {
-      const std::optional<int64_t> number = parse_integer(item, -1, kTimeMsMax);
-      if (!number) return;
-      numbers.push_back(*number);
+      int64_t number = 0;  // not by parse_integer(), because CommittedState follows the last number
+      const std::errc error = std::from_chars(item.data(), item.data() + item.size(), number).ec;
+      if (error != std::errc() || number < -1 || number > kTimeMsMax) return;
+      numbers.push_back(number);
     }
     if (numbers.size() != clocks_.size() || numbers.front() < progress_) return;
     std::copy(numbers.begin(), numbers.end(), clocks_.begin());

@@ -1,8 +1,9 @@
 #include "platform/streams/runtime/open_task.h"
 
+#include <charconv>
+
 #include "base/binary/crc32c.h"
 #include "base/contains.h"
-#include "base/strings/text.h"
 #include "platform/streams/state/state_directory.h"
 
 namespace millrace::streams {
@@ -18,9 +19,11 @@ int64_t checksum_of(record::HeaderRange headers, int64_t timestamp_ms) {
 
 /// How long a compacted changelog keeps a tombstone at least.
 int64_t tombstone_lifetime_ms(const ApplicationOptions& options) {
-  constexpr int64_t kDayMs = 24 * 3600 * 1000;
-  const auto given = options.topic_configs.find("delete.retention.ms");
-  return given == options.topic_configs.end() ? kDayMs : parse_integer(given->second).value_or(kDayMs);
+  int64_t ms = 24 * 3600 * 1000;
+  if (const auto given = options.topic_configs.find("delete.retention.ms");
+      given != options.topic_configs.end())
+    (void)std::from_chars(given->second.data(), given->second.data() + given->second.size(), ms);
+  return ms;
 }
 
 }  // namespace
