@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/strings/text.h"
 #include "group/classic/classic_protocol.h"
 #include "group/shard.h"

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/saturating.h"
 #include "group/shard.h"
 

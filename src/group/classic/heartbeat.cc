@@ -1,7 +1,6 @@
 // Heartbeat (12): keeps a member's session alive and reports rebalances. v3: group instance id.
 #include <utility>
 
-#include "base/assert.h"
 #include "group/classic/classic_protocol.h"
 
 namespace millrace::group {

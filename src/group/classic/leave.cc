@@ -2,7 +2,6 @@
 // id. Below v3 one member, with its error at the top level; v3: several, each with its own error; v5: reason.
 #include <utility>
 
-#include "base/assert.h"
 #include "group/classic/classic_protocol.h"
 
 namespace millrace::group {
