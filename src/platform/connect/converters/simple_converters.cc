@@ -1,6 +1,5 @@
 // The converters for strings, bytes, numbers and headers.
 
-#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/converters/converters.h"
 #include "platform/connect/converters/plugins.h"

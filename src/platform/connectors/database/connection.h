@@ -48,8 +48,8 @@ struct Column {
   bool in_session_zone = false;  ///< a timestamp that the server converts to the session's time zone
   /// SQLite: the column stores a number that is no 64-bit integer as a double, and other text as it is.
   bool has_affinity = false;
-  SqlType rounds_like =
-      SqlType::other;  ///< for a `type` of other that has a scale: PostgreSQL's money and timetz
+  /// For a `type` of other that has a scale: PostgreSQL's money and timetz.
+  SqlType rounds_like = SqlType::other;
 
   // Not known for the columns of a result.
   bool nullable = true;

@@ -406,9 +406,11 @@ class Mysql final : public Connection {
 
   /// A date with a zero month or day counts only if no column has a real one. NULLIF() would make MySQL compare texts.
   std::string first_timestamp(std::vector<std::string> columns) const override {
-    for (size_t i = 0, count = columns.size(); count > 1 && i < count; ++i)
-      columns.push_back(
-          std::exchange(columns[i], fmt::format("IF(MONTH({0}) AND DAY({0}), {0}, NULL)", columns[i])));
+    if (columns.size() == 1) return columns[0];  // so that its index is used
+    std::vector<std::string> real;
+    for (const std::string& column : columns)
+      real.push_back(fmt::format("IF(MONTH({0}) AND DAY({0}), {0}, NULL)", column));
+    columns.insert(columns.begin(), real.begin(), real.end());
     return Connection::first_timestamp(std::move(columns));
   }
   std::string_view invalid_timestamp() const override { return "0"; }

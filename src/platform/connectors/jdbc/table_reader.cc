@@ -395,8 +395,8 @@ Status TableReader::advance(std::span<const database::Cell> row) {
     if (!parsed)
       return Error(ErrorCode::invalid_record,
                    "a value of the timestamp column is not a valid time, such as MySQL's zero date or Unix "
-                   "seconds in SQLite; "
-                   "correct it, name a second timestamp column, or use a query that converts or omits it");
+                   "seconds in SQLite; correct it, name a second timestamp column, or use a query that "
+                   "converts or omits it");
     row = row.first(row.size() - 1);
     if (settings_.by_number) {
       position_.time = parsed->time;
