@@ -126,7 +126,7 @@ TEST_CASE("task: the latest valid clocks are restored") {
   const std::string early = first.task->clocks();
   first.add(0, {"k=a@7"});
   first.run();
-  second.task->restore_clocks(first.task->clocks());
+  second.task->restore_clocks(first.task->clocks() + ";state=0");  // as in the metadata of a commit
   for (const char* other : {early.c_str(), "", "AgAAAA==", "clocks=9", "clocks=9,x", "clocks=9,-5"})
     second.task->restore_clocks(other);
   CHECK(second.task->stream_time_ms() == 7);
