@@ -581,7 +581,7 @@ def test_a_number_without_a_schema_keeps_its_digits(platform, db):
 def test_transforms_take_a_long_number_without_a_schema_for_a_double(platform, db):
     db.run("CREATE TABLE t (whole int, huge bigint, masked real)")
     rows = ['{"whole": 30000000000.099998, "huge": 9.9999999999999992e22, "masked": 19.989999999999998}']
-    rows += ['{"whole": 1.2345678901234567e16, "huge": 9223372036854775808.0, "masked": 1.2345678901234567e16}']
+    rows += ['{"whole": 1.2345678901234567e18, "huge": 9223372036854775808.0, "masked": 1.2345678901234567e18}']
     produce(platform.bootstrap, "t", rows)
     steps = {"transforms": "c,m", "transforms.c.type": "Cast$Value", "transforms.c.spec": "whole:int32,huge:int64"}
     steps |= {"transforms.m.type": "MaskField$Value", "transforms.m.fields": "masked", "transforms.m.replacement": "1.5"}

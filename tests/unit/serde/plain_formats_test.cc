@@ -81,6 +81,7 @@ TEST_CASE("plain json: without a schema a number is a double only if that keeps 
   for (const char* json : {"1.123456789012345678", "-12345678901234567890.5", "9007199254740993.0",
                            "0.10000000000000001", "70368744177664.09"})
     CHECK(decoded(*decoder, json) == json);
+  CHECK(decoded(*decoder, "1.2345678901234567e16") == "12345678901234567");  // sinks use this text as a key
   // Only the shortest form of a double is written again with the same digits.
   for (const char* json : {"0.30000000000000004", "0.10000000000000000000", "5.684341886080802e-14"})
     CHECK(decoder->decode(as_bytes(json), arena).value().kind() == Kind::real);

@@ -475,9 +475,7 @@ class PlainJsonDecoder final : public Decoder {
     const bool is_whole = token.text.find_first_of(".eE") == token.text.npos;
     if (const auto real = parse_real(token.text); real && !is_whole && !real_loses_digits<double>(token.text))
       return Value::real(*real);
-    TRY_ASSIGN(const Value exact, decimal_from_text(token.text, *arena_));
-    // By its scale is_long_real() tells 1.2345678901234567e16 from a whole number.
-    return is_whole || exact.scale() != 0 ? exact : fit_decimal({.scale = int16_t{1}}, exact, *arena_);
+    return decimal_from_text(token.text, *arena_);
   }
 
   /// Takes the first of the branches that fit and drop the fewest members.
