@@ -394,9 +394,9 @@ Status TableReader::advance(std::span<const database::Cell> row) {
     const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(row.back().value_or(""));
     if (!parsed)
       return Error(ErrorCode::invalid_record,
-                   "a value of the timestamp column is not a valid time, such as MySQL's zero date or Unix "
-                   "seconds in SQLite; correct it, name a second timestamp column, or use a query that "
-                   "converts or omits it");
+                   "a value of the timestamp column is not a valid time; correct it, or use a query that "
+                   "converts or omits it. For MySQL's zero date, you can name a second timestamp column. "
+                   "SQLite needs ISO 8601 text or Unix milliseconds, not seconds");
     row = row.first(row.size() - 1);
     if (settings_.by_number) {
       position_.time = parsed->time;
