@@ -63,7 +63,7 @@ def damaged_replica(cluster):
 
 def flip(node, topic):
     """One bit in the oldest segment, which is closed; how much the node has said before."""
-    segment = min((node.directory / f"{topic}-0").glob("*.log"))
+    segment = node.segments(topic)[0]
     with segment.open("r+b") as f:
         f.seek(100_000)
         byte = f.read(1)
@@ -93,7 +93,7 @@ def test_damage_is_repaired_in_a_cluster_that_has_grown_from_one_node(folder, da
             producer.produce("t", b"x" * 5_000)
         assert producer.flush(30) == 0
         node = nodes[damaged]
-        assert eventually(lambda: len(list((node.directory / "t-0").glob("*.log"))) > 1), "a segment is closed"
+        assert eventually(lambda: len(node.segments("t")) > 1), "a segment is closed"
         since = flip(node, "t")
         assert poll_until(lambda: "damaged and is rebuilt" in said(node, since), 30, 0.2), said(node, since)[-2000:]
 
@@ -147,14 +147,14 @@ def test_a_replica_is_rebuilt_when_its_deleted_segment_ends(cluster, config):
     produce(cluster.servers, topic, records[:150])
     node = cluster.nodes[cluster.partitions(topic)[0].leader % 3 + 1]
     since = node.log_path.stat().st_size
-    max((node.directory / f"{topic}-0").glob("*.log")).unlink()
+    node.segments(topic)[-1].unlink()
     if "max.compaction.lag.ms" in config:
         assert eventually(lambda: "damaged and is rebuilt" in said(node, since), 30)
     produce(cluster.servers, topic, records[150:])
     assert eventually(lambda: "damaged and is rebuilt" in said(node, since), 30)
     assert "was deleted while it was in use" in said(node, since)
     assert cluster.wait_full(topic, 40), said(node, since)[-2000:]
-    assert sum(file.stat().st_size for file in (node.directory / f"{topic}-0").glob("*.log")) > 300 * 5_000
+    assert node.segment_bytes(topic) > 300 * 5_000
 
 
 def test_a_directory_without_a_topic_id_is_not_given_to_a_later_topic(broker):

@@ -203,7 +203,7 @@ def test_cold_damage(broker):
         for i in range(30):
             c.produce("cold", batch([b"%d" % i + bytes(100_000)]))
     broker.stop()
-    path = sorted((broker.directory / "cold-0").glob("*.log"))[0]
+    path = broker.segments("cold")[0]
     flip(path, path.stat().st_size // 2 + 1000, bit=4)
     evict(path)
     broker.start()
