@@ -676,6 +676,23 @@ def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platf
 
 
 @on("mariadb", slow=["mysql"])
+def test_mysql_adds_no_century_and_rounds_no_real_to_its_scale(platform, db):
+    db.run("CREATE TABLE t (y year, f float(7,2), d double(7,2), allowed double(7,2))")
+    good = [{"y": 2069, "f": 1.14, "d": 1.14}, {"y": 0, "f": 3, "d": "-0.01"}, {"allowed": 1.006}]
+    bad = [{"y": 69}, {"y": "7"}, {"y": 99.0}, {"f": 1.125}, {"d": 1.005}, {"d": "1e-9"}]
+    # What these columns really hold, and change data capture therefore sends, has more than two places.
+    db.run("CREATE TABLE s LIKE t")
+    db.run("INSERT INTO s (f, d) VALUES " + ", ".join(f"({cents / 100}, {cents / 100})" for cents in range(-200, 200)))
+    stored = [{"f": float(f), "d": float(d)} for f, d in db.rows("SELECT f + 0e0, d + 0e0 FROM s")]
+    assert any(round(row["d"], 2) != row["d"] for row in stored)
+    rows = good + stored + bad
+    produce(platform.bootstrap, "t", [{"value": json.dumps(row), "partition": 0} for row in rows])
+    platform.worker.create("out", sink(db, topics="t", rounded_columns="allowed") | TOLERANT)
+    platform.worker.await_committed("out", len(rows))
+    assert values(platform, "dead") == bad
+
+
+@on("mariadb", slow=["mysql"])
 def test_after_a_zero_date_the_next_timestamp_column_counts(platform, db):
     db.run("CREATE TABLE t (id int, updated datetime, created datetime NOT NULL)")
     db.run("INSERT INTO t VALUES (1, '2026-01-02', '2026-01-01')")

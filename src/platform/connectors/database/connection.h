@@ -48,7 +48,7 @@ struct Column {
   bool in_session_zone = false;  ///< a timestamp that the server converts to the session's time zone
   /// SQLite: the column stores a number that is no 64-bit integer as a double, and other text as it is.
   bool has_affinity = false;
-  /// For a `type` of other that has a scale: PostgreSQL's money and timetz.
+  /// For other types that have a scale: PostgreSQL's money and timetz, and MySQL's FLOAT(M,D) and DOUBLE(M,D).
   SqlType rounds_like = SqlType::other;
 
   // Not known for the columns of a result.

@@ -95,7 +95,8 @@ Column mysql_column(const MYSQL_FIELD& field) {
     default:
       break;
   }
-  if (column.type == time || column.type == timestamp) column.scale = static_cast<int16_t>(field.decimals);
+  if (column.type == time || column.type == timestamp || column.type == float32 || column.type == float64)
+    column.scale = static_cast<int16_t>(field.decimals);
   return column;
 }
 
@@ -276,7 +277,9 @@ class Mysql final : public Connection {
     for (size_t i = 0; i < std::min(described.size(), columns_.size()); ++i) {
       const auto& r = (*rows)[i];
       described[i] = columns_[i];
-      if (r[1].starts_with("bit(")) described[i].native_type = "bit";
+      described[i].native_type = r[1].substr(0, r[1].find('('));
+      if (r[1].starts_with("float(") || r[1].starts_with("double("))
+        described[i].rounds_like = SqlType::decimal;
       for (const char* type : {"bit(", "set(", "inet", "binary(", "float(", "double("})
         described[i].rewrites_values |= r[1].starts_with(type);
       described[i].is_padded = r[1].starts_with("char(");

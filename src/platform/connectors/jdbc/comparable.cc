@@ -1,5 +1,6 @@
 #include "platform/connectors/jdbc/comparable.h"
 
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -75,6 +76,18 @@ bool decimal_loses_digits(std::string_view number, int scale) {
   return !digits.text.empty() && digits.places > scale;
 }
 
+template <class Real>
+bool real_loses_precision(std::string_view given, const database::Column& column) {
+  if (serde::real_loses_digits<Real>(given, serde::Printed::in_any_length)) return true;
+  if (column.rounds_like != database::SqlType::decimal || !decimal_loses_digits(given, column.scale))
+    return false;
+  // MySQL rounds the fraction separately, so a DOUBLE(5,2) holds 1.14 as 1.1400000000000001. That can be copied.
+  const double number = parse_real<double>(given).value_or(0);
+  const double whole = std::floor(number);
+  const double steps = std::pow(10.0, column.scale);
+  return static_cast<Real>(whole + std::rint((number - whole) * steps) / steps) != static_cast<Real>(number);
+}
+
 /// Whether the digits, colons and points at the start of `text` have a digit other than 0 after the first `skipped`.
 bool has_digit_after(std::string_view text, size_t skipped) {
   for (size_t i = 0; i < text.size() && (text[i] == '.' || (text[i] >= '0' && text[i] <= ':')); ++i) {
@@ -103,8 +116,8 @@ bool may_lose_part_of_time(std::string_view given, const database::Column& colum
 
 bool scalar_loses_precision(std::string_view given, const database::Column& column) {
   using enum database::SqlType;
-  if (column.type == float32) return serde::real_loses_digits<float>(given, serde::Printed::in_any_length);
-  if (column.type == float64) return serde::real_loses_digits<double>(given, serde::Printed::in_any_length);
+  if (column.type == float32) return real_loses_precision<float>(given, column);
+  if (column.type == float64) return real_loses_precision<double>(given, column);
   if (column.has_affinity && !parse_integer(given) && serde::real_loses_digits<double>(given)) return true;
   if (column.type == decimal) return decimal_loses_digits(given, column.scale);
   if (column.rounds_like == decimal)
@@ -125,8 +138,9 @@ bool scalar_loses_precision(std::string_view given, const database::Column& colu
 
 bool can_lose_precision(database::SqlType given, const database::Column& column) {
   using enum database::SqlType;
+  if (column.rounds_like != other) return true;
   if (column.type == float32 || column.type == float64) return given != float32 && given != column.type;
-  if (column.has_affinity || column.rounds_like != other) return true;
+  if (column.has_affinity) return true;
   if (column.type == decimal) return column.precision > 0;
   return column.type >= date && column.type <= zoned_timestamp;
 }

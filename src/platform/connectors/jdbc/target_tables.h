@@ -36,7 +36,9 @@ struct Layout {
   bool would_round(size_t i, serde::Value value, std::string_view text) const {
     if (!fields[i].checks_digits) return false;
     // This saves the slow check for the doubles of records without a schema.
-    if (value.kind() == serde::Kind::real && columns[i].type == database::SqlType::float64) return false;
+    if (value.kind() == serde::Kind::real && columns[i].type == database::SqlType::float64 &&
+        columns[i].rounds_like == database::SqlType::other)
+      return false;
     return loses_precision(text, columns[i]);
   }
   /// A delete also fits the layout of a write, whose key comes first.
