@@ -37,59 +37,23 @@ bool continues(std::string_view line) {
   return backslashes % 2 == 1;
 }
 
-std::optional<uint32_t> four_hex_digits(std::string_view text) {
-  if (text.size() < 4) return std::nullopt;
-  uint32_t unit = 0;
-  for (const char c : text.substr(0, 4)) {
-    uint32_t digit = 0;
-    if (c >= '0' && c <= '9') {
-      digit = static_cast<uint32_t>(c - '0');
-    } else if (c >= 'a' && c <= 'f') {
-      digit = static_cast<uint32_t>(c - 'a') + 10;
-    } else if (c >= 'A' && c <= 'F') {
-      digit = static_cast<uint32_t>(c - 'A') + 10;
-    } else {
-      return std::nullopt;
-    }
-    unit = unit * 16 + digit;
-  }
-  return unit;
-}
-
-/// Decodes the \uXXXX whose digits start at `text[at]` (a surrogate pair for a character beyond the basic
-/// plane) and moves `at` past it. False: malformed.
-bool decode_unicode(std::string_view text, size_t& at, std::string& out) {
-  const std::optional<uint32_t> high = four_hex_digits(text.substr(at));
-  if (!high) return false;
-  at += 4;
-  if (*high < 0xD800 || *high > 0xDFFF) {
-    append_code_point(*high, out);
-    return true;
-  }
-  if (*high > 0xDBFF || text.substr(at, 2) != "\\u") return false;
-  const std::optional<uint32_t> low = four_hex_digits(text.substr(at + 2));
-  if (!low || *low < 0xDC00 || *low > 0xDFFF) return false;
-  at += 6;
-  append_code_point(0x10000 + ((*high - 0xD800) << 10) + (*low - 0xDC00), out);
-  return true;
-}
-
 /// `text` with its escapes resolved; nullopt: a malformed \u.
 std::optional<std::string> unescaped(std::string_view text) {
   std::string out;
   out.reserve(text.size());
-  for (size_t i = 0; i < text.size();) {
-    if (text[i] != '\\') {
-      out.push_back(text[i++]);
-      continue;
+  while (true) {
+    const std::string_view plain = text.substr(0, text.find('\\'));
+    out += plain;
+    text.remove_prefix(plain.size());
+    if (text.size() < 2) break;  // a lone backslash at the end is dropped
+    if (const char c = text[1]; c == 'u') {
+      const std::optional<char32_t> code = take_unicode_escape(text);
+      if (!code || is_surrogate(*code)) return std::nullopt;
+      append_code_point(*code, out);
+    } else {
+      out.push_back(c == 't' ? '\t' : c == 'n' ? '\n' : c == 'r' ? '\r' : c == 'f' ? '\f' : c);
+      text.remove_prefix(2);
     }
-    if (++i == text.size()) break;  // a lone backslash at the end of the text
-    const char c = text[i++];
-    if (c == 'u') {
-      if (!decode_unicode(text, i, out)) return std::nullopt;
-      continue;
-    }
-    out.push_back(c == 't' ? '\t' : c == 'n' ? '\n' : c == 'r' ? '\r' : c == 'f' ? '\f' : c);
   }
   return out;
 }

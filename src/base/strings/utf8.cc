@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/binary/short_bytes.h"
+#include "base/strings/text.h"
 
 namespace millrace {
 
@@ -72,6 +73,21 @@ std::u16string take_utf16(std::string_view& text) {
   const char32_t code = take_code_point(text);
   if (code < 0x10000) return {static_cast<char16_t>(code)};
   return {static_cast<char16_t>(0xd7c0 + (code >> 10)), static_cast<char16_t>(0xdc00 + (code & 0x3ff))};
+}
+
+std::optional<char32_t> take_unicode_escape(std::string_view& text) {
+  const auto take_unit = [&](uint32_t least, uint32_t most) -> std::optional<char32_t> {
+    constexpr size_t kEscapeBytes = 6;
+    if (!text.starts_with("\\u") || text.size() < kEscapeBytes) return std::nullopt;
+    const std::optional<uint32_t> unit = parse_integer<uint32_t>(text.substr(2, 4), least, most, 16);
+    if (unit) text.remove_prefix(kEscapeBytes);
+    return unit;
+  };
+  const std::optional<char32_t> high = take_unit(0xd800, 0xdbff);
+  if (!high) return take_unit(0, 0xffff);
+  const std::optional<char32_t> low = take_unit(0xdc00, 0xdfff);
+  if (!low) return high;
+  return 0x10000 + ((*high - 0xd800) << 10) + (*low - 0xdc00);
 }
 
 }  // namespace millrace

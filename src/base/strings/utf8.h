@@ -1,6 +1,7 @@
 // Validating and decoding UTF-8.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "base/bytes.h"
@@ -25,5 +26,13 @@ void append_code_point(char32_t code, std::string& out);
 char32_t take_code_point(std::string_view& text);
 /// Likewise, but returns the one or two UTF-16 units that Java has for it.
 std::u16string take_utf16(std::string_view& text);
+
+/// Whether `code` is half of a UTF-16 surrogate pair, and so no character.
+constexpr bool is_surrogate(char32_t code) {
+  return code >= 0xd800 && code < 0xe000;
+}
+/// Removes "\uXXXX" from the front of `text`, or both escapes of a surrogate pair (RFC 8259, section 7). Returns the
+/// code point, which can be a lone surrogate. If `text` starts otherwise, it is unchanged and there is no value.
+std::optional<char32_t> take_unicode_escape(std::string_view& text);
 
 }  // namespace millrace

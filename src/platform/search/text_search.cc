@@ -7,7 +7,6 @@
 
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
-#include "platform/serde/json/tokens.h"
 
 namespace millrace::search {
 namespace {
@@ -27,11 +26,7 @@ Block folded_block(const char* bytes) {
 /// Removes one escape of RFC 8259, section 7, from the front of `text`. Anything else is copied as it is.
 void take_escape(std::string_view& text, std::string& out) {
   constexpr std::string_view kLetters = "\"\\/bfnrt", kMeanings = "\"\\/\b\f\n\r\t";
-  if (std::optional<uint32_t> code = serde::take_json_code_unit(text)) {
-    if (*code >> 10 == 0xD800 >> 10)
-      code = 0x10000 + ((*code & 0x3FF) << 10 | (serde::take_json_code_unit(text).value_or(0) & 0x3FF));
-    return append_code_point(*code, out);
-  }
+  if (const std::optional<char32_t> code = take_unicode_escape(text)) return append_code_point(*code, out);
   const size_t letter = text.size() < 2 ? kLetters.npos : kLetters.find(text[1]);
   out += letter == kLetters.npos ? '\\' : kMeanings[letter];
   text.remove_prefix(letter == kLetters.npos ? 1 : 2);

@@ -19,5 +19,26 @@ TEST_CASE("what is UTF-8 and what is not") {
   }
 }
 
+TEST_CASE("a Unicode escape takes the next one only if the two are a surrogate pair") {
+  const std::tuple<std::string_view, int64_t, std::string_view> cases[] = {
+      // the text, its code point or -1, and what remains
+      {R"(\u00e4\u00e4)", 0xe4, R"(\u00e4)"},
+      {R"(\uD800\udc00x)", 0x10000, "x"},
+      {R"(\udbff\udfff)", 0x10ffff, ""},
+      {R"(\ud800\u0041)", 0xd800, R"(\u0041)"},
+      {R"(\udc00\udc00)", 0xdc00, R"(\udc00)"},
+      {R"(\ud800\udc0)", 0xd800, R"(\udc0)"},
+      {R"(\u-041)", -1, R"(\u-041)"},
+      {R"(\u041)", -1, R"(\u041)"},
+      {"", -1, ""}};
+  for (const auto& [text, expected, remains] : cases) {
+    CAPTURE(text);
+    std::string_view rest = text;
+    const std::optional<char32_t> code = take_unicode_escape(rest);
+    CHECK((code ? int64_t{*code} : -1) == expected);
+    CHECK(rest == remains);
+  }
+}
+
 }  // namespace
 }  // namespace millrace

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/strings/text.h"
+#include "base/strings/utf8.h"
 #include "platform/serde/json/tokens.h"
 
 namespace millrace::serde {
@@ -54,13 +55,9 @@ std::string repaired_json(std::string_view given) {
   const std::string_view text = repaired;
   for (size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {
     std::string_view rest = text.substr(at);
-    const uint32_t unit = take_json_code_unit(rest).value_or(0);
-    if (unit < 0xd800 || unit > 0xdfff) continue;
-    if (unit < 0xdc00 && (take_json_code_unit(rest).value_or(0) & 0xfc00) == 0xdc00) {
-      at += kEscapeBytes;
-    } else {
-      std::string_view("\\ufffd").copy(&repaired[at], kEscapeBytes);
-    }
+    const char32_t code = take_unicode_escape(rest).value_or(0);
+    if (is_surrogate(code)) std::string_view("\\ufffd").copy(&repaired[at], kEscapeBytes);
+    if (code > 0xffff) at += kEscapeBytes;  // the second half of the pair
   }
   return repaired;
 }

@@ -46,14 +46,6 @@ std::string_view take_json_token(std::string_view& json) {
   return token;
 }
 
-std::optional<uint32_t> take_json_code_unit(std::string_view& text) {
-  constexpr size_t kLength = 6;
-  if (!text.starts_with("\\u") || text.size() < kLength) return std::nullopt;
-  const std::optional<uint32_t> unit = parse_integer<uint32_t>(text.substr(2, 4), 0, 0xffff, 16);
-  if (unit) text.remove_prefix(kLength);
-  return unit;
-}
-
 void append_compact_json(std::string_view json, std::string& out) {
   std::unique_ptr<Decoder> decoder;
   Arena arena;

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,8 +15,6 @@ size_t json_string_size(std::string_view text);
 
 /// Removes white space and then a string, a number, a word or a punctuation mark. Empty at the end.
 std::string_view take_json_token(std::string_view& json);
-/// Removes "\uXXXX" from the front, and returns its UTF-16 unit.
-std::optional<uint32_t> take_json_code_unit(std::string_view& text);
 /// Appends `json` without white space and needless escapes.
 void append_compact_json(std::string_view json, std::string& out);
 

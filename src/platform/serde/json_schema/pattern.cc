@@ -22,9 +22,6 @@ std::string translate_escape(std::string_view& rest, bool in_class) {
   const char letter = rest.front();
   rest.remove_prefix(1);
   if (letter == 'u' && rest.starts_with('{')) return "\\x";
-  if (letter == 'u' && rest.size() >= 4) {
-    return fmt::format("\\x{{{}}}", std::exchange(rest, rest.substr(4)).substr(0, 4));
-  }
   if (letter == 'c' && !rest.empty())
     return fmt::format("\\x{:02x}", std::exchange(rest, rest.substr(1))[0] & 31);
   if (letter == 's') return in_class ? fmt::format("{}\\s", kEcmaSpaces) : fmt::format("[{}]", kEcmaSpaces);
@@ -44,7 +41,9 @@ std::string translate(std::string_view rest, bool keeps_names, int64_t& bytes_le
   std::string result;
   bool in_class = false;
   while (!rest.empty()) {
-    if (rest.size() > 1 && take_prefix(rest, "\\")) {
+    if (const std::optional<char32_t> code = take_unicode_escape(rest)) {
+      result += fmt::format("\\x{{{:x}}}", uint32_t{*code});
+    } else if (rest.size() > 1 && take_prefix(rest, "\\")) {
       if (rest[0] == 'p' || rest[0] == 'P') bytes_left -= kUnicodeClassBytes;
       const bool is_set = rest.substr(0, 1).find_first_of("dDsSwWpP") == 0;
       result += translate_escape(rest, in_class);

@@ -14,10 +14,6 @@ namespace {
 
 constexpr std::string_view kUnknownEncoding = "the encoding must be hex, base64, utf8 or ascii";
 
-std::optional<uint32_t> read_hex(std::string_view digits) {
-  return parse_integer<uint32_t>(digits, 0, UINT32_MAX, 16);
-}
-
 /// Also reads 0x1f and X'1f'. Only after 0x may the number of digits be odd.
 Value bytes_from_hex(FunctionCall& call, std::string_view text) {
   if (text.size() > 2 && text.ends_with('\'') && (take_prefix(text, "X'") || take_prefix(text, "x'")))
@@ -106,7 +102,7 @@ Value number_from_bytes(FunctionCall& call) {
 
 /// Java encodes half of a surrogate pair as '?'.
 void append_character(uint32_t code, std::string& out) {
-  append_code_point(code >= 0xd800 && code < 0xe000 ? U'?' : code, out);
+  append_code_point(is_surrogate(code) ? U'?' : code, out);
 }
 
 Value character_of_code(FunctionCall& call) {
@@ -118,11 +114,7 @@ Value character_of_code(FunctionCall& call) {
 
 /// The text starts with an escape. Other characters and more escapes can follow.
 Value character_of_escape(FunctionCall& call) {
-  constexpr size_t kEscapeSize = 6;
   std::string_view text = call.text(0);
-  const auto next_unit = [&] {
-    return text.starts_with("\\u") && text.size() >= kEscapeSize ? read_hex(text.substr(2, 4)) : std::nullopt;
-  };
   if (!text.starts_with("\\u")) return {};
   std::string& out = call.buffer();
   while (!text.empty()) {
@@ -130,14 +122,8 @@ Value character_of_escape(FunctionCall& call) {
       out += take_character(text);
       continue;
     }
-    std::optional<uint32_t> code = next_unit();
+    const std::optional<char32_t> code = take_unicode_escape(text);
     if (!code) return {};
-    text.remove_prefix(kEscapeSize);
-    if (const uint32_t low = next_unit().value_or(0);
-        (*code & ~0x3ffu) == 0xd800 && (low & ~0x3ffu) == 0xdc00) {
-      code = 0x10000 + ((*code & 0x3ff) << 10) + (low & 0x3ff);
-      text.remove_prefix(kEscapeSize);
-    }
     append_character(*code, out);
   }
   return call.copy_result(out);

@@ -71,7 +71,7 @@ std::vector<uint32_t> sequences_of(std::string_view form) {
 }
 
 char* put_utf8(char32_t c, char* out) {
-  const bool is_character = c <= 0x10ffff && (c < 0xd800 || c >= 0xe000);
+  const bool is_character = c <= 0x10ffff && !is_surrogate(c);
   return put_code_point(is_character ? c : U'?', out);
 }
 
