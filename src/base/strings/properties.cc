@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 
 namespace millrace {
@@ -20,14 +21,10 @@ std::string_view without_leading_blanks(std::string_view text) {
 
 /// Removes one line from `text` and returns it without its end (\n, \r\n or \r).
 std::string_view take_line(std::string_view& text) {
-  const size_t end = text.find_first_of("\r\n");
-  const std::string_view line = text.substr(0, end);
-  if (end == std::string_view::npos) {
-    text = {};
-  } else {
-    const bool two = text[end] == '\r' && end + 1 < text.size() && text[end + 1] == '\n';
-    text.remove_prefix(end + (two ? 2 : 1));
-  }
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  text.remove_prefix(line.size());
+  take_prefix(text, "\r");
+  take_prefix(text, "\n");
   return line;
 }
 

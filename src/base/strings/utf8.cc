@@ -59,13 +59,14 @@ void append_code_point(char32_t code, std::string& out) {
 char32_t take_code_point(std::string_view& text) {
   const auto lead = static_cast<uint8_t>(text[0]);
   const size_t size = character_size(lead);
-  if (size == 0 || !is_utf8(as_bytes(text.substr(0, size)))) {
-    text.remove_prefix(1);
-    return lead < 0x80 ? lead : U'\ufffd';
-  }
+  text.remove_prefix(1);
+  if (size == 0) return lead < 0x80 ? lead : U'\ufffd';
   char32_t code = lead & (0x7fu >> size);
-  for (const uint8_t byte : as_bytes(text.substr(1, size - 1))) code = code << 6 | (byte & 0x3fu);
-  text.remove_prefix(size);
+  for (size_t i = 1; i < size; ++i, text.remove_prefix(1)) {
+    const auto byte = static_cast<uint8_t>(text.empty() ? 0 : text[0]);
+    if ((byte & 0xc0) != 0x80 || (i == 1 && !second_fits(lead, byte))) return U'\ufffd';
+    code = code << 6 | (byte & 0x3fu);
+  }
   return code;
 }
 
@@ -73,6 +74,14 @@ std::u16string take_utf16(std::string_view& text) {
   const char32_t code = take_code_point(text);
   if (code < 0x10000) return {static_cast<char16_t>(code)};
   return {static_cast<char16_t>(0xd7c0 + (code >> 10)), static_cast<char16_t>(0xdc00 + (code & 0x3ff))};
+}
+
+int32_t java_string_hash(std::string_view utf8) {
+  uint32_t hash = 0;
+  while (!utf8.empty()) {
+    for (const char16_t unit : take_utf16(utf8)) hash = 31 * hash + unit;
+  }
+  return static_cast<int32_t>(hash);
 }
 
 std::optional<char32_t> take_unicode_escape(std::string_view& text) {

@@ -22,10 +22,13 @@ inline char* put_code_point(char32_t code, char* out) {
 }
 void append_code_point(char32_t code, std::string& out);
 
-/// Removes the first code point from `text`, which is not empty. A byte outside a valid sequence counts as U+FFFD.
+/// Removes the first code point from `text`, which is not empty. An invalid byte, or the start of a sequence
+/// that breaks off, counts as one U+FFFD (the Unicode Standard, section 3.9).
 char32_t take_code_point(std::string_view& text);
 /// Likewise, but returns the one or two UTF-16 units that Java has for it.
 std::u16string take_utf16(std::string_view& text);
+/// Java's String.hashCode(). It decides where groups and transactions are stored, so it must never change.
+int32_t java_string_hash(std::string_view utf8);
 
 /// Whether `code` is half of a UTF-16 surrogate pair, and so no character.
 constexpr bool is_surrogate(char32_t code) {

@@ -16,7 +16,7 @@ std::vector<size_t> hash_map_order(const auto& keys, size_t capacity, auto hash_
   std::vector<size_t> order(keys.size());
   std::iota(order.begin(), order.end(), 0);
   std::ranges::stable_sort(order, {}, [&](size_t index) {
-    const uint32_t hash = hash_of(keys[index]);
+    const auto hash = static_cast<uint32_t>(hash_of(keys[index]));
     return (hash ^ hash >> 16) % buckets;
   });
   return order;

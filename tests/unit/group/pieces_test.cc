@@ -1,4 +1,5 @@
 // The small parts: the partition hash, records and their damage, subscriptions, the offset store, limits.
+#include "base/strings/utf8.h"
 #include "group/classic/subscription.h"
 #include "group/offsets.h"
 #include "group/partition_for.h"

@@ -373,15 +373,6 @@ class HeaderFrom final : public PartTransform {
   Plans<Plan> plans_;
 };
 
-/// String.hashCode(), which is over UTF-16 units.
-uint32_t java_hash(std::string_view utf8) {
-  uint32_t hash = 0;
-  while (!utf8.empty()) {
-    for (const char16_t unit : take_utf16(utf8)) hash = 31 * hash + unit;
-  }
-  return hash;
-}
-
 constexpr Option kValueToKeyOptions[] = {
     {.name = "fields",
      .required = true,
@@ -395,7 +386,7 @@ class ValueToKey final : public PartTransform {
     }
     if (names_.empty()) return wrong_setting("fields", "names no field");
     // The bytes of a key select its partition and decide about compaction, so they must be those that Java writes.
-    for (const size_t index : serde::hash_map_order(names_, names_.size(), java_hash))
+    for (const size_t index : serde::hash_map_order(names_, names_.size(), java_string_hash))
       map_names_.push_back(names_[index]);
     return {};
   }

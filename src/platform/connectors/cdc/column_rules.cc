@@ -4,6 +4,7 @@
 #include <openssl/evp.h>
 
 #include "base/strings/text.h"
+#include "base/strings/utf8.h"
 
 namespace millrace::connectors::cdc {
 namespace {
@@ -11,16 +12,10 @@ namespace {
 /// The bytes of Java's ObjectOutputStream for a string, which the first version of the hash is made of.
 std::string java_serialized(std::string_view utf8) {
   std::string text;  // "modified UTF-8": two bytes for U+0000, and three for each surrogate
-  for (size_t at = 0; at < utf8.size(); ++at) {
-    const auto byte = [&](size_t i) -> uint32_t { return static_cast<uint8_t>(utf8[at + i]); };
-    if (byte(0) >= 0xF0 && at + 3 < utf8.size()) {
-      const uint32_t point =
-          ((byte(0) & 7) << 18 | (byte(1) & 63) << 12 | (byte(2) & 63) << 6 | (byte(3) & 63)) - 0x10000;
-      for (const uint32_t unit : {0xD800 + (point >> 10), 0xDC00 + (point & 1023)})
-        text += {'\xED', static_cast<char>(0x80 | (unit >> 6 & 63)), static_cast<char>(0x80 | (unit & 63))};
-      at += 3;
-    } else {
-      text += byte(0) == 0 ? std::string_view("\xC0\x80") : utf8.substr(at, 1);
+  while (!utf8.empty()) {
+    for (const char16_t unit : take_utf16(utf8)) {
+      if (unit == 0) text += "\xC0\x80";
+      if (unit != 0) append_code_point(unit, text);
     }
   }
   const bool is_long = text.size() > 0xFFFF;
