@@ -10,6 +10,12 @@ namespace {
 
 constexpr size_t kRegexBytesMax = 8 << 10;
 constexpr size_t kRegexCompileCost = 8 << 10;
+constexpr std::string_view kNotInsideCrLf = R"((?<!\r(?=\n)))";
+
+bool is_script(std::string_view name) {
+  using serde::BacktrackingRegex;
+  return BacktrackingRegex::compile(fmt::format("\\p{{sc={}}}", name), BacktrackingRegex::Dialect::perl).ok();
+}
 
 /// `rest` starts after the backslash and is not empty.
 std::string escape_in_pcre_syntax(std::string_view& rest, bool in_class) {
@@ -19,32 +25,64 @@ std::string escape_in_pcre_syntax(std::string_view& rest, bool in_class) {
     return std::exchange(rest, rest.substr(std::min(size, rest.size()))).substr(0, size);
   };
   const char letter = take(1)[0];
-  // PCRE2 has no \u escape, and knows Java's \p{Alpha} and its like only as POSIX classes.
-  if (letter == 'u') return fmt::format("\\x{{{}}}", take(4));
+  if (letter == '0') {  // Java's octal escapes go up to \0377
+    const size_t digits_max = rest < "4" ? 3 : 2;
+    return fmt::format("\\o{{{}}}", take(std::min(rest.find_first_not_of("01234567"), digits_max)));
+  }
+  if (letter == 'Z') return fmt::format("(?:\\Z{})", kNotInsideCrLf);
   if (letter == 'Q') return fmt::format("\\Q{}", take(rest.find("\\E")));
   if ((letter != 'p' && letter != 'P') || !take_prefix(rest, "{")) return {'\\', letter};
   std::string_view name = take_until(rest, '}');
-  if (take_prefix(name, "Is") || kPosixClasses.find(fmt::format(" {} ", name)) == kPosixClasses.npos)
+  // Without "sc=", a script would include the punctuation that it shares with others.
+  if (take_prefix(name, "Is")) return fmt::format("\\{}{{{}{}}}", letter, is_script(name) ? "sc=" : "", name);
+  if (kPosixClasses.find(fmt::format(" {} ", name)) == kPosixClasses.npos)
     return fmt::format("\\{}{{{}}}", letter, name);
+  // PCRE2 knows Java's \p{Alpha} and its like only as POSIX classes.
   const std::string posix = fmt::format("[:{}{}:]", letter == 'P' ? "^" : "", lower_case(name));
   return in_class ? posix : fmt::format("[{}]", posix);
 }
 
+/// `rest` starts after "(?". Takes the flags, if this group has any.
+Result<std::string> flags_in_pcre_syntax(std::string_view& rest) {
+  std::string out = "(?";
+  for (; rest.substr(0, 1).find_first_of("imsuxU-") == 0; rest.remove_prefix(1)) {
+    // It would make repetitions lazy.
+    if (rest[0] == 'U') return Error(ErrorCode::invalid_argument, "the flag U is not supported");
+    if (rest[0] != 'u') out += rest[0];  // (?i) always applies to all letters
+    if (rest[0] == 'x') out += 'x';      // Java also ignores the spaces in a class
+  }
+  return out;
+}
+
 // Patterns are written for Java, as in ksqlDB. This translates the parts that PCRE2 spells differently.
 Result<std::string> in_pcre_syntax(std::string_view rest) {
-  std::string out = "(*ANYCRLF)";
+  // Unless a pattern mentions CR or LF, PCRE2 starts no match between the two. No quantifier may follow "(?)".
+  std::string out = R"((*ANYCRLF)\r{0}(?))";
   for (bool in_class = false; !rest.empty();) {
-    if (rest.size() > 1 && take_prefix(rest, "\\")) {
+    if (const std::optional<char32_t> code = take_unicode_escape(rest)) {
+      out += fmt::format("\\x{{{:x}}}", uint32_t{*code});
+    } else if (rest.size() > 1 && take_prefix(rest, "\\")) {
       const bool is_set = rest.substr(0, 1).find_first_of("dDsSwWpP") == 0;
       out += escape_in_pcre_syntax(rest, in_class);
       if (in_class && is_set && rest.starts_with('-')) out += '\\';  // [\w-.] has no range
-      continue;
+    } else if (in_class) {
+      // PCRE2 would accept these with another meaning.
+      if (rest[0] == '[' || rest.starts_with("&&"))
+        return Error(ErrorCode::invalid_argument, "[ and && inside a character class are not supported");
+      in_class = rest[0] != ']';
+      out += take_character(rest);
+    } else if (take_prefix(rest, "[")) {
+      in_class = true;
+      out += take_prefix(rest, "^") ? "[^" : "[";
+      if (take_prefix(rest, "]")) out += "\\]";
+    } else if (take_prefix(rest, "(?")) {
+      TRY_ASSIGN(const std::string flags, flags_in_pcre_syntax(rest));
+      out += flags;
+    } else if (rest[0] == '^' || rest[0] == '$') {
+      out += fmt::format("(?:{}{})", take_character(rest), kNotInsideCrLf);
+    } else {
+      out += take_character(rest);
     }
-    // PCRE2 would accept these with another meaning.
-    if (in_class && (rest[0] == '[' || rest.starts_with("&&")))
-      return Error(ErrorCode::invalid_argument, "[ and && inside a character class are not supported");
-    if (rest[0] == '[' || rest[0] == ']') in_class = rest[0] == '[';
-    out += take_character(rest);
   }
   return out;
 }
