@@ -677,9 +677,11 @@ def test_a_column_drops_no_part_of_a_time_and_no_digit_behind_another_type(platf
 
 @on("mariadb", slow=["mysql"])
 def test_mysql_adds_no_century_and_rounds_no_real_to_its_scale(platform, db):
-    db.run("CREATE TABLE t (y year, f float(7,2), d double(7,2), allowed double(7,2))")
+    db.run("CREATE TABLE t (y year, f float(7,2), d double(7,2), fine double(30,25), allowed double(7,2))")
     good = [{"y": 2069, "f": 1.14, "d": 1.14}, {"y": 0, "f": 3, "d": "-0.01"}, {"allowed": 1.006}]
     bad = [{"y": 69}, {"y": "7"}, {"y": 99.0}, {"f": 1.125}, {"d": 1.005}, {"d": "1e-9"}]
+    good += [{"fine": 0.5}, *({"f": cents / 100, "d": cents / 100} for cents in range(-200, 200))]
+    bad += [{"fine": -1e-20}, {"fine": -1.2345678e-12}]
     # What these columns really hold, and change data capture therefore sends, has more than two places.
     db.run("CREATE TABLE s LIKE t")
     db.run("INSERT INTO s (f, d) VALUES " + ", ".join(f"({cents / 100}, {cents / 100})" for cents in range(-200, 200)))

@@ -79,13 +79,15 @@ bool decimal_loses_digits(std::string_view number, int scale) {
 template <class Real>
 bool real_loses_precision(std::string_view given, const database::Column& column) {
   if (serde::real_loses_digits<Real>(given, serde::Printed::in_any_length)) return true;
-  if (column.rounds_like != database::SqlType::decimal || !decimal_loses_digits(given, column.scale))
-    return false;
-  // MySQL rounds the fraction separately, so a DOUBLE(5,2) holds 1.14 as 1.1400000000000001. That can be copied.
+  if (column.rounds_like != database::SqlType::decimal) return false;
+  // MySQL rounds the distance to the next lower integer. So a DOUBLE(5,2) holds 1.14 as 1.1400000000000001, and a
+  // DOUBLE(30,25) holds -1e-20 as 0. A value is kept if it equals what the column holds, or what it shows.
   const double number = parse_real<double>(given).value_or(0);
   const double whole = std::floor(number);
   const double steps = std::pow(10.0, column.scale);
-  return static_cast<Real>(whole + std::rint((number - whole) * steps) / steps) != static_cast<Real>(number);
+  const auto stored = static_cast<Real>(whole + std::rint((number - whole) * steps) / steps);
+  return stored != static_cast<Real>(number) &&
+         parse_real<double>(fmt::format("{:.{}f}", stored, column.scale)) != number;
 }
 
 /// Whether the digits, colons and points at the start of `text` have a digit other than 0 after the first `skipped`.
