@@ -128,7 +128,7 @@ void RecordFormat::append(std::string& out, const client::ConsumedRecord& record
   }
 }
 
-std::string record_json(const client::ConsumedRecord& record, registry::JsonParts embedded) {
+std::string record_json(const client::ConsumedRecord& record, const registry::JsonParts& embedded) {
   return serde::dump_exact(registry::json_of_record(record, embedded)) + "\n";
 }
 
@@ -138,14 +138,10 @@ Result<Json> parse_line(std::string_view line) {
                      : Error(ErrorCode::invalid_argument, "not JSON: " + object.error().message);
 }
 
-Result<client::ProducerRecord> record_of_line(std::string_view line) {
-  TRY_ASSIGN(const Json object, parse_line(line));
-  return registry::JsonLineReader().read(object);
-}
-
 bool is_record_json(std::string_view line) {
-  return line.starts_with("{\"topic\":") && line.find(",\"timestamp_type\":") != std::string_view::npos &&
-         record_of_line(line).ok();
+  if (!line.starts_with("{\"topic\":")) return false;
+  const Result<Json> object = parse_line(line);
+  return object.ok() && object->contains("timestamp_type") && registry::JsonLineReader().read(*object).ok();
 }
 
 }  // namespace millrace::cli

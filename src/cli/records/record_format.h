@@ -30,11 +30,9 @@ class RecordFormat {
 };
 
 /// registry::json_of_record() on one line.
-std::string record_json(const client::ConsumedRecord& record, registry::JsonParts embedded = {});
+std::string record_json(const client::ConsumedRecord& record, const registry::JsonParts& embedded = {});
 /// Error: invalid_argument.
 Result<serde::Json> parse_line(std::string_view line);
-/// The reverse of record_json(), for a line that needs no schema. Error: invalid_argument.
-Result<client::ProducerRecord> record_of_line(std::string_view line);
 /// Whether record_json() has written this line.
 bool is_record_json(std::string_view line);
 

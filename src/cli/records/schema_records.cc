@@ -4,7 +4,7 @@
 
 #include "cli/records/registry_access.h"
 #include "meta/options.h"
-#include "platform/registry/client/record_codec.h"
+#include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::cli {
 namespace {
@@ -36,8 +36,29 @@ Result<serde::ParsedSchemaPtr> fallback_schema(registry::Client& remote,
   return found.parsed;
 }
 
+Status encode_record_part(const registry::RecordWriter& writer, serde::RecordPart part, bool is_copy,
+                          client::ProducerRecord& produced) {
+  std::optional<Bytes>& data = part == serde::RecordPart::key ? produced.key : produced.value;
+  if (!data) return {};
+  Bytes encoded;
+  serde::append_tag(writer.id, writer.schema->format(), writer.message, encoded);
+  const std::string_view json = as_text(*data);
+  const Status fits = is_copy ? writer.write_losslessly(json, encoded) : writer.write_untagged(json, encoded);
+  if (!fits.ok()) {
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("the {} does not fit schema {}: {}", serde::part_name(part), writer.id,
+                             fits.error().message));
+  }
+  data = std::move(encoded);
+  // Readers would follow such a header, and take the new schema id for data.
+  std::erase_if(produced.headers,
+                [&](const auto& header) { return header.first == serde::schema_header_name(part); });
+  return {};
+}
+
 Status decode_record_part(registry::Client& remote, serde::RecordPart part,
-                          const serde::ParsedSchema* fallback, client::ConsumedRecord& consumed) {
+                          const serde::ParsedSchema* fallback, client::ConsumedRecord& consumed,
+                          registry::MessageNames& messages) {
   std::optional<Bytes>& data = part == serde::RecordPart::key ? consumed.key : consumed.value;
   if (!data) return {};
   std::optional<ByteView> header;
@@ -53,6 +74,8 @@ Status decode_record_part(registry::Client& remote, serde::RecordPart part,
                    fmt::format("the {} at offset {} of {}-{}: {}", serde::part_name(part), consumed.offset,
                                consumed.topic, consumed.partition, untagged.error().message));
     }
+  } else if (!read->message.empty()) {
+    messages[part] = read->message;
   }
   data = to_bytes(json);
   return {};
@@ -71,17 +94,14 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
     if (!made.ok()) return registry_error(made.error(), context);
     writers.emplace_back(choice.part, *made);
   }
-  return RecordEncoder([writers](client::ProducerRecord& produced) -> Status {
-    for (const auto& [part, writer] : writers) {
-      std::optional<Bytes>& data = part == serde::RecordPart::key ? produced.key : produced.value;
-      if (!data) continue;
-      Bytes encoded;
-      if (const Status s = writer.write(as_text(*data), encoded); !s.ok()) {
-        return Error(ErrorCode::invalid_argument,
-                     fmt::format("the {} does not fit schema {}: {}", serde::part_name(part), writer.id,
-                                 s.error().message));
+  return RecordEncoder([writers](client::ProducerRecord& produced, const auto& copied) -> Status {
+    for (auto [part, writer] : writers) {
+      const bool message_is_open =
+          writer.schema->format() == serde::Format::protobuf && writer.message.empty();
+      if (message_is_open && copied && copied->contains(part)) {
+        TRY_ASSIGN(writer.message, serde::protobuf_message_path(*writer.schema, copied->at(part)));
       }
-      data = std::move(encoded);
+      TRY(encode_record_part(writer, part, copied.has_value(), produced));
     }
     return {};
   });
@@ -96,13 +116,15 @@ Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const Co
     if (!parsed.ok()) return registry_error(parsed.error(), context);
     parts.emplace_back(choice.part, *parsed);
   }
-  return RecordDecoder([remote, parts, context](client::ConsumedRecord& consumed) -> Status {
-    for (const auto& [part, fallback] : parts) {
-      const Status decoded = decode_record_part(*remote, part, fallback.get(), consumed);
-      if (!decoded.ok()) return registry_error(decoded.error(), context);
-    }
-    return {};
-  });
+  return RecordDecoder(
+      [remote, parts, context](client::ConsumedRecord& consumed) -> Result<registry::MessageNames> {
+        registry::MessageNames messages;
+        for (const auto& [part, fallback] : parts) {
+          const Status decoded = decode_record_part(*remote, part, fallback.get(), consumed, messages);
+          if (!decoded.ok()) return registry_error(decoded.error(), context);
+        }
+        return messages;
+      });
 }
 
 }  // namespace millrace::cli

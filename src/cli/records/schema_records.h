@@ -6,9 +6,7 @@
 #include <string>
 
 #include "cli/context.h"
-#include "client/consumer.h"
-#include "client/producer.h"
-#include "platform/serde/parsed_schema.h"
+#include "platform/registry/client/json_lines.h"
 
 namespace millrace::cli {
 
@@ -23,14 +21,16 @@ struct RecordSchemas {
   bool for_values() const { return !value.empty() || format.has_value(); }
 };
 
-/// Replaces the JSON in a record by its encoding. Error: invalid_argument.
-using RecordEncoder = std::function<Status(client::ProducerRecord&)>;
+/// Replaces the JSON in a record by its encoding. `copied` is set for a record of `consume --json`, which must keep
+/// its messages, fields and digits. Error: invalid_argument.
+using RecordEncoder =
+    std::function<Status(client::ProducerRecord&, const std::optional<registry::MessageNames>& copied)>;
 /// Registers schema files under the topic's subjects. "registry" selects the latest version.
 Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const std::string& topic,
                                           const CommandContext& context);
 
 /// Replaces key and value by JSON. Errors: invalid_record, and those of the registry.
-using RecordDecoder = std::function<Status(client::ConsumedRecord&)>;
+using RecordDecoder = std::function<Result<registry::MessageNames>(client::ConsumedRecord&)>;
 /// Each record is read with the schema that it names. A file or an id applies to records that name none.
 Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const CommandContext& context);
 

@@ -58,7 +58,7 @@ Result<RecordPreparer> make_terminal_preparer(bool decode, const CommandContext&
   return RecordPreparer([decoders, failed](client::ConsumedRecord& record) mutable {
     for (const auto& [part, decoder] : decoders) {
       if (!names_a_schema(record, part) || failed.contains({record.topic, part})) continue;
-      const Status decoded = decoder(record);
+      const auto decoded = decoder(record);
       if (decoded.ok()) continue;
       failed.emplace(record.topic, part);
       const bool of_keys = part == serde::RecordPart::key;

@@ -1,5 +1,6 @@
 """The mistakes and the daily jobs of a user who knows Kafka's scripts, kcat or rpk (docs/guides/command-line.md)."""
 
+import base64
 import contextlib
 import json
 import os
@@ -11,6 +12,7 @@ import shlex
 import socket
 import subprocess
 import time
+import uuid
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
@@ -237,6 +239,37 @@ def test_records_with_schemas(node, in_folder):
     tool(f"schema list --schema-registry http://ann:secret@{away}", UNREACHABLE, f"schema registry {away}: ")
     status, answer = node.registry.post("/subjects/s/versions", json.loads(PAYMENT))
     assert status == 422 and 'field "schema"' in answer["message"]
+
+
+@pytest.mark.roles("registry")
+def test_a_decoded_copy_keeps_the_meaning_of_its_records(node, in_folder):
+    tool = Tool(command_environment(node))
+
+    def decoded(topic):
+        return tool(f"consume {topic} -e --json --value-schema registry").encode()
+
+    pathlib.Path("payment.avsc").write_text(PAYMENT)
+    tool("schema register paid-value payment.avsc")
+    guid = uuid.UUID(node.registry.get("/subjects/paid-value/versions/1")[1]["guid"])
+    tag = {"key": "__value_schema_id", "value": base64.b64encode(b"\1" + guid.bytes).decode(), "value_encoding": "base64"}
+    line = {"value": '{"amount":9.5}', "value_encoding": "schema", "headers": [tag, {"key": "trace", "value": "7"}]}
+    tool("produce paid --input json", given=json.dumps(line).encode())
+    tool("produce again --input json --value-schema payment.avsc", given=decoded("paid"))
+    copy = json.loads(decoded("again"))
+    assert (copy["value"], copy["headers"]) == ({"amount": 9.5}, line["headers"][1:])
+
+    pathlib.Path("narrow.avsc").write_text('{"type":"record","name":"Payment","fields":[]}')
+    tool("produce narrow --input json --value-schema narrow.avsc", USAGE, "no field amount", given=decoded("paid"))
+
+    for file, names in {"money": ["Pay", "Refund"], "reversed": ["Refund", "Pay"], "other": ["Fee"]}.items():
+        messages = "".join(f"message {name} {{ int32 cents = 1; }}" for name in names)
+        pathlib.Path(f"{file}.proto").write_text(f'syntax = "proto3"; package shop; {messages}')
+    for name in "Pay", "Refund":
+        tool(f"produce money -p 0 --value-schema money.proto --message shop.{name}", given=b'{"cents":6}')
+    tool("produce reversed -p 0 --input json --value-schema reversed.proto", given=decoded("money"))
+    assert [json.loads(line)["value_message"] for line in decoded("reversed").splitlines()] == ["shop.Pay", "shop.Refund"]
+    tool("produce fees --input json --value-schema other.proto", USAGE, "no message shop.Pay", given=decoded("money"))
+    tool("produce fees --input json --value-schema other.proto --message shop.Fee", given=decoded("money"))
 
 
 def test_profiles(tool, broker, folder):

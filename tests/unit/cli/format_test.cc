@@ -14,6 +14,11 @@ namespace {
 
 constexpr int64_t kNow = 1'700'000'000'000;
 
+Result<client::ProducerRecord> read_back(std::string_view line) {
+  TRY_ASSIGN(const Json object, parse_line(line));
+  return registry::JsonLineReader().read(object);
+}
+
 client::ConsumedRecord sample_record() {
   client::ConsumedRecord r;
   r.topic = "t";
@@ -68,9 +73,9 @@ TEST_CASE("records as JSON") {
   r.key.reset();
   CHECK(Json::parse(record_json(r))["key"].is_null());
   r.headers = {{"\xff", Bytes()}};  // Millrace's broker refuses such a name, but another may have stored it
-  CHECK(record_of_line(record_json(r))->headers == r.headers);
+  CHECK(read_back(record_json(r))->headers == r.headers);
   r.value = to_bytes("null");
-  CHECK(record_of_line(record_json(r, {.value = true}))->value == r.value);
+  CHECK(read_back(record_json(r, {.value = true}))->value == r.value);
 }
 
 TEST_CASE("a number in a JSON line keeps its digits") {
@@ -79,7 +84,7 @@ TEST_CASE("a number in a JSON line keeps its digits") {
       to_bytes(GENERATE("1.123456789012345678", R"({"id":12345678901234567890123,"a":[1e-400,1.50,-0.0]})"));
   const std::string line = record_json(r, {.value = true});
   CHECK(line.find(as_text(*r.value)) != line.npos);
-  CHECK(record_of_line(line)->value == r.value);
+  CHECK(read_back(line)->value == r.value);
 }
 
 TEST_CASE("tables") {

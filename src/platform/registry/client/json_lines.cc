@@ -36,6 +36,10 @@ void put_bytes(Json& object, const std::string& field, const std::optional<Bytes
   }
 }
 
+std::string message_field(serde::RecordPart part) {
+  return fmt::format("{}_message", serde::part_name(part));
+}
+
 Error not_a_record(const std::string& why) {
   return Error(ErrorCode::invalid_argument, why);
 }
@@ -80,7 +84,7 @@ Status check_record_fields(const Json& object, const char* what, const std::vect
 
 }  // namespace
 
-Json json_of_record(const client::ConsumedRecord& record, JsonParts embedded) {
+Json json_of_record(const client::ConsumedRecord& record, const JsonParts& embedded) {
   const bool has_append_time = record.timestamp_type == record::TimestampType::log_append_time;
   Json object{{"topic", record.topic},
               {"partition", record.partition},
@@ -95,7 +99,16 @@ Json json_of_record(const client::ConsumedRecord& record, JsonParts embedded) {
     put_bytes(header, "key", to_bytes(key));
     put_bytes(header, "value", value);
   }
+  for (const auto& [part, name] : embedded.messages) object[message_field(part)] = name;
   return object;
+}
+
+MessageNames messages_of_line(const Json& object) {
+  MessageNames names;
+  for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
+    if (const auto name = serde::string_member(object, message_field(part))) names[part] = *name;
+  }
+  return names;
 }
 
 Result<client::ProducerRecord> JsonLineReader::read(const Json& object) {
@@ -157,7 +170,7 @@ Result<const RecordWriter*> JsonLineReader::writer_for(const Json& object, serde
   if (schemas_ == nullptr) return not_a_record("there is no schema registry");
   const std::string field(serde::part_name(part));
   TRY_ASSIGN(const int64_t id, get_number(object, field + "_schema_id", INT32_MAX));
-  const std::string message = serde::text_member(object, field + "_message");
+  const std::string message = serde::text_member(object, message_field(part));
   const std::string key = fmt::format("{} {} {} {}", field, id, message, header ? as_text(*header) : "");
   if (const auto known = writers_.find(key); known != writers_.end()) return &known->second;
   if (writers_.size() == kWritersMax) writers_.clear();

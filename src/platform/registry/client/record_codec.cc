@@ -80,20 +80,25 @@ Status RecordWriter::write_plain(std::string_view json, Bytes& out) const {
   return check_kept(json, stored);
 }
 
-Status RecordWriter::write_strictly(std::string_view json, Bytes& out) const {
+Status RecordWriter::write_losslessly(std::string_view json, Bytes& out) const {
   const size_t start = out.size();
   TRY(write_untagged(json, out));
   if (schema->format() == serde::Format::json_schema) return {};
-  const ByteView datum = ByteView(out).subspan(start);
   std::string stored;
-  TRY(schema->to_json(datum, stored, message));
+  TRY(schema->to_json(ByteView(out).subspan(start), stored, message));
   // Protobuf rejects unknown fields by itself, and accepts several spellings of a name.
   if (schema->format() == serde::Format::protobuf) return check_kept(json, stored, MissingMembers::accept);
-  TRY(check_kept(json, stored));
+  return check_kept(json, stored);
+}
+
+Status RecordWriter::write_strictly(std::string_view json, Bytes& out) const {
+  const size_t start = out.size();
+  TRY(write_losslessly(json, out));
+  if (schema->format() != serde::Format::avro) return {};
   // Digits that were typed for the bytes of a decimal usually exceed its precision, which only plain JSON checks.
   std::string plain;
   Bytes again;
-  TRY(append_plain_json(*schema, message, datum, plain));
+  TRY(append_plain_json(*schema, message, ByteView(out).subspan(start), plain));
   return write_plain(plain, again);
 }
 
@@ -125,7 +130,9 @@ Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<
   const Status written = style == AvroJson::plain && found.parsed->format() == serde::Format::avro
                              ? append_plain_json(*found.parsed, message, payload, out)
                              : found.parsed->to_json(payload, out, message);
-  if (written.ok()) return WrittenWith{frame.tag(), found.parsed->format()};
+  WrittenWith with{frame.tag(), found.parsed->format()};
+  if (written.ok() && with.format == serde::Format::protobuf) with.message = found.parsed->name(message);
+  if (written.ok()) return with;
   out.resize(size_before);
   return written.error();
 }

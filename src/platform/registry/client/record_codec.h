@@ -44,6 +44,8 @@ struct RecordWriter {
   /// As write_untagged(), from plain JSON (platform/serde/json/codec.h). A member that the schema lacks is an error.
   Status write_plain(std::string_view json, Bytes& out) const;
   /// As write_untagged(), but it is an error if a member would be dropped or a number rounded.
+  Status write_losslessly(std::string_view json, Bytes& out) const;
+  /// As write_losslessly(), for JSON that a person has typed: a decimal must also fit its precision.
   Status write_strictly(std::string_view json, Bytes& out) const;
 };
 
@@ -55,6 +57,7 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
 struct WrittenWith {
   serde::SchemaTag tag;
   serde::Format format;
+  std::string message{};  ///< the full name of a Protobuf message; empty for the other formats
 };
 
 /// `plain` is for people: unions have no wrapper and decimals are numbers (platform/serde/json/codec.h).
