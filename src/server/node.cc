@@ -31,7 +31,6 @@ constexpr std::chrono::milliseconds kPortPatience{1'000};
 constexpr std::chrono::milliseconds kPortStep{20};
 constexpr std::chrono::milliseconds kUsersPatience{5'000};
 constexpr size_t kAdminConnectionsMax = 64;
-constexpr uint16_t kAdminPortsTried = 100;
 // Requests may use 1/kRequestShare of the available memory, unless queued.max.request.bytes is set.
 constexpr uint64_t kRequestShare = 4;
 
@@ -431,13 +430,13 @@ http::Response Node::health() const {
   const auto told = [this](int code, std::string_view status, const std::string& reason) {
     std::string body = "{\"status\":" + json_quoted(status);
     if (!reason.empty()) body += ",\"reason\":" + json_quoted(reason);
-    std::vector<std::string> listed = warnings();
+    std::vector<std::string> listed = ending_ ? std::vector<std::string>() : warnings();
     for (std::string& warning : listed) warning = json_quoted(warning);
     if (!listed.empty()) body += fmt::format(",\"warnings\":[{}]", fmt::join(listed, ","));
-    return http::Response{code, body + "}\n"};
+    return http::Response{code, body + "}\n", "", {{kNodeIdHeader, std::to_string(config_.node_id.v)}}};
   };
   // One failed data directory is enough for 503: the partitions in it cannot be served.
-  if (ending_) return {503, "{\"status\":\"stopping\"}\n"};
+  if (ending_) return told(503, "stopping", "");
   if (!server_->serving()) {
     return told(503, "starting",
                 "waiting for " + (has_broker_ ? server_->broker().waiting_for() : "its listeners"));

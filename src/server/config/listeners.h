@@ -51,6 +51,9 @@ std::string listener_key(std::string_view listener, std::string_view key);
 
 /// The name of admin.listener in listener.name.* keys and in allow.unauthenticated.listeners.
 inline constexpr char kAdminListenerName[] = "METRICS";
+/// Without admin.listener a node takes the first free one of so many ports, so /health names it in a header.
+inline constexpr uint16_t kAdminPortsTried = 100;
+inline constexpr char kNodeIdHeader[] = "x-millrace-node-id";
 
 inline constexpr size_t kListenersMax = 64;
 

@@ -32,12 +32,25 @@ Result<http::Response> ask_own_listener(HostPort at, const std::optional<securit
   return response;
 }
 
+Result<http::Response> ask_node(const ServerConfig& config) {
+  if (!config.admin_listener) return Error(ErrorCode::invalid_config, "admin.listener is switched off");
+  HostPort at = *config.admin_listener;
+  const auto is_set = [&](const char* key) {
+    return config.value(key).source != ConfigSource::default_value;
+  };
+  if (is_set("admin.listener") || !is_set("node.id"))
+    return ask_own_listener(at, config.admin_tls, "/health");
+  const std::string id = std::to_string(config.node_id.v);
+  for (uint16_t tried = 0; tried < kAdminPortsTried; ++tried, ++at.port) {
+    Result<http::Response> response = ask_own_listener(at, config.admin_tls, "/health");
+    if (response.ok() && http::find_field(response->headers, kNodeIdHeader) == id) return response;
+  }
+  return Error(ErrorCode::not_found, "node " + id + " does not answer on any default port of admin.listener");
+}
+
 Result<http::Response> request_health(const DaemonOptions& options) {
   TRY_ASSIGN(const ServerConfig config, load_daemon_config(options));
-  if (config.is_node()) {
-    if (!config.admin_listener) return Error(ErrorCode::invalid_config, "admin.listener is switched off");
-    return ask_own_listener(*config.admin_listener, config.admin_tls, "/health");
-  }
+  if (config.is_node()) return ask_node(config);
   const ServiceRole& role = *config.service_roles.back();
   TRY_ASSIGN(const http::ServerConfig served, service_listeners(role, config));
   const http::ListenerUrl& url = served.listeners.front();

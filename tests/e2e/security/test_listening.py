@@ -22,6 +22,7 @@ from lib.harness import (
     Broker,
     Connection,
     array,
+    assert_becomes,
     batch,
     blob,
     eventually,
@@ -87,6 +88,22 @@ def test_without_ipv6(folder, own_network):
         broker.settings, broker.port, broker.admin_port = [f"log.dirs={broker.directory}"], 9092, 9644
         assert broker.start().get("/health")[0] == 200, "defaults serve at 127.0.0.1 where there is no IPv6"
         assert broker.stop() == 0
+
+
+@pytest.mark.alone  # it uses the default admin port
+def test_health_asks_the_right_one_of_several_nodes(folder):
+    def health(broker):
+        command = [BINARY, "health", "--config=/dev/null", *(f"--set={setting}" for setting in broker.settings)]
+        return subprocess.run(command, env=OWN_ENVIRONMENT).returncode
+
+    with Broker(folder, "first") as first, Broker(folder, "second") as second:
+        for number, broker in ((7, first), (8, second)):
+            broker.settings = [f"node.id={number}", *(s for s in broker.settings if not s.startswith("admin."))]
+            assert health(broker) == 1, f"node {number} has not started"
+            broker.start()
+            assert_becomes(lambda: health(broker), 0, f"node {number} serves")
+        assert first.stop() == 0
+        assert (health(first), health(second)) == (1, 0)
 
 
 @pytest.mark.alone  # it uses the default admin port
