@@ -1,6 +1,5 @@
 #include "control/codec.h"
 
-#include <algorithm>
 #include <limits>
 
 #include "base/assert.h"

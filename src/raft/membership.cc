@@ -1,7 +1,6 @@
 // VoterSet changes: thesis 4, one server at a time.
 #include <algorithm>
 
-#include "base/assert.h"
 #include "raft/raft.h"
 
 namespace millrace::raft {

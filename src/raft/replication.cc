@@ -1,7 +1,6 @@
 // Log replication: thesis 3.5 and 3.6. followers.h decides what the leader sends.
 #include <algorithm>
 
-#include "base/assert.h"
 #include "raft/raft.h"
 
 namespace millrace::raft {

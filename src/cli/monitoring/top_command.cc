@@ -1,5 +1,4 @@
 // `millrace top`: rates from two successive readings of every broker's metrics.
-#include <fmt/core.h>
 #include <unistd.h>
 
 #include <algorithm>

@@ -2,7 +2,6 @@
 
 #include <bit>
 
-#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/api/members.h"
 #include "platform/serde/decimal.h"

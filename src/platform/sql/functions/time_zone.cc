@@ -1,7 +1,5 @@
 #include "platform/sql/functions/time_zone.h"
 
-#include <fmt/core.h>
-
 #include "base/strings/text.h"
 #include "platform/serde/time/zone.h"
 
