@@ -93,7 +93,8 @@ void add_produce(CommandTable& table) {
   add_record_schemas(table, c, o.schemas,
                      "Encode JSON values with this schema; a file is registered as TOPIC-value, and registry "
                      "is the latest version");
-  c->add_option("--message", o.schemas.message, "The Protobuf message of values (default: the first)")
+  c->add_option("--message", o.schemas.message,
+                "Protobuf message of values (default: as copied, or the first)")
       ->type_name("NAME");
 }
 

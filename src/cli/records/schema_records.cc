@@ -9,6 +9,8 @@
 namespace millrace::cli {
 namespace {
 
+constexpr char kOtherMessageHint[] = "; use --message, or change key_message or value_message in the input";
+
 /// One choice for each part of a record that has a schema.
 Result<std::vector<registry::SchemaChoice>> schema_choices(const RecordSchemas& schemas) {
   std::vector<registry::SchemaChoice> choices;
@@ -99,7 +101,9 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
       const bool message_is_open =
           writer.schema->format() == serde::Format::protobuf && writer.message.empty();
       if (message_is_open && copied && copied->contains(part)) {
-        TRY_ASSIGN(writer.message, serde::protobuf_message_path(*writer.schema, copied->at(part)));
+        const auto path = serde::protobuf_message_path(*writer.schema, copied->at(part));
+        if (!path.ok()) return Error(path.code(), path.error().message + kOtherMessageHint);
+        writer.message = *path;
       }
       TRY(encode_record_part(writer, part, copied.has_value(), produced));
     }

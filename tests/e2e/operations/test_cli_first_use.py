@@ -271,6 +271,12 @@ def test_a_decoded_copy_keeps_the_meaning_of_its_records(node, in_folder):
     tool("produce fees --input json --value-schema other.proto", USAGE, "no message shop.Pay", given=decoded("money"))
     tool("produce fees --input json --value-schema other.proto --message shop.Fee", given=decoded("money"))
 
+    for kind in "int64", "float":
+        pathlib.Path(f"{kind}.proto").write_text(f'syntax = "proto3"; message Count {{ {kind} n = 1; }}')
+    tool("produce counts -p 0 --value-schema int64.proto", given=b'{"n":"7"}\n{"n":"16777217"}')
+    tool("produce floats --input json --value-schema float.proto", USAGE, "would be stored as", given=decoded("counts"))
+    assert json.loads(decoded("floats"))["value"] == {"n": 7}
+
 
 def test_profiles(tool, broker, folder):
     address, nobody = tool.environment.pop("MILLRACE_BOOTSTRAP"), f"127.0.0.1:{free_ports(1)[0]}"

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/document.h"
 
@@ -33,10 +34,12 @@ bool is_same_number(const std::string& typed, const std::string& stored) {
 }
 
 Status compare(const Json& typed, const Json& stored, const std::string& name, MissingMembers missing) {
-  if (is_number(typed)) {
-    const bool is_kept = is_number(stored)
-                             ? is_same_number(serde::dump_exact(typed), serde::dump_exact(stored))
-                             : stored != "Infinity" && stored != "-Infinity";
+  // Protobuf quotes its 64-bit integers.
+  const bool is_quoted = typed.is_string() && is_number(stored) && parse_real(typed.get<std::string>());
+  if (is_number(typed) || is_quoted) {
+    const std::string text = is_quoted ? typed.get<std::string>() : serde::dump_exact(typed);
+    const bool is_kept = is_number(stored) ? is_same_number(text, serde::dump_exact(stored))
+                                           : stored != "Infinity" && stored != "-Infinity";
     if (!is_kept)
       return Error(ErrorCode::invalid_record,
                    fmt::format("{} would be stored as {}", name, serde::dump_exact(stored)));
