@@ -1,6 +1,5 @@
 #include "meta/group_config.h"
 
-#include <charconv>
 #include <cmath>
 
 #include "base/strings/text.h"
@@ -30,11 +29,9 @@ struct GroupKeys {
 double take_duration_part(std::string_view& text, char unit) {
   const size_t end = text.find_first_not_of(unit == 'S' ? "0123456789." : "0123456789");
   if (end == std::string_view::npos || text[end] != unit) return 0;
-  double number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + end, number);
-  if (parsed.ec != std::errc() || parsed.ptr != text.data() + end) return 0;
-  text.remove_prefix(end + 1);
-  return number;
+  const std::optional<double> number = parse_real(text.substr(0, end));
+  if (number) text.remove_prefix(end + 1);
+  return number.value_or(0);
 }
 
 }  // namespace

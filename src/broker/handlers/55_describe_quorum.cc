@@ -1,7 +1,6 @@
 // DescribeQuorum (55), versions 0-2: the voters and followers of the metadata log, and how much of the log
 // each of them has, as its leader knows it.
 //   1 times of last fetch and last catching up | 2 directory ids, nodes, error messages
-#include <algorithm>
 #include <set>
 
 #include "broker/handlers/handlers.h"

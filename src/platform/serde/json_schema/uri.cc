@@ -1,8 +1,6 @@
 #include "platform/serde/json_schema/uri.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cstdint>
 
 #include "base/strings/text.h"
 
@@ -50,10 +48,9 @@ std::string decode_pointer_token(std::string_view token) {
   bool after_tilde = false;
   for (size_t i = 0; i < token.size(); ++i) {
     char c = token[i];
-    const char* hex = token.data() + i + 1;
-    uint8_t byte = 0;
-    if (c == '%' && i + 2 < token.size() && std::from_chars(hex, hex + 2, byte, 16).ptr == hex + 2) {
-      c = static_cast<char>(byte);
+    const std::string_view hex = c == '%' ? token.substr(i + 1, 2) : "";
+    if (const auto byte = parse_integer<uint8_t>(hex, 0, 255, 16); byte && hex.size() == 2) {
+      c = static_cast<char>(*byte);
       i += 2;
     }
     if (after_tilde && (c == '0' || c == '1')) {
