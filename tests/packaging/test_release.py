@@ -2,6 +2,8 @@
 do."""
 
 import json
+import tarfile
+import time
 
 import pytest
 
@@ -39,6 +41,16 @@ def test_the_files_of_a_release(folder):
             "COMP_WORDS=(millrace doc) COMP_CWORD=1; _millrace_complete; echo $COMPREPLY"
         )
     ) == "doctor", "bash completes a command"
+
+
+@pytest.mark.package
+def test_files_that_are_older_than_the_commit_get_its_date(folder):
+    epoch = int(time.time())
+    passes("scripts/dev/release", "--build", RELEASE, "--out", folder, SOURCE_DATE_EPOCH=str(epoch))
+    for part in "fsys", "ctrl":
+        sh(f"dpkg-deb --{part}-tarfile {folder}/*.deb > {folder}/part.tar")
+        with tarfile.open(folder / "part.tar") as archive:
+            assert [member.name for member in archive if member.mtime != epoch] == []
 
 
 @pytest.mark.long_install
