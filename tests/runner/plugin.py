@@ -71,8 +71,12 @@ def workers_for(items):
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
     chosen = choice.choose(items, config.option.only, config.option.all, config.option.long)
+    sizes = collections.Counter(map(choice.group_of, chosen))
     for item in chosen:
-        item.user_properties.append(("group", choice.group_of(item)))  # for the Recorder, which is in another process
+        group = choice.group_of(item)
+        # Without names, a group runs as a whole or not at all. The Recorder is in another process.
+        if group and (group in config.option.only or not config.option.only):
+            item.user_properties += [("group", group), ("group_size", sizes[group])]
     config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
     items[:] = choice.in_order(chosen, config.option.only, rotate=bool(config.option.start_before))
 
@@ -121,7 +125,8 @@ def pytest_runtest_setup(item):
 
 
 class Recorder:
-    """Notes the groups that have passed, if the run has tested exactly one commit."""
+    """Notes a group as soon as its last test has ended, so that an interrupted run keeps its passes. The checkout must still be
+    at the commit at which the run began. A test whose worker crashes never ends, and so its group is not noted."""
 
     def __init__(self):
         self.commit = passes.clean_commit()
@@ -129,20 +134,22 @@ class Recorder:
         self.is_complete = True
 
     def pytest_runtest_logreport(self, report):
+        properties = dict(report.user_properties)
+        if "group" not in properties:
+            return
+        counts = self.outcomes[properties["group"]]
         if report.when == "call" or not report.passed:
-            self.outcomes[dict(report.user_properties).get("group")][report.outcome] += 1
+            counts[report.outcome] += 1
+        if report.when == "teardown":
+            counts["ended"] += 1
+        if counts["ended"] == properties["group_size"] and self.is_complete and self.is_at_the_commit():
+            passes.record({properties["group"]: counts}, self.commit)
 
     def pytest_collectreport(self, report):
         self.is_complete &= not report.failed
 
-    def pytest_sessionfinish(self, session):
-        option = session.config.option
-        has_ended = session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED)
-        has_unnamed_failure = self.outcomes[None]["failed"] > 0  # of a worker that has crashed
-        if self.commit and self.commit == passes.clean_commit() and self.is_complete and has_ended and not has_unnamed_failure:
-            # Without names, a group has run as a whole or not at all.
-            whole = GROUPS.keys() & option.only if option.only else GROUPS
-            passes.record({group: self.outcomes[group] for group in whole}, self.commit)
+    def is_at_the_commit(self):
+        return self.commit and self.commit == passes.clean_commit()
 
 
 class Tally:

@@ -19,6 +19,12 @@ COMMITS = range(3000)
 pytestmark = pytest.mark.builds()
 
 
+def run_pytest(folder, source, *options):
+    (folder / "test_it.py").write_text(source)
+    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", f"--basetemp={folder}/tests", folder / "test_it.py"]
+    return subprocess.run([*command, *options], capture_output=True, text=True)
+
+
 def turns(changed, last_passes=None):
     plans = (ci.plan(GROUPS.values(), changed, number, last_passes or {})[0] for number in COMMITS)
     return collections.Counter(group.name for groups in plans for group in groups)
@@ -72,6 +78,41 @@ def test_only_a_group_without_a_failure_is_recorded(folder):
     assert passes.read().keys() <= GROUPS.keys()
 
 
+RECORD_ELSEWHERE = """
+import functools, pathlib
+from runner import passes
+passes.clean_commit = lambda: "commit"
+passes.record = functools.partial(passes.record, file=pathlib.Path(__file__).with_name("passes.json"))
+"""
+TWO_GROUPS = """
+import os, pytest
+@pytest.mark.faults
+def test_a(): pass
+@pytest.mark.zoo
+def test_b(): pass
+@pytest.mark.zoo
+def test_c(request): {}
+"""
+
+
+@pytest.mark.parametrize(
+    ("last_test", "options", "recorded"),
+    [
+        ("pass", ["--all", "-n1"], {"faults", "zoo"}),
+        ("pass", ["--only=faults", "--only=test_b"], {"faults"}),
+        ("os._exit(1)", ["--all"], {"faults"}),
+        ("os._exit(1)", ["--all", "-n1"], {"faults"}),
+        ("request.addfinalizer(lambda: 1 / 0)", ["--all"], {"faults"}),
+    ],
+    ids=["whole", "in_part", "interrupted", "worker_crashes", "teardown_fails"],
+)
+def test_a_group_is_recorded_when_all_its_tests_have_ended(folder, last_test, options, recorded):
+    (folder / "passes.json").write_text("{}")
+    (folder / "conftest.py").write_text(RECORD_ELSEWHERE)
+    done = run_pytest(folder, TWO_GROUPS.format(last_test), "--record", f"--confcutdir={folder}", *options)
+    assert passes.read(folder / "passes.json").keys() == recorded, done.stdout + done.stderr
+
+
 @pytest.mark.parametrize(
     ("source", "last_line", "succeeds"),
     [
@@ -85,9 +126,7 @@ def test_only_a_group_without_a_failure_is_recorded(folder):
     ids=["passed", "failed", "teardown", "thread", "all_skipped", "broken_file"],
 )
 def test_the_last_line_and_the_exit_code(folder, source, last_line, succeeds):
-    (folder / "test_it.py").write_text(f"import pytest, threading\n{source}\n")
-    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", f"--basetemp={folder}/tests", folder / "test_it.py"]
-    done = subprocess.run(command, capture_output=True, text=True)
+    done = run_pytest(folder, f"import pytest, threading\n{source}\n")
     assert (done.stdout.splitlines()[-1], done.returncode == 0) == (last_line, succeeds), done.stdout
 
 
