@@ -41,11 +41,13 @@ Result<http::Response> ask_node(const ServerConfig& config) {
   if (is_set("admin.listener") || !is_set("node.id"))
     return ask_own_listener(at, config.admin_tls, "/health");
   const std::string id = std::to_string(config.node_id.v);
+  std::string report = "node " + id + " was not found on any default port of admin.listener; ";
   for (uint16_t tried = 0; tried < kAdminPortsTried; ++tried, ++at.port) {
     Result<http::Response> response = ask_own_listener(at, config.admin_tls, "/health");
     if (response.ok() && http::find_field(response->headers, kNodeIdHeader) == id) return response;
+    if (tried == 0) report += response.ok() ? "another program has the first one" : response.error().message;
   }
-  return Error(ErrorCode::not_found, "node " + id + " does not answer on any default port of admin.listener");
+  return Error(ErrorCode::not_found, report);
 }
 
 Result<http::Response> request_health(const DaemonOptions& options) {
