@@ -97,15 +97,16 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
     writers.emplace_back(choice.part, *made);
   }
   return RecordEncoder([writers](client::ProducerRecord& produced, const auto& copied) -> Status {
-    for (auto [part, writer] : writers) {
+    for (const auto& [part, writer] : writers) {
+      std::optional<registry::RecordWriter> for_message;
       const bool message_is_open =
           writer.schema->format() == serde::Format::protobuf && writer.message.empty();
       if (message_is_open && copied && copied->contains(part)) {
         const auto path = serde::protobuf_message_path(*writer.schema, copied->at(part));
         if (!path.ok()) return Error(path.code(), path.error().message + kOtherMessageHint);
-        writer.message = *path;
+        for_message.emplace(writer).message = *path;
       }
-      TRY(encode_record_part(writer, part, copied.has_value(), produced));
+      TRY(encode_record_part(for_message ? *for_message : writer, part, copied.has_value(), produced));
     }
     return {};
   });

@@ -14,8 +14,10 @@ std::string java_serialized(std::string_view utf8) {
   std::string text;  // "modified UTF-8": two bytes for U+0000, and three for each surrogate
   while (!utf8.empty()) {
     for (const char16_t unit : take_utf16(utf8)) {
-      if (unit == 0) text += "\xC0\x80";
-      if (unit != 0) append_code_point(unit, text);
+      if (unit == 0)
+        text += "\xC0\x80";
+      else
+        append_code_point(unit, text);
     }
   }
   const bool is_long = text.size() > 0xFFFF;

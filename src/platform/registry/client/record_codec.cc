@@ -130,11 +130,13 @@ Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<
   const Status written = style == AvroJson::plain && found.parsed->format() == serde::Format::avro
                              ? append_plain_json(*found.parsed, message, payload, out)
                              : found.parsed->to_json(payload, out, message);
+  if (!written.ok()) {
+    out.resize(size_before);
+    return written.error();
+  }
   WrittenWith with{frame.tag(), found.parsed->format()};
-  if (written.ok() && with.format == serde::Format::protobuf) with.message = found.parsed->name(message);
-  if (written.ok()) return with;
-  out.resize(size_before);
-  return written.error();
+  if (with.format == serde::Format::protobuf) with.message = found.parsed->name(message);
+  return with;
 }
 
 }  // namespace millrace::registry
