@@ -184,7 +184,7 @@ Result<RecordRenderer> make_renderer(const Consume& options, const CommandContex
   }
   return RecordRenderer([&options, &context, format, decode, prepare, wanted](
                             client::ConsumedRecord& r, std::string& out) mutable -> Result<bool> {
-    const Result<registry::MessageNames> decoded = decode(r);
+    const Result<registry::JsonParts> decoded = decode(r);
     if (!decoded.ok()) {
       if (!options.skip_invalid || decoded.code() != ErrorCode::invalid_record) return decoded.error();
       complain("skipped " + printable(decoded.error().message));
@@ -192,9 +192,7 @@ Result<RecordRenderer> make_renderer(const Consume& options, const CommandContex
     }
     if (!options.grep.empty() && !has_text(wanted, r)) return false;
     if (context.output == Output::json) {
-      out += record_json(
-          r,
-          {.key = options.schemas.for_keys(), .value = options.schemas.for_values(), .messages = *decoded});
+      out += record_json(r, *decoded);
     } else {
       if (prepare) prepare(r);
       format.append(out, r);

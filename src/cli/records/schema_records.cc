@@ -59,8 +59,8 @@ Status encode_record_part(const registry::RecordWriter& writer, serde::RecordPar
 }
 
 Status decode_record_part(registry::Client& remote, serde::RecordPart part,
-                          const serde::ParsedSchema* fallback, client::ConsumedRecord& consumed,
-                          registry::MessageNames& messages) {
+                          const serde::ParsedSchemaPtr& fallback, Output output,
+                          client::ConsumedRecord& consumed, registry::JsonParts& decoded) {
   std::optional<Bytes>& data = part == serde::RecordPart::key ? consumed.key : consumed.value;
   if (!data) return {};
   std::optional<ByteView> header;
@@ -68,7 +68,8 @@ Status decode_record_part(registry::Client& remote, serde::RecordPart part,
     if (name == serde::schema_header_name(part) && content) header = *content;
   }
   std::string json;
-  if (const auto read = registry::record_to_json(remote, *data, header, json); !read.ok()) {
+  Result<registry::StoredDatum> read = registry::record_to_json(remote, *data, header, json);
+  if (!read.ok()) {
     if (read.code() != ErrorCode::invalid_record && read.code() != ErrorCode::not_found) return read.error();
     const Status untagged = fallback == nullptr ? Status(read.error()) : fallback->to_json(*data, json);
     if (!untagged.ok()) {
@@ -76,8 +77,12 @@ Status decode_record_part(registry::Client& remote, serde::RecordPart part,
                    fmt::format("the {} at offset {} of {}-{}: {}", serde::part_name(part), consumed.offset,
                                consumed.topic, consumed.partition, untagged.error().message));
     }
-  } else if (!read->message.empty()) {
-    messages[part] = read->message;
+    read = registry::StoredDatum{fallback, {}, *data};
+  }
+  if (output == Output::json) {
+    if (read->schema->format() == serde::Format::protobuf)
+      decoded.messages[part] = read->schema->name(read->message);
+    if (!registry::survives_json(*read, json)) decoded.inexact = true;
   }
   data = to_bytes(json);
   return {};
@@ -121,15 +126,14 @@ Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const Co
     if (!parsed.ok()) return registry_error(parsed.error(), context);
     parts.emplace_back(choice.part, *parsed);
   }
-  return RecordDecoder(
-      [remote, parts, context](client::ConsumedRecord& consumed) -> Result<registry::MessageNames> {
-        registry::MessageNames messages;
-        for (const auto& [part, fallback] : parts) {
-          const Status decoded = decode_record_part(*remote, part, fallback.get(), consumed, messages);
-          if (!decoded.ok()) return registry_error(decoded.error(), context);
-        }
-        return messages;
-      });
+  return RecordDecoder([=](client::ConsumedRecord& consumed) -> Result<registry::JsonParts> {
+    registry::JsonParts decoded{.key = schemas.for_keys(), .value = schemas.for_values()};
+    for (const auto& [part, fallback] : parts) {
+      const Status status = decode_record_part(*remote, part, fallback, context.output, consumed, decoded);
+      if (!status.ok()) return registry_error(status.error(), context);
+    }
+    return decoded;
+  });
 }
 
 }  // namespace millrace::cli

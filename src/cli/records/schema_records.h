@@ -30,7 +30,7 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
                                           const CommandContext& context);
 
 /// Replaces key and value by JSON. Errors: invalid_record, and those of the registry.
-using RecordDecoder = std::function<Result<registry::MessageNames>(client::ConsumedRecord&)>;
+using RecordDecoder = std::function<Result<registry::JsonParts>(client::ConsumedRecord&)>;
 /// Each record is read with the schema that it names. A file or an id applies to records that name none.
 Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const CommandContext& context);
 

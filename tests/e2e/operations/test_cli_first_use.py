@@ -278,6 +278,40 @@ def test_a_decoded_copy_keeps_the_meaning_of_its_records(node, in_folder):
     assert json.loads(decoded("floats"))["value"] == {"n": 7}
 
 
+PROTO3 = 'syntax = "proto3"; message M { int32 a = 1; repeated int32 b = 2; double c = 3; M d = 4; }'
+# The file, its schema, and data in hex. Protobuf's data begin with the index of the message.
+DECODED_COPIES = [
+    ("m.proto", PROTO3, {"00 0801": "00 0801", "00 1005 0801 1006": "00 0801 12020506", "00 0800": "00"}),
+    ("m.proto", PROTO3, {"00 0801 4807": None, "00 2202 4807": None, "00 19 0000000000000080": None}),
+    ("m.proto", 'syntax = "proto2"; message M { optional int32 a = 1 [default = 7]; }', {"00 0807": "00 0807", "00": None}),
+    ("m.avsc", '"string"', {"06 efbfbd": "06 efbfbd", "02 ff": None}),
+    ("m.avsc", '"float"', {"fd43ae15": "fd43ae15", "00000080": "00000080", "ffff7f7f": "ffff7f7f"}),
+    ("m.avsc", '{"type":"array","items":"int"}', {"0202 0204 00": "04 0204 00"}),
+]
+
+
+@pytest.mark.roles("registry")
+def test_a_decoded_copy_stops_at_what_json_cannot_show(node, in_folder):
+    tool = Tool(command_environment(node))
+    for number, (file, schema, copies) in enumerate(DECODED_COPIES):
+        pathlib.Path(file).write_text(schema)
+        tool(f"schema register t{number}-value {file}")
+        tag = node.registry.get(f"/subjects/t{number}-value/versions/1")[1]["id"].to_bytes(5, "big")
+        for stored, expected in copies.items():
+            raw = {"value": base64.b64encode(tag + bytes.fromhex(stored)).decode(), "value_encoding": "base64"}
+            tool(f"produce t{number} -p 0 --input json", given=json.dumps(raw).encode())
+            line = tool(f"consume t{number} -e --json --value-schema registry").splitlines()[-1].encode()
+            copy = f"produce copy -p 0 --input json --value-schema {int.from_bytes(tag, 'big')}"
+            if expected is None:
+                tool(copy, USAGE, "would differ from the original", given=line)
+                tool(copy, given=line.replace(b',"inexact":true}', b"}"))
+            else:
+                tool(copy, given=line)
+                last = json.loads(tool("consume copy -e --json").splitlines()[-1])
+                value = base64.b64decode(last["value"]) if "value_encoding" in last else last["value"].encode()
+                assert value == tag + bytes.fromhex(expected), stored
+
+
 def test_profiles(tool, broker, folder):
     address, nobody = tool.environment.pop("MILLRACE_BOOTSTRAP"), f"127.0.0.1:{free_ports(1)[0]}"
     del tool.environment["MILLRACE_PROFILE"]

@@ -100,6 +100,7 @@ Json json_of_record(const client::ConsumedRecord& record, const JsonParts& embed
     put_bytes(header, "value", value);
   }
   for (const auto& [part, name] : embedded.messages) object[message_field(part)] = name;
+  if (embedded.inexact) object["inexact"] = true;
   return object;
 }
 
@@ -119,6 +120,10 @@ Result<client::ProducerRecord> JsonLineReader::read(const Json& object) {
       "key_schema_id", "value_schema_id", "key_message", "value_message"};
   if (object.contains("masked"))
     return not_a_record("the console has hidden parts of this record, so it cannot be stored again");
+  if (object.contains("inexact"))
+    return not_a_record(
+        "a copy would differ from the original, which its JSON does not show completely; "
+        "remove the field \"inexact\" from the line to accept that");
   TRY(check_record_fields(object, "a record", kOfRecord));
   client::ProducerRecord record;
   TRY_ASSIGN(record.timestamp_ms, get_number(object, "timestamp_ms", INT64_MAX));

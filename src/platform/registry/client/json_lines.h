@@ -19,6 +19,7 @@ struct JsonParts {
   bool key = false;
   bool value = false;
   MessageNames messages{};
+  bool inexact = false;  ///< the JSON lacks something of the stored record, so a copy would differ
 };
 
 /// Bytes that are not valid UTF-8 are written in base64, with "key_encoding" or "value_encoding" set. An embedded

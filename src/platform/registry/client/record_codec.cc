@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <nlohmann/json.hpp>
+
 #include "platform/registry/client/client.h"
 #include "platform/registry/client/kept_json.h"
 #include "platform/serde/json/codec.h"
+#include "platform/serde/json/document.h"
 #include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
@@ -42,6 +45,19 @@ Result<RegisteredSchema> chosen_schema(Client& client, const SchemaChoice& choic
   if (!choice.text) return client.by_version(subject, choice.version.value_or(kLatestVersion));
   if (choice.auto_register) return client.register_schema(subject, chosen_content(choice));
   return client.look_up(subject, chosen_content(choice));
+}
+
+/// Writers are free to order Protobuf's fields, and to split Avro's arrays into blocks.
+Result<Bytes> canonical_bytes(const StoredDatum& stored) {
+  if (stored.schema->format() == serde::Format::protobuf)
+    return serde::canonical_protobuf(*stored.schema, stored.message, stored.bytes);
+  serde::Arena arena;
+  Bytes out;
+  TRY_ASSIGN(const auto decoder, stored.schema->decoder());
+  TRY_ASSIGN(const auto encoder, stored.schema->encoder());
+  TRY_ASSIGN(const serde::Value value, decoder->decode(stored.bytes, arena));
+  TRY(encoder->encode(value, out));
+  return out;
 }
 
 }  // namespace
@@ -118,7 +134,18 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
   return writer;
 }
 
-Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
+bool survives_json(const StoredDatum& stored, std::string_view json) {
+  if (stored.schema->format() == serde::Format::json_schema) return true;
+  const Result<serde::Json> parsed = serde::parse_exact(json);  // as it is embedded in a line
+  Bytes again;
+  if (!parsed.ok() || !stored.schema->from_json(serde::dump_exact(*parsed), again, stored.message).ok())
+    return false;
+  if (std::ranges::equal(stored.bytes, again)) return true;
+  const Result<Bytes> canonical = canonical_bytes(stored);
+  return canonical.ok() && *canonical == again;
+}
+
+Result<StoredDatum> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
                                    std::string& out, AvroJson style) {
   TRY_ASSIGN(const serde::Frame frame, serde::Frame::read(data, header));
   const int32_t* id = std::get_if<int32_t>(&frame.tag());
@@ -134,9 +161,7 @@ Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<
     out.resize(size_before);
     return written.error();
   }
-  WrittenWith with{frame.tag(), found.parsed->format()};
-  if (with.format == serde::Format::protobuf) with.message = found.parsed->name(message);
-  return with;
+  return StoredDatum{found.parsed, std::move(message), payload};
 }
 
 }  // namespace millrace::registry

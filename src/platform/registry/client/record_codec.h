@@ -53,12 +53,16 @@ struct RecordWriter {
 /// its text is not a schema.
 Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choice);
 
-/// The schema that a key or value names.
-struct WrittenWith {
-  serde::SchemaTag tag;
-  serde::Format format;
-  std::string message{};  ///< the full name of a Protobuf message; empty for the other formats
+/// A key or value without its schema id, and the schema that it was written with.
+struct StoredDatum {
+  serde::ParsedSchemaPtr schema;
+  std::vector<int32_t> message;  ///< the path of a Protobuf message; empty for the other formats
+  ByteView bytes;                ///< points into the record
 };
+
+/// Whether `json`, the standard JSON of `stored`, leads back to the same values. It does not show undeclared
+/// Protobuf fields, for example, or bytes of a string that are not UTF-8.
+bool survives_json(const StoredDatum& stored, std::string_view json);
 
 /// `plain` is for people: unions have no wrapper and decimals are numbers (platform/serde/json/codec.h).
 enum class AvroJson : uint8_t { standard, plain };
@@ -71,7 +75,7 @@ Status append_plain_json(const serde::ParsedSchema& schema, const std::vector<in
 /// Appends `data` as JSON; `out` is unchanged after an error. `header` is the value of the record's schema
 /// header, if any. Blocks on the registry if the client has not cached the schema. Errors: those of the
 /// client, and INVALID_RECORD.
-Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
+Result<StoredDatum> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
                                    std::string& out, AvroJson style = AvroJson::standard);
 
 }  // namespace millrace::registry

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/names.h"
@@ -93,9 +94,10 @@ class AvroJsonReader {
     if (json.kind() == Kind::decimal) return scalar_from_text(schema, decimal_to_text(json), arena_);
     if (json.kind() == Kind::integer) json = Value::real(static_cast<double>(json.as_integer()));
     TRY(check_shape(schema, json));
-    return schema.type == Type::float64
-               ? json
-               : Value::real(static_cast<double>(static_cast<float>(json.as_real())));
+    if (schema.type == Type::float64) return json;
+    // Narrowing the double would round the written digits twice.
+    const std::optional<float> nearest = parse_real<float>(fmt::to_string(json.as_real()));
+    return Value::real(static_cast<double>(nearest.value_or(static_cast<float>(json.as_real()))));
   }
 
   Result<Value> read_content(const Schema& schema, ByteView utf8) {

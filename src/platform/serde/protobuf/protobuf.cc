@@ -134,6 +134,14 @@ std::string missing_protobuf_import(const ParsedSchema& schema) {
   return protobuf::ProtobufSchema::file_of(schema).missing_import();
 }
 
+Result<Bytes> canonical_protobuf(const ParsedSchema& schema, MessagePath path, ByteView data) {
+  const protobuf::File& file = protobuf::ProtobufSchema::file_of(schema);
+  TRY_ASSIGN(const auto* type, file.message(path));
+  const auto message = file.new_message(*type);
+  TRY(protobuf::parse_datum(data, *message));
+  return to_bytes(protobuf::serialize_datum(*message));
+}
+
 Result<std::vector<int32_t>> protobuf_message_path(const ParsedSchema& schema, const std::string& full_name) {
   if (schema.format() != Format::protobuf)
     return Error(ErrorCode::invalid_argument, "only a Protobuf schema has messages to choose from");

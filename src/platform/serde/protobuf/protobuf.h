@@ -11,6 +11,9 @@ std::string serialized_protobuf(const ParsedSchema& schema);
 /// A file whose types the schema uses without importing it; empty if there is none. `schema` must be Protobuf.
 std::string missing_protobuf_import(const ParsedSchema& schema);
 
+/// `data` as from_json() orders it, with its unknown fields. `schema` must be Protobuf. Error: INVALID_RECORD.
+Result<Bytes> canonical_protobuf(const ParsedSchema& schema, MessagePath path, ByteView data);
+
 /// The message indexes of a message of the file. Error: INVALID_ARGUMENT, also for a schema of another format.
 Result<std::vector<int32_t>> protobuf_message_path(const ParsedSchema& schema, const std::string& full_name);
 

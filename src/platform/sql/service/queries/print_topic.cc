@@ -71,11 +71,11 @@ class DataPrinter {
     if (schemas_ != nullptr && misses_ < kMissesMax && serde::Frame::read(data, header).ok()) {
       const auto written = registry::record_to_json(*schemas_, data, header, text, registry::AvroJson::plain);
       misses_ = written.ok() ? 0 : misses_ + 1;
-      if (written.ok())
-        return {written->format == serde::Format::avro       ? "AVRO"
-                : written->format == serde::Format::protobuf ? "PROTOBUF"
-                                                             : "JSON_SR",
+      if (written.ok()) {
+        const serde::Format format = written->schema->format();
+        return {format == serde::Format::json_schema ? "JSON_SR" : std::string(serde::format_name(format)),
                 text};
+      }
     }
     std::optional<PrintedData> known = print_primitive(data);
     if (!known && part_ == serde::RecordPart::key) known = print_windowed_key(data);
