@@ -3,33 +3,11 @@
 #include <algorithm>
 #include <set>
 
-#include "wire/reader.h"
 #include "wire/records/consumer_protocol.h"
-#include "wire/writer.h"
+#include "wire/versioned.h"
 
 namespace millrace::client {
 namespace {
-
-/// Both blobs begin with their version. Newer versions only add fields at the end, so they are read as the
-/// newest known version.
-template <class Blob>
-Result<Blob> decode_blob(ByteView bytes) {
-  wire::Reader reader(bytes);
-  const int16_t version = reader.read_i16();
-  if (!reader.ok() || version < 0)
-    return Error(ErrorCode::corrupt, "a group protocol blob without a version");
-  Blob blob;
-  TRY(wire::decode(reader, std::min(version, Blob::kMaxVersion), blob));
-  return blob;
-}
-
-template <class Blob>
-Bytes encode_blob(int16_t version, const Blob& blob) {
-  wire::Writer writer;
-  writer.write_i16(version);
-  wire::encode(writer, version, blob);
-  return writer.take_bytes();
-}
 
 void add_by_topic(const Partitions& partitions, auto& out) {
   std::map<std::string, std::vector<int32_t>> by_topic;
@@ -86,11 +64,12 @@ Bytes encode_subscription(const std::vector<std::string>& topics, const Partitio
   s.user_data = std::move(user_data);
   add_by_topic(owned, s.owned_partitions);
   s.generation_id = generation;
-  return encode_blob(owned.empty() ? int16_t{1} : int16_t{2}, s);
+  return wire::encode_versioned(s, owned.empty() ? int16_t{1} : int16_t{2});
 }
 
 Result<MemberSubscription> decode_subscription(ByteView blob) {
-  TRY_ASSIGN(wire::ConsumerProtocolSubscription s, decode_blob<wire::ConsumerProtocolSubscription>(blob));
+  TRY_ASSIGN(wire::ConsumerProtocolSubscription s, wire::decode_versioned<wire::ConsumerProtocolSubscription>(
+                                                       blob, wire::NewerVersion::read_as_newest));
   return MemberSubscription{"",
                             std::nullopt,
                             std::move(s.topics),
@@ -103,12 +82,13 @@ Bytes encode_assignment(const std::vector<TopicPartition>& partitions, std::opti
   wire::ConsumerProtocolAssignment a;
   a.user_data = std::move(user_data);
   add_by_topic(partitions, a.assigned_partitions);
-  return encode_blob(1, a);
+  return wire::encode_versioned(a, 1);
 }
 
 Result<std::vector<TopicPartition>> decode_assignment(ByteView blob, Bytes* user_data) {
   if (blob.empty()) return Partitions{};
-  TRY_ASSIGN(wire::ConsumerProtocolAssignment a, decode_blob<wire::ConsumerProtocolAssignment>(blob));
+  TRY_ASSIGN(wire::ConsumerProtocolAssignment a, wire::decode_versioned<wire::ConsumerProtocolAssignment>(
+                                                     blob, wire::NewerVersion::read_as_newest));
   if (user_data != nullptr) *user_data = a.user_data.value_or(Bytes{});
   return flattened(a.assigned_partitions);
 }

@@ -35,10 +35,10 @@ Assignment assign_range(std::vector<MemberSubscription> members,
 
 Bytes encode_subscription(const std::vector<std::string>& topics, const Partitions& owned = {},
                           int32_t generation = -1, std::optional<Bytes> user_data = {});
-/// The blob does not contain the member's ids. Errors: corrupt.
+/// The blob does not contain the member's ids. Errors: corrupt, unsupported_version.
 Result<MemberSubscription> decode_subscription(ByteView blob);
 Bytes encode_assignment(const std::vector<TopicPartition>& partitions, std::optional<Bytes> user_data = {});
-/// An empty blob is an empty assignment. Errors: corrupt.
+/// An empty blob is an empty assignment. Errors: corrupt, unsupported_version.
 Result<std::vector<TopicPartition>> decode_assignment(ByteView blob, Bytes* user_data = nullptr);
 
 }  // namespace millrace::client

@@ -145,7 +145,8 @@ TEST_CASE("group protocol blobs") {
   later[1] = 9;
   later.resize(later.size() + 40);
   CHECK(decode_subscription(later).ok());
-  CHECK(decode_subscription(to_bytes(std::string_view("\xff\xff rubbish"))).code() == ErrorCode::corrupt);
+  CHECK(decode_subscription(to_bytes(std::string_view("\xff\xff rubbish"))).code() ==
+        ErrorCode::unsupported_version);
 }
 
 }  // namespace
