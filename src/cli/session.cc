@@ -7,6 +7,7 @@
 #include "client/addresses.h"
 #include "client/client_properties.h"
 #include "io/local_file.h"
+#include "io/posix_host.h"
 
 namespace millrace::cli {
 namespace {
@@ -16,12 +17,6 @@ Error command_config_error(const ConnectionOptions& options, const Error& error)
 }
 
 }  // namespace
-
-std::optional<std::string> environment_variable(const std::string& name) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-  const char* value = std::getenv(name.c_str());
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-}
 
 Result<std::string> client_property(const ConnectionOptions& options, std::string_view key) {
   std::string value;
@@ -39,7 +34,7 @@ Result<client::ClientProperties> read_client_properties(const ConnectionOptions&
   if (!options.command_config.empty()) {
     TRY_ASSIGN(text, io::read_local_file(options.command_config));
   }
-  auto properties = client::parse_client_properties(text, {io::read_local_file, environment_variable});
+  auto properties = client::parse_client_properties(text, {io::read_local_file, io::environment_variable});
   if (!properties.ok()) return command_config_error(options, properties.error());
   if (!options.bootstrap.empty()) properties->bootstrap = options.bootstrap;
   if (properties->bootstrap.empty()) properties->bootstrap = "localhost:9092";

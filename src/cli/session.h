@@ -22,7 +22,6 @@ Result<client::ClientProperties> read_client_properties(const ConnectionOptions&
 /// A key of `command_config` that only the command line knows, such as connect.url; empty if it is not set.
 /// References to secrets are not resolved. Errors: those of io::read_local_file() and parse_properties().
 Result<std::string> client_property(const ConnectionOptions& options, std::string_view key);
-std::optional<std::string> environment_variable(const std::string& name);
 
 class Session final : public blocking::Session {
  public:

@@ -40,6 +40,16 @@ uint64_t least_limit(const std::string& root, std::string group, const std::stri
 
 }  // namespace
 
+std::optional<std::string> environment_variable(const std::string& name) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
+  const char* value = ::getenv(name.c_str());
+  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+}
+
+std::string environment_text(const std::string& name) {
+  return environment_variable(name).value_or("");
+}
+
 std::string PosixHost::hostname() const {
   std::array<char, 256> name{};
   if (::gethostname(name.data(), name.size() - 1) != 0) return "localhost";

@@ -1,6 +1,8 @@
 // The Host implementation: this machine and this process, as the kernel describes them.
 #pragma once
 
+#include <optional>
+
 #include "io/host.h"
 
 namespace millrace::io {
@@ -14,6 +16,10 @@ void keep_freed_memory();
 
 /// Memory that this process may use: the machine's, or the limit of its control group if that is lower.
 uint64_t memory_bytes_max();
+
+std::optional<std::string> environment_variable(const std::string& name);
+/// As environment_variable(), but empty if the variable is not set.
+std::string environment_text(const std::string& name);
 
 class PosixHost final : public Host {
  public:

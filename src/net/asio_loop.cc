@@ -10,6 +10,7 @@
 #include <chrono>
 
 #include "base/assert.h"
+#include "io/posix_clock.h"
 
 namespace millrace::net {
 namespace {
@@ -21,12 +22,6 @@ constexpr size_t kHandlersPerTick = 64;
 // run in the next tick.
 constexpr size_t kEndOfTickRounds = 16;
 constexpr int64_t kLongestWindowNs = int64_t{60} * 1'000'000'000;
-
-int64_t steady_ns() {
-  return std::chrono::duration_cast<std::chrono::nanoseconds>(
-             std::chrono::steady_clock::now().time_since_epoch())
-      .count();
-}
 
 }  // namespace
 
@@ -85,8 +80,9 @@ void LoopThread::post(std::function<void()> f) {
 io::TimerId LoopThread::call_after(int64_t delay_ms, std::function<void()> f) {
   ASSERT(may_touch());
   constexpr int64_t kLongest = int64_t{1000} * 3600 * 24 * 365;
-  const Timer timer{.at_ns = steady_ns() + std::clamp<int64_t>(delay_ms, 0, kLongest) * 1'000'000,
-                    .id = next_timer_++};
+  const Timer timer{
+      .at_ns = io::PosixClock().mono_ns() + std::clamp<int64_t>(delay_ms, 0, kLongest) * 1'000'000,
+      .id = next_timer_++};
   timers_.emplace(timer, std::move(f));
   timer_times_.emplace(timer.id, timer.at_ns);
   return timer.id;
@@ -122,7 +118,7 @@ void LoopThread::run() {
     woken_for = 0;
     run_end_of_tick();
     if (stopping_) break;
-    const int64_t now = steady_ns();
+    const int64_t now = io::PosixClock().mono_ns();
     end_turn(now);
     if (options_.spin_us > 0) {
       if (active) last_event_ns_ = now;
@@ -190,7 +186,7 @@ void LoopThread::run_timers() {
 }
 
 void LoopThread::begin_turn() {
-  turn_began_ns_.store(steady_ns(), std::memory_order_relaxed);
+  turn_began_ns_.store(io::PosixClock().mono_ns(), std::memory_order_relaxed);
 }
 
 void LoopThread::end_turn(int64_t now_ns) {
@@ -207,7 +203,7 @@ void LoopThread::end_turn(int64_t now_ns) {
 }
 
 int64_t LoopThread::longest_turn_ns() const {
-  const int64_t now = steady_ns();
+  const int64_t now = io::PosixClock().mono_ns();
   const int64_t window = now - window_began_ns_.load(std::memory_order_relaxed);
   int64_t longest = 0;
   if (window < 2 * kLongestWindowNs) longest = longest_ns_.load(std::memory_order_relaxed);

@@ -4,9 +4,9 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstring>
 
+#include "io/posix_clock.h"
 #include "net/tcp_stream.h"
 
 namespace millrace::net {
@@ -18,12 +18,6 @@ constexpr int kSilenceMaxMs = 10'000;
 
 // At most this many addresses of one name are tried.
 constexpr size_t kAddressesMax = 8;
-
-int64_t steady_ms() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(
-             std::chrono::steady_clock::now().time_since_epoch())
-      .count();
-}
 
 }  // namespace
 
@@ -43,7 +37,7 @@ std::string Connector::what() const {
 }
 
 void Connector::start() {
-  deadline_ms_ = steady_ms() + timeout_ms_;
+  deadline_ms_ = io::PosixClock().now().mono_ms + timeout_ms_;
   total_timer_ = loop_.call_after(timeout_ms_, [self = shared_from_this()] {
     self->total_timer_ = 0;
     self->finish(Error(ErrorCode::timed_out,
@@ -98,8 +92,8 @@ void Connector::try_next() {
   }
   const Address address = addresses_.front();
   if (addresses_.size() > 1) {
-    const int64_t share =
-        std::max<int64_t>(deadline_ms_ - steady_ms(), 0) / static_cast<int64_t>(addresses_.size());
+    const int64_t share = std::max<int64_t>(deadline_ms_ - io::PosixClock().now().mono_ms, 0) /
+                          static_cast<int64_t>(addresses_.size());
     attempt_timer_ = loop_.call_after(share, [self = shared_from_this()] {
       self->attempt_timer_ = 0;
       self->failed(Error(ErrorCode::timed_out, self->what() + ": no answer"));

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-#include <chrono>
 #include <utility>
 
+#include "io/posix_clock.h"
 #include "io/posix_error.h"
 #include "net/tcp_stream.h"
 
@@ -136,8 +136,7 @@ void Acceptor::on_readable() {
     if (number == EAGAIN) break;
     if (number == EMFILE || number == ENFILE || number == ENOBUFS || number == ENOMEM) {
       uint64_t held_back = 0;
-      const auto now = std::chrono::steady_clock::now().time_since_epoch();
-      if (complaints_.admit(std::chrono::duration_cast<std::chrono::milliseconds>(now).count(), held_back))
+      if (complaints_.admit(io::PosixClock().now().mono_ms, held_back))
         trace_.warn("connections are not accepted for now: {}", io::posix_message(number));
       home_.call_after(kRetryMs, [self = shared_from_this()] {
         {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <array>
 
-#include "base/binary/endian.h"
+#include "base/binary/byte_reader.h"
 #include "record/codec_contexts.h"
 
 namespace millrace::record {
@@ -26,12 +26,6 @@ Error zstd_truncated() {
 }
 Error zstd_corrupt() {
   return Error(ErrorCode::corrupt, "malformed zstd data");
-}
-
-uint64_t load_le(ByteView b) {
-  uint64_t value = 0;
-  for (size_t i = b.size(); i > 0; --i) value = value << 8 | b[i - 1];
-  return value;
 }
 
 /// The most bytes that the blocks of a frame (RFC 8878, section 3.1.1) can inflate to, read from their
@@ -56,7 +50,7 @@ Result<size_t> zstd_content_max(ByteView in) {
       single_segment && descriptor < 0x40 ? 1 : kContentSizeSize[descriptor >> 6];
   if (in.size() < at + content_size_size) return zstd_truncated();
   if (single_segment) {
-    window = load_le(in.subspan(at, content_size_size));
+    window = little_endian(in.subspan(at, content_size_size));
     if (content_size_size == 2) window += 256;
   }
   if (window > uint64_t{1} << kZstdWindowLogMax) {
@@ -68,7 +62,7 @@ Result<size_t> zstd_content_max(ByteView in) {
   size_t content_max = 0;
   while (true) {
     if (in.size() < at + kZstdBlockHeaderSize) return zstd_truncated();
-    const uint64_t header = load_le(in.subspan(at, kZstdBlockHeaderSize));
+    const uint64_t header = little_endian(in.subspan(at, kZstdBlockHeaderSize));
     const auto size = static_cast<size_t>(header >> 3);
     const uint64_t type = header >> 1 & 3;  // 0 raw, 1 one byte repeated, 2 compressed
     if (type == 3 || size > block_max) return zstd_corrupt();

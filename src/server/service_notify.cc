@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "io/posix_host.h"
 #include "server/node.h"
 
 namespace millrace::server {
@@ -25,14 +26,12 @@ std::string cluster_summary(const broker::View& view) {
 }  // namespace
 
 ServiceNotifier::ServiceNotifier(Node& node) : node_(node) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-  if (const char* path = std::getenv("NOTIFY_SOCKET")) socket_path_ = path;
+  socket_path_ = io::environment_text("NOTIFY_SOCKET");
   if (socket_path_.size() >= sizeof(sockaddr_un::sun_path)) socket_path_.clear();
   if (socket_path_.starts_with('@')) socket_path_[0] = '\0';  // abstract socket address
   if (!socket_path_.empty()) socket_ = net::SocketDescriptor(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-  if (const char* timeout_us = std::getenv("WATCHDOG_USEC")) {
-    const std::chrono::milliseconds wanted(std::strtoll(timeout_us, nullptr, 10) / 1'000 /
+  if (const auto timeout_us = io::environment_variable("WATCHDOG_USEC")) {
+    const std::chrono::milliseconds wanted(std::strtoll(timeout_us->c_str(), nullptr, 10) / 1'000 /
                                            kHeartbeatsPerTimeout);
     if (wanted.count() > 0) interval_ = std::min(interval_, wanted);
   }

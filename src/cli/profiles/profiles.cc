@@ -14,6 +14,7 @@
 #include "cli/security/credential_files.h"
 #include "client/addresses.h"
 #include "io/local_file.h"
+#include "io/posix_host.h"
 
 namespace millrace::cli {
 namespace {
@@ -21,15 +22,11 @@ namespace {
 constexpr char kCurrentProfileFile[] = "current";
 constexpr char kProfileExtension[] = ".properties";
 
-std::string variable_text(const char* name) {
-  return environment_variable(name).value_or("");
-}
-
 /// Empty if the user has no home directory.
 std::string profiles_folder() {
-  const std::string config = variable_text("XDG_CONFIG_HOME");
+  const std::string config = io::environment_text("XDG_CONFIG_HOME");
   if (!config.empty()) return config + "/millrace/profiles";
-  const std::string home = variable_text("HOME");
+  const std::string home = io::environment_text("HOME");
   return home.empty() ? "" : home + "/.config/millrace/profiles";
 }
 
@@ -84,17 +81,17 @@ Result<std::string> property_line(const std::string& setting) {
 Status choose_cluster(CommandContext& context) {
   ConnectionOptions& connection = context.connection;
   std::string name = context.profile;
-  if (name.empty() && connection.command_config.empty()) name = variable_text("MILLRACE_PROFILE");
+  if (name.empty() && connection.command_config.empty()) name = io::environment_text("MILLRACE_PROFILE");
   if (name.empty()) {
     for (const auto& [value, variable] : {std::pair{&connection.bootstrap, "MILLRACE_BOOTSTRAP"},
                                           {&connection.command_config, "MILLRACE_COMMAND_CONFIG"},
                                           {&context.registry_urls, "MILLRACE_SCHEMA_REGISTRY"},
                                           {&context.connect_url, "MILLRACE_CONNECT_URL"},
                                           {&context.connect_user, "MILLRACE_CONNECT_USER"}}) {
-      if (value->empty()) *value = variable_text(variable);
+      if (value->empty()) *value = io::environment_text(variable);
     }
     if (connection.bootstrap.empty() && connection.command_config.empty() &&
-        !environment_variable("MILLRACE_PROFILE"))
+        !io::environment_variable("MILLRACE_PROFILE"))
       name = current_profile();
   }
   if (name.empty()) return {};
@@ -139,7 +136,7 @@ Status execute(const ProfileUse& options, const CommandContext&) {
   TRY(check_profile_exists(options.name));
   TRY(write_private_files(profiles_folder(), {{kCurrentProfileFile, options.name + "\n"}}));
   for (const char* variable : {"MILLRACE_PROFILE", "MILLRACE_BOOTSTRAP", "MILLRACE_COMMAND_CONFIG"}) {
-    if (!variable_text(variable).empty())
+    if (!io::environment_text(variable).empty())
       complain(fmt::format("the profile is not used while {0} is set: unset {0}", variable));
   }
   return {};

@@ -6,6 +6,7 @@
 #include "cli/records/produce_command.h"
 #include "cli/records/replay_command.h"
 #include "cli/records/schema_commands.h"
+#include "io/posix_clock.h"
 
 namespace millrace::cli {
 namespace {
@@ -13,9 +14,7 @@ namespace {
 /// Returns the error message, if any.
 std::string to_unix_ms(std::string& time) {
   if (parse_integer(time)) return "";
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const Result<int64_t> ms =
-      parse_time(time, std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+  const Result<int64_t> ms = parse_time(time, io::PosixClock().now().wall_ms);
   if (!ms.ok()) return ms.error().message;
   time = std::to_string(*ms);
   return "";

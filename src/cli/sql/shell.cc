@@ -18,6 +18,7 @@
 #include "cli/sql/rows.h"
 #include "cli/sql/sql_connection.h"
 #include "io/posix_error.h"
+#include "io/posix_host.h"
 #include "millrace/version.h"
 #include "platform/http/syntax.h"
 #include "platform/sql/syntax/lexer.h"
@@ -79,11 +80,9 @@ void catch_ctrl_c() {
 }
 
 std::string history_file() {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-  if (const char* file = std::getenv("MILLRACE_SQL_HISTORY")) return file;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-  const char* home = std::getenv("HOME");
-  return home != nullptr ? fmt::format("{}/.millrace_sql_history", home) : "";
+  if (const auto file = io::environment_variable("MILLRACE_SQL_HISTORY")) return *file;
+  const std::optional<std::string> home = io::environment_variable("HOME");
+  return home ? *home + "/.millrace_sql_history" : "";
 }
 
 // The URLs in a connector's properties and after SERVER can contain passwords, too.

@@ -19,12 +19,6 @@ namespace {
 constexpr std::string_view kMetadataTopicName = "__cluster_metadata";
 constexpr size_t kSmallFileBytesMax = 64 * 1024;
 
-std::string_view trimmed(std::string_view text) {
-  const size_t first = text.find_first_not_of(" \t\f");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\f") - first + 1);
-}
-
 }  // namespace
 
 std::optional<BrokerEpoch> marker_broker_epoch(std::string_view json) {
@@ -33,7 +27,7 @@ std::optional<BrokerEpoch> marker_broker_epoch(std::string_view json) {
   if (key == std::string_view::npos) return std::nullopt;
   std::string_view rest = json.substr(key + kKey.size());
   const size_t digits = rest.find_first_of("-0123456789");
-  if (digits == std::string_view::npos || trimmed(rest.substr(0, digits)) != ":") return std::nullopt;
+  if (digits == std::string_view::npos || trim(rest.substr(0, digits)) != ":") return std::nullopt;
   rest.remove_prefix(digits);
   const std::optional<int64_t> value = parse_integer(rest.substr(0, rest.find_first_not_of("-0123456789")));
   if (!value) return std::nullopt;
@@ -51,13 +45,13 @@ Result<MetaProperties> parse_meta_properties(std::string_view text) {
   std::map<std::string_view, std::string_view> properties;
   TextLines lines(text);
   while (const std::optional<std::string_view> raw = lines.next()) {
-    const std::string_view line = trimmed(*raw);
+    const std::string_view line = trim(*raw);
     if (line.empty() || line[0] == '#' || line[0] == '!') continue;
     const size_t equals = line.find('=');
     if (equals == std::string_view::npos) {
       return Error(ErrorCode::parse_error, fmt::format("no '=' in line {}", lines.number()));
     }
-    properties[trimmed(line.substr(0, equals))] = trimmed(line.substr(equals + 1));
+    properties[trim(line.substr(0, equals))] = trim(line.substr(equals + 1));
   }
   if (properties["version"] != "1") return Error(ErrorCode::parse_error, "version is not 1");
   MetaProperties meta;

@@ -34,15 +34,9 @@ constexpr int kAnswerTimeoutMs = 60'000;  // a clean stop may take long
 constexpr int kExitNoneRuns = 3;
 constexpr const char* kCurrentName = "current";  // file that names the directory of the cluster started last
 
-std::string variable(const char* name) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-  const char* value = std::getenv(name);
-  return value == nullptr ? std::string() : std::string(value);
-}
-
 // A directory that only this user can write to; empty if it cannot be created.
 std::string place_of_user() {
-  const std::string runtime = variable("XDG_RUNTIME_DIR");
+  const std::string runtime = io::environment_text("XDG_RUNTIME_DIR");
   const std::string place =
       runtime.empty() ? fmt::format("/tmp/millrace-dev-{}", ::getuid()) : runtime + "/millrace-dev";
   if (::mkdir(place.c_str(), 0700) != 0 && errno != EEXIST) return {};

@@ -158,10 +158,8 @@ Status EmbeddedCluster::open(milliseconds timeout, const std::function<bool()>& 
 
 Status EmbeddedCluster::choose_directory() {
   if (options_.directory.empty()) {
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-    const char* place = std::getenv("TMPDIR");
-    std::string pattern =
-        std::string(place == nullptr || *place == '\0' ? "/tmp" : place) + "/millrace-dev-XXXXXX";
+    const std::string place = io::environment_text("TMPDIR");
+    std::string pattern = (place.empty() ? "/tmp" : place) + "/millrace-dev-XXXXXX";
     if (::mkdtemp(pattern.data()) == nullptr)
       return Error(ErrorCode::io_error, pattern + ": cannot create a temporary directory");
     directory_ = pattern;

@@ -7,6 +7,7 @@
 
 #include "base/strings/text.h"
 #include "io/local_file.h"
+#include "io/posix_host.h"
 #include "platform/connect/api/plugin.h"
 #include "platform/connect/config/catalog.h"
 #include "security/secret_references.h"
@@ -99,9 +100,7 @@ Result<std::string> LocalAccess::look_up(const Provider& provider, std::string_v
     return io::read_local_file(real);
   };
   sources.variable = [&](const std::string& name) -> std::optional<std::string> {
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-    const char* value = RE2::FullMatch(name, provider.variables) ? std::getenv(name.c_str()) : nullptr;
-    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+    return RE2::FullMatch(name, provider.variables) ? io::environment_variable(name) : std::nullopt;
   };
   return security::resolve_secrets(fmt::format("${{{}:{}}}", provider.kind, reference), sources);
 }

@@ -4,6 +4,7 @@
 #include <re2/re2.h>
 
 #include "base/strings/text.h"
+#include "io/posix_host.h"
 #include "platform/connectors/s3/xml.h"
 #include "platform/connectors/transport/http_target.h"
 #include "security/crypto.h"
@@ -92,8 +93,8 @@ Status choose_provider(const service::Options& options, CredentialsConfig& confi
         "custom Java classes are not supported; leave the key out to search as AWS's default chain does");
   config.source = provider->second;
   if (name.starts_with("EC2Container")) {
-    const bool is_container = !(worker_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") +
-                                worker_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
+    const bool is_container = !(io::environment_text("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") +
+                                io::environment_text("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
                                    .empty();
     config.source = is_container ? container : instance;
   }

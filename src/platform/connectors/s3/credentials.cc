@@ -6,6 +6,7 @@
 
 #include "base/strings/text.h"
 #include "io/local_file.h"
+#include "io/posix_host.h"
 #include "platform/connectors/s3/xml.h"
 #include "platform/connectors/transport/http_target.h"
 #include "platform/serde/json/document.h"
@@ -28,7 +29,7 @@ struct ExpiringKey {
 using Profile = std::map<std::string, std::string>;
 
 std::string variable_or(const char* name, std::string otherwise) {
-  std::string value = worker_variable(name);
+  std::string value = io::environment_text(name);
   return value.empty() ? otherwise : value;
 }
 
@@ -95,18 +96,18 @@ class KeySearch {
     if (source == Source::container) return from_container();
     if (source == Source::instance) return from_instance();
     if (source == Source::web_identity) {
-      const Role role{worker_variable("AWS_ROLE_ARN"), worker_variable("AWS_ROLE_SESSION_NAME")};
-      const std::string file = worker_variable("AWS_WEB_IDENTITY_TOKEN_FILE");
+      const Role role{io::environment_text("AWS_ROLE_ARN"), io::environment_text("AWS_ROLE_SESSION_NAME")};
+      const std::string file = io::environment_text("AWS_WEB_IDENTITY_TOKEN_FILE");
       return role.arn.empty() || file.empty() ? ExpiringKey() : assume(role, {}, file);
     }
-    const AccessKey key{variable_or("AWS_ACCESS_KEY_ID", worker_variable("AWS_ACCESS_KEY")),
-                        variable_or("AWS_SECRET_ACCESS_KEY", worker_variable("AWS_SECRET_KEY")),
-                        worker_variable("AWS_SESSION_TOKEN")};
+    const AccessKey key{variable_or("AWS_ACCESS_KEY_ID", io::environment_text("AWS_ACCESS_KEY")),
+                        variable_or("AWS_SECRET_ACCESS_KEY", io::environment_text("AWS_SECRET_KEY")),
+                        io::environment_text("AWS_SESSION_TOKEN")};
     return key.secret.empty() ? ExpiringKey() : ExpiringKey{key};
   }
 
   Result<ExpiringKey> from_profile(const std::string& name, int depth) {
-    const std::string folder = worker_variable("HOME") + "/.aws/";
+    const std::string folder = io::environment_text("HOME") + "/.aws/";
     Profile profile;
     const std::string title = "profile " + name;
     read_section(variable_or("AWS_CONFIG_FILE", folder + "config"), {title, name == "default" ? name : title},
@@ -143,20 +144,20 @@ class KeySearch {
   }
 
   Result<ExpiringKey> from_container() {
-    const std::string path = worker_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
-    const std::string url =
-        path.empty() ? worker_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") : "http://169.254.170.2" + path;
+    const std::string path = io::environment_text("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+    const std::string url = path.empty() ? io::environment_text("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+                                         : "http://169.254.170.2" + path;
     if (url.empty()) return ExpiringKey();
-    const std::string file = worker_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+    const std::string file = io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     TRY_ASSIGN(const std::string token,
-               file.empty() ? worker_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN") : read_token(file));
+               file.empty() ? io::environment_text("AWS_CONTAINER_AUTHORIZATION_TOKEN") : read_token(file));
     return fetch_key("the container's endpoint for credentials", url,
                      token.empty() ? http::Fields() : http::Fields{{"authorization", token}});
   }
 
   Result<ExpiringKey> from_instance() {
     constexpr std::string_view kServer = "the instance metadata service";
-    if (lower_case(worker_variable("AWS_EC2_METADATA_DISABLED")) == "true") return ExpiringKey();
+    if (lower_case(io::environment_text("AWS_EC2_METADATA_DISABLED")) == "true") return ExpiringKey();
     std::string url = variable_or("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://169.254.169.254");
     if (url.ends_with('/')) url.pop_back();
     const Result<http::Response> session =
@@ -254,14 +255,9 @@ class KeySearch {
 
 }  // namespace
 
-std::string worker_variable(const char* name) {
-  const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): nothing sets a variable
-  return value != nullptr ? value : "";
-}
-
 std::string worker_endpoint_url(std::string_view service) {
   return variable_or(fmt::format("AWS_ENDPOINT_URL_{}", service).c_str(),
-                     worker_variable("AWS_ENDPOINT_URL"));
+                     io::environment_text("AWS_ENDPOINT_URL"));
 }
 
 bool is_aws_region(const std::string& region) {

@@ -10,8 +10,6 @@
 
 namespace millrace::connectors::s3 {
 
-/// A variable of the worker's environment; empty if it is not set.
-std::string worker_variable(const char* name);
 /// AWS_ENDPOINT_URL_`service`, or else AWS_ENDPOINT_URL. Empty means AWS.
 std::string worker_endpoint_url(std::string_view service);
 /// Whether `region` can be a part of a host name of AWS without changing the domain.

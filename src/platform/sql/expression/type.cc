@@ -7,6 +7,7 @@
 
 #include "platform/serde/decimal.h"
 #include "platform/sql/syntax/ast.h"
+#include "platform/sql/syntax/lexer.h"
 
 namespace millrace::sql {
 namespace {
@@ -183,11 +184,7 @@ std::string SqlType::to_string() const {
   text += '<';
   for (const SqlField& field : fields()) {
     if (&field != fields().data()) text += ", ";
-    if (id_ == TypeId::structure) {
-      text += '`';
-      for (const char c : field.name) text.append(c == '`' ? 2 : 1, c);
-      text += "` ";
-    }
+    if (id_ == TypeId::structure) text += in_quotes(field.name, '`') + " ";
     text += field.type.to_string();
   }
   text += '>';

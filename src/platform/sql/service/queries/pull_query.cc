@@ -9,6 +9,7 @@
 #include "platform/sql/service/cluster.h"
 #include "platform/sql/service/handlers.h"
 #include "platform/sql/service/queries/query_kinds.h"
+#include "platform/streams/operators/codecs.h"
 
 namespace millrace::sql {
 namespace {
@@ -17,10 +18,6 @@ namespace {
 constexpr size_t kPullEntriesMax = 1'000;
 constexpr size_t kPullBytesMax = 256 << 10;
 constexpr uint32_t kEndOfRows = UINT32_MAX;
-
-void append_row_length(uint32_t length, std::string& out) {
-  for (int shift = 24; shift >= 0; shift -= 8) out += static_cast<char>(length >> shift);
-}
 
 /// Two servers whose catalogs differ at the moment must not mix their results.
 std::string result_name(const Selection& selection) {
@@ -243,14 +240,14 @@ Status serve_forwarded_pull(ClientCall& call) {
   TablePull pull(call, *state, selection, [&](Value row) {
     encoded.clear();
     if (const Status written = codec->encode(row, encoded); !written.ok()) return call.job.stop(written);
-    append_row_length(static_cast<uint32_t>(encoded.size()), unsent);
+    unsent += as_text(streams::big_endian(static_cast<uint32_t>(encoded.size())));
     unsent += as_text(encoded);
     if (unsent.size() >= kPullBytesMax / 4) flush();
   });
   TRY(pull.locate());
   call.job.stop(pull.read_here(static_cast<int32_t>(serde::integer_member(body, "partition").value_or(0))));
   if (!begun) TRY(call.job.stop_reason());
-  if (call.job.stop_reason().ok()) append_row_length(kEndOfRows, unsent);
+  if (call.job.stop_reason().ok()) unsent += as_text(streams::big_endian(kEndOfRows));
   flush();
   exchange.end();
   return {};
