@@ -57,9 +57,4 @@ class HistoryReader {
   uint64_t lines_ = 0;
 };
 
-/// Encodes the operation as one line, including the newline. `history` supplies the names and the items.
-std::string encode_operation(const History& history, const Operation& operation);
-/// The first line.
-std::string encode_history_start();
-
 }  // namespace millrace::check
