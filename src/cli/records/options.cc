@@ -81,6 +81,7 @@ void add_produce(CommandTable& table) {
   c->add_flag("--no-create", o.needs_topic,
               "Fail if the topic does not exist, instead of letting the broker create it");
   c->add_flag("--any-order", o.any_order, "With --input json: accept decreasing offsets in a partition");
+  c->add_flag("--convert", o.schemas.convert, "With --input json: accept records that had another schema");
   CLI::Option* idempotent =
       c->add_flag("--idempotent", o.idempotent, "Retries create no duplicates (the default with --acks all)");
   c->add_flag("--no-idempotent", o.may_repeat, "Use no producer id: retries may create duplicates")

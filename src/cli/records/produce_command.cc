@@ -90,8 +90,8 @@ class Feed {
   }
 
   /// Waits while too much is in flight. Errors: those of the encoder, cancelled, the first delivery's failure.
-  Status add(client::ProducerRecord record, const std::optional<registry::MessageNames>& copied = {}) {
-    TRY(encode_(record, copied));
+  Status add(client::ProducerRecord record, const Json* line = nullptr) {
+    TRY(encode_(record, line));
     if (!std::exchange(has_begun_, true)) TRY(create_missing_topic(session_, record.topic));
     chunk_bytes_ += payload_bytes(record);
     chunk_.push_back(std::move(record));
@@ -187,7 +187,7 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
     }
     auto record = record_of_line(options, line, json);
     const bool is_read = record.ok();
-    const Status added = is_read ? feed.add(std::move(record).value(), json.messages) : record.error();
+    const Status added = is_read ? feed.add(std::move(record).value(), json.line.get()) : record.error();
     if (added.ok() || (is_read && added.code() != ErrorCode::invalid_argument)) return added;
     return Error(added.code(), fmt::format("line {}: {}", number, added.error().message));
   };
@@ -267,11 +267,11 @@ Result<client::ProducerRecord> record_of_line(const Produce& options, std::strin
                                               JsonInput& json) {
   client::ProducerRecord r = bare_record(options);
   if (options.input == "json") {
-    TRY_ASSIGN(const Json object, parse_line(line));
+    TRY_ASSIGN(Json object, parse_line(line));
     if (const Status ordered = json.order.check(object); !ordered.ok() && !options.any_order)
       return Error(ordered.code(), ordered.error().message + "; sort the lines, or use --any-order");
     TRY_ASSIGN(client::ProducerRecord read, json.reader.read(object));
-    json.messages = registry::messages_of_line(object);
+    json.line = std::make_shared<const Json>(std::move(object));
     if (options.keep_partition && !read.partition)
       return Error(ErrorCode::invalid_argument, "--keep-partition needs the field \"partition\"");
     if (options.keep_partition) r.partition = read.partition;

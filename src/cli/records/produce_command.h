@@ -41,7 +41,7 @@ Status execute(const Produce& options, const CommandContext& context);
 struct JsonInput {
   registry::JsonLineReader reader{};
   registry::OffsetOrder order{};
-  std::optional<registry::MessageNames> messages{};  ///< of the last line
+  std::shared_ptr<const serde::Json> line{};  ///< the last one that was read
 };
 
 /// The record for one line, given without its newline. Errors: invalid_argument, and those of JsonInput.

@@ -2,6 +2,9 @@
 
 #include <fmt/core.h>
 
+#include <nlohmann/json.hpp>
+
+#include "base/binary/crc32c.h"
 #include "cli/records/registry_access.h"
 #include "meta/options.h"
 #include "platform/serde/protobuf/protobuf.h"
@@ -10,6 +13,13 @@ namespace millrace::cli {
 namespace {
 
 constexpr char kOtherMessageHint[] = "; use --message, or change key_message or value_message in the input";
+constexpr char kOtherSchema[] =
+    "the {} was written with another schema; check that the fields have the same types, scales and time "
+    "units in both, and use --convert";
+constexpr char kSchemaLeftOut[] =
+    "the {0} seems to have a schema, too; give --{0}-schema to both consume and produce, or use --convert to "
+    "store it as it is in the line";
+constexpr size_t kFingerprintsMax = 1'000;
 
 /// One choice for each part of a record that has a schema.
 Result<std::vector<registry::SchemaChoice>> schema_choices(const RecordSchemas& schemas) {
@@ -38,6 +48,40 @@ Result<serde::ParsedSchemaPtr> fallback_schema(registry::Client& remote,
   return found.parsed;
 }
 
+/// Unlike its id, the fingerprint of a schema is the same in every registry.
+class Fingerprints {
+ public:
+  std::string of(const serde::ParsedSchemaPtr& schema) {
+    if (known_.size() == kFingerprintsMax) known_.clear();
+    std::string& text = known_[schema];
+    if (text.empty()) text = fmt::format("{:08x}", crc32c(as_bytes(schema->normalized_text())));
+    return text;
+  }
+
+ private:
+  std::map<serde::ParsedSchemaPtr, std::string> known_;
+};
+
+std::string line_field(serde::RecordPart part, std::string_view name) {
+  return fmt::format("{}_{}", serde::part_name(part), name);
+}
+
+/// The same JSON can mean another value in another schema, and a schema id another schema in another registry.
+/// `wanted` has the fingerprints of the parts that are encoded.
+Status check_same_schemas(const std::map<serde::RecordPart, std::string>& wanted, const serde::Json& line,
+                          const client::ProducerRecord& copy) {
+  for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
+    const std::string_view name = serde::part_name(part);
+    const auto original = serde::string_member(line, line_field(part, "fingerprint"));
+    const std::optional<Bytes>& data = part == serde::RecordPart::key ? copy.key : copy.value;
+    if (wanted.contains(part) && original && original != wanted.at(part))
+      return Error(ErrorCode::invalid_argument, fmt::format(kOtherSchema, name));
+    if (!wanted.contains(part) && (original || names_a_schema(data, copy.headers, part)))
+      return Error(ErrorCode::invalid_argument, fmt::format(kSchemaLeftOut, name));
+  }
+  return {};
+}
+
 Status encode_record_part(const registry::RecordWriter& writer, serde::RecordPart part, bool is_copy,
                           client::ProducerRecord& produced) {
   std::optional<Bytes>& data = part == serde::RecordPart::key ? produced.key : produced.value;
@@ -60,7 +104,8 @@ Status encode_record_part(const registry::RecordWriter& writer, serde::RecordPar
 
 Status decode_record_part(registry::Client& remote, serde::RecordPart part,
                           const serde::ParsedSchemaPtr& fallback, Output output,
-                          client::ConsumedRecord& consumed, registry::JsonParts& decoded) {
+                          client::ConsumedRecord& consumed, Fingerprints& fingerprints,
+                          registry::JsonParts& decoded) {
   std::optional<Bytes>& data = part == serde::RecordPart::key ? consumed.key : consumed.value;
   if (!data) return {};
   std::optional<ByteView> header;
@@ -81,8 +126,9 @@ Status decode_record_part(registry::Client& remote, serde::RecordPart part,
   }
   if (output == Output::json) {
     if (read->schema->format() == serde::Format::protobuf)
-      decoded.messages[part] = read->schema->name(read->message);
-    if (!registry::survives_json(*read, json)) decoded.inexact = true;
+      decoded.origin[line_field(part, "message")] = read->schema->name(read->message);
+    decoded.origin[line_field(part, "fingerprint")] = fingerprints.of(read->schema);
+    if (!registry::survives_json(*read, part, json)) decoded.inexact = true;
   }
   data = to_bytes(json);
   return {};
@@ -90,28 +136,42 @@ Status decode_record_part(registry::Client& remote, serde::RecordPart part,
 
 }  // namespace
 
+bool names_a_schema(const std::optional<Bytes>& data, const RecordHeaders& headers, serde::RecordPart part) {
+  if (!data) return false;
+  for (const auto& header : headers) {
+    if (header.first == serde::schema_header_name(part)) return true;
+  }
+  // No schema has the id 0, but small integers of 8 bytes seem to name it.
+  const Result<serde::Frame> frame = serde::Frame::read(*data, std::nullopt);
+  return frame.ok() && frame->tag() != serde::SchemaTag(0);
+}
+
 Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const std::string& topic,
                                           const CommandContext& context) {
   TRY_ASSIGN(std::vector<registry::SchemaChoice> choices, schema_choices(schemas));
   TRY_ASSIGN(const auto remote, open_registry(context));
   std::vector<std::pair<serde::RecordPart, registry::RecordWriter>> writers;
+  std::map<serde::RecordPart, std::string> wanted;
   for (registry::SchemaChoice& choice : choices) {
     choice.topic = topic;
     const Result<registry::RecordWriter> made = registry::make_record_writer(*remote, choice);
     if (!made.ok()) return registry_error(made.error(), context);
     writers.emplace_back(choice.part, *made);
+    if (!schemas.convert) wanted[choice.part] = Fingerprints().of(made->schema);
   }
-  return RecordEncoder([writers](client::ProducerRecord& produced, const auto& copied) -> Status {
+  return RecordEncoder([=](client::ProducerRecord& produced, const serde::Json* line) -> Status {
+    if (line != nullptr && !wanted.empty()) TRY(check_same_schemas(wanted, *line, produced));
     for (const auto& [part, writer] : writers) {
       std::optional<registry::RecordWriter> for_message;
       const bool message_is_open =
           writer.schema->format() == serde::Format::protobuf && writer.message.empty();
-      if (message_is_open && copied && copied->contains(part)) {
-        const auto path = serde::protobuf_message_path(*writer.schema, copied->at(part));
+      const auto name = line ? serde::string_member(*line, line_field(part, "message")) : std::nullopt;
+      if (name && message_is_open) {
+        const auto path = serde::protobuf_message_path(*writer.schema, *name);
         if (!path.ok()) return Error(path.code(), path.error().message + kOtherMessageHint);
         for_message.emplace(writer).message = *path;
       }
-      TRY(encode_record_part(for_message ? *for_message : writer, part, copied.has_value(), produced));
+      TRY(encode_record_part(for_message ? *for_message : writer, part, line != nullptr, produced));
     }
     return {};
   });
@@ -126,10 +186,12 @@ Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const Co
     if (!parsed.ok()) return registry_error(parsed.error(), context);
     parts.emplace_back(choice.part, *parsed);
   }
-  return RecordDecoder([=](client::ConsumedRecord& consumed) -> Result<registry::JsonParts> {
+  Fingerprints fingerprints;
+  return RecordDecoder([=](client::ConsumedRecord& consumed) mutable -> Result<registry::JsonParts> {
     registry::JsonParts decoded{.key = schemas.for_keys(), .value = schemas.for_values()};
     for (const auto& [part, fallback] : parts) {
-      const Status status = decode_record_part(*remote, part, fallback, context.output, consumed, decoded);
+      const Status status =
+          decode_record_part(*remote, part, fallback, context.output, consumed, fingerprints, decoded);
       if (!status.ok()) return registry_error(status.error(), context);
     }
     return decoded;

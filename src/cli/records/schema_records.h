@@ -16,15 +16,19 @@ struct RecordSchemas {
   std::string value{};
   std::optional<serde::Format> format{};  // of values
   std::string message{};                  // of values in Protobuf; empty: the first of the schema
+  bool convert = false;                   // a copy may get another schema than its original
 
   bool for_keys() const { return !key.empty(); }
   bool for_values() const { return !value.empty() || format.has_value(); }
 };
 
-/// Replaces the JSON in a record by its encoding. `copied` is set for a record of `consume --json`, which must keep
-/// its messages, fields and digits. Error: invalid_argument.
-using RecordEncoder =
-    std::function<Status(client::ProducerRecord&, const std::optional<registry::MessageNames>& copied)>;
+using RecordHeaders = decltype(client::ProducerRecord::headers);
+/// Whether a header, or the first bytes of `data`, seem to hold the id of a schema.
+bool names_a_schema(const std::optional<Bytes>& data, const RecordHeaders& headers, serde::RecordPart part);
+
+/// Replaces the JSON in a record by its encoding. `line` is null, or the record as `consume --json` prints it; such a
+/// record must keep its schema, message, fields and digits. Error: invalid_argument.
+using RecordEncoder = std::function<Status(client::ProducerRecord&, const serde::Json* line)>;
 /// Registers schema files under the topic's subjects. "registry" selects the latest version.
 Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const std::string& topic,
                                           const CommandContext& context);

@@ -15,17 +15,6 @@ namespace {
 
 constexpr int64_t kGuessTimeoutMs = 3'000;  // the user has not asked for the registry
 
-bool names_a_schema(const client::ConsumedRecord& record, serde::RecordPart part) {
-  const std::optional<Bytes>& data = part == serde::RecordPart::key ? record.key : record.value;
-  if (!data) return false;
-  for (const auto& header : record.headers) {
-    if (header.first == serde::schema_header_name(part)) return true;
-  }
-  // No schema has the id 0, but small integers of 8 bytes seem to name it.
-  const Result<serde::Frame> frame = serde::Frame::read(*data, std::nullopt);
-  return frame.ok() && frame->tag() != serde::SchemaTag(0);
-}
-
 /// Writes \xNN for control characters other than tab and newline, and for all bytes above 127 unless they are UTF-8.
 void escape_for_terminal(std::optional<Bytes>& data) {
   if (!data) return;
@@ -57,11 +46,13 @@ Result<RecordPreparer> make_terminal_preparer(bool decode, const CommandContext&
   std::set<std::pair<std::string, serde::RecordPart>> failed;
   return RecordPreparer([decoders, failed](client::ConsumedRecord& record) mutable {
     for (const auto& [part, decoder] : decoders) {
-      if (!names_a_schema(record, part) || failed.contains({record.topic, part})) continue;
+      const bool of_keys = part == serde::RecordPart::key;
+      if (!names_a_schema(of_keys ? record.key : record.value, record.headers, part) ||
+          failed.contains({record.topic, part}))
+        continue;
       const auto decoded = decoder(record);
       if (decoded.ok()) continue;
       failed.emplace(record.topic, part);
-      const bool of_keys = part == serde::RecordPart::key;
       complain(fmt::format(
           "the {}s of {} seem to have a schema, but are shown as bytes ({} insists on decoding): {}",
           serde::part_name(part), printable(record.topic),

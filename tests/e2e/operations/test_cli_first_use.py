@@ -259,23 +259,44 @@ def test_a_decoded_copy_keeps_the_meaning_of_its_records(node, in_folder):
     assert (copy["value"], copy["headers"]) == ({"amount": 9.5}, line["headers"][1:])
 
     pathlib.Path("narrow.avsc").write_text('{"type":"record","name":"Payment","fields":[]}')
-    tool("produce narrow --input json --value-schema narrow.avsc", USAGE, "no field amount", given=decoded("paid"))
+    tool("produce narrow --input json --convert --value-schema narrow.avsc", USAGE, "no field amount", given=decoded("paid"))
 
     for file, names in {"money": ["Pay", "Refund"], "reversed": ["Refund", "Pay"], "other": ["Fee"]}.items():
         messages = "".join(f"message {name} {{ int32 cents = 1; }}" for name in names)
         pathlib.Path(f"{file}.proto").write_text(f'syntax = "proto3"; package shop; {messages}')
     for name in "Pay", "Refund":
         tool(f"produce money -p 0 --value-schema money.proto --message shop.{name}", given=b'{"cents":6}')
-    tool("produce reversed -p 0 --input json --value-schema reversed.proto", given=decoded("money"))
+    tool("produce reversed -p 0 --input json --convert --value-schema reversed.proto", given=decoded("money"))
     assert [json.loads(line)["value_message"] for line in decoded("reversed").splitlines()] == ["shop.Pay", "shop.Refund"]
-    tool("produce fees --input json --value-schema other.proto", USAGE, "no message shop.Pay", given=decoded("money"))
-    tool("produce fees --input json --value-schema other.proto --message shop.Fee", given=decoded("money"))
+    tool("produce fees --input json --convert --value-schema other.proto", USAGE, "no message shop.Pay", given=decoded("money"))
+    tool("produce fees --input json --convert --value-schema other.proto --message shop.Fee", given=decoded("money"))
 
     for kind in "int64", "float":
         pathlib.Path(f"{kind}.proto").write_text(f'syntax = "proto3"; message Count {{ {kind} n = 1; }}')
     tool("produce counts -p 0 --value-schema int64.proto", given=b'{"n":"7"}\n{"n":"16777217"}')
-    tool("produce floats --input json --value-schema float.proto", USAGE, "would be stored as", given=decoded("counts"))
+    tool("produce floats --input json --convert --value-schema float.proto", USAGE, "would be stored as", given=decoded("counts"))
     assert json.loads(decoded("floats"))["value"] == {"n": 7}
+
+
+@pytest.mark.roles("registry")
+def test_a_decoded_copy_needs_the_schemas_of_its_original(node, in_folder):
+    tool = Tool(command_environment(node))
+    for unit in "millis", "micros":
+        pathlib.Path(f"{unit}.avsc").write_text(json.dumps({"type": "long", "logicalType": f"timestamp-{unit}"}))
+    tool("produce times -K = --key-schema millis.avsc --value-schema millis.avsc", given=b"1=2")
+    values, both = (tool(f"consume times -e --json --avro {keys}").encode() for keys in ("", "--key-schema registry"))
+    copy = "produce copy --input json --value-schema"
+    for lines in values, both:
+        tool(f"{copy} millis.avsc", USAGE, "--key-schema to both", given=lines)
+    tool(f"{copy} micros.avsc --key-schema millis.avsc", USAGE, "value was written with another schema", given=both)
+    tool(f"{copy} millis.avsc --key-schema micros.avsc", USAGE, "key was written with another schema", given=both)
+    tool(f"{copy} millis.avsc --key-schema millis.avsc", given=both)
+    assert tool("consume copy -e -f %k%s") == tool("consume times -e -f %k%s")
+
+    padded = {"key": base64.b64encode(bytes.fromhex("0000000001 8200")).decode(), "key_encoding": "base64", "value": None}
+    tool("produce padded --input json", given=json.dumps(padded).encode())
+    line = json.loads(tool("consume padded -e --json --key-schema registry"))
+    assert (line["key"], line["inexact"]) == (1, True), "compaction would take the copy for another key"
 
 
 PROTO3 = 'syntax = "proto3"; message M { int32 a = 1; repeated int32 b = 2; double c = 3; M d = 4; }'

@@ -36,10 +36,6 @@ void put_bytes(Json& object, const std::string& field, const std::optional<Bytes
   }
 }
 
-std::string message_field(serde::RecordPart part) {
-  return fmt::format("{}_message", serde::part_name(part));
-}
-
 Error not_a_record(const std::string& why) {
   return Error(ErrorCode::invalid_argument, why);
 }
@@ -99,25 +95,18 @@ Json json_of_record(const client::ConsumedRecord& record, const JsonParts& embed
     put_bytes(header, "key", to_bytes(key));
     put_bytes(header, "value", value);
   }
-  for (const auto& [part, name] : embedded.messages) object[message_field(part)] = name;
+  for (const auto& [field, text] : embedded.origin) object[field] = text;
   if (embedded.inexact) object["inexact"] = true;
   return object;
-}
-
-MessageNames messages_of_line(const Json& object) {
-  MessageNames names;
-  for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
-    if (const auto name = serde::string_member(object, message_field(part))) names[part] = *name;
-  }
-  return names;
 }
 
 Result<client::ProducerRecord> JsonLineReader::read(const Json& object) {
   static const std::vector<std::string> kOfHeader = {"key", "key_encoding", "value", "value_encoding"};
   static const std::vector<std::string> kOfRecord = {
-      "topic",         "partition",       "offset",      "timestamp_ms",   "timestamp_type",
-      "key",           "key_encoding",    "value",       "value_encoding", "headers",
-      "key_schema_id", "value_schema_id", "key_message", "value_message"};
+      "topic",          "partition",     "offset",          "timestamp_ms",
+      "timestamp_type", "key",           "key_encoding",    "value",
+      "value_encoding", "headers",       "key_schema_id",   "value_schema_id",
+      "key_message",    "value_message", "key_fingerprint", "value_fingerprint"};
   if (object.contains("masked"))
     return not_a_record("the console has hidden parts of this record, so it cannot be stored again");
   if (object.contains("inexact"))
@@ -175,7 +164,7 @@ Result<const RecordWriter*> JsonLineReader::writer_for(const Json& object, serde
   if (schemas_ == nullptr) return not_a_record("there is no schema registry");
   const std::string field(serde::part_name(part));
   TRY_ASSIGN(const int64_t id, get_number(object, field + "_schema_id", INT32_MAX));
-  const std::string message = serde::text_member(object, message_field(part));
+  const std::string message = serde::text_member(object, field + "_message");
   const std::string key = fmt::format("{} {} {} {}", field, id, message, header ? as_text(*header) : "");
   if (const auto known = writers_.find(key); known != writers_.end()) return &known->second;
   if (writers_.size() == kWritersMax) writers_.clear();

@@ -11,22 +11,17 @@
 
 namespace millrace::registry {
 
-/// The full names of the Protobuf messages of a decoded key and value, which their JSON does not show.
-using MessageNames = std::map<serde::RecordPart, std::string>;
-
 /// The parts of a record that are JSON text, and are embedded as JSON instead of as strings.
 struct JsonParts {
   bool key = false;
   bool value = false;
-  MessageNames messages{};
+  std::map<std::string, std::string> origin{};  ///< further fields, such as value_message and key_fingerprint
   bool inexact = false;  ///< the JSON lacks something of the stored record, so a copy would differ
 };
 
 /// Bytes that are not valid UTF-8 are written in base64, with "key_encoding" or "value_encoding" set. An embedded
 /// string or null has the encoding "json".
 serde::Json json_of_record(const client::ConsumedRecord& record, const JsonParts& embedded = {});
-/// What json_of_record() has written for JsonParts::messages.
-MessageNames messages_of_line(const serde::Json& object);
 
 /// Reads the lines for one topic. For one thread.
 class JsonLineReader {

@@ -134,13 +134,14 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
   return writer;
 }
 
-bool survives_json(const StoredDatum& stored, std::string_view json) {
-  if (stored.schema->format() == serde::Format::json_schema) return true;
+bool survives_json(const StoredDatum& stored, serde::RecordPart part, std::string_view json) {
+  if (stored.schema->format() == serde::Format::json_schema && part == serde::RecordPart::value) return true;
   const Result<serde::Json> parsed = serde::parse_exact(json);  // as it is embedded in a line
   Bytes again;
   if (!parsed.ok() || !stored.schema->from_json(serde::dump_exact(*parsed), again, stored.message).ok())
     return false;
   if (std::ranges::equal(stored.bytes, again)) return true;
+  if (part == serde::RecordPart::key) return false;
   const Result<Bytes> canonical = canonical_bytes(stored);
   return canonical.ok() && *canonical == again;
 }

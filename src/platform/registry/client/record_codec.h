@@ -61,8 +61,9 @@ struct StoredDatum {
 };
 
 /// Whether `json`, the standard JSON of `stored`, leads back to the same values. It does not show undeclared
-/// Protobuf fields, for example, or bytes of a string that are not UTF-8.
-bool survives_json(const StoredDatum& stored, std::string_view json);
+/// Protobuf fields, for example, or bytes of a string that are not UTF-8. A key must keep its very bytes,
+/// because partitioning and compaction compare those.
+bool survives_json(const StoredDatum& stored, serde::RecordPart part, std::string_view json);
 
 /// `plain` is for people: unions have no wrapper and decimals are numbers (platform/serde/json/codec.h).
 enum class AvroJson : uint8_t { standard, plain };
