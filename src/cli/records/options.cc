@@ -33,7 +33,8 @@ void add_record_schemas(CommandTable& table, CLI::App* c, RecordSchemas& schemas
                         const std::string& meaning) {
   table.add_registry(c);
   c->add_option("--value-schema", schemas.value, meaning)->type_name("FILE|ID|registry");
-  c->add_option("--key-schema", schemas.key, "The same for keys")->type_name("FILE|ID|registry");
+  c->add_option("--key-schema", schemas.key, "The same for keys; none says that they have no schema")
+      ->type_name("FILE|ID|registry");
   add_schema_format(c, schemas.format, "Values have a schema (by default from the registry) in ");
 }
 

@@ -14,10 +14,12 @@
 namespace millrace::cli {
 namespace {
 
-/// JSON is indented; other text is unchanged.
+/// JSON is indented, unless that would rewrite one of its numbers; other text is unchanged.
 std::string readable_schema(const std::string& text) {
   const Result<Json> json = serde::parse_json(text);
-  return json.ok() ? render_json(*json) : std::string(trim(text)) + "\n";
+  const Result<Json> exact = serde::parse_exact(text);
+  const bool is_kept = json.ok() && exact.ok() && serde::dump_exact(*json) == serde::dump_exact(*exact);
+  return is_kept ? render_json(*json) : std::string(trim(text)) + "\n";
 }
 
 Error unexpected_registry_answer() {

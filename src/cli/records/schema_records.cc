@@ -17,8 +17,8 @@ constexpr char kOtherSchema[] =
     "the {} was written with another schema; check that the fields have the same types, scales and time "
     "units in both, and use --convert";
 constexpr char kSchemaLeftOut[] =
-    "the {0} seems to have a schema, too; give --{0}-schema to both consume and produce, or use --convert to "
-    "store it as it is in the line";
+    "the {0} seems to have a schema, too; give --{0}-schema to both consume and produce (for keys without a "
+    "schema, use --key-schema none)";
 constexpr size_t kFingerprintsMax = 1'000;
 
 /// One choice for each part of a record that has a schema.
@@ -48,13 +48,21 @@ Result<serde::ParsedSchemaPtr> fallback_schema(registry::Client& remote,
   return found.parsed;
 }
 
+/// Only Avro can write out the types that it refers to.
+serde::ParsedSchemaPtr with_references(const serde::ParsedSchemaPtr& schema) {
+  const Result<std::string> text = schema->formatted_text("resolved");
+  const auto resolved = text.ok() ? serde::parse_schema(schema->format(), *text) : text.error();
+  return resolved.ok() ? *resolved : schema;
+}
+
 /// Unlike its id, the fingerprint of a schema is the same in every registry.
 class Fingerprints {
  public:
   std::string of(const serde::ParsedSchemaPtr& schema) {
     if (known_.size() == kFingerprintsMax) known_.clear();
     std::string& text = known_[schema];
-    if (text.empty()) text = fmt::format("{:08x}", crc32c(as_bytes(schema->normalized_text())));
+    if (text.empty())
+      text = fmt::format("{:08x}", crc32c(as_bytes(with_references(schema)->normalized_text())));
     return text;
   }
 
@@ -67,17 +75,16 @@ std::string line_field(serde::RecordPart part, std::string_view name) {
 }
 
 /// The same JSON can mean another value in another schema, and a schema id another schema in another registry.
-/// `wanted` has the fingerprints of the parts that are encoded.
+/// `wanted` has the fingerprints of the parts that are encoded, and "" for a key that has no schema.
 Status check_same_schemas(const std::map<serde::RecordPart, std::string>& wanted, const serde::Json& line,
                           const client::ProducerRecord& copy) {
   for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
-    const std::string_view name = serde::part_name(part);
     const auto original = serde::string_member(line, line_field(part, "fingerprint"));
     const std::optional<Bytes>& data = part == serde::RecordPart::key ? copy.key : copy.value;
     if (wanted.contains(part) && original && original != wanted.at(part))
-      return Error(ErrorCode::invalid_argument, fmt::format(kOtherSchema, name));
+      return Error(ErrorCode::invalid_argument, fmt::format(kOtherSchema, serde::part_name(part)));
     if (!wanted.contains(part) && (original || names_a_schema(data, copy.headers, part)))
-      return Error(ErrorCode::invalid_argument, fmt::format(kSchemaLeftOut, name));
+      return Error(ErrorCode::invalid_argument, fmt::format(kSchemaLeftOut, serde::part_name(part)));
   }
   return {};
 }
@@ -152,6 +159,7 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
   TRY_ASSIGN(const auto remote, open_registry(context));
   std::vector<std::pair<serde::RecordPart, registry::RecordWriter>> writers;
   std::map<serde::RecordPart, std::string> wanted;
+  if (schemas.key == "none" && !schemas.convert) wanted[serde::RecordPart::key] = "";
   for (registry::SchemaChoice& choice : choices) {
     choice.topic = topic;
     const Result<registry::RecordWriter> made = registry::make_record_writer(*remote, choice);

@@ -18,7 +18,7 @@ struct RecordSchemas {
   std::string message{};                  // of values in Protobuf; empty: the first of the schema
   bool convert = false;                   // a copy may get another schema than its original
 
-  bool for_keys() const { return !key.empty(); }
+  bool for_keys() const { return !key.empty() && key != "none"; }
   bool for_values() const { return !value.empty() || format.has_value(); }
 };
 

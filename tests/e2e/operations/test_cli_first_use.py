@@ -298,6 +298,24 @@ def test_a_decoded_copy_needs_the_schemas_of_its_original(node, in_folder):
     line = json.loads(tool("consume padded -e --json --key-schema registry"))
     assert (line["key"], line["inexact"]) == (1, True), "compaction would take the copy for another key"
 
+    number = {"key": base64.b64encode((10**9).to_bytes(8, "big")).decode(), "key_encoding": "base64", "value": 2}
+    tool(f"{copy} millis.avsc --key-schema none", given=json.dumps(number).encode())
+
+    pathlib.Path("outer.avsc").write_text('{"type":"array","items":"Price"}')
+    for scale in 2, 3:
+        price = {"type": "fixed", "name": "Price", "size": 2, "logicalType": "decimal", "precision": 4, "scale": scale}
+        pathlib.Path("price.avsc").write_text(json.dumps(price))
+        tool(f"schema register price{scale} price.avsc")
+        tool(f"schema register scale{scale}-value outer.avsc --reference Price=price{scale}")
+    tool("produce scale2 --avro", given=b"[]")
+    prices = tool("consume scale2 -e --json --avro").encode()
+    tool("produce scale2 --input json --avro", given=prices)
+    tool("produce scale3 --input json --avro", USAGE, "another schema", given=prices)
+
+    pathlib.Path("bound.json").write_text('{"type":"number","maximum":0.12345678901234567890123}')
+    tool("schema register bound bound.json")
+    assert "0.12345678901234567890123" in tool("schema get bound")
+
 
 PROTO3 = 'syntax = "proto3"; message M { int32 a = 1; repeated int32 b = 2; double c = 3; M d = 4; }'
 # The file, its schema, and data in hex. Protobuf's data begin with the index of the message.
@@ -305,6 +323,7 @@ DECODED_COPIES = [
     ("m.proto", PROTO3, {"00 0801": "00 0801", "00 1005 0801 1006": "00 0801 12020506", "00 0800": "00"}),
     ("m.proto", PROTO3, {"00 0801 4807": None, "00 2202 4807": None, "00 19 0000000000000080": None}),
     ("m.proto", 'syntax = "proto2"; message M { optional int32 a = 1 [default = 7]; }', {"00 0807": "00 0807", "00": None}),
+    ("m.json", '{"type":"object","properties":{"a":{"default":1}}}', {"7b7d": "7b7d"}),
     ("m.avsc", '"string"', {"06 efbfbd": "06 efbfbd", "02 ff": None}),
     ("m.avsc", '"float"', {"fd43ae15": "fd43ae15", "00000080": "00000080", "ffff7f7f": "ffff7f7f"}),
     ("m.avsc", '{"type":"array","items":"int"}', {"0202 0204 00": "04 0204 00"}),

@@ -97,9 +97,12 @@ Status RecordWriter::write_plain(std::string_view json, Bytes& out) const {
 }
 
 Status RecordWriter::write_losslessly(std::string_view json, Bytes& out) const {
+  if (schema->format() == serde::Format::json_schema) {  // write_untagged() would insert defaults
+    out.insert(out.end(), json.begin(), json.end());
+    return schema->validate(as_bytes(json));
+  }
   const size_t start = out.size();
   TRY(write_untagged(json, out));
-  if (schema->format() == serde::Format::json_schema) return {};
   std::string stored;
   TRY(schema->to_json(ByteView(out).subspan(start), stored, message));
   // Protobuf rejects unknown fields by itself, and accepts several spellings of a name.
@@ -108,6 +111,7 @@ Status RecordWriter::write_losslessly(std::string_view json, Bytes& out) const {
 }
 
 Status RecordWriter::write_strictly(std::string_view json, Bytes& out) const {
+  if (schema->format() == serde::Format::json_schema) return write_untagged(json, out);
   const size_t start = out.size();
   TRY(write_losslessly(json, out));
   if (schema->format() != serde::Format::avro) return {};
@@ -135,11 +139,12 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
 }
 
 bool survives_json(const StoredDatum& stored, serde::RecordPart part, std::string_view json) {
-  if (stored.schema->format() == serde::Format::json_schema && part == serde::RecordPart::value) return true;
-  const Result<serde::Json> parsed = serde::parse_exact(json);  // as it is embedded in a line
+  const Result<serde::Json> parsed = serde::parse_exact(json);
+  const std::string in_line = parsed.ok() ? serde::dump_exact(*parsed) : std::string(json);
+  if (stored.schema->format() == serde::Format::json_schema)
+    return part == serde::RecordPart::value || in_line == as_text(stored.bytes);
   Bytes again;
-  if (!parsed.ok() || !stored.schema->from_json(serde::dump_exact(*parsed), again, stored.message).ok())
-    return false;
+  if (!stored.schema->from_json(in_line, again, stored.message).ok()) return false;
   if (std::ranges::equal(stored.bytes, again)) return true;
   if (part == serde::RecordPart::key) return false;
   const Result<Bytes> canonical = canonical_bytes(stored);
