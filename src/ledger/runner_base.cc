@@ -65,10 +65,9 @@ void RunnerBase::load() {
 
 void RunnerBase::on_load_end(const Status& status, uint64_t records, int64_t begun_ns) {
   if (!status.ok()) {
-    // Repeated every second while the partition cannot be read. A lost leadership is not a fault.
+    // Repeated every second while the partition cannot be read.
     uint64_t held_back = 0;
-    if (status.code() != ErrorCode::not_leader_or_follower &&
-        complaints_.admit(env_.clock->now().mono_ms, held_back)) {
+    if (complaints_.admit(env_.clock->now().mono_ms, held_back)) {
       const std::string& why = status.error().message;
       env_.trace.error("{}: loading failed: {}", partition_->name().text(),
                        why.empty() ? error_name(status.code()) : std::string_view(why));
