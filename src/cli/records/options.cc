@@ -34,7 +34,7 @@ void add_record_schemas(CommandTable& table, CLI::App* c, RecordSchemas& schemas
   table.add_registry(c);
   c->add_option("--value-schema", schemas.value, meaning)->type_name("FILE|ID|registry");
   c->add_option("--key-schema", schemas.key, "The same for keys; none says that they have no schema")
-      ->type_name("FILE|ID|registry");
+      ->type_name("FILE|ID|registry|none");
   add_schema_format(c, schemas.format, "Values have a schema (by default from the registry) in ");
 }
 

@@ -77,11 +77,11 @@ std::string line_field(serde::RecordPart part, std::string_view name) {
 /// The same JSON can mean another value in another schema, and a schema id another schema in another registry.
 /// `wanted` has the fingerprints of the parts that are encoded, and "" for a key that has no schema.
 Status check_same_schemas(const std::map<serde::RecordPart, std::string>& wanted, const serde::Json& line,
-                          const client::ProducerRecord& copy) {
+                          const client::ProducerRecord& copy, bool converts) {
   for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
     const auto original = serde::string_member(line, line_field(part, "fingerprint"));
     const std::optional<Bytes>& data = part == serde::RecordPart::key ? copy.key : copy.value;
-    if (wanted.contains(part) && original && original != wanted.at(part))
+    if (!converts && wanted.contains(part) && original && original != wanted.at(part))
       return Error(ErrorCode::invalid_argument, fmt::format(kOtherSchema, serde::part_name(part)));
     if (!wanted.contains(part) && (original || names_a_schema(data, copy.headers, part)))
       return Error(ErrorCode::invalid_argument, fmt::format(kSchemaLeftOut, serde::part_name(part)));
@@ -159,16 +159,16 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
   TRY_ASSIGN(const auto remote, open_registry(context));
   std::vector<std::pair<serde::RecordPart, registry::RecordWriter>> writers;
   std::map<serde::RecordPart, std::string> wanted;
-  if (schemas.key == "none" && !schemas.convert) wanted[serde::RecordPart::key] = "";
+  if (schemas.key == "none") wanted[serde::RecordPart::key] = "";
   for (registry::SchemaChoice& choice : choices) {
     choice.topic = topic;
     const Result<registry::RecordWriter> made = registry::make_record_writer(*remote, choice);
     if (!made.ok()) return registry_error(made.error(), context);
     writers.emplace_back(choice.part, *made);
-    if (!schemas.convert) wanted[choice.part] = Fingerprints().of(made->schema);
+    wanted[choice.part] = Fingerprints().of(made->schema);
   }
   return RecordEncoder([=](client::ProducerRecord& produced, const serde::Json* line) -> Status {
-    if (line != nullptr && !wanted.empty()) TRY(check_same_schemas(wanted, *line, produced));
+    if (line && !wanted.empty()) TRY(check_same_schemas(wanted, *line, produced, schemas.convert));
     for (const auto& [part, writer] : writers) {
       std::optional<registry::RecordWriter> for_message;
       const bool message_is_open =
