@@ -7,6 +7,7 @@
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/json/codec.h"
+#include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
 namespace {
@@ -93,12 +94,11 @@ bool has_same_values(const RecordWriter& writer, ByteView a, ByteView b) {
   });
 }
 
-/// Whether the two can differ only in the order of fields. Otherwise `a` may have fields that no JSON shows.
-bool is_permutation(ByteView a, ByteView b) {
-  std::array<int64_t, 256> surplus{};
-  for (const uint8_t byte : a) ++surplus[byte];
-  for (const uint8_t byte : b) --surplus[byte];
-  return surplus == decltype(surplus){};
+/// Whether two Protobuf messages differ only in their encoding. Otherwise `a` may have fields that no JSON shows.
+bool is_same_message(const RecordWriter& writer, ByteView a, ByteView b) {
+  const Result<Bytes> first = serde::canonical_protobuf(*writer.schema, writer.message, a);
+  const Result<Bytes> second = serde::canonical_protobuf(*writer.schema, writer.message, b);
+  return first.ok() && second.ok() && *first == *second;
 }
 
 }  // namespace
@@ -110,13 +110,13 @@ Result<EditableJson> editable_json(const RecordWriter& writer, ByteView datum) {
   Bytes again;
   if (write_tagged(writer, tagged, again).ok() && has_same_values(writer, datum, again))
     return EditableJson{std::move(tagged), "tagged",
-                        format == serde::Format::avro || is_permutation(datum, again)};
+                        format == serde::Format::avro || is_same_message(writer, datum, again)};
   // Avro's own JSON is not offered: it has a decimal as a string of bytes, which people take for digits.
   if (format == serde::Format::protobuf) {
     TRY_ASSIGN(std::string own, own_json(writer, datum));
     again.clear();
     if (writer.write_untagged(own, again).ok() && has_same_values(writer, datum, again))
-      return EditableJson{std::move(own), "schema", is_permutation(datum, again)};
+      return EditableJson{std::move(own), "schema", is_same_message(writer, datum, again)};
   }
   return Error(ErrorCode::invalid_record, "writing it from JSON would change some of its values");
 }

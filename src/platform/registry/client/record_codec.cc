@@ -139,10 +139,11 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
 }
 
 bool survives_json(const StoredDatum& stored, serde::RecordPart part, std::string_view json) {
+  const bool is_json = stored.schema->format() == serde::Format::json_schema;
+  if (is_json && part == serde::RecordPart::value) return true;
   const Result<serde::Json> parsed = serde::parse_exact(json);
   const std::string in_line = parsed.ok() ? serde::dump_exact(*parsed) : std::string(json);
-  if (stored.schema->format() == serde::Format::json_schema)
-    return part == serde::RecordPart::value || in_line == as_text(stored.bytes);
+  if (is_json) return in_line == as_text(stored.bytes);
   Bytes again;
   if (!stored.schema->from_json(in_line, again, stored.message).ok()) return false;
   if (std::ranges::equal(stored.bytes, again)) return true;
