@@ -81,6 +81,9 @@ Status check_same_schemas(const std::map<serde::RecordPart, std::string>& wanted
   for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
     const auto original = serde::string_member(line, line_field(part, "fingerprint"));
     const std::optional<Bytes>& data = part == serde::RecordPart::key ? copy.key : copy.value;
+    if (original && wanted.contains(part) && wanted.at(part).empty())
+      return Error(ErrorCode::invalid_argument,
+                   "the key was decoded with a schema, so --key-schema must name one");
     if (!converts && wanted.contains(part) && original && original != wanted.at(part))
       return Error(ErrorCode::invalid_argument, fmt::format(kOtherSchema, serde::part_name(part)));
     if (!wanted.contains(part) && (original || names_a_schema(data, copy.headers, part)))

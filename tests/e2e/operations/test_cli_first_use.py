@@ -291,6 +291,7 @@ def test_a_decoded_copy_needs_the_schemas_of_its_original(node, in_folder):
         tool(f"{copy} micros.avsc --convert", USAGE, "--key-schema to both", given=lines)
     tool(f"{copy} micros.avsc --key-schema millis.avsc", USAGE, "value was written with another schema", given=both)
     tool(f"{copy} millis.avsc --key-schema micros.avsc", USAGE, "key was written with another schema", given=both)
+    tool(f"{copy} millis.avsc --key-schema none --convert", USAGE, "key was decoded", given=both)
     tool(f"{copy} millis.avsc --key-schema millis.avsc", given=both)
     assert tool("consume copy -e -f %k%s") == tool("consume times -e -f %k%s")
 
