@@ -27,6 +27,14 @@ Offset join_offset(Offset high_watermark, Offset epoch_start) {
   return std::max(high_watermark, epoch_start);
 }
 
+/// For a follower that has restarted or has left the ISR. The high watermark waits for a follower that was caught up
+/// within replica.lag.time.max.ms, so producers would otherwise wait while it copies all that it has missed.
+void forget_being_caught_up(auto& follower) {
+  follower.last_caught_up_ms.reset();
+  follower.last_at_end_ms.reset();
+  follower.last_fetch_ms.reset();
+}
+
 }  // namespace
 
 Leader::Leader(BrokerId self, LeaderEpoch epoch, const Assignment& assignment, LeaderSettings settings,
@@ -101,6 +109,7 @@ FetchOutcome Leader::on_fetch(const FollowerFetch& fetch, Offset log_start, cons
   if (fetch.fetch_offset > local_.log_end) return refuse(ErrorCode::offset_out_of_range);
 
   // The follower's log up to `fetch_offset` is a prefix of this one, so its offsets can be used.
+  if (f.fetched_as != fetch.broker_epoch && !in_maximal_isr(fetch.follower)) forget_being_caught_up(f);
   f.fetched_as = fetch.broker_epoch;
   f.log_start = fetch.log_start;
   const Offset durable_end = std::clamp(fetch.durable_end, Offset(0), fetch.fetch_offset);
@@ -230,6 +239,9 @@ void Leader::adopt(const std::vector<BrokerState>& replicas) {
 /// Applies a state that the controller has confirmed. Earlier proposals can no longer be applied.
 void Leader::confirm(int32_t partition_epoch, const std::vector<BrokerId>& isr) {
   partition_epoch_ = partition_epoch;
+  for (auto& [id, f] : followers_) {
+    if (isr_.contains(id) && !contains(isr, id)) forget_being_caught_up(f);
+  }
   isr_ = {isr.begin(), isr.end()};
   pending_.reset();
   for (const BrokerId id : isr_) {

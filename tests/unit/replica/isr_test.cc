@@ -60,6 +60,29 @@ TEST_CASE("the high watermark follows the smallest durable end of the ISR") {
   CHECK(l.high_watermark() == Offset(10));
 }
 
+TEST_CASE("the high watermark does not wait for a follower that comes back with a backlog") {
+  for (const bool restarts : {false, true}) {
+    Leader l = leading({1, 2, 3}, 2, 10, 10);
+    (void)fetched(l, by(3, 10, 10));
+    Assignment without = three({1, 2}, 2);
+    without.replicas[2].may_join = false;
+    (void)l.on_assignment(without, at_ms(2));
+    FollowerFetch back = by(3, 10, 10);
+    if (restarts) {
+      (void)fetched(l, back, 3);  // during its controlled shutdown
+      back.broker_epoch = BrokerEpoch(20);
+    }
+    (void)l.on_local(both(1000));
+    (void)fetched(l, by(2, 1000, 1000), 4);
+    without.replicas[2] = {BrokerId(3), back.broker_epoch, true};
+    (void)l.on_assignment(without, at_ms(5));
+    REQUIRE(fetched(l, back, 6).accepted());
+    (void)l.on_local(both(1001));
+    (void)fetched(l, by(2, 1001, 1001), 7);
+    CHECK(l.high_watermark() == Offset(1001));
+  }
+}
+
 TEST_CASE("a durable end beyond the fetch offset is not believed") {
   Leader l = leading({1, 2}, 1, 10, 0);
   (void)fetched(l, by(2, 8, 10));
