@@ -54,7 +54,8 @@ std::string inherited_value(const wire::DescribeConfigsResponse::DescribeConfigs
     const std::optional<int64_t> number = parse_integer<int64_t>(*synonym.value, 0, INT64_MAX / unit_ms);
     return number ? std::to_string(*number * unit_ms) : *synonym.value;
   }
-  return key.value.value_or("");
+  // Brokers do not list the default of log.retention.hours, seven days, among the synonyms.
+  return key.name == "retention.ms" ? "604800000" : key.value.value_or("");
 }
 
 }  // namespace
