@@ -14,7 +14,7 @@ constexpr service::Option replication_option(std::string_view name) {
           .default_value = "3",
           .min = -1,
           .max = INT16_MAX,
-          .doc = "Lowered to the number of brokers that run when the topic is created. -1 means 3."};
+          .doc = "Lowered to the number of registered brokers when the topic is created. -1 means 3."};
 }
 
 inline constexpr service::Option kOptions[] = {

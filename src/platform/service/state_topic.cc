@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/admin/cluster_state.h"
 #include "client/admin/configs.h"
 #include "client/admin/records.h"
 #include "client/admin/topics.h"
@@ -69,8 +70,12 @@ std::string StateTopic::loading_reason() const {
 
 Status StateTopic::create() {
   TRY_ASSIGN(const client::ClusterView view, session_.metadata(std::vector{name()}));
-  const auto replicas =
-      static_cast<int16_t>(std::min<int64_t>(options_.replication_factor, std::ssize(view.brokers())));
+  // Brokers that are down count, or a topic that is created during a restart would keep too few replicas.
+  // Older releases of Kafka do not list them.
+  const auto registered = client::read_brokers(session_);
+  if (!registered.ok() && client::is_transient(registered.code())) return registered.error();
+  const int64_t brokers = registered.ok() ? std::ssize(*registered) : std::ssize(view.brokers());
+  const auto replicas = static_cast<int16_t>(std::min<int64_t>(options_.replication_factor, brokers));
   // An insertion does not replace a key, so the required settings win, and the defaults come last.
   client::NewTopic topic{name(), options_.keyed_partitions.value_or(1), replicas, options_.required};
   topic.configs.insert(options_.configs.begin(), options_.configs.end());
