@@ -10,7 +10,12 @@
 
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <sstream>
+#include <vector>
+
+#include "base/contains.h"
+#include "base/strings/text.h"
 
 namespace millrace::io {
 namespace {
@@ -25,17 +30,22 @@ std::string read_kernel_file(const std::string& path) {
   return {text.data(), static_cast<size_t>(std::max<ssize_t>(got, 0))};
 }
 
-/// The lowest limit set by a control group ("/a/b") or one of its parents.
-uint64_t least_limit(const std::string& root, std::string group, const std::string& file) {
-  uint64_t least = UINT64_MAX;
-  for (;;) {
-    const std::string text = read_kernel_file(root + group + "/" + file);
-    if (!text.empty() && text.front() >= '0' && text.front() <= '9')  // otherwise "max"
-      least = std::min<uint64_t>(least, ::strtoull(text.c_str(), nullptr, 10));
-    const size_t slash = group.rfind('/');
-    if (slash == std::string::npos) return least;
-    group.resize(slash);
+/// The folders of this process's control groups for a controller, such as "cpu", and those of their parents.
+std::vector<std::string> control_groups(const std::string& root, const std::string& controller) {
+  std::vector<std::string> folders;
+  // One line per hierarchy: number, controllers, group. cgroup v2 has one line, without controllers.
+  std::istringstream lines(read_kernel_file(root + "/proc/self/cgroup"));
+  for (std::string line; std::getline(lines, line);) {
+    std::string_view group = line;
+    (void)take_until(group, ':');  // the number is not needed
+    const std::string_view controllers = take_until(group, ':');
+    if (!controllers.empty() && !contains(split_list(controllers), controller)) continue;
+    const std::string mount = root + "/sys/fs/cgroup" + (controllers.empty() ? "" : "/" + controller);
+    for (; group.starts_with('/'); group = group.substr(0, group.rfind('/')))
+      folders.push_back(mount + std::string(group));
+    folders.push_back(mount);
   }
+  return folders;
 }
 
 }  // namespace
@@ -56,13 +66,28 @@ std::string PosixHost::hostname() const {
   return name.data();
 }
 
+unsigned cpu_limit(const std::string& root) {
+  int64_t least = UINT_MAX;
+  for (const std::string& group : control_groups(root, "cpu")) {
+    // Either the first file exists (cgroup v2), or the other two. Without a limit, the quota is "max" or -1.
+    std::istringstream text(read_kernel_file(group + "/cpu.max") +
+                            read_kernel_file(group + "/cpu.cfs_quota_us") +
+                            read_kernel_file(group + "/cpu.cfs_period_us"));
+    int64_t quota_us = 0;
+    int64_t period_us = 0;
+    if (text >> quota_us >> period_us && quota_us > 0 && period_us > 0)
+      least = std::min(least, (quota_us - 1) / period_us + 1);
+  }
+  return static_cast<unsigned>(least);
+}
+
 unsigned PosixHost::cores() const {
   cpu_set_t mask;
   CPU_ZERO(&mask);
-  if (::sched_getaffinity(0, sizeof(mask), &mask) == 0)
-    return std::max(1U, static_cast<unsigned>(CPU_COUNT(&mask)));
-  // The machine has more cores than cpu_set_t can hold.
-  return static_cast<unsigned>(std::max(1L, ::sysconf(_SC_NPROCESSORS_ONLN)));
+  // The call fails if the machine has more cores than cpu_set_t can hold.
+  const long usable =
+      ::sched_getaffinity(0, sizeof(mask), &mask) == 0 ? CPU_COUNT(&mask) : ::sysconf(_SC_NPROCESSORS_ONLN);
+  return std::min(static_cast<unsigned>(std::max(1L, usable)), cpu_limit());
 }
 
 int64_t PosixHost::process_id() const {
@@ -89,20 +114,13 @@ uint64_t PosixHost::descriptor_limit() const {
   return limit.rlim_cur;
 }
 
-uint64_t memory_bytes_max() {
+uint64_t memory_bytes_max(const std::string& root) {
   uint64_t least = static_cast<uint64_t>(std::max(::sysconf(_SC_PHYS_PAGES), 1L)) *
                    static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-  // One line per hierarchy: number, controllers, group. cgroup v2 has one line, without controllers.
-  std::istringstream lines(read_kernel_file("/proc/self/cgroup"));
-  for (std::string line; std::getline(lines, line);) {
-    const size_t group = line.find(":/");
-    if (group == std::string::npos) continue;
-    if (line.starts_with("0::")) {
-      least = std::min(least, least_limit("/sys/fs/cgroup", line.substr(group + 1), "memory.max"));
-    } else if (line.substr(0, group).ends_with(":memory")) {
-      least = std::min(least,
-                       least_limit("/sys/fs/cgroup/memory", line.substr(group + 1), "memory.limit_in_bytes"));
-    }
+  for (const std::string& group : control_groups(root, "memory")) {
+    std::istringstream text(read_kernel_file(group + "/memory.max") +
+                            read_kernel_file(group + "/memory.limit_in_bytes"));
+    if (uint64_t limit = 0; text >> limit) least = std::min(least, limit);  // otherwise "max"
   }
   return least;
 }

@@ -15,7 +15,10 @@ void raise_descriptor_limit();
 void keep_freed_memory();
 
 /// Memory that this process may use: the machine's, or the limit of its control group if that is lower.
-uint64_t memory_bytes_max();
+/// `root` is the folder that contains proc and sys.
+uint64_t memory_bytes_max(const std::string& root = "");
+/// The CPU quota of this process's control group in cores, rounded up; UINT_MAX if it has none.
+unsigned cpu_limit(const std::string& root = "");
 
 std::optional<std::string> environment_variable(const std::string& name);
 /// As environment_variable(), but empty if the variable is not set.
@@ -24,7 +27,7 @@ std::string environment_text(const std::string& name);
 class PosixHost final : public Host {
  public:
   std::string hostname() const override;
-  /// Cores this process may run on (its affinity mask), at least 1.
+  /// Cores this process may run on (its affinity mask), at least 1 and at most cpu_limit().
   unsigned cores() const override;
   int64_t process_id() const override;
   uint64_t descriptor_limit() const override;

@@ -15,6 +15,7 @@
 #include "cli/units.h"
 #include "io/posix_clock.h"
 #include "io/posix_disk.h"
+#include "io/posix_host.h"
 #include "io/posix_random.h"
 #include "ledger/metadata_check.h"
 #include "ledger/quorum_recovery.h"
@@ -228,10 +229,8 @@ class DiskVerification {
       for (size_t i = next++; i < jobs_.size(); i = next++)
         jobs_[i].verdict = log::verify_partition(disk_, jobs_[i].path, jobs_[i].check);
     };
-    size_t threads =
-        options_.threads != 0
-            ? options_.threads
-            : std::min<size_t>(std::max(1u, std::thread::hardware_concurrency()), kVerifyThreadsMax);
+    size_t threads = options_.threads != 0 ? options_.threads
+                                           : std::min<size_t>(io::PosixHost().cores(), kVerifyThreadsMax);
     threads = std::min(threads, std::max<size_t>(jobs_.size(), 1));
     std::vector<std::thread> pool;
     for (size_t i = 1; i < threads; ++i) pool.emplace_back(work);
