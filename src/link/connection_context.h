@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,10 @@ struct ConnectionContext {
   /// True once the client has sent a Metadata request that names topics. The broker may briefly delay later
   /// Metadata requests to wait for a metadata change.
   bool asked_metadata = false;
+  /// On the monotonic clock: the first and the last of the latest Produce and Fetch requests, if all of them were
+  /// meant for another broker. `misdirected_last_ms` is absent if the latest one was not.
+  int64_t misdirected_first_ms = 0;
+  std::optional<int64_t> misdirected_last_ms;
 };
 
 }  // namespace millrace::link

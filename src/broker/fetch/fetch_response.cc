@@ -115,6 +115,10 @@ void respond(FetchState& fetch) {
   (fetch.replica < 0 ? metrics.bytes_out : metrics.replicated_bytes)->add(fetch.found_bytes);
   response.session_id = fetch.session ? fetch.session->id : 0;
   if (fetch.call.has_quotas()) charge_fetch(fetch.call, fetch.found_bytes);
+  // A client that waits before it retries a partition may fetch nothing in between.
+  if (fetch.replica < 0 && !response.responses.empty())
+    fetch.call.note_misdirection(
+        names_only_other_leaders(response, &FetchReply::FetchableTopicResponse::partitions));
   fetch.call.reply(response);
 }
 

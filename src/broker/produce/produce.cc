@@ -268,6 +268,8 @@ void Produce::on_timeout(uint64_t tag, const BatchNumber& number, bool appended)
 void Produce::answer() {
   if (acks_ != 0) {
     if (failed_) hint_leaders(call_, response_);
+    call_.note_misdirection(
+        names_only_other_leaders(response_, &ProduceReply::TopicProduceResponse::partition_responses));
     call_.reply(response_);
   } else if (failed_) {
     call_.close_connection();  // the only way to report an error with acks=0

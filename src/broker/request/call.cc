@@ -48,6 +48,15 @@ bool Call::lacks_controller() const {
   return broker().config().is_broker && broker().lease().session_over(now().mono_ms);
 }
 
+void Call::note_misdirection(bool misdirected) {
+  constexpr int64_t kMisdirectedMsMax = 5'000;
+  if (!misdirected) return connection_->misdirected_last_ms.reset();
+  const int64_t now_ms = now().mono_ms;
+  const std::optional<int64_t> last_ms = std::exchange(connection_->misdirected_last_ms, now_ms);
+  if (!last_ms || now_ms - *last_ms >= kMisdirectedMsMax) connection_->misdirected_first_ms = now_ms;
+  if (now_ms - connection_->misdirected_first_ms >= kMisdirectedMsMax) close_after_reply();
+}
+
 void Call::reply_encoded(ByteView body) {
   if (sink_.armed()) return finish_forwarded(Bytes(body.begin(), body.end()));
   wire::Writer writer;

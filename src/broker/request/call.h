@@ -130,6 +130,9 @@ class Call {
   bool lacks_controller() const;
   /// The connection is closed after the reply. Some clients (librdkafka 2.0) ask another broker only then.
   void close_after_reply() { closes_ = true; }
+  /// Records whether this Produce or Fetch request was meant for another broker. If that was true of all such requests
+  /// for some seconds, the connection is closed after the reply, so that the client resolves the broker's name again.
+  void note_misdirection(bool misdirected);
 
  private:
   bool authorize(Operation operation, const Resource& resource) const;

@@ -28,4 +28,14 @@ void hint_leader(const meta::Image& image, BrokerId self, std::string_view liste
   response.node_endpoints.push_back({p.leader.v, at->host, at->port, image.broker(p.leader)->rack});
 }
 
+/// Whether hint_leader() has named another leader for every partition. `partitions` is that member of a topic.
+template <class Response, class Member>
+bool names_only_other_leaders(const Response& response, Member partitions) {
+  const auto is_elsewhere = [](const auto& partition) { return partition.current_leader.leader_id >= 0; };
+  const auto are_elsewhere = [&](const auto& topic) {
+    return std::ranges::all_of(topic.*partitions, is_elsewhere);
+  };
+  return !response.node_endpoints.empty() && std::ranges::all_of(response.responses, are_elsewhere);
+}
+
 }  // namespace millrace::broker
