@@ -13,6 +13,7 @@
 #include "broker/cluster/producer_ids.h"
 #include "broker/cluster/reachability.h"
 #include "broker/cluster/replication.h"
+#include "broker/cluster/safe_stop.h"
 #include "broker/forwarding.h"
 #include "broker/groups/coordinators.h"
 #include "broker/housekeeping.h"
@@ -141,6 +142,8 @@ void Broker::build_metadata_parts() {
   identity_ = std::make_unique<QuorumIdentity>(env_, config_, *host_, *peers_, *ledger_);
   generations_ = std::make_unique<Generations>(env_, config_, host_->data_directories());
   quorum_ = std::make_unique<Quorum>(env_, config_, *identity_, *peers_, *ledger_, *generations_);
+  auto_join_ = std::make_unique<AutoJoin>(env_, config_, *quorum_, *ledger_);
+  safe_stop_ = std::make_unique<SafeStop>(env_, config_, *quorum_, *ledger_, *auto_join_);
   controller_ =
       std::make_unique<ControllerChannel>(*env_.control_loop, config_.node_id, *peers_, *ledger_, *quorum_);
   forwarding_ = std::make_unique<Forwarding>(env_, config_, *views_, *peers_, *ledger_, *quorum_);
@@ -302,6 +305,7 @@ void Broker::discover(std::function<void()> then) {
 void Broker::on_leader(BrokerId leader) {
   auto view = std::make_shared<View>(views_->newest());
   view->controller = leader;
+  safe_stop_->on_leader();
   leader_changed_ms_ = env_.clock->now().mono_ms;
   views_->publish(std::move(view));
   if (config_.is_broker) {
@@ -322,9 +326,9 @@ void Broker::on_registered(BrokerEpoch epoch, bool first) {
 }
 
 void Broker::started(Status status) {
-  if (ready_) {
-    std::exchange(ready_, nullptr)(std::move(status));
-  }
+  if (!ready_) return;
+  if (status.ok()) auto_join_->start();
+  std::exchange(ready_, nullptr)(std::move(status));
 }
 
 std::string Broker::waiting_for() const {
@@ -332,6 +336,25 @@ std::string Broker::waiting_for() const {
   if (starting_job_) return "its data directories (log.dirs)";
   const std::string quorum = quorum_->waiting_for();
   return quorum.empty() ? membership_->waiting_for() : quorum;
+}
+
+std::string Broker::missing_for_readiness() const {
+  if (std::string vote = auto_join_->missing_vote(); !vote.empty()) return vote;
+  if (config_.is_broker && !membership_->serves()) return "this broker is fenced";
+  std::string first;
+  size_t count = 0;
+  views_->image().topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
+    for (int32_t i = 0; const meta::Partition& p : topic->partitions) {
+      const int32_t number = i++;
+      const bool is_assigned =
+          contains(p.replicas, config_.node_id) && !contains(p.adding_replicas, config_.node_id);
+      if (!is_assigned || p.leader == kNoBroker || contains(p.isr, config_.node_id)) continue;
+      if (count++ == 0) first = fmt::format("{}-{}", name, number);
+    }
+  });
+  if (count == 0) return {};
+  return fmt::format("this broker is not yet in the ISR of {}{}", first,
+                     count > 1 ? fmt::format(" and {} more", count - 1) : "");
 }
 
 // Also logs why a node that serves has no leader of the metadata log.
@@ -468,6 +491,8 @@ void Broker::stop(std::function<void(Status)> done) {
 void Broker::begin_stop() {
   stopping_ = true;
   quorum_->begin_stop();
+  auto_join_->begin_stop();
+  safe_stop_->begin_stop();
   controller_->begin_stop();
   forwarding_->begin_stop();
   membership_->begin_stop();

@@ -15,6 +15,7 @@
 
 namespace millrace::broker {
 
+class AutoJoin;
 class AutomaticTopics;
 class ControllerChannel;
 class Forwarding;
@@ -32,6 +33,7 @@ class Reachability;
 class ReplicaMoves;
 class Replication;
 class QuorumIdentity;
+class SafeStop;
 class ViewPublisher;
 struct LoopState;
 
@@ -63,12 +65,17 @@ class Broker {
   LoopState& loop_state(size_t loop_index);
   const ViewPublisher& views() const { return *views_; }
   Quorum& quorum() { return *quorum_; }
+  AutoJoin& auto_join() { return *auto_join_; }
+  SafeStop& safe_stop() { return *safe_stop_; }
   ControllerChannel& controller() { return *controller_; }
   Forwarding& forwarding() { return *forwarding_; }
 
   // Texts for the operator; on the control loop.
   /// What an unfinished start is waiting for; empty once the broker serves.
   std::string waiting_for() const;
+  /// What a node that serves still lacks before it can stand in for another: its vote, or its place in an ISR.
+  /// Empty if it lacks nothing. Partitions without a leader and replicas that a move is adding do not count.
+  std::string missing_for_readiness() const;
   /// What is wrong with the storage; empty if nothing is.
   std::string health_problem() const;
   /// Which replicas of this broker could not be opened, are damaged or have no leader; empty if none.
@@ -129,6 +136,8 @@ class Broker {
   std::unique_ptr<QuorumIdentity> identity_;
   std::unique_ptr<Generations> generations_;
   std::unique_ptr<Quorum> quorum_;
+  std::unique_ptr<AutoJoin> auto_join_;
+  std::unique_ptr<SafeStop> safe_stop_;
   std::unique_ptr<ControllerChannel> controller_;
   std::unique_ptr<Forwarding> forwarding_;
   std::unique_ptr<BrokerRegistration> membership_;

@@ -5,6 +5,7 @@
 #include "base/binary/endian.h"
 #include "broker/broker.h"
 #include "broker/cluster/controller_channel.h"
+#include "broker/cluster/safe_stop.h"
 #include "broker/forwarding.h"
 #include "broker/quorum/quorum.h"
 #include "broker/request/authorization.h"
@@ -68,6 +69,12 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     const Result<ledger::JoinRequest> join = ledger::decode_join_request(request.body);
     if (!join.ok()) return refuse(join.error().message);
     answer(request.responder, request.header, ledger::encode(broker_.quorum().on_join(*join)));
+  } else if (api == ledger::kAutoJoinApi || api == ledger::kSafeStopApi) {
+    const Result<ledger::MemberRequest> asked = ledger::decode_member_request(request.body);
+    if (!asked.ok()) return refuse(asked.error().message);
+    const ledger::JoinReply reply = api == ledger::kAutoJoinApi ? broker_.auto_join().on_request(*asked)
+                                                                : broker_.safe_stop().on_request(*asked);
+    answer(request.responder, request.header, ledger::encode(reply));
   } else if (api == ledger::kControllerApi) {
     Result<control::BrokerRequest> asked = control::decode_broker_request(request.body);
     if (!asked.ok()) return refuse(asked.error().message);

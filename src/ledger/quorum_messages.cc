@@ -340,6 +340,26 @@ Result<JoinReply> decode_join_reply(ByteView bytes) {
   return JoinReply{get_error(in.error_code()), in.message(), BrokerId(in.leader())};
 }
 
+Bytes encode(const MemberRequest& m) {
+  pb::MemberRequest out;
+  out.set_node_id(m.node.v);
+  out.set_directory_id(protobuf_uuid(m.directory));
+  out.set_quorum_id(protobuf_uuid(m.quorum_id));
+  out.set_is_stopping(m.is_stopping);
+  return protobuf_bytes(out);
+}
+
+Result<MemberRequest> decode_member_request(ByteView bytes) {
+  pb::MemberRequest in;
+  TRY(parse_into(bytes, in));
+  MemberRequest m;
+  m.node = BrokerId(in.node_id());
+  m.is_stopping = in.is_stopping();
+  TRY(get_uuid(in.directory_id(), m.directory));
+  TRY(get_uuid(in.quorum_id(), m.quorum_id));
+  return m;
+}
+
 Bytes encode(const ForwardRequest& m) {
   pb::ForwardRequest out;
   if (m.needs_authorizer) {

@@ -29,6 +29,9 @@ inline constexpr auto kForwardApi = static_cast<wire::ApiKey>(wire::kFirstPrivat
 /// Answered with an empty response when the node has applied the given entry of the metadata log and made it
 /// visible to clients.
 inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 5);
+// These two take a MemberRequest, and are answered with a JoinReply.
+inline constexpr auto kAutoJoinApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 6);
+inline constexpr auto kSafeStopApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 7);
 
 /// The file in the first data directory that says how the quorum of this node began (StoredIdentity).
 inline constexpr std::string_view kFoundingFile = "quorum-founding";
@@ -168,6 +171,14 @@ struct JoinReply {
   BrokerId leader = kNoBroker;
 };
 
+/// See broker/quorum/auto_join.h and broker/cluster/safe_stop.h.
+struct MemberRequest {
+  BrokerId node = kNoBroker;
+  Uuid directory;
+  Uuid quorum_id;
+  bool is_stopping = false;  // the node no longer waits for a permission
+};
+
 struct ForwardRequest {
   int16_t api_key = 0;
   int16_t api_version = 0;
@@ -198,6 +209,7 @@ Bytes encode(const HelloRequest& m);
 Bytes encode(const HelloReply& m);
 Bytes encode(const JoinRequest& m);
 Bytes encode(const JoinReply& m);
+Bytes encode(const MemberRequest& m);
 Bytes encode(const ForwardRequest& m);
 Bytes encode(const ForwardReply& m);
 
@@ -209,6 +221,7 @@ Result<HelloRequest> decode_hello_request(ByteView bytes);
 Result<HelloReply> decode_hello_reply(ByteView bytes);
 Result<JoinRequest> decode_join_request(ByteView bytes);
 Result<JoinReply> decode_join_reply(ByteView bytes);
+Result<MemberRequest> decode_member_request(ByteView bytes);
 Result<ForwardRequest> decode_forward_request(ByteView bytes);
 Result<PublishedRequest> decode_published_request(ByteView bytes);
 Result<ForwardReply> decode_forward_reply(ByteView bytes);

@@ -118,11 +118,23 @@ constexpr OptionDef kListedOptions[] = {
      .doc = "Longest SASL session in milliseconds, after which a client must have logged in again; 0: no "
             "limit. A session also ends when its token expires.",
      .min = 0},
+    {.name = "controlled.shutdown.wait.ms",
+     .type = ConfigType::int64,
+     .default_value = "0",
+     .doc =
+         "After SIGTERM, the node keeps working for at most this long, until the other nodes can keep every "
+         "minimum ISR and the metadata quorum without it. With 0, or after SIGINT, it does not wait.",
+     .min = 0},
     {.name = "controller.listener.names",
      .type = ConfigType::list,
      .default_value = "",
      .doc = "Names of the listeners that carry Raft, registration and replication; required on every node if "
             "the cluster has more than one."},
+    {.name = "controller.quorum.auto.join.enable",
+     .type = ConfigType::boolean,
+     .default_value = "false",
+     .doc = "Whether a controller that starts without a vote, for example on a new disk, becomes a voter "
+            "automatically. Its own list of voters or of bootstrap servers must name it."},
     {.name = "controller.quorum.bootstrap.servers",
      .type = ConfigType::list,
      .default_value = "",
@@ -673,7 +685,8 @@ constexpr OptionDef kListedOptions[] = {
     {.name = "loops",
      .type = ConfigType::int32,
      .default_value = "0",
-     .doc = "Threads that serve connections; 0 for one per core.",
+     .doc = "Threads that serve connections; 0 for one per core, but not more than the CPU limit of the "
+            "container.",
      .min = 0,
      .max = 1024},
     {.name = "max.connection.creation.rate",

@@ -19,7 +19,6 @@ constexpr std::string_view kReadOnlyKeys[] = {
     "controller.performance.always.log.threshold.ms",
     "controller.performance.sample.period.ms",
     "controller.quorum.append.linger.ms",
-    "controller.quorum.auto.join.enable",
     "controller.quorum.fetch.max.bytes",
     "controller.quorum.fetch.snapshot.max.bytes",
     "controller.socket.timeout.ms",

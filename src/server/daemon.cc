@@ -31,7 +31,13 @@ void serve_until_signal(Node& node, const DaemonOptions& options, const EndSigna
                         ServiceNotifier& service, const Trace& trace) {
   for (;;) {
     const int number = signals.wait(service.interval());
-    if (number == SIGTERM || number == SIGINT) return;
+    if (number == SIGINT) return;
+    if (number == SIGTERM) {
+      return node.await_safe_stop([&] {
+        service.poll();
+        return signals.wait(std::chrono::milliseconds(0)) == SIGINT;
+      });
+    }
     if (number == SIGHUP) {
       service.reloading();
       const Status reloaded = reload_node(node, options);

@@ -8,6 +8,7 @@
 #include "cli/profiles/profiles.h"
 #include "cli/sql/migrate.h"
 #include "cli/sql/shell.h"
+#include "io/posix_host.h"
 #include "millrace/version.h"
 #include "platform/sql/testing/test_command.h"
 #include "server/daemon.h"
@@ -34,7 +35,8 @@ void add_set_option(CLI::App* command, std::vector<std::string>& settings) {
 class NodeCommandLine {
  public:
   explicit NodeCommandLine(CLI::App& app) {
-    const std::string installed = fmt::format(" (default: {}, if it exists)", kInstalledConfig);
+    const std::string installed =
+        fmt::format(" (default: MILLRACE_CONFIG, else {}, if it exists)", kInstalledConfig);
     server_ = add(app, "server", "Run a broker until SIGTERM", "");
     server_->footer(
         "SIGHUP reloads the certificates. Exit codes: 0 stopped cleanly, 1 failed, 2 wrong configuration, 3 "
@@ -60,6 +62,8 @@ class NodeCommandLine {
 
   int run() {
     if (server_->parsed() || options_.service != nullptr) return millrace::server::run_daemon(options_);
+    if (options_.config_file.empty())
+      options_.config_file = millrace::io::environment_text("MILLRACE_CONFIG");
     if (options_.config_file.empty() && (::access(kInstalledConfig, F_OK) == 0 || errno == EACCES))
       options_.config_file = kInstalledConfig;
     return doctor_->parsed() ? millrace::server::run_doctor(options_, json_)

@@ -12,6 +12,7 @@
 
 #include "base/strings/json_string.h"
 #include "broker/cluster/credentials.h"
+#include "broker/cluster/safe_stop.h"
 #include "io/local_file.h"
 #include "millrace/version.h"
 #include "server/logins/http_logins.h"
@@ -379,9 +380,11 @@ Status Node::listen_admin() {
   http::Api api{
       "admin",
       {admin_route(*control_, "/metrics", "Metrics for Prometheus.", [this] { return metrics(); }),
-       admin_route(*control_, "/health", "Whether the node serves requests.", [this] { return health(); })}};
+       admin_route(*control_, "/health", "Whether the node serves requests.", [this] { return health(); }),
+       admin_route(*control_, "/ready", "Whether the node has caught up.", [this] { return readiness(); })}};
   api.routes.front().realm = http::kMetricsRealm;
-  api.routes.back().open = true;  // the probes of orchestrators do not log in
+  for (http::Route& route : api.routes)
+    route.open = route.path != "/metrics";  // the probes of orchestrators do not log in
   http::ServerEnvironment environment = http_environment();
   environment.loop = control_.get();
   HostPort at = *config_.admin_listener;
@@ -426,33 +429,46 @@ http::ServerEnvironment Node::http_environment() {
           .connections_max = share_descriptors(config_, host_, shared_process_).each_service};
 }
 
+http::Response Node::status_response(int code, std::string_view status, const std::string& reason) const {
+  std::string body = "{\"status\":" + json_quoted(status);
+  if (!reason.empty()) body += ",\"reason\":" + json_quoted(reason);
+  std::vector<std::string> listed = ending_ ? std::vector<std::string>() : warnings();
+  for (std::string& warning : listed) warning = json_quoted(warning);
+  if (!listed.empty()) body += fmt::format(",\"warnings\":[{}]", fmt::join(listed, ","));
+  return http::Response{code, body + "}\n", "", {{kNodeIdHeader, std::to_string(config_.node_id.v)}}};
+}
+
 http::Response Node::health() const {
-  const auto told = [this](int code, std::string_view status, const std::string& reason) {
-    std::string body = "{\"status\":" + json_quoted(status);
-    if (!reason.empty()) body += ",\"reason\":" + json_quoted(reason);
-    std::vector<std::string> listed = ending_ ? std::vector<std::string>() : warnings();
-    for (std::string& warning : listed) warning = json_quoted(warning);
-    if (!listed.empty()) body += fmt::format(",\"warnings\":[{}]", fmt::join(listed, ","));
-    return http::Response{code, body + "}\n", "", {{kNodeIdHeader, std::to_string(config_.node_id.v)}}};
-  };
   // One failed data directory is enough for 503: the partitions in it cannot be served.
-  if (ending_) return told(503, "stopping", "");
+  if (ending_) return status_response(503, "stopping");
   if (!server_->serving()) {
-    return told(503, "starting",
-                "waiting for " + (has_broker_ ? server_->broker().waiting_for() : "its listeners"));
+    return status_response(
+        503, "starting", "waiting for " + (has_broker_ ? server_->broker().waiting_for() : "its listeners"));
   }
   const std::string health_problem = server_->broker().health_problem();
-  if (!health_problem.empty()) return told(503, "storage_failed", health_problem);
+  if (!health_problem.empty()) return status_response(503, "storage_failed", health_problem);
   if (const auto alone = server_->broker().no_controller())
-    return told(alone->leads ? 200 : 503, "no_controller", alone->reason);
+    return status_response(alone->leads ? 200 : 503, "no_controller", alone->reason);
   // Status 200: the broker works, and a restart would not help.
   const std::string offline = server_->broker().offline_partitions();
-  if (!offline.empty()) return told(200, "partitions_offline", offline);
+  if (!offline.empty()) return status_response(200, "partitions_offline", offline);
   const std::string refused = server_->broker().refused_writes();
-  if (!refused.empty()) return told(200, "refusing_writes", refused);
+  if (!refused.empty()) return status_response(200, "refusing_writes", refused);
   const std::string suspended = server_->broker().suspended_deletion();
-  if (!suspended.empty()) return told(200, "deletion_suspended", suspended);
-  return told(200, "ok", "");
+  if (!suspended.empty()) return status_response(200, "deletion_suspended", suspended);
+  return status_response(200, "ok");
+}
+
+// A node that has caught up stays ready. Otherwise the fault of another node could take this one out of its load
+// balancer, or let an orchestrator evict it as if it were down already.
+http::Response Node::readiness() {
+  if (ending_ || !server_->serving() || !server_->broker().health_problem().empty()) return health();
+  if (wants_to_stop_) return status_response(503, "stopping");
+  const std::string missing = caught_up_ ? "" : server_->broker().missing_for_readiness();
+  if (!missing.empty()) return status_response(503, "catching_up", missing);
+  // The node may have much to copy when an offline partition gets a leader.
+  caught_up_ = caught_up_ || server_->broker().offline_partitions().empty();
+  return status_response(200, "ready");
 }
 
 void Node::announce(int64_t begun_ns) const {
@@ -553,6 +569,10 @@ void Node::watch_certificates() {
 std::vector<std::string> Node::warnings() const {
   std::vector<std::string> all = networks_->warnings(clock_.now().wall_ms);
   all.insert(all.end(), config_.exposures.begin(), config_.exposures.end());
+  if (!server_->serving()) return all;
+  all.push_back(server_->broker().auto_join().missing_vote());
+  all.push_back(server_->broker().safe_stop().obstacle());
+  std::erase(all, "");
   return all;
 }
 
@@ -610,6 +630,19 @@ std::optional<http::Response> Node::ask_health(std::chrono::milliseconds timeout
   control_->post([this, reply] { reply->set_value(health()); });
   if (outcome.wait_for(timeout) != std::future_status::ready) return std::nullopt;
   return outcome.get();
+}
+
+void Node::await_safe_stop(const std::function<bool()>& give_up) {
+  if (config_.number("controlled.shutdown.wait.ms") == 0) return;
+  wants_to_stop_ = true;
+  const auto permitted = std::make_shared<std::promise<void>>();
+  const std::future<void> outcome = permitted->get_future();
+  control_->post([this, permitted] {
+    server_->broker().safe_stop().await_permission([permitted] { permitted->set_value(); });
+  });
+  while (outcome.wait_for(kGiveUpCheck) != std::future_status::ready) {
+    if (storage_lost_ || give_up()) return;
+  }
 }
 
 // Order: move leadership to other brokers, close the client connections, stop the broker, stop the loops,

@@ -54,6 +54,9 @@ class Node {
   /// Blocks until the node serves. `give_up` is called often; true cancels the start. Errors: those of
   /// broker::Broker::start; already_exists (a port is taken); cancelled (the node is then stopped).
   Status start(const std::function<bool()>& give_up = nullptr);
+  /// Blocks until the cluster can do without this node (broker/cluster/safe_stop.h), or until `give_up`, which is
+  /// called often, returns true. Returns at once unless controlled.shutdown.wait.ms is set. Call stop() afterwards.
+  void await_safe_stop(const std::function<bool()>& give_up);
   /// Blocks until everything is closed. OK means a clean stop. Call it once, after start().
   Status stop();
   /// Reloads the certificates with the ssl.* keys of `config`. Blocks. Between start() and stop().
@@ -92,7 +95,9 @@ class Node {
   Status wait_for_broker(const std::function<bool()>& give_up);
   Status listen_internal();
   Status listen_admin();
+  http::Response status_response(int code, std::string_view status, const std::string& reason = "") const;
   http::Response health() const;
+  http::Response readiness();
   http::Response metrics() const;
   Status run_start(const std::function<bool()>& give_up);
   void announce(int64_t begun_ns) const;
@@ -126,6 +131,8 @@ class Node {
   std::unique_ptr<http::Server> admin_;  // runs on the control loop, where gauges may be read
   std::atomic<bool> has_broker_{false};  // atomic: /health may read it while the broker is being created
   std::unique_ptr<SchemaFollower> schemas_;
+  bool caught_up_ = false;  // /ready has answered 200; used on the control loop
+  std::atomic<bool> wants_to_stop_{false};
   std::atomic<bool> ending_{false};
   std::atomic<bool> killed_{false};
   std::atomic<bool> storage_lost_{false};

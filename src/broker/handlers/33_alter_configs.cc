@@ -8,6 +8,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
+#include "control/partitions/placement.h"
 #include "wire/messages/alter_configs.h"
 #include "wire/messages/incremental_alter_configs.h"
 
@@ -76,6 +77,7 @@ void alter_and_reply(Call call, Ask ask, std::vector<AskedConfig> resources) {
 void note_without_effect(const Call& call, const meta::ConfigResource& resource, const std::string& key) {
   const meta::OptionDef* option = meta::find_broker_option(key);
   if (resource.type != meta::ResourceType::broker || (option != nullptr && option->used)) return;
+  if (key == control::kCordonKey) return;  // it has an effect as a dynamic setting
   uint64_t held_back = 0;
   LoopState& state = call.loop_state();
   if (state.complaints.admit(std::hash<std::string>()(key), call.now().mono_ms, held_back))

@@ -37,6 +37,16 @@ std::vector<io::Endpoint> addresses_to_ask(const BrokerConfig& config) {
   return out;
 }
 
+bool is_named_as_voter(const BrokerConfig& config) {
+  if (!config.is_controller) return false;
+  if (config.voters.empty())
+    return std::ranges::any_of(config.bootstrap,
+                               [&](const io::Endpoint& at) { return is_own_address(config, at); });
+  return std::ranges::any_of(config.voters, [&](const ledger::NodeAddress& v) {
+    return v.node == config.node_id && is_own_address(config, v.endpoint);
+  });
+}
+
 std::string_view quorum_key(const BrokerConfig& config) {
   return config.voters.empty() ? "controller.quorum.bootstrap.servers" : "controller.quorum.voters";
 }
@@ -215,7 +225,8 @@ std::string QuorumFounding::follow(const std::vector<const Answer*>& members) {
   if (lost) {
     trace_.warn(
         "the quorum knows node {0} with another directory: if that disk is only not mounted, mount it and "
-        "start again; this directory gets a vote only by `millrace cluster replace {0}`",
+        "start again; this directory gets a vote only by `millrace cluster replace {0}` or "
+        "controller.quorum.auto.join.enable",
         config_.node_id.v);
   }
   for (const Answer* member : members) {

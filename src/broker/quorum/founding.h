@@ -29,6 +29,9 @@ namespace millrace::broker {
 
 /// The addresses at which a node without a quorum looks for one. Empty: the node founds a quorum alone.
 std::vector<io::Endpoint> addresses_to_ask(const BrokerConfig& config);
+/// Whether this node is a controller that its own list of voters, or of bootstrap servers, names with its address.
+/// A second process with the same id and another address is not.
+bool is_named_as_voter(const BrokerConfig& config);
 /// The setting that names the other nodes.
 std::string_view quorum_key(const BrokerConfig& config);
 /// The end of a message about nodes that do not answer: with an authorizer, one more possible reason.

@@ -25,6 +25,7 @@ constexpr int64_t kHandOverTimeoutMs = 1'500;
 constexpr int64_t kHandOverStepMs = 20;
 constexpr int64_t kVoterChangeStepMs = 20;
 constexpr int64_t kVoterChangeTimeoutMs = 10'000;
+constexpr char kNoLeaderAnswers[] = "no active controller answers";
 
 }  // namespace
 
@@ -280,6 +281,26 @@ void Quorum::forget_silent_learners() {
   }
 }
 
+ledger::MemberRequest Quorum::member_request() const {
+  return {config_.node_id, identity_.directory(), id()};
+}
+
+void Quorum::ask_leader(wire::ApiKey api, const ledger::MemberRequest& request,
+                        const std::function<void(const ledger::JoinReply&)>& done) {
+  peers_.ask(leader_, api, ledger::encode(request), config_.quorum_request_timeout_ms,
+             [done](const Result<MutableByteView>& answer) {
+               const Result<ledger::JoinReply> reply =
+                   answer.ok() ? ledger::decode_join_reply(*answer) : answer.error();
+               done(reply.ok() ? *reply : ledger::JoinReply{ErrorCode::not_controller, kNoLeaderAnswers});
+             });
+}
+
+Status Quorum::check(const ledger::MemberRequest& request) const {
+  if (!ledger_.leading() || stopping_) return Error(ErrorCode::not_controller, kNoLeaderAnswers);
+  if (request.quorum_id == id()) return {};
+  return Error(ErrorCode::inconsistent_cluster_id, "the controller of another quorum answers");
+}
+
 void Quorum::on_raft_message(raft::Message message) {
   if (stopping_ || !ledger_.runner().started()) return;
   if (!ledger_.runner().leading()) {
@@ -445,15 +466,26 @@ void Quorum::try_change(const VoterChange& change) {
     env_.control_loop->call_after(kVoterChangeStepMs, [this, change] { try_change(change); });
     return;
   }
+  // A removed voter is not notified. Until it asked to be admitted again, it would get no metadata, and be fenced.
+  const int64_t recently_ms = env_.clock->now().mono_ms - config_.election_timeout_ms;
+  const auto is_running = [&](const raft::PeerStatus& p) {
+    return p.node == change.node && p.answered_mono_ms >= recently_ms;
+  };
+  const bool keeps_following =
+      change.kind == raft::ChangeKind::remove && std::ranges::any_of(ledger_.runner().peers(), is_running);
   const Result<LogIndex> changed = ledger_.runner().change_membership(change.kind, change.node, *votes_with);
   if (!changed.ok()) {
     const ErrorCode code =
         changed.code() == ErrorCode::invalid_argument ? ErrorCode::invalid_request : changed.code();
     return done(Error(code, changed.error().message));
   }
-  ledger_.when_published(*changed, kVoterChangeTimeoutMs, [this, index = *changed, done] {
-    if (ledger_.committed() >= index) return done({});
-    done(Error(ErrorCode::request_timed_out, "the change is not committed yet"));
+  ledger_.when_published(*changed, kVoterChangeTimeoutMs, [this, index = *changed, change, keeps_following] {
+    if (ledger_.committed() < index)
+      return change.done(Error(ErrorCode::request_timed_out, "the change is not committed yet"));
+    if (keeps_following && ledger_.leading() && !stopping_)
+      (void)ledger_.runner().change_membership(raft::ChangeKind::add_learner,
+                                               change.node);  // otherwise it asks
+    change.done({});
   });
 }
 

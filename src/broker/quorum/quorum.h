@@ -57,6 +57,14 @@ class Quorum {
   void change_voters(raft::ChangeKind kind, BrokerId node, const Uuid& directory,
                      const std::function<void(Status)>& done);
 
+  /// A request that names this node.
+  ledger::MemberRequest member_request() const;
+  /// Sends `request` to the leader. The reply has the error not_controller if no other node answers as the leader.
+  void ask_leader(wire::ApiKey api, const ledger::MemberRequest& request,
+                  const std::function<void(const ledger::JoinReply&)>& done);
+  /// Whether this node leads the quorum of the request's sender. Errors: not_controller, inconsistent_cluster_id.
+  Status check(const ledger::MemberRequest& request) const;
+
   // Requests of other nodes (broker/internal_service.h).
   void on_raft_message(raft::Message message);
   ledger::HelloReply on_hello(const ledger::HelloRequest& request);
