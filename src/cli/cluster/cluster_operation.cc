@@ -31,6 +31,9 @@ struct Work {
   Result<client::ClusterState> state() const {
     return with_retries(session, deadline_ms, [this] { return read_cluster(session); });
   }
+  Result<std::map<int32_t, client::BrokerState>> brokers() const {
+    return with_retries(session, deadline_ms, [this] { return read_brokers(session); });
+  }
   Result<client::QuorumState> quorum() const {
     return with_retries(session, deadline_ms, [this] { return read_quorum(session); });
   }
@@ -179,6 +182,40 @@ Result<ExitCode> drain(Work& work, const ClusterDrain& options) {
                       options.node, counted(moved, "partition"), work.seconds())));
 }
 
+/// Waits until the drained broker `node` has stopped, and unregisters it.
+Result<ExitCode> unregister_when_stopped(Work& work, int32_t node, bool voted, size_t& moved,
+                                         int32_t at_once) {
+  for (bool told = false;; told = true) {
+    TRY_ASSIGN(const auto brokers, work.brokers());
+    const auto at = brokers.find(node);
+    if (at == brokers.end() || !at->second.alive) break;
+    if (work.over()) {
+      complain(fmt::format("node {} is still running: stop it and repeat the command", node));
+      return ExitCode::unfinished;
+    }
+    if (!told) {
+      // Another command may have given it replicas while this one waited for other brokers.
+      TRY_ASSIGN(const ExitCode emptied, empty_broker(work, node, moved, at_once));
+      if (emptied != ExitCode::ok) return emptied;
+      complain(fmt::format("node {} is empty{}: stop it now; waiting until it has stopped", node,
+                           voted ? " and no longer a voter" : ""));
+    }
+    progress(fmt::format("waiting until node {} has stopped, {:.0f} s", node, work.seconds()));
+    TRY(work.session.pause(kStepMs));
+  }
+  progress("");
+  // A controller of an earlier release ignores the cordon, and may have placed a topic there.
+  TRY_ASSIGN(const ExitCode code, empty_broker(work, node, moved, at_once));
+  if (code != ExitCode::ok) return code;
+  // If the node was restarted meanwhile, controller.quorum.auto.join.enable has given it a vote again.
+  TRY_ASSIGN(const auto quorum, work.quorum());
+  if (const client::QuorumReplica* voter = quorum.voter(node))
+    TRY(client::remove_voter(work.session, *voter, work.deadline_ms));
+  const Status done = client::unregister_broker(work.session, node, work.deadline_ms);
+  if (!done.ok()) return about("unregistering the broker", done.error());
+  return ExitCode::ok;
+}
+
 // The vote is removed while the node still runs, so that the quorum never depends on a node that is gone.
 Result<ExitCode> decommission(Work& work, const ClusterDecommission& options) {
   TRY_ASSIGN(const auto state, work.state());
@@ -196,30 +233,10 @@ Result<ExitCode> decommission(Work& work, const ClusterDecommission& options) {
     if (const Status done = client::remove_voter(work.session, *voter, work.deadline_ms); !done.ok())
       return about("removing the node from the voters", done.error());
   }
-  bool told = false;
-  while (registered) {
-    TRY_ASSIGN(const auto brokers,
-               with_retries(work.session, work.deadline_ms, [&] { return read_brokers(work.session); }));
-    const auto at = brokers.find(options.node);
-    if (at == brokers.end() || !at->second.alive) break;
-    if (work.over()) {
-      complain(fmt::format("node {} is still running: stop it and repeat the command", options.node));
-      return ExitCode::unfinished;
-    }
-    if (!std::exchange(told, true)) {
-      complain(fmt::format("node {} is empty{}: stop it now; waiting until it has stopped", options.node,
-                           voter != nullptr ? " and no longer a voter" : ""));
-    }
-    progress(fmt::format("waiting until node {} has stopped, {:.0f} s", options.node, work.seconds()));
-    TRY(work.session.pause(kStepMs));
-  }
-  progress("");
-  // A controller of an earlier release ignores the cordon, and may have placed a topic there.
   if (registered) {
-    TRY_ASSIGN(const ExitCode code, empty_broker(work, options.node, moved, options.at_once));
+    TRY_ASSIGN(const ExitCode code,
+               unregister_when_stopped(work, options.node, voter != nullptr, moved, options.at_once));
     if (code != ExitCode::ok) return code;
-    const Status done = client::unregister_broker(work.session, options.node, work.deadline_ms);
-    if (!done.ok()) return about("unregistering the broker", done.error());
   }
   Json json = Json::object();
   json["node"] = options.node;
@@ -263,6 +280,132 @@ Result<ExitCode> rebalance(Work& work, const ClusterRebalance& options) {
   if (work.context.output == Output::text && code == ExitCode::ok)
     complain(fmt::format("done in {:.1f} s", work.seconds()));
   return code;
+}
+
+/// The registered brokers, divided for `cluster scale`.
+struct ScaledBrokers {
+  std::vector<int32_t> kept;
+  std::vector<int32_t> surplus;
+  std::string missing;  // why the brokers that remain are not all running; empty if they are
+};
+
+ScaledBrokers divide_brokers(const std::map<int32_t, client::BrokerState>& brokers,
+                             const ClusterScale& options) {
+  ScaledBrokers divided;
+  for (const auto& [id, broker] : brokers) {
+    const bool is_kept = options.first_id < 0
+                             ? std::ssize(divided.kept) < options.brokers
+                             : id >= options.first_id && id < options.first_id + options.brokers;
+    (is_kept ? divided.kept : divided.surplus).push_back(id);
+    if (is_kept && !broker.alive) divided.missing = fmt::format("broker {} is down", id);
+  }
+  if (std::ssize(divided.kept) < options.brokers)
+    divided.missing =
+        fmt::format("only {} of {} brokers are registered", divided.kept.size(), options.brokers);
+  return divided;
+}
+
+/// Waits until all brokers that remain are running. After the deadline, the result says what is missing.
+Result<ScaledBrokers> await_kept_brokers(Work& work, const ClusterScale& options) {
+  for (std::string told;;) {
+    TRY_ASSIGN(const auto brokers, work.brokers());
+    ScaledBrokers divided = divide_brokers(brokers, options);
+    if (options.drain_only && divided.surplus.empty()) divided.missing.clear();
+    if (divided.missing.empty() || options.moves.dry_run || work.over()) return divided;
+    if (std::exchange(told, divided.missing) != divided.missing) complain("waiting, because " + told);
+    TRY(work.session.pause(kStepMs));
+  }
+}
+
+/// Fails if removing the surplus brokers would cost a vote, a replica or the only copy of a partition.
+Status check_scale_down(const client::ClusterState& state, const client::QuorumState& quorum,
+                        const ScaledBrokers& brokers) {
+  for (const int32_t node : brokers.surplus) {
+    if (quorum.voter(node) == nullptr) continue;
+    return Error(
+        ErrorCode::invalid_request,
+        fmt::format(
+            "node {0} is a voter of the metadata quorum; to have fewer voters, run \"millrace cluster "
+            "remove-voter {0}\" first",
+            node));
+  }
+  for (const auto& [name, topic] : state.view.topics()) {
+    for (const client::PartitionInfo& p : topic.partitions) {
+      const auto holder = std::ranges::find_first_of(p.replicas, brokers.surplus);
+      if (p.leader >= 0 || holder == p.replicas.end()) continue;
+      return Error(ErrorCode::invalid_request, fmt::format("a partition of {} has no leader, and broker {} "
+                                                           "may have its only copy: start that broker first",
+                                                           name, *holder));
+    }
+  }
+  return {};
+}
+
+/// The moves from `layout` to a cluster of the brokers that remain. Error: that of plan_drain().
+Result<std::vector<client::PartitionMove>> plan_scale(const client::Layout& layout,
+                                                      const ScaledBrokers& brokers,
+                                                      const ClusterScale& options) {
+  client::Layout target = layout;
+  for (const int32_t node : brokers.surplus) target.brokers[node].alive = false;
+  for (const int32_t node : brokers.surplus) {
+    TRY_ASSIGN(const auto moves, plan_drain(target, node));
+    target = after(target, moves);
+  }
+  if (!options.drain_only && !options.skips_rebalance) target = after(target, plan_rebalance(target));
+  std::vector<client::PartitionMove> plan;
+  for (size_t i = 0; i < layout.partitions.size(); ++i) {
+    const client::PlacedPartition& p = layout.partitions[i];
+    if (p != target.partitions[i])
+      plan.push_back({p.topic, p.partition, p.replicas, target.partitions[i].replicas});
+  }
+  return plan;
+}
+
+Result<ExitCode> remove_surplus(Work& work, const ScaledBrokers& brokers, const ClusterScale& options) {
+  // An interrupted run with a smaller number may have cordoned brokers that now remain. All others are cordoned
+  // before the first move, so that no replica is copied twice.
+  for (const int32_t node : brokers.kept)
+    TRY(client::set_cordoned(work.session, node, false, work.deadline_ms));
+  for (const int32_t node : brokers.surplus)
+    TRY(client::set_cordoned(work.session, node, true, work.deadline_ms));
+  size_t moved = 0;
+  for (const int32_t node : brokers.surplus) {
+    complain(fmt::format("draining broker {}", node));
+    TRY_ASSIGN(const ExitCode code,
+               empty_broker(work, node, moved, options.moves.at_once, options.moves.throttle));
+    if (code != ExitCode::ok) return code;
+  }
+  if (options.drain_only) {
+    return finish(say(
+        work.context, {{"drained_brokers", brokers.surplus}, {"partitions_moved", moved}},
+        brokers.surplus.empty()
+            ? "no broker needs to be drained\n"
+            : fmt::format("these brokers are empty and can be stopped: {}\n", comma_list(brokers.surplus))));
+  }
+  for (const int32_t node : brokers.surplus) {
+    TRY_ASSIGN(const ExitCode code, unregister_when_stopped(work, node, false, moved, options.moves.at_once));
+    if (code != ExitCode::ok) return code;
+    complain(fmt::format("broker {} was removed from the cluster", node));
+  }
+  return ExitCode::ok;
+}
+
+Result<ExitCode> scale(Work& work, const ClusterScale& options) {
+  TRY_ASSIGN(const ScaledBrokers brokers, await_kept_brokers(work, options));
+  if (!brokers.missing.empty()) {
+    complain(fmt::format("nothing was changed, because {}", brokers.missing));
+    return ExitCode::unfinished;
+  }
+  TRY_ASSIGN(const auto state, work.state());
+  TRY_ASSIGN(const auto quorum, work.quorum());
+  TRY(check_scale_down(state, quorum, brokers));
+  TRY_ASSIGN(const auto plan, plan_scale(state.layout(), brokers, options));
+  if (options.moves.dry_run) return finish(show_plan(work.context, plan, state.layout()));
+  TRY_ASSIGN(const ExitCode code, remove_surplus(work, brokers, options));
+  if (code != ExitCode::ok || options.drain_only) return code;
+  if (!options.skips_rebalance) return rebalance(work, options.moves);
+  return finish(say(work.context, {{"brokers", brokers.kept}},
+                    fmt::format("the cluster has the brokers {}\n", comma_list(brokers.kept))));
 }
 
 // Two steps, each committed before the next: remove the lost directory, then add the new one once it has
@@ -358,6 +501,10 @@ Result<ExitCode> execute(const ClusterDecommission& options, const CommandContex
 
 Result<ExitCode> execute(const ClusterRebalance& options, const CommandContext& context) {
   return operate(options, context, rebalance);
+}
+
+Result<ExitCode> execute(const ClusterScale& options, const CommandContext& context) {
+  return operate(options, context, scale);
 }
 
 Result<ExitCode> execute(const ClusterReplace& options, const CommandContext& context) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "cli/cluster/balancer_report.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
 #include "cli/output/table.h"
@@ -167,6 +168,7 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
                room.known ? Cell(room.free) : Cell(), room.known ? Cell(room.failed_directories) : Cell()});
   }
   const Table voters = quorum_table(quorum);
+  const Result<std::optional<BalancerReport>> balancer = read_balancer_report(session, state);
 
   if (context.output == Output::json) {
     Json json = Json::object();
@@ -191,6 +193,7 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
     p["being_moved"] = state.moves.size();
     p["damaged_replicas"] = health.damaged;
     json["partitions"] = std::move(p);
+    if (balancer.ok() && *balancer) json["balancer"] = json_of(**balancer);
     json["drained_brokers"] = drained;
     json["topics_refusing_acks_all"] = health.refusing;
     json["directories_refusing_writes"] = full;
@@ -225,6 +228,13 @@ Status execute(const ClusterStatus&, const CommandContext& context) {
   if (!full.empty()) text += fmt::format("nearly full, refusing writes: {}\n", fmt::join(full, ", "));
   if (!suspended.empty())
     text += fmt::format("deletion is suspended, see /health: {}\n", fmt::join(suspended, ", "));
+  if (!balancer.ok()) {
+    text +=
+        fmt::format("the report of the balancer cannot be read: {}\n", printable(balancer.error().message));
+  } else if (const std::optional<BalancerReport>& report = *balancer) {
+    const int64_t age_seconds = std::max<int64_t>((session.wall_ms() - report->time_ms) / 1000, 1);
+    text += fmt::format("balancer, {} ago: {}", duration_text(age_seconds * 1000), text_of(*report));
+  }
   return print(text);
 }
 

@@ -1,4 +1,5 @@
 // The options of the commands for the cluster as a whole.
+#include "cli/cluster/balancer.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/cluster_operation.h"
 #include "cli/cluster/cluster_status.h"
@@ -54,6 +55,46 @@ void add_cluster(CommandTable& table) {
     CLI::App* c = table.waiting_command(
         *cluster, "rebalance", "Spread replicas and preferred leaders evenly, moving as few as needed", o);
     c->add_flag("--dry-run", o.dry_run, "Only show the plan");
+    add_throttle(c, o.throttle);
+    add_at_once(c, o.at_once);
+  }
+  {
+    auto& o = table.make_options<ClusterScale>();
+    CLI::App* c = table.waiting_command(
+        *cluster, "scale",
+        "Keep the N brokers with the lowest ids, drain and remove the others, and rebalance", o);
+    c->add_option("brokers", o.brokers, "The number of brokers")
+        ->required()
+        ->type_name("N")
+        ->check(CLI::Range(1, 10'000));
+    c->add_option("--first-id", o.first_id, "Keep N consecutive ids from this one, as in a StatefulSet")
+        ->type_name("NODE")
+        ->check(CLI::Range(0, 1'000'000'000));
+    c->add_flag("--drain-only", o.drain_only,
+                "End as soon as the other brokers are empty and can be stopped");
+    c->add_flag("--no-rebalance", o.skips_rebalance, "Leave the balancing to \"millrace cluster balance\"");
+    c->add_flag("--dry-run", o.moves.dry_run, "Only show the plan");
+    add_throttle(c, o.moves.throttle);
+    add_at_once(c, o.moves.at_once);
+  }
+  {
+    auto& o = table.make_options<ClusterBalance>();
+    CLI::App* c = table.command(
+        *cluster, "balance", "Keep moving replicas as brokers are added, are lost or fill up, until SIGTERM",
+        table.runner(o));
+    table.add_bootstrap(c);
+    add_pause(c, "--interval", o.interval_seconds, "The time between two checks");
+    c->add_option("--lost-after", o.lost_after_seconds,
+                  "Replace the replicas of a broker that has been down for this long")
+        ->type_name("SECONDS")
+        ->transform(time_in(1000))
+        ->check(CLI::PositiveNumber)
+        ->capture_default_str();
+    c->add_option("--disk-limit", o.disk_limit_percent,
+                  "Move replicas away from a broker whose disks are fuller than this")
+        ->type_name("PERCENT")
+        ->check(CLI::Range(20, 110))
+        ->capture_default_str();
     add_throttle(c, o.throttle);
     add_at_once(c, o.at_once);
   }
