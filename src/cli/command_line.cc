@@ -91,6 +91,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_user(*table);
   add_acl(*table);
   add_quota(*table);
+  add_manifest(*table);
   add_profile(*table);
   add_dump(*table);
   add_monitoring(*table);

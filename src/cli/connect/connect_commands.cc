@@ -6,9 +6,9 @@
 
 #include "base/strings/text.h"
 #include "cli/arguments.h"
+#include "cli/connect/worker_client.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
-#include "cli/records/registry_access.h"
 #include "platform/connect/config/connector_file.h"
 
 namespace millrace::cli {
@@ -78,8 +78,8 @@ std::string verification_text(const Json& report) {
 
 class ConnectTool {
  public:
-  ConnectTool(const ConnectCommand& command, std::string url, Output output, http::ClientConfig how)
-      : command_(command), url_(std::move(url)), output_(output), http_(std::move(how)) {}
+  ConnectTool(const ConnectCommand& command, Output output, const WorkerClient& worker)
+      : command_(command), output_(output), worker_(worker) {}
 
   Status run() {
     using Verb = ConnectCommand::Verb;
@@ -120,46 +120,19 @@ class ConnectTool {
   }
 
  private:
-  Result<Json> ask(const char* method, const std::string& path, std::string body = "") const {
-    const std::string_view url = std::string_view(url_).substr(0, url_.find_last_not_of('/') + 1);
-    const Result<http::Response> response =
-        http_.send({method, fmt::format("{}{}", url, path), std::move(body)});
-    if (response.code() == ErrorCode::closed || response.code() == ErrorCode::timed_out)
-      return Error(ErrorCode::network_exception,
-                   fmt::format("{}: {}; --url or MILLRACE_CONNECT_URL selects another worker",
-                               url.substr(url.rfind('@') + 1), response.error().message));
-    TRY(response);
-    const Result<Json> parsed = serde::parse_json(response->body.empty() ? "null" : response->body);
-    if (!parsed.ok()) return Error(ErrorCode::io_error, "the response is not from a Connect worker");
-    if (response->status / 100 == 2) return *parsed;
-    std::string message = text_member(*parsed, "message");
-    message = message.substr(0, message.find("\nYou can also find"));
-    if (const size_t line_end = message.find('\n'); line_end != std::string::npos) {
-      for (std::string_view rest = message; !rest.empty();) complain(take_until(rest, '\n'));
-      message = "the worker has refused the request";
-    }
-    return Error(response->status == 404   ? ErrorCode::not_found
-                 : response->status == 409 ? ErrorCode::already_exists
-                 : response->status < 500  ? ErrorCode::policy_violation
-                                           : ErrorCode::io_error,
-                 message);
-  }
-
-  static std::string path_of(const std::string& name) { return "/connectors/" + http::percent_encode(name); }
-
   Status show(const Json& answer, const std::string& text) const {
     return print(output_ == Output::json ? render_json(answer) : text);
   }
 
   Status change(const char* method, const std::string& rest, std::string_view verb,
                 std::string body = "") const {
-    TRY(ask(method, path_of(command_.name) + rest, std::move(body)));
+    TRY(worker_.ask(method, connector_path(command_.name) + rest, std::move(body)));
     return show({{"name", command_.name}, {"result", verb}},
                 fmt::format("{} connector {}\n", verb, printable(command_.name)));
   }
 
   Status list() const {
-    TRY_ASSIGN(const Json all, ask("GET", "/connectors?expand=status&expand=info"));
+    TRY_ASSIGN(const Json all, worker_.ask("GET", "/connectors?expand=status&expand=info"));
     Table table({{"name", "CONNECTOR"},
                  {"type", "TYPE"},
                  {"class", "CLASS"},
@@ -189,7 +162,7 @@ class ConnectTool {
   }
 
   Status status() const {
-    TRY_ASSIGN(const Json answer, ask("GET", path_of(command_.name) + "/status"));
+    TRY_ASSIGN(const Json answer, worker_.ask("GET", connector_path(command_.name) + "/status"));
     const Json connector = serde::member(answer, "connector");
     std::string failures = has_failed(connector) ? "\nThe connector has failed:\n" +
                                                        indented_lines(text_member(connector, "trace"))
@@ -238,8 +211,9 @@ class ConnectTool {
     if (given.target.value_or(connect::TargetState::started) != connect::TargetState::started)
       request["initial_state"] = given.target == connect::TargetState::paused ? "PAUSED" : "STOPPED";
     const Result<Json> stored =
-        command_.replace ? ask("PUT", path_of(name) + "/config", serde::dump_json(given.properties))
-                         : ask("POST", "/connectors", serde::dump_json(request));
+        command_.replace
+            ? worker_.ask("PUT", connector_path(name) + "/config", serde::dump_json(given.properties))
+            : worker_.ask("POST", "/connectors", serde::dump_json(request));
     if (stored.code() == ErrorCode::already_exists)
       return Error(ErrorCode::policy_violation, stored.error().message + "; --replace changes its settings");
     TRY(stored);
@@ -263,10 +237,10 @@ class ConnectTool {
   Status validate() const {
     TRY_ASSIGN(const connect::ConnectorDefinition given, definition());
     TRY_ASSIGN(const Json answer,
-               ask("PUT",
-                   fmt::format("/connector-plugins/{}/config/validate",
-                               http::percent_encode(given.properties.at("connector.class"))),
-                   serde::dump_json(given.properties)));
+               worker_.ask("PUT",
+                           fmt::format("/connector-plugins/{}/config/validate",
+                                       http::percent_encode(given.properties.at("connector.class"))),
+                           serde::dump_json(given.properties)));
     Table table({{"key", "KEY"}, {"problem", "PROBLEM"}});
     for (const Json& entry : serde::member(answer, "configs")) {
       const Json value = serde::member(entry, "value");
@@ -285,15 +259,15 @@ class ConnectTool {
   }
 
   Status offsets() const {
-    const std::string path = path_of(command_.name) + "/offsets";
+    const std::string path = connector_path(command_.name) + "/offsets";
     if (command_.reset) {
       TRY(confirm(command_.yes, "delete the offsets of connector " + command_.name));
-      TRY(ask("DELETE", path));
+      TRY(worker_.ask("DELETE", path));
     } else if (!command_.file.empty()) {
       TRY_ASSIGN(std::string body, read_file_argument(command_.file));
-      TRY(ask("PATCH", path, std::move(body)));
+      TRY(worker_.ask("PATCH", path, std::move(body)));
     }
-    TRY_ASSIGN(const Json answer, ask("GET", path));
+    TRY_ASSIGN(const Json answer, worker_.ask("GET", path));
     Table table({{"partition", "PARTITION"}, {"offset", "OFFSET"}});
     for (const Json& entry : serde::member(answer, "offsets"))
       table.add({serde::dump_json(serde::member(entry, "partition")),
@@ -302,9 +276,9 @@ class ConnectTool {
   }
 
   Status verify() const {
-    const std::string path = path_of(command_.name) + "/verification";
+    const std::string path = connector_path(command_.name) + "/verification";
     if (command_.cancel) {
-      TRY_ASSIGN(const Json latest, ask("GET", path));
+      TRY_ASSIGN(const Json latest, worker_.ask("GET", path));
       if (text_member(latest, "state") != "RUNNING")
         return Error(ErrorCode::policy_violation, "no verification is running");
       return change("DELETE", "/verification", "cancelled the verification of");
@@ -312,8 +286,8 @@ class ConnectTool {
     const Json request{{"repair", command_.repair},
                        {"rows_per_second", command_.rows_per_second},
                        {"wait_ms", command_.wait_seconds * 1000}};
-    TRY_ASSIGN(Json report,
-               command_.shows_last ? ask("GET", path) : ask("POST", path, serde::dump_json(request)));
+    TRY_ASSIGN(Json report, command_.shows_last ? worker_.ask("GET", path)
+                                                : worker_.ask("POST", path, serde::dump_json(request)));
     TRY(follow_verification(path, report));
     const std::string state = text_member(report, "state");
     TRY(show(report, state == "FAILED" ? "" : verification_text(report)));
@@ -337,7 +311,7 @@ class ConnectTool {
     const std::string id = text_member(report, "id");
     while (text_member(report, "state") == "RUNNING") {
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
-      Result<Json> next = ask("GET", path);
+      Result<Json> next = worker_.ask("GET", path);
       if (next.code() == ErrorCode::not_found || (next.ok() && text_member(*next, "id") != id))
         return Error(ErrorCode::io_error, "the verification was cancelled");
       TRY(next);
@@ -355,7 +329,7 @@ class ConnectTool {
   }
 
   Status plugins() const {
-    TRY_ASSIGN(const Json all, ask("GET", "/connector-plugins?connectorsOnly=false"));
+    TRY_ASSIGN(const Json all, worker_.ask("GET", "/connector-plugins?connectorsOnly=false"));
     Table table({{"class", "CLASS"},
                  {"type", "TYPE"},
                  {"version", "VERSION"},
@@ -379,7 +353,7 @@ class ConnectTool {
   /// Empty for a plug-in that is not in the catalogue, and from a Java worker.
   Result<std::string> catalogue_entry() const {
     TRY_ASSIGN(const Json found,
-               ask("GET", "/connector-plugins?class=" + http::percent_encode(command_.name)));
+               worker_.ask("GET", "/connector-plugins?class=" + http::percent_encode(command_.name)));
     if (!found.is_array() || found.empty() || text_member(found[0], "example").empty()) return std::string();
     const auto part = [&](const char* name) { return printable(text_member(found[0], name)); };
     std::string text = fmt::format("{}\nGuarantee: {}\nTests: {}\n\nExample:\n    connector.class={}\n",
@@ -391,8 +365,8 @@ class ConnectTool {
   }
 
   Status plugin_options() const {
-    TRY_ASSIGN(const Json options,
-               ask("GET", fmt::format("/connector-plugins/{}/config", http::percent_encode(command_.name))));
+    TRY_ASSIGN(const Json options, worker_.ask("GET", fmt::format("/connector-plugins/{}/config",
+                                                                  http::percent_encode(command_.name))));
     TRY_ASSIGN(std::string text, catalogue_entry());
     for (const Json& option : options) {
       const std::string usual = text_member(option, "default_value");
@@ -407,26 +381,15 @@ class ConnectTool {
   }
 
   const ConnectCommand& command_;
-  const std::string url_;
   const Output output_;
-  const http::Client http_;
+  const WorkerClient& worker_;
 };
 
 }  // namespace
 
 Status execute(const ConnectCommand& command, const CommandContext& context) {
-  TRY_ASSIGN(const client::ClientProperties properties, read_client_properties(context.connection));
-  http::ClientConfig how{.timeout_ms = context.connection.timeout_ms};
-  if (properties.tls) how.tls = *properties.tls;
-  TRY_ASSIGN(std::string url, client_property(context.connection, "connect.url"));
-  if (!context.connect_url.empty()) url = context.connect_url;
-  if (url.empty()) url = "http://localhost:8083";
-  TRY_ASSIGN(how.credentials, cluster_login_for_http(properties, url));
-  if (std::string_view password = context.connect_user; !password.empty()) {
-    const std::string user(take_until(password, ':'));
-    how.credentials = {http::Credentials::Kind::basic, user, std::string(password)};
-  }
-  return ConnectTool(command, url, context.output, std::move(how)).run();
+  TRY_ASSIGN(const auto worker, WorkerClient::open(context));
+  return ConnectTool(command, context.output, *worker).run();
 }
 
 }  // namespace millrace::cli

@@ -7,6 +7,7 @@
 
 #include "cli/output/table.h"
 #include "client/admin/acls.h"
+#include "security/ip_address.h"
 
 namespace millrace::cli {
 namespace {
@@ -17,31 +18,6 @@ using security::PatternType;
 using security::Permission;
 using AclOperation = security::Operation;
 using AclResource = security::ResourceType;
-
-/// Makes "describe-configs", "DescribeConfigs" and "DESCRIBE_CONFIGS" equal.
-std::string lower_case_letters(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (c != '-' && c != '_') out += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
-  return out;
-}
-
-Result<AclOperation> parse_operation(const std::string& text, AclResource type) {
-  std::vector<std::string_view> names;
-  for (int i = static_cast<int>(AclOperation::all); i <= static_cast<int>(AclOperation::two_phase_commit);
-       ++i) {
-    const auto operation = static_cast<AclOperation>(i);
-    if (type != AclResource::any && operation != AclOperation::all &&
-        (operations_of(type) & bit_of(operation)) == 0)
-      continue;
-    if (lower_case_letters(text) == lower_case_letters(name_of(operation))) return operation;
-    names.push_back(name_of(operation));
-  }
-  return Error(ErrorCode::invalid_argument,
-               fmt::format("the resource type {} has no operation \"{}\", only {}", name_of(type), text,
-                           fmt::join(names, ", ")));
-}
 
 Result<std::set<AclOperation>> chosen_operations(const AclCommand& o, AclResource type) {
   std::set<AclOperation> out;
@@ -112,15 +88,7 @@ Result<std::set<Acl>> add_acls(Session& session, const std::vector<AclFilter>& f
     acls.insert(Acl{f.resource_type, *f.resource_name, f.pattern_type, *f.principal, f.host.value_or("*"),
                     f.operation, f.permission});
   }
-  for (const Acl& acl : acls) {
-    // Such an entry would be stored, but it would never match a topic.
-    if (acl.resource_type == AclResource::topic && acl.resource_name.ends_with('*') &&
-        (acl.resource_name.size() > 1 || acl.pattern_type == PatternType::prefixed))
-      return Error(ErrorCode::invalid_argument,
-                   "use either '*' alone, or --prefix with a name that has no '*'");
-    if (const Status valid = security::check(acl); !valid.ok())
-      return Error(ErrorCode::invalid_argument, valid.error().message);
-  }
+  for (const Acl& acl : acls) TRY(check_new_acl(acl));
   if (!dry_run) TRY(client::create_acls(session, acls));
   return acls;
 }
@@ -133,6 +101,43 @@ Result<std::set<Acl>> remove_acls(Session& session, const std::vector<AclFilter>
 }
 
 }  // namespace
+
+std::string lower_case_letters(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    if (c != '-' && c != '_') out += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  }
+  return out;
+}
+
+Result<AclOperation> parse_operation(const std::string& text, AclResource type) {
+  std::vector<std::string_view> names;
+  for (int i = static_cast<int>(AclOperation::all); i <= static_cast<int>(AclOperation::two_phase_commit);
+       ++i) {
+    const auto operation = static_cast<AclOperation>(i);
+    if (type != AclResource::any && operation != AclOperation::all &&
+        (operations_of(type) & bit_of(operation)) == 0)
+      continue;
+    if (lower_case_letters(text) == lower_case_letters(name_of(operation))) return operation;
+    names.push_back(name_of(operation));
+  }
+  return Error(ErrorCode::invalid_argument,
+               fmt::format("the resource type {} has no operation \"{}\", only {}", name_of(type), text,
+                           fmt::join(names, ", ")));
+}
+
+Status check_new_acl(const Acl& acl) {
+  if (acl.host != security::kWildcard && !security::canonical_address(acl.host))
+    return Error(ErrorCode::invalid_argument, "the host of an ACL must be an IP address or *");
+  // Such an entry would be stored, but it would never match a topic.
+  if (acl.resource_type == AclResource::topic && acl.resource_name.ends_with('*') &&
+      (acl.resource_name.size() > 1 || acl.pattern_type == PatternType::prefixed))
+    return Error(ErrorCode::invalid_argument,
+                 "use either '*' alone, or --prefix with a name that has no '*'");
+  if (const Status valid = security::check(acl); !valid.ok())
+    return Error(ErrorCode::invalid_argument, valid.error().message);
+  return {};
+}
 
 Status execute(const AclCommand& options, const CommandContext& context) {
   TRY_ASSIGN(const std::vector<AclFilter> filters, chosen_filters(options));

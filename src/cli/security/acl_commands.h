@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/context.h"
+#include "security/acls/acl.h"
 
 namespace millrace::cli {
 
@@ -31,5 +32,12 @@ struct AclCommand {
 };
 
 Status execute(const AclCommand& options, const CommandContext& context);
+
+/// Makes "describe-configs", "DescribeConfigs" and "DESCRIBE_CONFIGS" equal.
+std::string lower_case_letters(std::string_view text);
+/// Error: invalid_argument, if resources of this type have no such operation.
+Result<security::Operation> parse_operation(const std::string& text, security::ResourceType type);
+/// Error: invalid_argument, also for an entry that a broker would store although it can never match.
+Status check_new_acl(const security::Acl& acl);
 
 }  // namespace millrace::cli

@@ -12,7 +12,6 @@
 #include "client/admin/group_description.h"
 #include "client/admin/log_dirs.h"
 #include "client/admin/records.h"
-#include "client/admin/retention.h"
 #include "client/admin/topics.h"
 
 namespace millrace::cli {
@@ -65,17 +64,7 @@ Result<int64_t> first_kept_offset(Session& session, const client::TopicPartition
 Status confirm_deletion(Session& session, const TopicAlter& options) {
   if (!options.dry_run && confirm(options.yes, "").ok()) return {};
   TRY_ASSIGN(const client::ConfigChanges changes, parse_changes(options.set, options.unset));
-  const Result<int64_t> deleted = client::offsets_deleted_by(session, options.name, changes, [&] {
-    std::map<int32_t, int64_t> bytes;
-    const Result<client::ReplicaSizes> sizes =
-        client::replica_sizes(session, session.client().view(), std::nullopt);
-    if (!sizes.ok()) return bytes;
-    for (const auto& [where, replicas] : *sizes) {
-      if (where.topic == options.name)
-        bytes[where.partition] = client::partition_size(*sizes, where).value_or(INT64_MAX);
-    }
-    return bytes;
-  });
+  const Result<int64_t> deleted = records_deleted_by(session, options.name, changes);
   if (deleted.ok() ? *deleted == 0 : deleted.code() == ErrorCode::unknown_topic_or_partition) return {};
   const std::string effect = deleted.ok() ? "this deletes up to " + counted(*deleted, "record")
                                           : "this may delete records, which cannot be counted now";
