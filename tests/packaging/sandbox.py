@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import re
+import resource
 import shutil
 import subprocess
 import tempfile
@@ -82,3 +83,45 @@ def workspace(*programs):
         finally:
             sh(f"umount --lazy {folder}")
             folder.rmdir()
+
+
+def configure_engine(work):
+    """Podman keeps its state in `work`, and stands in for the command `docker`."""
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    (work / "containers.conf").write_text(f"""
+        [containers]
+        cgroups = "disabled"
+        log_driver = "k8s-file"
+        default_ulimits = ["nofile={files}:{files}", "nproc=4096:4096"]
+        [engine]
+        cgroup_manager = "cgroupfs"
+        events_logger = "file"
+        lock_type = "file"
+        [network]
+        network_backend = "netavark"
+        network_config_dir = "{work}/networks"
+        """)
+    (work / "storage.conf").write_text(f'[storage]\ndriver = "overlay"\ngraphroot = "{work}/storage"\nrunroot = "/run/storage"\n')
+    (work / "docker").write_text('#!/bin/sh\n[ "$1" = compose ] && shift && exec docker-compose "$@"\nexec podman "$@"\n')
+    (work / "docker").chmod(0o755)
+    os.environ.update(
+        CONTAINERS_CONF=f"{work}/containers.conf",
+        CONTAINERS_STORAGE_CONF=f"{work}/storage.conf",
+        HOME=str(work),
+        DOCKER_HOST="unix:///run/podman.sock",
+        PATH=f"{work}:{os.environ['PATH']}",
+        COMPOSE_HTTP_TIMEOUT="300",
+    )
+
+
+def build_image(work, build):
+    base = "docker.io/library/debian:12"
+    sh(f"podman import --change ENV=PATH=/usr/sbin:/usr/bin {debian_root('minbase')} {base}; podman tag {base} {base}-slim")
+    given = ""
+    if build:
+        print("NOT TESTED: the Dockerfile's build stage; --build replaces it")
+        sh(f"cmake --install {build} --component server --prefix {work}/given/out --strip")
+        given = f"--build-context build={work}/given"
+    sh(f"buildah build --isolation chroot --format docker --pull-never {given} -f docker/Dockerfile -t millrace .", seconds=3600)
+    sh(f"podman cp $(podman create millrace):/usr/bin/millrace {work}; podman rm --all")  # the client on the host
+    print("# sizes:", sh("podman images --format '{{.Repository}} {{.Size}}' | uniq").replace("\n", ", "))

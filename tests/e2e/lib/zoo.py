@@ -275,6 +275,11 @@ def install_mosquitto():
     install_wheels("paho")
 
 
+def install_kubernetes():
+    install_conda("kubernetes")
+    install_debian("containerd", "containerd", "runc")
+
+
 def install_cassandra():
     install_jars("cassandra")
     install_wheels("cassandra-driver")
@@ -371,6 +376,7 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "sqlglot": lambda: install_wheels("sqlglot"),
     "iceberg": install_iceberg,
     "object-stores": lambda: install_conda("object-stores"),
+    "kubernetes": install_kubernetes,
     "mysql-8": lambda: install_conda("mysql-8"),
     "mysql-9": lambda: install_conda("mysql-9"),
     "postgresql-18": lambda: install_conda("postgresql-18"),

@@ -138,7 +138,7 @@ STAYS_WITH_BROKERS = {"metadata.recovery.strategy": "none"}
 class Reader(threading.Thread):
     """Reads all partitions from the beginning, live."""
 
-    def __init__(self, name, cluster, history, topic, partitions):
+    def __init__(self, name, cluster, history, topic, partitions, settings=None):
         super().__init__(daemon=True)
         self.label, self.history, self.topic = name, history, topic
         self.ending, self.errors = threading.Event(), []
@@ -152,6 +152,7 @@ class Reader(threading.Thread):
                 "error_cb": lambda e: None,
                 **STAYS_WITH_BROKERS,
                 **CLIENT_LOG,
+                **(settings or {}),
             }
         )
         self.consumer.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
