@@ -462,7 +462,11 @@ http::Response Node::health() const {
 // A node that has caught up stays ready. Otherwise the fault of another node could take this one out of its load
 // balancer, or let an orchestrator evict it as if it were down already.
 http::Response Node::readiness() {
-  if (ending_ || !server_->serving() || !server_->broker().health_problem().empty()) return health();
+  if (ending_ || !server_->serving() || !server_->broker().health_problem().empty()) {
+    http::Response reason = health();
+    reason.status = 503;  // also if another thread has just finished the start
+    return reason;
+  }
   if (wants_to_stop_) return status_response(503, "stopping");
   const std::string missing = caught_up_ ? "" : server_->broker().missing_for_readiness();
   if (!missing.empty()) return status_response(503, "catching_up", missing);
