@@ -260,7 +260,7 @@ Decision<UnregisterBrokerReply> Controller::handle(const UnregisterBroker& reque
   decision.atomic = false;
   Draft draft(image_);
   TopicRules rules(view(image_));
-  if (!broker->fenced) leave(draft, rules, {request.broker});
+  if (!broker->fenced) leave(draft, rules, request.broker);
   draft.add(meta::UnregisterBrokerRecord{request.broker, broker->epoch});
   // A broker that later registers with this id is a new one.
   if (is_cordoned(image_, request.broker)) {

@@ -47,6 +47,7 @@ struct Limits {
   size_t listed_partitions_per_broker = 1'000'000;  // damaged or unsynced, at registration
   size_t text_bytes = 255;                          // names of listeners, hosts, racks, features
   size_t elections_per_tick = 1'000;
+  size_t fenced_replicas_per_tick = 2'000;  // further brokers are fenced in the next tick
   size_t metrics_subscriptions = 100;
   size_t acls_total = 1'000'000;
   size_t acl_bytes_per_deletion = 8 << 20;           // keeps the log entry small enough for one message
@@ -179,12 +180,12 @@ class Controller {
   Outcome check_registration(const RegisterBroker& request, Now now);
   void expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out);
   void elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked& out);
-  void elect_by_logs(Draft& draft, TopicRules& rules) const;
+  void elect_by_logs(Draft& draft, TopicRules& rules, BrokerId reporter) const;
   Outcome elect(Draft& draft, TopicRules& rules, const PartitionKey& key, ElectionType type) const;
   void remove_expired_tokens(Draft& draft, Now now);
 
-  void leave(Draft& draft, TopicRules& rules, const std::vector<BrokerId>& brokers) const;
-  void fence(Draft& draft, TopicRules& rules, BrokerId broker);
+  void leave(Draft& draft, TopicRules& rules, BrokerId broker, std::span<const BrokerId> others = {}) const;
+  void fence(Draft& draft, TopicRules& rules, BrokerId broker, std::span<const BrokerId> others = {});
   void unfence(Draft& draft, TopicRules& rules, BrokerId broker) const;
   void lose_directories(Draft& draft, TopicRules& rules, BrokerId broker,
                         const std::vector<Uuid>& gone) const;
@@ -216,6 +217,7 @@ class Controller {
   std::set<BrokerId> alone_;                   // registered with RegisterBroker::alone: need no session
   DefaultsCheck defaults_;
   LogIndex began_at_{0};
+  size_t fenced_replicas_ = 0;  // of the brokers that were fenced in the last tick or since
   bool ticked_ = false;
   bool gave_producer_ids_ = false;
   bool rebalance_pending_ = false;

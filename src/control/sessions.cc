@@ -47,35 +47,43 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
   image_.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
     if (!b->fenced && !alone_.contains(id) && !has_session(id, now)) lost.push_back(id);
   });
-  leave(draft, rules, lost);
-  for (const BrokerId b : lost) fence(draft, rules, b);
+  // A controller that handled a whole zone at once would be silent for so long that it lost its leadership.
+  fenced_replicas_ = 0;
+  for (const BrokerId b : lost) {
+    if (fenced_replicas_ >= limits_.fenced_replicas_per_tick) break;
+    fence(draft, rules, b, lost);
+    out.fenced.push_back(b);
+  }
   // The session of a fenced broker only prevents another process from registering with its id.
   const int64_t timeout = view(image_).broker_number("broker.session.timeout.ms");
-  std::erase_if(sessions_, [&](const auto& s) { return now.mono_ms - s.second.heard_mono_ms >= timeout; });
+  std::erase_if(sessions_, [&](const auto& s) {
+    return now.mono_ms - s.second.heard_mono_ms >= timeout && !contains(lost, s.first);
+  });
   for (const auto& [id, s] : sessions_) {
     out.next_mono_ms = std::min(out.next_mono_ms, s.heard_mono_ms + timeout);
   }
-  out.fenced = std::move(lost);
 }
 
 // --- coming and going ---
 
-// The brokers leave an ISR in one step. If they left one after the other, the last one would seem to have
-// been the whole ISR for a moment, and only its copy would stay eligible.
-void Controller::leave(Draft& draft, TopicRules& rules, const std::vector<BrokerId>& brokers) const {
-  for (const BrokerId broker : brokers) {
-    index_.replicas_on(broker).for_each([&](const PartitionKey& key) {
-      const meta::Partition& p = *draft.image().partition(key.topic, key.partition);
-      if (p.leader != broker && !contains(p.isr, broker)) return;
-      PartitionChange change(draft.image(), key.topic, key.partition, rules.of(*image_.topic(key.topic)));
-      for (const BrokerId b : brokers) change.without(b);
-      if (auto record = change.build()) draft.add(std::move(*record));
-    });
-  }
+// The `others` leave the ISRs of `broker` in the same step. If they left one after the other, the last one would seem
+// to have been the whole ISR for a moment, and only its copy would stay eligible.
+void Controller::leave(Draft& draft, TopicRules& rules, BrokerId broker,
+                       std::span<const BrokerId> others) const {
+  index_.replicas_on(broker).for_each([&](const PartitionKey& key) {
+    const meta::Partition& p = *draft.image().partition(key.topic, key.partition);
+    if (p.leader != broker && !contains(p.isr, broker)) return;
+    PartitionChange change(draft.image(), key.topic, key.partition, rules.of(*image_.topic(key.topic)));
+    for (const BrokerId b : p.replicas) {
+      if (b == broker || contains(others, b)) change.without(b);
+    }
+    if (auto record = change.build()) draft.add(std::move(*record));
+  });
 }
 
-void Controller::fence(Draft& draft, TopicRules& rules, BrokerId broker) {
-  leave(draft, rules, {broker});
+void Controller::fence(Draft& draft, TopicRules& rules, BrokerId broker, std::span<const BrokerId> others) {
+  leave(draft, rules, broker, others);
+  fenced_replicas_ += index_.replicas_on(broker).size();
   meta::BrokerChangeRecord change = change_of(*draft.image().broker(broker));
   change.fenced = true;
   draft.add(std::move(change));
@@ -163,14 +171,14 @@ void Controller::step_shutdown(Draft& draft, TopicRules& rules, const meta::Brok
     return;
   }
   if (!broker.in_controlled_shutdown) {
-    leave(draft, rules, {broker.id});
+    leave(draft, rules, broker.id);
     meta::BrokerChangeRecord change = change_of(broker);
     change.in_controlled_shutdown = true;
     draft.add(std::move(change));
     return;
   }
   if (index_.led_by(broker.id) > 0) {
-    leave(draft, rules, {broker.id});  // an earlier controller did not finish this
+    leave(draft, rules, broker.id);  // an earlier controller did not finish this
     return;
   }
   const auto at = milestones_.find(broker.id);
@@ -231,7 +239,7 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
     draft.add(meta::RegisterBrokerRecord{std::move(completed)});
   }
   reported_logs_[request.broker].update(request, image_);
-  elect_by_logs(draft, rules);
+  elect_by_logs(draft, rules, request.broker);
   reply.fenced = draft.image().broker(request.broker)->fenced;
   decision.records = draft.take();
   return decision;
@@ -254,6 +262,10 @@ Decision<BrokerUnreachableReply> Controller::handle(const BrokerUnreachable& req
   const bool was_fenced = image_.broker(request.broker)->fenced;
   sessions_.erase(request.broker);
   if (was_fenced) return decision;  // its next incarnation can register at once
+  if (fenced_replicas_ >= limits_.fenced_replicas_per_tick) {
+    sessions_[request.broker].heard_mono_ms = INT64_MIN / 2;  // expire_sessions() fences it in its turn
+    return decision;
+  }
   Draft draft(image_);
   TopicRules rules(view(image_));
   fence(draft, rules, request.broker);

@@ -38,13 +38,16 @@ Outcome Controller::elect(Draft& draft, TopicRules& rules, const PartitionKey& k
 }
 
 // The unclean elections that need no operator. If a report is missing, a later heartbeat brings it.
-void Controller::elect_by_logs(Draft& draft, TopicRules& rules) const {
+void Controller::elect_by_logs(Draft& draft, TopicRules& rules, BrokerId reporter) const {
   const auto is_starting = [&](BrokerId id) {
     const meta::Broker* broker = draft.image().broker(id);
     return broker != nullptr && broker->fenced && !broker->in_controlled_shutdown && sessions_.contains(id);
   };
   size_t elections = 0;
-  index_.leaderless().scan([&](const PartitionKey& key) {
+  // Every broker that can be elected sends heartbeats, so it is enough to look at the sender's partitions.
+  const PartitionSet& own = index_.replicas_on(reporter);
+  (own.size() < index_.leaderless().size() ? own : index_.leaderless()).scan([&](const PartitionKey& key) {
+    if (!own.contains(key) || !index_.leaderless().contains(key)) return true;
     const PartitionRules& rule = rules.of(*image_.topic(key.topic));
     const meta::Partition& p = *image_.partition(key.topic, key.partition);
     if ((!rule.unclean && !p.elr.empty()) || std::ranges::any_of(p.replicas, is_starting)) return true;

@@ -211,6 +211,24 @@ TEST_CASE("brokers whose sessions end together stay eligible together") {
   CHECK(c.partition("t").leader == BrokerId(2));
 }
 
+TEST_CASE("brokers with many replicas are fenced in turns, and still stay eligible together") {
+  Cluster c(3, {}, {.fenced_replicas_per_tick = 1});
+  c.create("t", {{1, 2, 3}, {2, 3, 1}}, {{"min.insync.replicas", "1"}});
+  REQUIRE(c.alter("t", 0, {1, 2}).outcome.ok());
+  SECTION("after their sessions") {
+    c.live(60'000, {3});
+    CHECK(c.partition("t").elr == ids({1, 2}));
+  }
+  SECTION("after refused connections") {
+    for (const int32_t id : {1, 2})
+      (void)c.run(BrokerUnreachable{BrokerId(id), c.broker(id).epoch, BrokerId(3), c.broker(3).epoch});
+  }
+  CHECK(c.broker(1).fenced);
+  CHECK_FALSE(c.broker(2).fenced);
+  CHECK(c.pass(0).fenced == ids({2}));
+  CHECK(c.partition("t", 1).isr == ids({3}));
+}
+
 TEST_CASE("the session timeout is a setting") {
   Cluster c(2, {{"broker.session.timeout.ms", "500"}});
   CHECK(c.pass(499).fenced.empty());
