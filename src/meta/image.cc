@@ -28,6 +28,8 @@ std::string metric_name(std::string_view name) {
 struct Image::Applier {
   Image& image;
   Delta* delta;
+  /// The topic that this object has copied last. Nothing outside `image` refers to it yet.
+  std::shared_ptr<Topic> copied{};
 
   void touch(const Uuid& topic) const {
     if (delta != nullptr) delta->topics.insert(topic);
@@ -46,6 +48,12 @@ struct Image::Applier {
     image.topics_by_id_.insert_or_assign(topic->id, topic);
     std::string name = topic->name;
     image.topics_.insert_or_assign(std::move(name), std::move(topic));
+  }
+
+  // The records of an entry are sorted by topic, so most of them need not copy the paths of the two indexes.
+  Topic& changeable(const TopicRef& topic) {
+    if (copied != topic) put_topic(copied = std::make_shared<Topic>(*topic));
+    return *copied;
   }
 
   Status operator()(const NoOpRecord&) const { return {}; }
@@ -84,22 +92,21 @@ struct Image::Applier {
     return {};
   }
 
-  Status operator()(const PartitionRecord& r) const {
+  Status operator()(const PartitionRecord& r) {
     const TopicRef* at = image.topics_by_id_.find(r.topic_id);
     if (at == nullptr) return misfit(fmt::format("a partition of unknown topic {}", r.topic_id.to_string()));
     const size_t count = (*at)->partitions.size();
     if (r.partition.v < 0 || static_cast<size_t>(r.partition.v) > count) {
       return misfit(fmt::format("partition {} of {}, which has {}", r.partition.v, (*at)->name, count));
     }
-    auto topic = std::make_shared<Topic>(**at);
-    topic->partitions.set(static_cast<size_t>(r.partition.v), r.state);
-    image.partition_count_ += topic->partitions.size() - count;
-    put_topic(std::move(topic));
+    Topic& topic = changeable(*at);
+    topic.partitions.set(static_cast<size_t>(r.partition.v), r.state);
+    image.partition_count_ += topic.partitions.size() - count;
     touch(r.topic_id, r.partition);
     return {};
   }
 
-  Status operator()(const PartitionChangeRecord& r) const {
+  Status operator()(const PartitionChangeRecord& r) {
     const TopicRef* at = image.topics_by_id_.find(r.topic_id);
     if (at == nullptr) return misfit(fmt::format("a change of unknown topic {}", r.topic_id.to_string()));
     const Partition* before = (*at)->partitions.find(r.partition);
@@ -119,9 +126,7 @@ struct Image::Applier {
       if (r.leader_recovering.value_or(false)) p.unclean_epoch = p.unclean_election_epoch = p.leader_epoch;
     }
     ++p.partition_epoch;
-    auto topic = std::make_shared<Topic>(**at);
-    topic->partitions.set(static_cast<size_t>(r.partition.v), std::move(p));
-    put_topic(std::move(topic));
+    changeable(*at).partitions.set(static_cast<size_t>(r.partition.v), std::move(p));
     touch(r.topic_id, r.partition);
     return {};
   }
@@ -316,7 +321,8 @@ Status Image::apply(const Record& record, Delta* delta) {
 Status Image::apply(std::span<const Record> records, Delta* delta) {
   Image next = *this;
   Delta touched;
-  for (const Record& r : records) TRY(next.apply(r, delta == nullptr ? nullptr : &touched));
+  Applier applier{next, delta == nullptr ? nullptr : &touched};
+  for (const Record& r : records) TRY(std::visit(applier, r));
   *this = std::move(next);
   if (delta == nullptr) return {};
   for (auto& [topic, partitions] : touched.partitions) delta->partitions[topic].merge(partitions);

@@ -508,7 +508,8 @@ Bytes encode_entry(std::span<const Record> records) {
 }
 
 Result<std::vector<Record>> decode_entry(ByteView bytes) {
-  pb::MetadataEntry entry;
+  google::protobuf::Arena arena;
+  pb::MetadataEntry& entry = *google::protobuf::Arena::CreateMessage<pb::MetadataEntry>(&arena);
   if (!parse_protobuf(bytes, entry)) return corrupt_record("not an entry");
   std::vector<Record> records;
   records.reserve(static_cast<size_t>(entry.records_size()));

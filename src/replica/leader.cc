@@ -151,7 +151,9 @@ bool Leader::tick(Now now, Offset log_start) {
       pending_->send_again_ms = kNoDeadline;
       pending_->to_send = true;
     }
-  } else {
+  } else if (!std::ranges::all_of(followers_, [this](const auto& f) {
+               return isr_.contains(f.first) && caught_up(f.second);
+             })) {
     std::set<BrokerId> isr = isr_;
     std::erase_if(isr, [this](BrokerId id) { return id != self_ && !caught_up(followers_.at(id)); });
     // A follower may become eligible without a new fetch (a fetch is parked while there is nothing new), so
