@@ -136,6 +136,8 @@ void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, std
 }
 
 void Housekeeping::note_differing_defaults() {
+  const LogIndex index = views_.image().applied_index();
+  if (std::exchange(defaults_compared_at_, index) == index) return;
   std::string text;
   for (const meta::RetentionKey& key : meta::kRetentionKeys) {
     const std::string difference = meta::describe_difference(views_.image(), key.name);

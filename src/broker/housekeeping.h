@@ -80,6 +80,7 @@ class Housekeeping {
   int64_t retention_due_ms_ = 0;   // monotonic
   int64_t checkpoint_due_ms_ = 0;  // monotonic
   std::string differing_defaults_;
+  LogIndex defaults_compared_at_{-1};
   bool checkpoint_wanted_ = false;
   bool checkpointing_ = false;
   std::function<void()> after_checkpoint_;

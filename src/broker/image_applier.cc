@@ -51,6 +51,7 @@ struct ImageApplier::Change {
   std::shared_ptr<const meta::Image> image;  // null until it begins, if the metadata did not cause it
   meta::Delta delta;
   std::function<void()> published;
+  std::set<Uuid> replanned;  // topics of which also the unchanged partitions are planned
 
   std::vector<OpenPlan> to_open;
   std::vector<Result<PartitionRef>> opened;  // as to_open
@@ -123,6 +124,7 @@ void ImageApplier::next_change() {
     // Not earlier: the changes before this one may have brought newer metadata, which it must not take back.
     change->image = views_.newest().image;
     std::erase_if(change->delta.topics, [&](const Uuid& id) { return change->image->topic(id) == nullptr; });
+    change->replanned = change->delta.topics;
   }
   events_.on_begin(*change->image);
   // The configuration of a broker can contain the default of any topic.
@@ -130,19 +132,19 @@ void ImageApplier::next_change() {
   for (const meta::ConfigResource& r : change->delta.configs) {
     if (r.type == meta::ResourceType::broker) every_topic = true;
     if (r.type != meta::ResourceType::topic) continue;
-    if (const meta::Topic* t = change->image->topic(r.name)) change->delta.topics.insert(t->id);
+    if (const meta::Topic* t = change->image->topic(r.name)) change->replanned.insert(t->id);
   }
   if (every_topic) {
     change->image->topics().for_each(
-        [&](const std::string&, const meta::TopicRef& t) { change->delta.topics.insert(t->id); });
+        [&](const std::string&, const meta::TopicRef& t) { change->replanned.insert(t->id); });
   }
+  if (membership_.is_registered(*change->image)) change->replanned.merge(std::exchange(withheld_, {}));
+  change->delta.topics.insert(change->replanned.begin(), change->replanned.end());
   // Nothing is served before this broker has registered: the registration begins new leader epochs.
   if (const meta::Broker* self = change->image->broker(config_.node_id)) {
     if (!membership_.is_registered(*change->image)) host_.missing().expect(self->log_dirs);
-    if (membership_.is_registered(*change->image)) {
+    if (membership_.is_registered(*change->image))
       change->keeps_moved = !strays_reported_ && membership_.started_from_backup();
-      for (const Uuid& id : std::exchange(withheld_, {})) change->delta.topics.insert(id);
-    }
     for (const Uuid& id : change->delta.topics) plan_topic(*change, id);
     if (membership_.is_registered(*change->image)) {
       change->strays = host_.found().take_strays(*change->image);
@@ -151,11 +153,27 @@ void ImageApplier::next_change() {
         host_.found().add_leftovers(host_.moved().unwanted(*change->image));
       }
     }
-    if (!change->delta.brokers.empty()) tell_leaders_of_brokers(*change->image);
+    if (!change->delta.brokers.empty()) tell_leaders_of_brokers(*change->image, change->delta.brokers);
   } else {
     withheld_.insert(change->delta.topics.begin(), change->delta.topics.end());
   }
   run_change(std::move(change));
+}
+
+// In a large cluster, most changes concern only other brokers. Two images share the partitions that have not changed,
+// so their addresses tell.
+std::vector<size_t> ImageApplier::partitions_to_plan(const Change& change, const meta::Topic& topic) const {
+  const meta::Topic* before = views_.image().topic(topic.id);
+  const bool all = before == nullptr || before->partitions.size() != topic.partitions.size() ||
+                   change.replanned.contains(topic.id) || !membership_.is_registered(*change.image);
+  const auto is_here = [this](const meta::Partition& p) { return contains(p.replicas, config_.node_id); };
+  std::vector<size_t> numbers;
+  for (size_t i = 0; i < topic.partitions.size(); ++i) {
+    const meta::Partition& state = topic.partitions[i];
+    if (all || (&state != &before->partitions[i] && (is_here(state) || is_here(before->partitions[i]))))
+      numbers.push_back(i);
+  }
+  return numbers;
 }
 
 void ImageApplier::plan_topic(Change& change, const Uuid& id) {
@@ -174,10 +192,12 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     change.gone.push_back(id);
     return;
   }
+  const std::vector<size_t> numbers = partitions_to_plan(change, *topic);
+  if (numbers.empty() && hosted != nullptr) return;
   PartitionConfigs configs(partition_config(*change.image, topic->name));
   std::vector<PartitionRef> row = hosted == nullptr ? std::vector<PartitionRef>() : hosted->partitions;
   row.resize(topic->partitions.size());
-  for (size_t i = 0; i < row.size(); ++i) {
+  for (const size_t i : numbers) {
     const meta::Partition& state = topic->partitions[i];
     const std::shared_ptr<const partition::PartitionConfig> config = configs.of(state);
     if (!contains(state.replicas, config_.node_id)) {
@@ -341,7 +361,7 @@ void ImageApplier::retry_role_of(const partition::Partition& partition) {
 }
 
 // Tells the leaders which brokers may join an ISR, and with which broker epoch.
-void ImageApplier::tell_leaders_of_brokers(const meta::Image& image) {
+void ImageApplier::tell_leaders_of_brokers(const meta::Image& image, const std::set<BrokerId>& changed) {
   views_.newest().hosted.for_each([&](const Uuid& id, const std::shared_ptr<const HostedTopic>& hosted) {
     const meta::Topic* topic = image.topic(id);
     if (topic == nullptr) return;
@@ -349,6 +369,7 @@ void ImageApplier::tell_leaders_of_brokers(const meta::Image& image) {
     for (size_t i = 0; i < count; ++i) {
       const meta::Partition& state = topic->partitions[i];
       if (!hosted->partitions[i] || state.leader != config_.node_id || state.replicas.size() < 2) continue;
+      if (std::ranges::none_of(state.replicas, [&](BrokerId b) { return changed.contains(b); })) continue;
       // False means a new leader epoch, which plan_topic() handles.
       (void)hosted->partitions[i]->as_leader().on_assignment(leadership_of(image, state));
     }
@@ -479,7 +500,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
   // Before the view is published: coordinators must know every topic in a commit.
   update_coordinators(env_, config_, views_, change->delta, membership_.is_registered(*next->image), *next);
   views_.publish(std::move(next));
-  replication_.update_addresses();
+  if (!change->delta.brokers.empty()) replication_.update_addresses();
   std::vector<Uuid> changed = change->gone;
   for (const auto& [id, row] : change->topics) changed.push_back(id);
   events_.on_applied(changed);

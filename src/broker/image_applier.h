@@ -29,7 +29,7 @@ class ImageApplier {
   struct Events {
     /// Called when the work on an image begins.
     std::function<void(const meta::Image&)> on_begin;
-    /// Called when the image's view is published. `topics`: the topics that were changed or deleted.
+    /// Called when the image's view is published. `topics`: those that were deleted, or whose changes concern this broker.
     std::function<void(const std::vector<Uuid>& topics)> on_applied;
   };
 
@@ -68,6 +68,7 @@ class ImageApplier {
   /// Queues a change of these topics without new metadata.
   void plan_again(std::set<Uuid> topics);
   void next_change();
+  std::vector<size_t> partitions_to_plan(const Change& change, const meta::Topic& topic) const;
   void plan_topic(Change& change, const Uuid& id);
   partition::Partition::Leadership leadership_of(const meta::Image& image,
                                                  const meta::Partition& state) const;
@@ -79,7 +80,7 @@ class ImageApplier {
   void put_aside(Change& change, PartitionRef& partition);
   /// The new name for the directory of a replica that is kept although it was moved away. Any thread.
   std::string keep_moved(const std::string& path) const;
-  void tell_leaders_of_brokers(const meta::Image& image);
+  void tell_leaders_of_brokers(const meta::Image& image, const std::set<BrokerId>& changed);
   void run_change(std::shared_ptr<Change> change);
   void open_and_lead(const std::shared_ptr<Change>& change);
   void run_jobs(const std::shared_ptr<Change>& change, size_t jobs, std::function<void(size_t)> one,
