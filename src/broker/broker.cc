@@ -152,7 +152,7 @@ void Broker::build_metadata_parts() {
   events.on_registered = [this](BrokerEpoch epoch, bool first) { on_registered(epoch, first); };
   events.on_started = [this](Status status) { started(std::move(status)); };
   membership_ = std::make_unique<BrokerRegistration>(env_, config_, *views_, *host_, *ledger_, *identity_,
-                                                     *controller_, std::move(events));
+                                                     quorum_->discovery(), *controller_, std::move(events));
   reachability_ =
       std::make_unique<Reachability>(env_, config_, *views_, *ledger_, *controller_, *membership_);
   peers_->on_news([this](BrokerId node, link::PeerNews news) { reachability_->on_peer_news(node, news); });
@@ -177,6 +177,7 @@ void Broker::build_replication() {
   };
   e.throttle = std::make_shared<partition::ReplicationThrottle>();
   e.settings = [this] { return fetcher_settings(config_, views_->image()); };
+  e.broker_count = [this] { return views_->image().brokers().size(); };
   e.on_news = [this](BrokerId node, link::PeerNews news) { reachability_->on_peer_news(node, news); };
   e.alter = [this](control::AlterPartition request,
                    std::function<void(Result<control::AlterPartitionReply>)> done) {
@@ -451,6 +452,7 @@ std::optional<Broker::NoController> Broker::no_controller() const {
       config_.is_broker ? lease.session_over(now_ms) : leaderless && now_ms - leader_changed_ms_ > session_ms;
   if (ready_ || !lost) return std::nullopt;
   NoController out;
+  out.is_left_behind = membership_->is_left_behind();
   out.leads = config_.is_broker && !lease.aside();
   const std::string obstacle = quorum_->waiting_for();
   out.reason = fmt::format(

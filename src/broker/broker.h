@@ -86,7 +86,8 @@ class Broker {
   std::string suspended_deletion() const;
   struct NoController {
     std::string reason;
-    bool leads = false;  // some partitions are still served
+    bool leads = false;           // some partitions are still served
+    bool is_left_behind = false;  // the rest of the cluster has a controller
   };
   /// Set if this node has started, and has had no contact with a controller for a session timeout.
   std::optional<NoController> no_controller() const;

@@ -68,13 +68,14 @@ ErrorCode LocalReplica::serving_locked(EpochCheck check) const {
 }
 
 // While the whole ISR fetches from this leader, no other leader was elected: its followers would fetch from
-// that one. If the ISR has no other member, no other replica can be elected. Two kinds of replicas outside
+// that one. If the ISR has no other member, only an unclean election or a reset replaces it. Two kinds of replicas outside
 // the confirmed ISR can be elected, too: one that a pending proposal adds, and below min.insync.replicas the
 // eligible leader replicas (KIP-966).
 bool LocalReplica::in_doubt_locked(int64_t now_mono_ms) const {
   if (!leader_ || !env_.lease || !env_.lease->session_over(now_mono_ms)) return false;
   if (!leader_->enough_in_sync()) return true;
   const std::vector<BrokerId> isr = leader_->maximal_isr();
+  if (isr.size() == 1) return !env_.lease->may_lead_alone(now_mono_ms);
   return std::ranges::any_of(isr, [&](BrokerId id) {
     if (id == env_.self) return false;
     // The replica may fetch other partitions from this broker, but this one from a newer leader.

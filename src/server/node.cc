@@ -468,6 +468,8 @@ http::Response Node::readiness() {
     return reason;
   }
   if (wants_to_stop_) return status_response(503, "stopping");
+  if (const auto alone = server_->broker().no_controller(); alone && alone->is_left_behind && !alone->leads)
+    return status_response(503, "no_controller", alone->reason);
   const std::string missing = caught_up_ ? "" : server_->broker().missing_for_readiness();
   if (!missing.empty()) return status_response(503, "catching_up", missing);
   // The node may have much to copy when an offline partition gets a leader.

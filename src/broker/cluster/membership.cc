@@ -5,6 +5,7 @@
 
 #include "base/contains.h"
 #include "broker/cluster/controller_channel.h"
+#include "broker/quorum/discovery.h"
 #include "broker/quorum/quorum_identity.h"
 #include "broker/request/view_publisher.h"
 #include "broker/storage/partition_host.h"
@@ -17,6 +18,7 @@ namespace {
 
 constexpr int64_t kLeaveTimeoutMs = 10'000;
 constexpr int64_t kLeaseStepMs = 250;
+constexpr int64_t kPauseMs = 2'000;  // a longer time between two steps shows that the process did not run
 constexpr size_t kDamagedPerBeat = 1'000;
 
 bool has_other_broker(const meta::Image& image, BrokerId self) {
@@ -63,13 +65,15 @@ void report_unassigned(const View& view, const PartitionHost& host, control::Reg
 BrokerRegistration::BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config,
                                        const ViewPublisher& views, const PartitionHost& host,
                                        MetadataLedger& metadata, const QuorumIdentity& identity,
-                                       ControllerChannel& controller, Events events)
+                                       const Discovery& discovery, ControllerChannel& controller,
+                                       Events events)
     : env_(env),
       config_(config),
       views_(views),
       host_(host),
       ledger_(metadata),
       identity_(identity),
+      discovery_(discovery),
       controller_(controller),
       events_(std::move(events)),
       hand_over_(*env.control_loop, *env.clock),
@@ -271,6 +275,7 @@ void BrokerRegistration::watch_lease() {
       trace_.info("the controller answers again");
     }
   }
+  watch_lone_leaders(now.mono_ms);
   bool aside = over;
   if (over) {
     const std::vector<PartitionRef> all = views_.newest().hosted_partitions();
@@ -279,6 +284,25 @@ void BrokerRegistration::watch_lease() {
     });
   }
   lease_->set_aside(aside);
+}
+
+// An operator can reset the partitions of a broker that seems dead. So a broker that has missed metadata must not
+// acknowledge records of which it has the only copy. After a pause, it first needs some time to find that out.
+void BrokerRegistration::watch_lone_leaders(int64_t now_ms) {
+  if (now_ms - std::exchange(watched_ms_, now_ms) > kPauseMs) awake_since_ms_ = now_ms;
+  missed_index_ = lease_->session_over(now_ms)
+                      ? discovery_.committed_by_leader(lease_->session_ends_mono_ms()).value_or(missed_index_)
+                      : LogIndex(0);
+  // Messages that have waited in the sockets can look like those of a leader for two election timeouts.
+  const bool is_awake = now_ms - awake_since_ms_ >= 3 * config_.election_timeout_ms;
+  lease_->lead_alone_until(is_awake && !is_left_behind() ? now_ms + kPauseMs : INT64_MIN);
+}
+
+bool BrokerRegistration::is_left_behind() const {
+  if (broker_epoch_.v < 0 || !lease_->session_over(env_.clock->now().mono_ms)) return false;
+  return ledger_.published() < missed_index_ || !is_registered(views_.image()) ||
+         discovery_.successor() != nullptr ||
+         (ledger_.failed() && has_other_broker(views_.image(), config_.node_id));
 }
 
 void BrokerRegistration::on_applied(const std::vector<Uuid>& topics) {

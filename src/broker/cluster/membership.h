@@ -18,6 +18,7 @@
 namespace millrace::broker {
 
 class ControllerChannel;
+class Discovery;
 class MetadataLedger;
 class PartitionHost;
 class QuorumIdentity;
@@ -35,7 +36,7 @@ class BrokerRegistration {
 
   BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                      const PartitionHost& host, MetadataLedger& metadata, const QuorumIdentity& identity,
-                     ControllerChannel& controller, Events events);
+                     const Discovery& discovery, ControllerChannel& controller, Events events);
 
   /// Call it when the metadata log gets a leader or loses it (kNoBroker). The registration begins with the
   /// first leader.
@@ -58,6 +59,9 @@ class BrokerRegistration {
   bool is_registered(const meta::Image& image) const;
   /// Whether the newest view shows this broker as registered and not fenced.
   bool serves() const;
+  /// Whether the session is over, and the cluster is known to go on without this process. For example, another
+  /// process has taken its node id.
+  bool is_left_behind() const;
   bool started_from_backup() const;
   /// What the registration is waiting for, as text for the operator; empty if nothing.
   std::string waiting_for() const;
@@ -73,6 +77,7 @@ class BrokerRegistration {
   void on_registered(BrokerEpoch epoch);
   void on_heard(int64_t asked_mono_ms);
   void watch_lease();
+  void watch_lone_leaders(int64_t now_ms);
   std::vector<control::LogReport> next_log_reports();
   void report_logs_without_session();
   void report_directories(const std::vector<Uuid>& topics);
@@ -85,10 +90,14 @@ class BrokerRegistration {
   const PartitionHost& host_;
   MetadataLedger& ledger_;
   const QuorumIdentity& identity_;
+  const Discovery& discovery_;
   ControllerChannel& controller_;
   const Events events_;
   const std::shared_ptr<partition::Lease> lease_ = std::make_shared<partition::Lease>();
-  bool session_over_ = false;  // the state that was logged last
+  bool session_over_ = false;   // the state that was logged last
+  LogIndex missed_index_{0};    // what a controller has committed since the session ended
+  int64_t watched_ms_ = 0;      // the last run of watch_lone_leaders()
+  int64_t awake_since_ms_ = 0;  // the end of the last pause of this process
   HandOver hand_over_;
   std::unique_ptr<Lifecycle> lifecycle_;  // null until the metadata log has had a leader
   DirectoryReports directory_reports_;

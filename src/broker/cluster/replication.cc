@@ -6,8 +6,10 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kTickMs = 250;
-constexpr int64_t kGatherMs = 2;          // proposals within this time are sent together
-constexpr size_t kProposalsMax = 10'000;  // in one request; the others go with the next
+constexpr int64_t kGatherMs = 2;  // proposals within this time are sent together
+// Each leader has one request in flight, with its share of this number. When a zone returns, the controller would
+// otherwise have to change all partitions before it could answer anything else.
+constexpr size_t kProposalsOfCluster = 4'000;
 
 /// The data loop that fetches from `leader`.
 io::Loop* loop_of(const std::vector<io::Loop*>& data_loops, BrokerId leader) {
@@ -152,7 +154,8 @@ void Replication::send() {
   request.broker = env_.self;
   request.broker_epoch = broker_epoch_;
   std::map<Key, Proposed> asked;
-  while (!proposals_.empty() && asked.size() < kProposalsMax) {
+  const size_t share = 1 + kProposalsOfCluster / std::max<size_t>(env_.broker_count(), 1);
+  while (!proposals_.empty() && asked.size() < share) {
     auto node = proposals_.extract(proposals_.begin());
     auto& [partition, proposal] = node.mapped();
     if (request.topics.empty() || request.topics.back().id != node.key().first)

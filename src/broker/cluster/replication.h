@@ -32,6 +32,7 @@ class Replication {
     /// The address of a broker's internal listener, if it is known.
     std::function<std::optional<io::Endpoint>(BrokerId)> address;
     std::function<partition::ReplicaFetcher::Settings()> settings;
+    std::function<size_t()> broker_count;
     /// Sends a request to the controller; the answer always comes on this loop.
     std::function<void(control::AlterPartition, std::function<void(Result<control::AlterPartitionReply>)>)>
         alter;

@@ -21,7 +21,8 @@ constexpr int64_t kRegularGapMs = 5'000;
 constexpr int64_t kFreshMs = 1'500;  // an older reply does not show that its sender still runs
 constexpr int64_t kProbeKeptMs = 60'000;
 constexpr size_t kHintsPerNode = 4;
-constexpr size_t kComparedClocks = 6;  // of other nodes, unless there are more voters
+constexpr size_t kComparedClocks = 6;   // of other nodes, unless there are more voters
+constexpr size_t kSearchedPerStep = 4;  // nodes besides the voters
 constexpr size_t kNodesMax = 10'000;
 
 }  // namespace
@@ -49,12 +50,30 @@ void Discovery::step(BrokerId leader) {
       if (voter != config_.node_id) probe_node(voter, kRegularGapMs);
     }
   } else {
-    for (const ledger::NodeAddress& a : peers_.addresses()) probe(a.endpoint, kUrgentGapMs);
-    for (const auto& [node, hints] : hints_) probe_node(node, kUrgentGapMs);
+    for (const BrokerId node : nodes_to_search()) probe_node(node, kUrgentGapMs);
     for (const io::Endpoint& at : addresses_to_ask(config_)) probe(at, kUrgentGapMs);
   }
   drop_old_probes();
   if (cleared_) store_addresses(leader != kNoBroker);
+}
+
+// A voter must hear every node that could show it to be outdated. The others only look for the leader, and take the
+// nodes in turns: if all asked all, an election would cost a large cluster two more sockets for each pair of nodes.
+std::set<BrokerId> Discovery::nodes_to_search() {
+  std::set<BrokerId> known;
+  for (const ledger::NodeAddress& a : peers_.addresses()) known.insert(a.node);
+  for (const auto& [node, hints] : hints_) known.insert(node);
+  const raft::VoterSet members = membership();
+  if (members.is_voter(config_.node_id)) return known;
+  std::set<BrokerId> chosen(members.voters.begin(), members.voters.end());
+  chosen.insert(config_.node_id);
+  std::erase_if(known, [&](BrokerId node) { return chosen.contains(node); });
+  for (size_t i = 0; i < std::min(known.size(), kSearchedPerStep); ++i) {
+    const auto next = known.upper_bound(last_searched_);
+    last_searched_ = next == known.end() ? *known.begin() : *next;
+    chosen.insert(last_searched_);
+  }
+  return chosen;
 }
 
 void Discovery::ask(BrokerId node) {
@@ -292,6 +311,15 @@ const ledger::HelloReply* Discovery::committed_beyond(LogIndex index) const {
       return &*p.reply;
   }
   return nullptr;
+}
+
+std::optional<LogIndex> Discovery::committed_by_leader(int64_t since_mono_ms) const {
+  for (const auto& [address, p] : probes_) {
+    if (p.reply && p.ended_ms > since_mono_ms && is_member(*p.reply) && p.reply->leader == p.reply->node &&
+        p.reply->process != identity_.process())
+      return p.reply->committed;
+  }
+  return std::nullopt;
 }
 
 const ledger::Founding* Discovery::successor() const {

@@ -72,6 +72,8 @@ class Discovery {
   bool has_answered(BrokerId node) const { return answered_.contains(node); }
   /// The answer of a node of this quorum that has committed entries after `index`; null if there is none.
   const ledger::HelloReply* committed_beyond(LogIndex index) const;
+  /// The commit index of an active controller on another node, if one has answered after `since_mono_ms`.
+  std::optional<LogIndex> committed_by_leader(int64_t since_mono_ms) const;
   /// A quorum that has replaced this node's; null if no answer names one.
   const ledger::Founding* successor() const;
   /// Why this node has no leader, as text for the operator that continues "waiting for".
@@ -87,6 +89,8 @@ class Discovery {
     std::optional<ledger::HelloReply> reply;  // to that request
   };
 
+  /// The nodes that this step asks while there is no leader.
+  std::set<BrokerId> nodes_to_search();
   void probe(const io::Endpoint& at, int64_t gap_ms);
   void probe_node(BrokerId node, int64_t gap_ms);
   void on_reply(const io::Endpoint& at, const Result<MutableByteView>& answer);
@@ -124,6 +128,7 @@ class Discovery {
   /// Where a node may be, if it is not at its address in `peers_`. For this node: where its twin may be.
   std::map<BrokerId, std::deque<io::Endpoint>> hints_;
   std::set<BrokerId> answered_;
+  BrokerId last_searched_ = config_.node_id;
   std::vector<ledger::NodeAddress> stored_;  // as in the file
   bool storing_ = false;
   TraceLimit complaints_{2, 60'000};

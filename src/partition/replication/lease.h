@@ -27,6 +27,13 @@ class Lease {
   /// The end of the current lease; INT64_MIN before the first one.
   int64_t session_ends_mono_ms() const { return until_ms_.load(std::memory_order_relaxed); }
 
+  /// A leader that is alone in its ISR has no follower to show that it still leads. After the session, it continues
+  /// only while the control loop extends this time (decision 29).
+  void lead_alone_until(int64_t mono_ms) { alone_until_ms_.store(mono_ms, std::memory_order_relaxed); }
+  bool may_lead_alone(int64_t now_mono_ms) const {
+    return now_mono_ms <= alone_until_ms_.load(std::memory_order_relaxed);
+  }
+
   /// Records a replica's fetch.
   void note_fetch(BrokerId replica, int64_t now_mono_ms);
   /// Whether `replica` fetches from this broker. After a silence, it must have fetched for a moment (500 ms)
@@ -46,6 +53,7 @@ class Lease {
   };
 
   std::atomic<int64_t> until_ms_ = INT64_MIN;
+  std::atomic<int64_t> alone_until_ms_ = kNoDeadline;
   std::atomic<bool> aside_ = false;
   mutable std::mutex mutex_;
   int64_t silence_ms_ = 0;

@@ -643,6 +643,28 @@ def test_duplicate(site):
     site.judge_traffic()
 
 
+@pytest.mark.faults
+def test_a_displaced_broker_acknowledges_nothing(site):
+    broker = site.extra(4, "original", "broker")
+    site.up(*site.nodes.values(), broker)
+    site.must("topic", "create", "single", "--partitions", 4, "--replication-factor", 1)
+    (own,) = eventually(lambda: [p for p, leader in broker.leaders("single").items() if leader == 4], PATIENCE, 0.1)
+
+    def takes_a_record():
+        with broker.connect() as c:
+            return c.produce("single", batch([b"only here"]), own)[0] == 0
+
+    eventually(takes_a_record, PATIENCE, 0.1)
+    broker.pause()
+    twin = site.extra(4, "twin", "broker")
+    site.up(twin)
+    broker.resume()
+    assert not poll_until(takes_a_record, 8, 0.1), "an operator could now reset the partition"
+    assert not broker.healthy()
+    twin.kill()
+    eventually(takes_a_record, PATIENCE, 0.1)
+
+
 @section("Addresses changed")
 def test_moved(site):
     site.up()
