@@ -163,6 +163,7 @@ def scale_down():
         upgrade("brokers.replicas=3")
     assert is_whole(5) and status()["drained_brokers"] == []
     tool("topic delete wide --yes")
+    sh("kubectl delete statefulset millrace --cascade=orphan")  # as for growing the volumes
     upgrade("brokers.replicas=3")
     assert sorted(tool("consume single -e").split()) == list("01234")
 

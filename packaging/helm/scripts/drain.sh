@@ -13,7 +13,13 @@ for job in "$JOBS-provision" "$JOBS-rollback"; do
 done
 
 status=$(api GET "$STATEFUL_SET")
-[ "$status" != 404 ] || exit 0 # Argo CD also runs this job before the first installation
-expect_success "$status"
-[ "$(number spec replicas)" -gt "$BROKERS" ] || exit 0
+if [ "$status" = 404 ]; then
+  # Argo CD also runs this job before the first installation. And to grow volumes, the StatefulSet is deleted without its pods.
+  status=$(api GET "$FIRST_SURPLUS_POD")
+  [ "$status" != 404 ] || exit 0
+  expect_success "$status"
+else
+  expect_success "$status"
+  [ "$(number spec replicas)" -gt "$BROKERS" ] || exit 0
+fi
 exec millrace cluster scale "$BROKERS" --first-id 0 --drain-only --throttle "$THROTTLE" --timeout 7d

@@ -12,6 +12,7 @@ kind: Role
   annotations: {{ $hook }}
 rules:
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
+  - {apiGroups: [""], resources: [pods], resourceNames: [{{ $name }}-{{ .Values.brokers.replicas }}], verbs: [get]}
   - {apiGroups: [batch], resources: [jobs], resourceNames: [{{ $name }}-provision, {{ $name }}-rollback], verbs: [get, delete]}
   {{- if not (and .Values.credentials.existingSecret (or .Values.tls.existingSecret .Values.tls.issuerRef)) }}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}

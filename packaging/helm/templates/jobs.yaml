@@ -2,6 +2,7 @@
 {{- $jobs := .Values.jobs }}
 {{- $env := dict "BROKERS" .Values.brokers.replicas "VOTERS" .Values.brokers.voters "THROTTLE" .Values.brokers.moveThrottle }}
 {{- $_ := set $env "STATEFUL_SET" (print "/apis/apps/v1/namespaces/" .Release.Namespace "/statefulsets/" $name) }}
+{{- $_ := set $env "FIRST_SURPLUS_POD" (print "/api/v1/namespaces/" .Release.Namespace "/pods/" $name "-" .Values.brokers.replicas) }}
 {{- $_ := set $env "JOBS" (print "/apis/batch/v1/namespaces/" .Release.Namespace "/jobs/" $name) }}
 {{- $_ := set $env "SCALE_OPTION" (.Values.balancer.enabled | ternary "--no-rebalance" "") }}
 {{- $urls := list }}
