@@ -7,9 +7,9 @@
 #include "base/contains.h"
 #include "cli/cluster/balancer_report.h"
 #include "cli/units.h"
-#include "client/admin/balance_plan.h"
 #include "client/admin/log_dirs.h"
-#include "client/admin/replication_throttle.h"
+#include "client/admin/moves/balance_plan.h"
+#include "client/admin/moves/replication_throttle.h"
 
 namespace millrace::cli {
 namespace {
@@ -157,13 +157,14 @@ class Balancer {
     TRY(state);
     client::BalanceInput input{
         state->layout(), {}, {}, {}, options_.disk_limit_percent, static_cast<size_t>(options_.at_once)};
-    input.lost = lost_brokers(*state);
+    input.lost = lost_brokers(*state, input.layout);
     TRY_ASSIGN(const auto last, read_balancer_report(session_, *state));
     TRY_ASSIGN(const ReportedMoves running, follow_moves(last ? last->moves : ReportedMoves(), *state));
     TRY_ASSIGN(const bool has_cancelled, cancel_harmful_moves(running, *state, input.lost));
     if (has_cancelled) return false;
     const bool waits = std::ranges::any_of(
         running, [&](const auto& m) { return delays_new_moves(m.move, *state, input.lost); });
+    if (waits) was_healthy_ = false;  // this round does not check it
     BalancerReport report = waits ? BalancerReport() : decide(*state, input);
     const ReportedMoves planned = report.moves;
     for (const BalancerReport::Move& old : running) {
@@ -182,10 +183,10 @@ class Balancer {
   }
 
   /// The brokers that have replicas, and have been down for the configured time.
-  std::set<int32_t> lost_brokers(const client::ClusterState& state) {
+  std::set<int32_t> lost_brokers(const client::ClusterState& state, const client::Layout& layout) {
     std::set<int32_t> lost;
     const std::map<int32_t, int64_t> before = std::exchange(down_since_ms_, {});
-    std::map<int32_t, client::BrokerLoad> loads = loads_of(state.layout());
+    std::map<int32_t, client::BrokerLoad> loads = loads_of(layout);
     for (const auto& [partition, move] : state.moves) {
       for (const int32_t id : move.removing) ++loads[id].replicas;
     }
@@ -211,8 +212,11 @@ class Balancer {
   /// Cancels the moves to a broker that is lost or has filled up. Returns whether the controller has cancelled one.
   Result<bool> cancel_harmful_moves(const ReportedMoves& running, const client::ClusterState& state,
                                     const std::set<int32_t>& lost) {
+    std::map<int32_t, bool> unfit;
     const auto is_unfit = [&](int32_t id) {
-      return down_since_ms_.contains(id) ? lost.contains(id) : has_full_directory(id);
+      if (!unfit.contains(id))
+        unfit[id] = down_since_ms_.contains(id) ? lost.contains(id) : has_full_directory(id);
+      return unfit[id];
     };
     client::Partitions harmful;
     for (const auto& [move, reason] : running) {

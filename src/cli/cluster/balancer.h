@@ -1,9 +1,9 @@
 // `millrace cluster balance`: moves replicas continuously, as brokers are added, are lost or fill up
-// (docs/operating/balancing.md). client/admin/balance_plan.h chooses the moves.
+// (docs/operating/balancing.md). client/admin/moves/balance_plan.h chooses the moves.
 #pragma once
 
 #include "cli/context.h"
-#include "client/admin/reassignment.h"
+#include "client/admin/moves/reassignment.h"
 
 namespace millrace::cli {
 

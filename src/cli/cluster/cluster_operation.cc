@@ -183,8 +183,8 @@ Result<ExitCode> drain(Work& work, const ClusterDrain& options) {
 }
 
 /// Waits until the drained broker `node` has stopped, and unregisters it.
-Result<ExitCode> unregister_when_stopped(Work& work, int32_t node, bool voted, size_t& moved,
-                                         int32_t at_once) {
+Result<ExitCode> unregister_when_stopped(Work& work, int32_t node, bool voted, size_t& moved, int32_t at_once,
+                                         int64_t throttle = 0) {
   for (bool told = false;; told = true) {
     TRY_ASSIGN(const auto brokers, work.brokers());
     const auto at = brokers.find(node);
@@ -195,7 +195,7 @@ Result<ExitCode> unregister_when_stopped(Work& work, int32_t node, bool voted, s
     }
     if (!told) {
       // Another command may have given it replicas while this one waited for other brokers.
-      TRY_ASSIGN(const ExitCode emptied, empty_broker(work, node, moved, at_once));
+      TRY_ASSIGN(const ExitCode emptied, empty_broker(work, node, moved, at_once, throttle));
       if (emptied != ExitCode::ok) return emptied;
       complain(fmt::format("node {} is empty{}: stop it now; waiting until it has stopped", node,
                            voted ? " and no longer a voter" : ""));
@@ -205,7 +205,7 @@ Result<ExitCode> unregister_when_stopped(Work& work, int32_t node, bool voted, s
   }
   progress("");
   // A controller of an earlier release ignores the cordon, and may have placed a topic there.
-  TRY_ASSIGN(const ExitCode code, empty_broker(work, node, moved, at_once));
+  TRY_ASSIGN(const ExitCode code, empty_broker(work, node, moved, at_once, throttle));
   if (code != ExitCode::ok) return code;
   // If the node was restarted meanwhile, controller.quorum.auto.join.enable has given it a vote again.
   TRY_ASSIGN(const auto quorum, work.quorum());
@@ -351,7 +351,9 @@ Result<std::vector<client::PartitionMove>> plan_scale(const client::Layout& layo
     TRY_ASSIGN(const auto moves, plan_drain(target, node));
     target = after(target, moves);
   }
-  if (!options.drain_only && !options.skips_rebalance) target = after(target, plan_rebalance(target));
+  // A real run only checks here that the drain is possible, and plans the rebalance after it.
+  if (options.moves.dry_run && !options.drain_only && !options.skips_rebalance)
+    target = after(target, plan_rebalance(target));
   std::vector<client::PartitionMove> plan;
   for (size_t i = 0; i < layout.partitions.size(); ++i) {
     const client::PlacedPartition& p = layout.partitions[i];
@@ -383,7 +385,8 @@ Result<ExitCode> remove_surplus(Work& work, const ScaledBrokers& brokers, const 
             : fmt::format("these brokers are empty and can be stopped: {}\n", comma_list(brokers.surplus))));
   }
   for (const int32_t node : brokers.surplus) {
-    TRY_ASSIGN(const ExitCode code, unregister_when_stopped(work, node, false, moved, options.moves.at_once));
+    TRY_ASSIGN(const ExitCode code, unregister_when_stopped(work, node, false, moved, options.moves.at_once,
+                                                            options.moves.throttle));
     if (code != ExitCode::ok) return code;
     complain(fmt::format("broker {} was removed from the cluster", node));
   }

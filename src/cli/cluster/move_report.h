@@ -3,7 +3,7 @@
 
 #include "cli/exit_codes.h"
 #include "cli/session.h"
-#include "client/admin/reassignment.h"
+#include "client/admin/moves/reassignment.h"
 
 namespace millrace::cli {
 

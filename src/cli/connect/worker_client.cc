@@ -28,9 +28,10 @@ Result<Json> WorkerClient::ask(const char* method, const std::string& path, std:
   const Result<http::Response> response =
       http_.send({method, fmt::format("{}{}", url, path), std::move(body)});
   if (response.code() == ErrorCode::closed || response.code() == ErrorCode::timed_out)
-    return Error(ErrorCode::network_exception,
-                 fmt::format("{}: {}; --url or MILLRACE_CONNECT_URL selects another worker",
-                             url.substr(url.rfind('@') + 1), response.error().message));
+    return Error(
+        ErrorCode::network_exception,
+        fmt::format("{}: {}; MILLRACE_CONNECT_URL, or --url of \"millrace connect\", selects another worker",
+                    url.substr(url.rfind('@') + 1), response.error().message));
   TRY(response);
   const Result<Json> parsed = serde::parse_json(response->body.empty() ? "null" : response->body);
   if (!parsed.ok()) return Error(ErrorCode::io_error, "the response is not from a Connect worker");

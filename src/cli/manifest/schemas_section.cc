@@ -33,35 +33,27 @@ Result<Json> read_if_present(registry::Client& remote, const std::string& path) 
 
 Result<std::vector<std::string>> subject_names(registry::Client& remote) {
   TRY_ASSIGN(const Json answer, remote.call("GET", "/subjects"));
-  std::vector<std::string> names;
-  for (const Json& name : answer) {
-    if (name.is_string()) names.push_back(name.get<std::string>());
-  }
-  return names;
+  return subjects_in(answer);
 }
 
-/// Empty if the subject has no level of its own. Fails for a second name of a subject, through which a deletion or a
-/// change would reach a subject that the file does not mean.
-Result<std::string> own_compatibility(registry::Client& remote, const std::string& subject) {
+/// Fails for a second name of a subject, through which a deletion or a change would reach a subject that the file does
+/// not mean. Null if the subject has no settings of its own.
+Result<Json> config_unless_alias(registry::Client& remote, const std::string& subject) {
   TRY_ASSIGN(const Json config, read_if_present(remote, subject_url("/config", subject)));
   if (subject.empty() || subject.starts_with(":.:") || !serde::text_member(config, "alias").empty())
     return Error(
         ErrorCode::policy_violation,
         fmt::format("\"{}\" is an alias, and a file can have only the subjects themselves", subject));
-  return serde::text_member(config, "compatibilityLevel");
+  return config;
 }
 
 /// Ascending. With `deleted`, also those that were soft-deleted.
-Result<std::set<int32_t>> version_numbers(registry::Client& remote, const std::string& subject,
-                                          bool deleted) {
+Result<std::vector<int32_t>> version_numbers(registry::Client& remote, const std::string& subject,
+                                             bool deleted) {
   TRY_ASSIGN(const Json answer,
              read_if_present(
                  remote, fmt::format("{}/versions?deleted={}", subject_url("/subjects", subject), deleted)));
-  std::set<int32_t> numbers;
-  for (const Json& number : answer) {
-    if (number.is_number_integer()) numbers.insert(number.get<int32_t>());
-  }
-  return numbers;
+  return versions_in(answer.is_null() ? Json::array() : answer);
 }
 
 // A manifest has only texts, so it holds the metadata and the rules as JSON text.
@@ -146,7 +138,8 @@ Status plan_subject(const SharedRegistry& remote, const std::string& subject, co
                     MissingVersions& missing, ManifestPlan& plan) {
   TRY(check_fields(entry, {"compatibility"}, {"versions"}));
   const std::string wanted = upper_case(serde::text_member(entry, "compatibility"));
-  TRY_ASSIGN(const std::string current, own_compatibility(*remote, subject));
+  TRY_ASSIGN(const Json config, config_unless_alias(*remote, subject));
+  const std::string current = serde::text_member(config, "compatibilityLevel");
   if (!wanted.empty() && wanted != current) {
     plan.changes.push_back(
         {"update", "subject", subject,
@@ -198,7 +191,7 @@ Status plan_subject_deletions(const SharedRegistry& remote, const Json& section,
   std::map<std::string, std::set<std::string>> referred_by;
   for (const std::string& subject : subjects) {
     if (section.contains(subject)) continue;
-    TRY(own_compatibility(*remote, subject));
+    TRY(config_unless_alias(*remote, subject));
     TRY_ASSIGN(const auto numbers, version_numbers(*remote, subject, false));
     for (const int32_t number : numbers) {
       TRY_ASSIGN(const auto version, remote->by_version(subject, number));
@@ -229,7 +222,8 @@ Result<Json> export_schemas(Session&, const CommandContext& context) {
   if (!subjects.ok()) return registry_error(subjects.error(), context);
   Json section = Json::object();
   for (const std::string& subject : *subjects) {
-    TRY_ASSIGN(const std::string level, own_compatibility(*remote, subject));
+    TRY_ASSIGN(const Json config, config_unless_alias(*remote, subject));
+    const std::string level = serde::text_member(config, "compatibilityLevel");
     if (!level.empty()) section[subject]["compatibility"] = level;
     TRY_ASSIGN(const auto numbers, version_numbers(*remote, subject, false));
     for (const int32_t number : numbers) {

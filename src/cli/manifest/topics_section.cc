@@ -20,13 +20,9 @@ bool is_platform_topic(std::string_view name) {
 
 /// The keys that are set on the topic itself, without the throttle of a running move.
 Result<std::map<std::string, std::string>> own_topic_configs(Session& session, const std::string& topic) {
-  constexpr int8_t kSetOnTopic = 1;
-  TRY_ASSIGN(const auto described, client::describe_configs(session, {.topic = topic}));
-  std::map<std::string, std::string> configs;
-  for (const auto& config : described.configs) {
-    if (config.config_source == kSetOnTopic && !config.name.ends_with(".replication.throttled.replicas"))
-      configs[config.name] = config.value.value_or("");
-  }
+  TRY_ASSIGN(auto configs, client::own_configs(session, topic));
+  std::erase_if(configs,
+                [](const auto& config) { return config.first.ends_with(".replication.throttled.replicas"); });
   return configs;
 }
 
@@ -85,13 +81,8 @@ Status plan_topic_configs(const client::NewTopic& wanted, ManifestPlan& plan) {
     details.push_back(fmt::format("{}: {} -> {}", key, current.contains(key) ? current.at(key) : "default",
                                   value.value_or("default")));
   TRY_ASSIGN(const int64_t deleted, records_deleted_by(plan.session, wanted.name, changes));
-  // The records of a compacted topic are meant to stay, even if all of them are still young.
-  const bool ends_compaction =
-      current.contains("cleanup.policy") && current.at("cleanup.policy") == "compact" &&
-      std::ranges::any_of(changes, [](const auto& change) { return change.first == "cleanup.policy"; });
-  if (deleted > 0 || ends_compaction) {
-    details.push_back(ends_compaction ? "can let compacted records expire"
-                                      : "can delete up to " + counted(deleted, "record"));
+  if (deleted > 0) {
+    details.push_back("can delete up to " + counted(deleted, "record"));
     TRY(check_records_may_go(plan, details.back()));
   }
   plan.changes.push_back({"update", "topic", wanted.name, fmt::format("{}", fmt::join(details, ", ")),

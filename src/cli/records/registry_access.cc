@@ -58,6 +58,22 @@ Error registry_error(const Error& error, const CommandContext& context) {
                    "; --schema-registry or MILLRACE_SCHEMA_REGISTRY selects another address");
 }
 
+Error unexpected_registry_answer() {
+  return Error(ErrorCode::io_error, "the response is not from a schema registry");
+}
+
+Result<std::vector<std::string>> subjects_in(const serde::Json& answer) {
+  if (!answer.is_array() || !std::ranges::all_of(answer, &serde::Json::is_string))
+    return unexpected_registry_answer();
+  return answer.get<std::vector<std::string>>();
+}
+
+Result<std::vector<int32_t>> versions_in(const serde::Json& answer) {
+  if (!answer.is_array() || !std::ranges::all_of(answer, &serde::Json::is_number_integer))
+    return unexpected_registry_answer();
+  return answer.get<std::vector<int32_t>>();
+}
+
 Result<registry::SchemaContent> read_schema_file(const std::string& path,
                                                  std::optional<serde::Format> format) {
   TRY_ASSIGN(std::string text, read_file_argument(path));

@@ -21,6 +21,11 @@ Result<std::unique_ptr<registry::Client>> open_registry(const CommandContext& co
 /// about brokers.
 Error registry_error(const Error& error, const CommandContext& context);
 
+Error unexpected_registry_answer();
+/// These read the registry's lists of subjects and of versions. Error: unexpected_registry_answer().
+Result<std::vector<std::string>> subjects_in(const serde::Json& answer);
+Result<std::vector<int32_t>> versions_in(const serde::Json& answer);
+
 /// Without `format`, the file's extension decides: .avsc, .proto or .json.
 /// Errors: invalid_argument, and those of io::read_local_file().
 Result<registry::SchemaContent> read_schema_file(const std::string& path,

@@ -22,10 +22,6 @@ std::string readable_schema(const std::string& text) {
   return is_kept ? render_json(*json) : std::string(trim(text)) + "\n";
 }
 
-Error unexpected_registry_answer() {
-  return Error(ErrorCode::io_error, "the response is not from a schema registry");
-}
-
 /// What `check` prints, in both forms.
 struct CheckReport {
   std::string text;
@@ -110,22 +106,15 @@ class SchemaTool {
 
   Result<std::vector<int32_t>> versions() {
     TRY_ASSIGN(const Json answer, read(versions_path(0)));
-    std::vector<int32_t> numbers;
-    for (const Json& item : answer) {
-      if (!item.is_number_integer()) return unexpected_registry_answer();
-      numbers.push_back(item.get<int32_t>());
-    }
-    return numbers;
+    return versions_in(answer);
   }
 
   Status list() {
     if (options_.subject.empty()) {
       TRY_ASSIGN(const Json subjects, read("/subjects"));
+      TRY_ASSIGN(const auto names, subjects_in(subjects));
       std::string text;
-      for (const Json& name : subjects) {
-        if (!name.is_string()) return unexpected_registry_answer();
-        text += printable(name.get<std::string>()) + "\n";
-      }
+      for (const std::string& name : names) text += printable(name) + "\n";
       return show(subjects, text);
     }
     Table table({{"version", "VERSION"}, {"id", "ID"}, {"format", "FORMAT"}});

@@ -10,7 +10,7 @@
 #include "cli/output/progress_line.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "client/admin/replication_throttle.h"
+#include "client/admin/moves/replication_throttle.h"
 
 namespace millrace::cli {
 namespace {

@@ -21,18 +21,6 @@ int64_t replication_factor(const client::TopicInfo& topic) {
   return topic.partitions.empty() ? 0 : static_cast<int64_t>(topic.partitions[0].replicas.size());
 }
 
-/// The keys that were set for this topic; nullopt if the user may not read them.
-std::optional<std::map<std::string, std::string>> own_configs(Session& session, const std::string& topic) {
-  constexpr int8_t kTopicSource = 1;
-  const auto described = client::describe_configs(session, {.topic = topic});
-  if (!described.ok()) return std::nullopt;
-  std::map<std::string, std::string> configs;
-  for (const auto& c : described->configs) {
-    if (c.config_source == kTopicSource) configs[c.name] = c.value.value_or("");
-  }
-  return configs;
-}
-
 /// Of one replica of each partition; empty if a partition's size is not known.
 Cell topic_size(const client::ReplicaSizes& sizes, const client::TopicInfo& topic) {
   int64_t sum = 0;
@@ -208,8 +196,8 @@ Result<ExitCode> execute(const TopicDescribe& options, const CommandContext& con
     one["internal"] = is_internal(*topic);
     one["replication_factor"] = replication_factor(*topic);
     if (durability.mode) one["durability"] = *durability.mode;
-    const auto configs = own_configs(*session, name);
-    one["configs"] = configs ? Json(*configs) : Json();
+    const auto configs = client::own_configs(*session, name);  // the user may not be allowed to read them
+    one["configs"] = configs.ok() ? Json(*configs) : Json();
     one["partitions"] = json_of(table);
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       one["partitions"][i]["replicas"] = topic->partitions[i].replicas;
@@ -222,7 +210,7 @@ Result<ExitCode> execute(const TopicDescribe& options, const CommandContext& con
                         counted(topic->partitions.size(), "partition"), replication_factor(*topic),
                         durability.mode ? "  durability " + printable(*durability.mode) : "",
                         is_internal(*topic) ? "  internal" : "");
-    if (configs) {
+    if (configs.ok()) {
       for (const auto& [key, value] : *configs)
         text += printable("  " + key + "=" + with_unit(key, value)) + "\n";
     }

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/uuid.h"
-#include "client/admin/placement_plan.h"
+#include "client/admin/moves/placement_plan.h"
 #include "client/session.h"
 #include "client/topic_partition.h"
 

@@ -47,6 +47,15 @@ Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
   return std::move(response.results[0]);
 }
 
+Result<std::map<std::string, std::string>> own_configs(Session& session, const std::string& topic) {
+  TRY_ASSIGN(const auto described, describe_configs(session, {.topic = topic}));
+  std::map<std::string, std::string> configs;
+  for (const auto& config : described.configs) {
+    if (config.config_source == kSetOnTopic) configs[config.name] = config.value.value_or("");
+  }
+  return configs;
+}
+
 Result<std::map<std::string, std::string>> config_of_topics(Session& session,
                                                             const std::vector<std::string>& topics,
                                                             const std::string& key) {

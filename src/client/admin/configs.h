@@ -16,12 +16,17 @@ struct ConfigResource {
   bool through_any_broker = false;  // with `broker`: for a change that must also work while it is down
 };
 
+/// The source of a value that is set on the topic itself (KIP-226).
+inline constexpr int8_t kSetOnTopic = 1;
+
 /// Keys with their new values; nullopt restores the default.
 using ConfigChanges = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
 /// The values of `keys` (empty: of all keys), with their synonyms. Errors: the broker's code for the resource.
 Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
     Session& session, const ConfigResource& resource, const std::vector<std::string>& keys = {});
+/// The keys that are set on the topic itself. Errors: those of describe_configs().
+Result<std::map<std::string, std::string>> own_configs(Session& session, const std::string& topic);
 /// The value of one key, by topic. Leaves out the topics that the broker does not describe. Errors: those of
 /// Session::call().
 Result<std::map<std::string, std::string>> config_of_topics(Session& session,

@@ -36,6 +36,8 @@ struct Retention {
                         tombstone_ms < other.tombstone_ms);
   }
 
+  bool expires() const { return ms != INT64_MAX || bytes != INT64_MAX; }
+
   bool compacts = false;
   int64_t compaction_lag_ms = 0;
   int64_t tombstone_ms = 0;
@@ -45,7 +47,6 @@ struct Retention {
 
 /// The value that a key has without the topic's own setting. A broker may give its default in a larger unit.
 std::string inherited_value(const wire::DescribeConfigsResponse::DescribeConfigsResourceResult& key) {
-  constexpr int8_t kSetOnTopic = 1;  // KIP-226
   for (const auto& synonym : key.synonyms) {
     if (synonym.source == kSetOnTopic || !synonym.value) continue;
     const int64_t unit_ms = synonym.name.ends_with(".hours")     ? 3'600'000
@@ -91,10 +92,13 @@ Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, c
   const std::map<int32_t, int64_t> bytes =
       after.bytes < before.bytes ? sizes() : std::map<int32_t, int64_t>();
 
+  // The records of a compacted topic are meant to stay, even if all of them are still young.
+  const bool affects_all =
+      after.compacts_more_than(before) || (before.compacts && !before.expires() && after.expires());
   int64_t total = 0;
   for (const auto& [where, start] : starts) {
     const int64_t all = std::max<int64_t>(ends.at(where) - start, 0);
-    int64_t deleted = after.compacts_more_than(before) ? all : 0;
+    int64_t deleted = affects_all ? all : 0;
     if (const auto kept = first_kept.find(where); kept != first_kept.end())
       deleted = std::max(deleted, kept->second.error == ErrorCode::none && kept->second.offset >= 0
                                       ? kept->second.offset - start

@@ -9,7 +9,8 @@ namespace millrace::client {
 using PartitionBytes = std::function<std::map<int32_t, int64_t>()>;
 
 /// The offsets that become deletable at once; brokers delete whole segments, a little later. For retention.bytes it
-/// assumes records of equal size. Switching compaction on, or letting it delete sooner, counts all offsets.
+/// assumes records of equal size. Switching compaction on, letting it delete sooner, or letting compacted records
+/// expire counts all offsets.
 /// Changes nothing. Errors: those of describe_configs() and log_offsets().
 Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, const ConfigChanges& changes,
                                    const PartitionBytes& sizes);

@@ -71,7 +71,8 @@ def test_nothing_is_deleted_without_an_option(node):
     apply(node, EXAMPLE)
     run(node, "produce orders --input json", given='{"value": "old", "timestamp_ms": 1000}')
     apply(node, "topics: {table: {config: {cleanup.policy: compact}}}")
-    apply(node, "topics: {table: {}}", "--prune topic-configs", REFUSED, "compacted records expire")
+    run(node, "produce table --input json", given='{"key": "k", "value": "young"}')
+    apply(node, "topics: {table: {}}", "--prune topic-configs", REFUSED, "can delete up to 1 record")
     before, empty = exported(node), {"topics": {"users": {}}, "acls": [], "quotas": [], "schemas": {}, "connectors": {}}
     apply(node, empty, says=MATCHES)
     apply(node, "topics: {orders: {}}", says=MATCHES)

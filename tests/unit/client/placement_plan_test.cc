@@ -1,5 +1,5 @@
 // Plans for emptying a broker and for spreading the load.
-#include "client/admin/placement_plan.h"
+#include "client/admin/moves/placement_plan.h"
 
 #include <algorithm>
 #include <random>

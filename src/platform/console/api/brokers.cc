@@ -2,10 +2,10 @@
 #include <fmt/core.h>
 
 #include "base/strings/text.h"
+#include "client/admin/moves/reassignment.h"
+#include "client/admin/moves/replication_throttle.h"
 #include "client/admin/nodes.h"
 #include "client/admin/partition_health.h"
-#include "client/admin/reassignment.h"
-#include "client/admin/replication_throttle.h"
 #include "client/admin/transactions.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/console/api/configs.h"

@@ -1,4 +1,4 @@
-#include "client/admin/placement_plan.h"
+#include "client/admin/moves/placement_plan.h"
 
 #include <fmt/format.h>
 
@@ -19,57 +19,68 @@ namespace {
 // found.
 constexpr size_t kWishesMax = 256;
 
-/// A layout that is being changed, with the load of each broker.
+/// A layout that is being changed, with the load of each broker. Brokers are numbered from 0, in the order of their ids.
 class Board {
  public:
-  explicit Board(const Layout& layout) : layout_(layout), now_(layout.partitions), loads_(loads_of(layout)) {
-    for (const auto& [id, b] : layout.brokers) {
-      if (b.alive) living_.push_back(id);
+  explicit Board(const Layout& layout) : layout_(layout) {
+    std::map<std::string, size_t> racks;
+    const std::map<int32_t, BrokerLoad> all = loads_of(layout);
+    for (const auto& [id, load] : all) {
+      const PlacementBroker broker =
+          layout.brokers.contains(id) ? layout.brokers.at(id) : PlacementBroker{"", false};
+      if (broker.alive) living_.push_back(static_cast<int32_t>(brokers_.size()));
+      brokers_.push_back(
+          {id, racks.emplace(broker.rack, racks.size()).first->second, std::vector<Choices>(all.size())});
     }
-    for (size_t i = 0; i < now_.size(); ++i) {
-      for (const int32_t b : now_[i].replicas) held_[b].insert(i);
+    for (const PlacedPartition& p : layout.partitions) {
+      now_.emplace_back();
+      for (const int32_t id : p.replicas) now_.back().push_back(number_of(id));
+      count(now_.size() - 1, 1);
     }
   }
 
+  /// How many partitions can go from one broker to another.
+  struct Choices {
+    int32_t replicas = 0;     // by replace()
+    int32_t leaderships = 0;  // by prefer()
+  };
+  const Choices& choices(int32_t from, int32_t to) const { return at(from).choices[static_cast<size_t>(to)]; }
+
+  int32_t number_of(int32_t id) const {
+    return static_cast<int32_t>(std::ranges::lower_bound(brokers_, id, {}, &Broker::id) - brokers_.begin());
+  }
   size_t size() const { return now_.size(); }
   const std::vector<int32_t>& living() const { return living_; }
-  const std::vector<int32_t>& replicas(size_t i) const { return now_[i].replicas; }
-  const std::set<size_t>& held(int32_t broker) { return held_[broker]; }
-  int64_t load(int32_t broker) const { return loads_.at(broker).replicas; }
-  int64_t preferred(int32_t broker) const { return loads_.at(broker).preferred; }
-  bool is_living(int32_t broker) const {
-    const auto at = layout_.brokers.find(broker);
-    return at != layout_.brokers.end() && at->second.alive;
-  }
+  const std::vector<int32_t>& replicas(size_t i) const { return now_[i]; }
+  const std::set<size_t>& held(int32_t broker) const { return at(broker).held; }
+  int64_t load(int32_t broker) const { return std::ssize(at(broker).held); }
+  int64_t preferred(int32_t broker) const { return at(broker).preferred; }
+  bool is_living(int32_t broker) const { return std::ranges::binary_search(living_, broker); }
+  size_t rack(int32_t broker) const { return at(broker).rack; }
 
-  std::string rack(int32_t broker) const {
-    const auto at = layout_.brokers.find(broker);
-    return at == layout_.brokers.end() ? std::string() : at->second.rack;
-  }
-  size_t racks(const std::vector<int32_t>& replicas) const {
-    std::set<std::string> found;
-    for (const int32_t b : replicas) found.insert(rack(b));
-    return found.size();
-  }
+  /// False if `to` has a replica already, or if the partition would be in fewer racks.
   bool may_replace(size_t i, int32_t from, int32_t to) const {
-    const std::vector<int32_t>& before = now_[i].replicas;
-    if (contains(before, to)) return false;
-    std::vector<int32_t> then = before;
-    std::replace(then.begin(), then.end(), from, to);
-    return racks(then) >= racks(before);
+    bool gains_rack = true, loses_rack = true;
+    for (const int32_t other : now_[i]) {
+      if (other == to) return false;
+      if (other == from) continue;
+      if (rack(other) == rack(to)) gains_rack = false;
+      if (rack(other) == rack(from)) loses_rack = false;
+    }
+    return gains_rack || !loses_rack;
   }
 
   void replace(size_t i, int32_t from, int32_t to) {
-    std::vector<int32_t> then = now_[i].replicas;
+    std::vector<int32_t> then = now_[i];
     std::replace(then.begin(), then.end(), from, to);
     put(i, std::move(then));
   }
   /// Makes `broker`, which has a replica, the preferred leader.
   void prefer(size_t i, int32_t broker) {
-    std::vector<int32_t> then = now_[i].replicas;
-    const auto at = std::find(then.begin(), then.end(), broker);
-    ASSERT(at != then.end());
-    std::rotate(then.begin(), at, at + 1);
+    std::vector<int32_t> then = now_[i];
+    const auto found = std::find(then.begin(), then.end(), broker);
+    ASSERT(found != then.end());
+    std::rotate(then.begin(), found, found + 1);
     put(i, std::move(then));
   }
 
@@ -78,37 +89,56 @@ class Board {
     std::vector<PartitionMove> out;
     for (size_t i = 0; i < now_.size(); ++i) {
       const PlacedPartition& was = layout_.partitions[i];
-      if (was.replicas != now_[i].replicas)
-        out.push_back({was.topic, was.partition, was.replicas, now_[i].replicas});
+      std::vector<int32_t> ids;
+      for (const int32_t b : now_[i]) ids.push_back(at(b).id);
+      if (was.replicas != ids) out.push_back({was.topic, was.partition, was.replicas, std::move(ids)});
     }
     return out;
   }
 
  private:
+  struct Broker {
+    int32_t id;
+    size_t rack;
+    std::vector<Choices> choices;  // by taker
+    std::set<size_t> held{};       // indexes into now_
+    int64_t preferred = 0;
+  };
+  const Broker& at(int32_t broker) const { return brokers_[static_cast<size_t>(broker)]; }
+
+  /// Adds a partition to the counts of its brokers (`sign` is 1), or removes it (-1).
+  void count(size_t i, int32_t sign) {
+    Broker& leader = brokers_[static_cast<size_t>(now_[i].front())];
+    leader.preferred += sign;
+    for (const int32_t from : now_[i]) {
+      Broker& giver = brokers_[static_cast<size_t>(from)];
+      if (sign > 0) {
+        giver.held.insert(i);
+      } else {
+        giver.held.erase(i);
+      }
+      leader.choices[static_cast<size_t>(from)].leaderships += sign;
+      for (const int32_t to : living_) {
+        if (may_replace(i, from, to)) giver.choices[static_cast<size_t>(to)].replicas += sign;
+      }
+    }
+  }
+
   void put(size_t i, std::vector<int32_t> replicas) {
-    for (const int32_t b : now_[i].replicas) {
-      --loads_[b].replicas;
-      held_[b].erase(i);
-    }
-    --loads_[now_[i].replicas.front()].preferred;
-    now_[i].replicas = std::move(replicas);
-    for (const int32_t b : now_[i].replicas) {
-      ++loads_[b].replicas;
-      held_[b].insert(i);
-    }
-    ++loads_[now_[i].replicas.front()].preferred;
+    count(i, -1);
+    now_[i] = std::move(replicas);
+    count(i, 1);
   }
 
   const Layout& layout_;
-  std::vector<PlacedPartition> now_;
-  std::map<int32_t, BrokerLoad> loads_;
-  std::vector<int32_t> living_;               // ascending
-  std::map<int32_t, std::set<size_t>> held_;  // indexes into now_
+  std::vector<std::vector<int32_t>> now_;  // the replicas of each partition
+  std::vector<Broker> brokers_;
+  std::vector<int32_t> living_;  // ascending
 };
 
 using Count = std::function<int64_t(int32_t)>;
-/// A partition that can go from one broker to the other; nullopt: none.
-using Edge = std::function<std::optional<size_t>(int32_t from, int32_t to)>;
+/// Chooses a partition to go from one broker to the other; there is one.
+using Choose = std::function<size_t(int32_t from, int32_t to)>;
 
 struct Hop {
   size_t item;
@@ -119,31 +149,29 @@ struct Hop {
 /// The shortest chain of moves that takes one from a broker and gives it to another that has at least two
 /// fewer: it begins at the fullest broker that has such a chain, and ends at the emptiest one at that
 /// distance. Empty if nothing can be balanced.
-std::vector<Hop> chain(const std::vector<int32_t>& brokers, const Count& count, const Edge& edge) {
-  std::vector<int32_t> by_count = brokers;
-  std::ranges::stable_sort(by_count, [&](int32_t a, int32_t b) { return count(a) > count(b); });
-  std::vector<int32_t> emptiest(by_count.rbegin(), by_count.rend());
-  for (const int32_t start : by_count) {
-    if (count(start) <= count(emptiest.front()) + 1) break;
-    std::map<int32_t, Hop> reached_by;
-    std::set<int32_t> seen{start};
-    std::deque<int32_t> open{start};
-    while (!open.empty()) {
-      const int32_t at = open.front();
-      open.pop_front();
-      for (const int32_t to : emptiest) {
-        if (seen.contains(to)) continue;
-        const std::optional<size_t> item = edge(at, to);
-        if (!item) continue;
-        seen.insert(to);
-        reached_by[to] = {*item, at, to};
-        if (count(to) + 1 < count(start)) {
-          std::vector<Hop> hops;
-          for (int32_t b = to; b != start; b = reached_by.at(b).from) hops.push_back(reached_by.at(b));
-          return hops;  // the last first: each broker gives one away before it gets one
-        }
+std::vector<Hop> chain(const Board& board, int32_t Board::Choices::* kind, const Count& count,
+                       const Choose& choose) {
+  std::vector<int32_t> unseen = board.living();
+  std::ranges::sort(unseen, {}, [&](int32_t b) { return std::pair(count(b), -b); });
+  // A broker that a fuller one has reached in vain cannot help an emptier one, so each is visited once.
+  while (!unseen.empty() && count(unseen.back()) > count(unseen.front()) + 1) {
+    const int32_t start = unseen.back();
+    unseen.pop_back();
+    std::map<int32_t, int32_t> reached_from;
+    for (std::deque<int32_t> open{start}; !open.empty(); open.pop_front()) {
+      const int32_t from = open.front();
+      const auto is_reached = [&](int32_t to) { return board.choices(from, to).*kind > 0; };
+      for (const int32_t to : unseen) {
+        if (!is_reached(to)) continue;
+        reached_from[to] = from;
         open.push_back(to);
+        if (count(to) + 1 >= count(start)) continue;
+        std::vector<Hop> hops;
+        for (int32_t b = to; b != start; b = hops.back().from)
+          hops.push_back({choose(reached_from.at(b), b), reached_from.at(b), b});
+        return hops;  // the last first: each broker gives one away before it gets one
       }
+      std::erase_if(unseen, is_reached);
     }
   }
   return {};
@@ -156,7 +184,7 @@ void spread_racks(Board& board) {
     while (again) {
       again = false;
       const std::vector<int32_t> replicas = board.replicas(i);
-      std::map<std::string, std::vector<int32_t>> by_rack;
+      std::map<size_t, std::vector<int32_t>> by_rack;
       for (const int32_t b : replicas) by_rack[board.rack(b)].push_back(b);
       std::optional<std::tuple<int64_t, int32_t, int32_t>> best;  // load of the taker, taker, giver
       for (const auto& [rack, there] : by_rack) {
@@ -186,7 +214,7 @@ void spread_racks(Board& board) {
 }
 
 void even_replicas(Board& board) {
-  const Edge movable = [&](int32_t from, int32_t to) -> std::optional<size_t> {
+  const Choose movable = [&](int32_t from, int32_t to) {
     std::optional<size_t> found;
     size_t looked_at = 0;
     for (const size_t i : board.held(from)) {
@@ -198,10 +226,12 @@ void even_replicas(Board& board) {
       if (led == (board.preferred(from) > board.preferred(to))) return i;
       if (!found) found = i;
     }
-    return found;
+    ASSERT(found);
+    return *found;
   };
   while (true) {
-    const std::vector<Hop> hops = chain(board.living(), [&](int32_t b) { return board.load(b); }, movable);
+    const std::vector<Hop> hops =
+        chain(board, &Board::Choices::replicas, [&](int32_t b) { return board.load(b); }, movable);
     if (hops.empty()) return;
     bool moved = false;
     for (const Hop& h : hops) {
@@ -224,6 +254,7 @@ bool exchange(Board& board) {
     for (auto at = brokers.rbegin(); at != brokers.rend(); ++at) {
       const int32_t to = *at;
       if (board.preferred(from) <= board.preferred(to) + 1) break;
+      if (board.choices(from, to).replicas == 0) continue;
       for (const size_t led : board.held(from)) {
         if (board.replicas(led).front() != from || !board.may_replace(led, from, to)) continue;
         for (const size_t back : board.held(to)) {
@@ -240,15 +271,14 @@ bool exchange(Board& board) {
 }
 
 void even_preferred(Board& board) {
-  const Edge reorderable = [&](int32_t from, int32_t to) -> std::optional<size_t> {
-    for (const size_t i : board.held(from)) {
-      if (board.replicas(i).front() == from && contains(board.replicas(i), to)) return i;
-    }
-    return std::nullopt;
+  const Choose reorderable = [&](int32_t from, int32_t to) {
+    return *std::ranges::find_if(board.held(from), [&](size_t i) {
+      return board.replicas(i).front() == from && contains(board.replicas(i), to);
+    });
   };
   while (true) {
-    const std::vector<Hop> hops =
-        chain(board.living(), [&](int32_t b) { return board.preferred(b); }, reorderable);
+    const std::vector<Hop> hops = chain(
+        board, &Board::Choices::leaderships, [&](int32_t b) { return board.preferred(b); }, reorderable);
     for (const Hop& h : hops) board.prefer(h.item, h.to);
     if (hops.empty() && !exchange(board)) return;
   }
@@ -281,13 +311,14 @@ Layout after(Layout layout, const std::vector<PartitionMove>& plan) {
   return layout;
 }
 
-Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leaving) {
+Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t broker) {
   Layout without = layout;
-  without.brokers[leaving].alive = false;
+  without.brokers[broker].alive = false;
   Board board(without);
+  const int32_t leaving = board.number_of(broker);
   for (size_t i = 0; i < board.size(); ++i) {
     if (!contains(board.replicas(i), leaving)) continue;
-    std::set<std::string> racks;
+    std::set<size_t> racks;
     for (const int32_t b : board.replicas(i)) {
       if (b != leaving) racks.insert(board.rack(b));
     }
@@ -303,7 +334,7 @@ Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leav
           ErrorCode::invalid_replication_factor,
           fmt::format(
               "{}-{} has {} replicas, but without broker {} only {} brokers are alive and not drained",
-              p.topic, p.partition, p.replicas.size(), leaving, board.living().size()));
+              p.topic, p.partition, p.replicas.size(), broker, board.living().size()));
     }
     const bool led = board.replicas(i).front() == leaving;
     board.replace(i, leaving, *best);

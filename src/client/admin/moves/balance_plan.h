@@ -7,7 +7,7 @@
 
 #include <set>
 
-#include "client/admin/placement_plan.h"
+#include "client/admin/moves/placement_plan.h"
 #include "client/topic_partition.h"
 
 namespace millrace::client {

@@ -1,4 +1,4 @@
-#include "client/admin/balance_plan.h"
+#include "client/admin/moves/balance_plan.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "client/admin/reassignment.h"
+#include "client/admin/moves/reassignment.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-#include "client/admin/replication_throttle.h"
+#include "client/admin/moves/replication_throttle.h"
 #include "wire/messages/alter_partition_reassignments.h"
 #include "wire/messages/elect_leaders.h"
 
@@ -20,6 +20,8 @@ constexpr int64_t kDisplacedMs = 5'000;
 
 // Longer than a restart of the leader's broker usually takes.
 constexpr int64_t kLeaderlessMs = 30'000;
+
+constexpr size_t kElectionsPerRequest = 10'000;  // the controller stops after so many
 
 enum class Stage : uint8_t { pending, moving, done, failed };
 
@@ -114,6 +116,17 @@ void look_at(Item& item, const ClusterState& state, int64_t now_ms) {
                      "the move to " + list_of(item.move->to) + " was cancelled or replaced by another");
 }
 
+/// The topics of the running moves, and of the next `pending_max` ones. Describing all topics for each few moves would
+/// take quadratic time.
+std::vector<std::string> topics_to_watch(const std::vector<Item>& items, size_t pending_max) {
+  std::set<std::string> names;
+  for (size_t pending = 0; const Item& item : items) {
+    if (item.stage == Stage::moving || (item.stage == Stage::pending && pending++ < pending_max))
+      names.insert(item.partition.topic);
+  }
+  return {names.begin(), names.end()};
+}
+
 /// Otherwise `partition reassign --cancel` would only make room for the next moves of a drain.
 void give_up_after_cancellation(std::vector<Item>& items) {
   constexpr ErrorCode kCancelled = ErrorCode::no_reassignment_in_progress;
@@ -131,12 +144,8 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
                              const MoveLimits& limits,
                              const std::function<void(const std::string&)>& progress) {
   std::vector<Item> items;
-  std::set<std::string> names;
-  for (const PartitionMove& m : moves) {
-    items.push_back({&m, {m.topic, m.partition}});
-    names.insert(m.topic);
-  }
-  const std::vector<std::string> topics(names.begin(), names.end());
+  for (const PartitionMove& m : moves) items.push_back({&m, {m.topic, m.partition}});
+  std::vector<std::string> topics = topics_to_watch(items, items.size());
   const int64_t began_ms = session.mono_ms();
   const auto count = [&items](Stage stage) {
     return static_cast<size_t>(
@@ -195,6 +204,7 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
       }
       return report;
     }
+    topics = topics_to_watch(items, limits.at_once);
     // At most half of the time is spent on requests.
     TRY(session.pause(std::max(kLookEveryMs, session.mono_ms() - asked_ms)));
   }
@@ -245,7 +255,18 @@ Result<std::vector<Election>> elect_leaders(Session& session,
     }
     return out;
   };
-  return with_retries(session, deadline_mono_ms, ask);
+  const bool changes_all =
+      !which && (type == wire::ElectionType::preferred || type == wire::ElectionType::unclean);
+  const auto succeeded = [](const Election& e) { return e.error == ErrorCode::none; };
+  for (std::vector<Election> all;;) {
+    TRY_ASSIGN(const std::vector<Election> some, with_retries(session, deadline_mono_ms, ask));
+    const bool is_last =
+        !changes_all || some.size() != kElectionsPerRequest || std::ranges::none_of(some, succeeded);
+    // The next response has the failed elections again.
+    std::ranges::copy_if(some, std::back_inserter(all),
+                         [&](const Election& e) { return is_last || succeeded(e); });
+    if (is_last) return all;
+  }
 }
 
 }  // namespace millrace::client

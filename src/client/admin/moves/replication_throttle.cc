@@ -1,4 +1,4 @@
-#include "client/admin/replication_throttle.h"
+#include "client/admin/moves/replication_throttle.h"
 
 #include <fmt/format.h>
 
@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/contains.h"
+#include "client/admin/configs.h"
 #include "wire/messages/describe_configs.h"
 #include "wire/messages/incremental_alter_configs.h"
 
@@ -21,7 +22,6 @@ constexpr const char* kLeaderReplicas = "leader.replication.throttled.replicas";
 constexpr const char* kFollowerReplicas = "follower.replication.throttled.replicas";
 constexpr const char* kLeaderRate = "leader.replication.throttled.rate";
 constexpr const char* kFollowerRate = "follower.replication.throttled.rate";
-constexpr int8_t kTopicSource = 1;
 
 using Alter = wire::IncrementalAlterConfigsRequest;
 
@@ -64,7 +64,7 @@ Result<std::set<std::string>> throttled_topics(Session& session, const std::vect
              session.call<wire::DescribeConfigsRequest>(Target::any(), std::move(request)));
   for (const auto& r : answer.results) {
     for (const auto& c : r.configs) {
-      if (c.config_source == kTopicSource && !c.value.value_or("").empty()) out.insert(r.resource_name);
+      if (c.config_source == kSetOnTopic && !c.value.value_or("").empty()) out.insert(r.resource_name);
     }
   }
   return out;

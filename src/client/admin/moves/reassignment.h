@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/admin/cluster_state.h"
-#include "client/admin/placement_plan.h"
+#include "client/admin/moves/placement_plan.h"
 #include "wire/election_type.h"
 
 namespace millrace::client {

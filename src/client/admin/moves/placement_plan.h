@@ -50,10 +50,10 @@ std::map<int32_t, BrokerLoad> loads_of(const Layout& layout);
 /// The layout after `plan` is carried out.
 Layout after(Layout layout, const std::vector<PartitionMove>& plan);
 
-/// Moves every replica away from `leaving`: if possible to a rack that the partition does not use yet, then
+/// Moves every replica away from `broker`: if possible to a rack that the partition does not use yet, then
 /// to the broker with the fewest replicas. Error: invalid_replication_factor, if all other living brokers
 /// already have a replica of some partition.
-Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leaving);
+Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t broker);
 
 /// Plans the fewest moves that balance the live brokers: their numbers of replicas, and of preferred leaders,
 /// then differ by at most one. First, a partition's replicas that needlessly share a rack are separated. No
