@@ -7,6 +7,10 @@ if(TARGET millrace_sim)
 
   add_executable(millrace-sim cluster_sim_main.cc)
   target_link_libraries(millrace-sim PRIVATE millrace_sim millrace_warnings)
+
+  add_executable(millrace-scale-sim EXCLUDE_FROM_ALL scale/large_cluster.cc scale/main.cc)
+  target_link_libraries(millrace-scale-sim PRIVATE millrace_sim millrace_warnings)
+  add_dependencies(programs millrace-scale-sim)
 endif()
 
 # Not in the sanitizer build: AddressSanitizer does not follow its fibers.

@@ -9,6 +9,7 @@ from runner.groups import commit_number
 
 FAILED_BEFORE = ("--listed", "tests/sim/failed_seeds.txt")
 STORAGE, CLUSTER, STREAMS = "millrace-storage-sim", "millrace-sim", "millrace-streams-sim"
+SCALE = "millrace-scale-sim"
 BLOCKS = 20  # a long run is cut into so many tests, so that CI can run some of them
 PLANTS = sorted(ROOT.glob("tests/sim/plants/*/*.patch"))
 SHORT_PLANTS = PLANTS[commit_number() % 8 :: 8]  # each commit tries another eighth
@@ -34,6 +35,29 @@ def test_cluster_simulation(seed):
 @pytest.mark.builds(STREAMS)
 def test_streams_simulation(seed):
     simulate(STREAMS, seed, 500, *FAILED_BEFORE)
+
+
+def scale_figures(*options):
+    """The table of the simulation of a large cluster, by step and column."""
+    output = passes(RELEASE / SCALE, *options, idle=True)
+    header, *rows = (line.split() for line in output.splitlines() if not line.startswith("planning"))
+    return {row[0]: dict(zip(header[1:], map(float, row[1:]))) for row in rows}
+
+
+@pytest.mark.costs
+@pytest.mark.builds(SCALE)
+def test_the_work_of_a_broker_grows_only_with_its_peers():
+    small, large = (scale_figures("--brokers", brokers, "--partitions", 900, "--restarts", 3) for brokers in (15, 45))
+    for column in "wakeups", "kB":
+        assert large["idle"][column] <= 3 * small["idle"][column]
+    assert large["zone_fails"]["sockets"] <= 2 * 45, "an election does not connect each pair of brokers again"
+    assert {step: row["fenced"] for step, row in large.items() if row["fenced"]} == {"zone_fails": 15}
+
+
+@pytest.mark.costs
+@pytest.mark.builds(SCALE)
+def test_doubling_a_cluster_with_zones_of_unequal_size():
+    assert scale_figures("--brokers", 10, "--partitions", 3000, "--double")["replicas_move"]["entries"] > 0
 
 
 @pytest.mark.sanitizers

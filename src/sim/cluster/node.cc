@@ -1,4 +1,5 @@
 #include "sim/cluster/node.h"
+#include "broker/cluster/safe_stop.h"
 #include "broker/storage/partition_host.h"
 
 #include <algorithm>
@@ -8,7 +9,6 @@ namespace millrace::sim {
 namespace {
 
 constexpr size_t kConnectionsMax = 1'000;
-constexpr size_t kRequestBytesMax = size_t{64} << 10;  // small, so that runs reach it
 constexpr std::string_view kClientListener = "PLAINTEXT";
 constexpr std::string_view kInternalListener = "CONTROLLER";
 
@@ -98,7 +98,7 @@ void SimNode::start() {
 
 void SimNode::make_process() {
   process_ = std::make_unique<Process>();
-  request_memories_.push_back(std::make_unique<link::RequestMemory>(kRequestBytesMax));
+  request_memories_.push_back(std::make_unique<link::RequestMemory>(plan_.request_bytes_max));
   Process& p = *process_;
   broker::BrokerEnvironment e;
   for (const auto& loop : loops_) e.loops.push_back(loop.get());
@@ -149,6 +149,10 @@ void SimNode::stop() {
   ASSERT(runs());
   state_ = State::leaving;
   process_->server->broker().leave([this] { on_left(); });
+}
+
+void SimNode::stop_when_safe() {
+  control_.post([this] { broker().safe_stop().await_permission([this] { stop(); }); });
 }
 
 void SimNode::on_left() {

@@ -44,6 +44,7 @@ struct NodePlan {
   broker::MetadataLogSizes metadata_log;
   int32_t segment_bytes = 1 << 20;
   WritePathKnobs write_path{};
+  size_t request_bytes_max = size_t{64} << 10;  // small, so that runs reach it
 };
 
 class SimNode final : private io::Host {
@@ -66,6 +67,8 @@ class SimNode final : private io::Host {
   void power_on();
   /// Begins a clean stop, which takes some time.
   void stop();
+  /// As SIGTERM: the stop begins when the controller permits it (controlled.shutdown.wait.ms).
+  void stop_when_safe();
   void pause();
   void resume();
   /// Call it between events. If the process has ended itself, or power has failed, cleans up and returns the
@@ -87,6 +90,8 @@ class SimNode final : private io::Host {
   const SimDisk& disk() const { return disk_; }
   /// The directory of the metadata log.
   std::string metadata_path() const;
+  /// The control loop, and then the data loops.
+  std::vector<NodeLoop*> all_loops();
   NodeClock& clock() { return clock_; }
   SimHost& host() { return *host_; }
   /// How many times the node's process has been started.
@@ -114,7 +119,6 @@ class SimNode final : private io::Host {
   void on_ready(const Status& status);
   void on_left();
   void drop_process();
-  std::vector<NodeLoop*> all_loops();
 
   Scheduler& scheduler_;
   NodePlan plan_;

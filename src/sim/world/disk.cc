@@ -237,6 +237,7 @@ void SimDisk::kill_process() {
 }
 
 void SimDisk::power_cycle() {
+  ASSERT(keeps_durable_bytes);
   kill_process();
   --counters.process_kills;
   ++counters.power_cuts;
@@ -378,6 +379,7 @@ Status SimDisk::sync(Inode& inode, const std::string& path) {
     if (bugs.swallow_sync_error) return {};
     return error ? *error : refused(path, "sync failed");
   }
+  if (!keeps_durable_bytes) inode.content().drop_changes();
   inode.content().sync();
   return {};
 }

@@ -91,7 +91,8 @@ class SimDisk final : public io::Disk {
   SimDisk(Scheduler& scheduler, Dice dice) : scheduler_(scheduler), dice_(dice) {}
 
   Timing timing;
-  bool direct_writes = true;  // false: the file system has none
+  bool direct_writes = true;        // false: the file system has none
+  bool keeps_durable_bytes = true;  // false halves the memory, and forbids power cuts
   DiskBugs bugs;
   DiskCounters counters;
   /// Called before a read flips the bits of `mask` in a file (Device::read_flip); false prevents it.

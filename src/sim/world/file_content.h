@@ -34,6 +34,8 @@ class FileContent {
   /// because a sector that holds durable bytes is never written in part.
   size_t whole_sectors(uint64_t position, size_t count) const;
   void sync();
+  /// Like sync(), but durable() stays as it is.
+  void drop_changes() { pending_ = std::vector<ByteChange>(); }
   /// A failed sync: only some pages reach the medium. The others count as clean, so no later sync writes
   /// them.
   void fail_sync(Dice& dice, DiskCounters& counters);

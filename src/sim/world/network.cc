@@ -104,6 +104,16 @@ void SimNetwork::arrive(Packet packet) {
   connection->arrive(std::move(packet));
 }
 
+std::vector<int64_t> SimNetwork::open_sockets() {
+  std::vector<int64_t> counts(hosts_.size());
+  for (const auto& connection : living()) {
+    for (size_t i = 0; i < 2; ++i) {
+      if (connection->end(i).open) ++counts[connection->end(i).host->number()];
+    }
+  }
+  return counts;
+}
+
 std::vector<std::shared_ptr<Connection>> SimNetwork::living() {
   std::vector<std::shared_ptr<Connection>> all;
   for (auto it = connections_.begin(); it != connections_.end();) {

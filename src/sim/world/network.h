@@ -71,6 +71,9 @@ class SimNetwork {
   /// only one of them. False: no connection is open.
   bool cut_one();
 
+  /// The number of open sockets of each host, by SimHost::number().
+  std::vector<int64_t> open_sockets();
+
   NetworkCounters counters;
   /// The initial value of every link().
   Link usual;

@@ -76,11 +76,10 @@ void NodeLoop::post(std::function<void()> f) {
 void NodeLoop::schedule_tick() {
   if (tick_scheduled_ || paused_) return;
   tick_scheduled_ = true;
-  scheduler_.at(scheduler_.now_us(), kTickEvent, [this, life = std::weak_ptr<int>(life_)] {
+  scheduler_.at(busy_until_us_, kTickEvent, [this, life = std::weak_ptr<int>(life_)] {
     if (life.expired()) return;
     tick_scheduled_ = false;
     if (paused_) return;
-    ++ticks_;
     in_tick([this] {
       std::deque<std::function<void()>> batch;
       batch.swap(posted_);
@@ -106,8 +105,16 @@ io::TimerId NodeLoop::call_after(int64_t delay_ms, std::function<void()> f) {
 void NodeLoop::in_tick(const std::function<void()>& f) {
   ASSERT(!inside_);
   inside_ = true;
+  const int64_t began_ns = scheduler_.cpu_ns ? scheduler_.cpu_ns() : 0;
   f();
   finish_tick();
+  const int64_t used_ns = scheduler_.cpu_ns ? scheduler_.cpu_ns() - began_ns : 0;
+  ++work_.ticks;
+  work_.cpu_ns += used_ns;
+  work_.longest_tick_ns = std::max(work_.longest_tick_ns, used_ns);
+  busy_until_us_ = scheduler_.now_us() + used_ns / 1000;
+  inside_ = false;
+  if (!posted_.empty()) schedule_tick();
 }
 
 void NodeLoop::finish_tick() {
@@ -116,8 +123,6 @@ void NodeLoop::finish_tick() {
     batch.swap(at_end_);
     for (auto& f : batch) f();
   }
-  inside_ = false;
-  if (!posted_.empty()) schedule_tick();
 }
 
 void NodeLoop::kill() {

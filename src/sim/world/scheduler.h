@@ -43,6 +43,10 @@ class Scheduler {
   void note(uint64_t value) { hash_ = (hash_ ^ value) * 0x100000001B3U; }
   void note_bytes(ByteView bytes);
 
+  /// If set, a tick of a loop takes as much virtual time as it takes on this clock, as if each loop had a core of its
+  /// own. The run is then no longer deterministic.
+  std::function<int64_t()> cpu_ns;
+
  private:
   struct Event {
     uint32_t kind = 0;
@@ -112,7 +116,15 @@ class NodeLoop final : public io::Loop {
     paused_ = false;
     if (!posted_.empty()) schedule_tick();
   }
-  uint64_t ticks() const { return ticks_; }
+
+  /// The times are zero without Scheduler::cpu_ns.
+  struct Work {
+    int64_t ticks = 0;
+    int64_t cpu_ns = 0;
+    int64_t longest_tick_ns = 0;
+  };
+  /// The work since the last call.
+  Work take_work() { return std::exchange(work_, {}); }
 
  private:
   void schedule_tick();
@@ -127,7 +139,8 @@ class NodeLoop final : public io::Loop {
   bool tick_scheduled_ = false;
   bool inside_ = false;
   bool paused_ = false;
-  uint64_t ticks_ = 0;
+  Work work_;
+  int64_t busy_until_us_ = 0;
 };
 
 /// Random numbers of one node, from the seed.
