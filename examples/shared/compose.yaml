@@ -21,6 +21,12 @@ services:
       MILLRACE_CONNECT_LISTENERS: http://0.0.0.0:8083
       MILLRACE_SQL_LISTENERS: http://0.0.0.0:8088
       MILLRACE_CONSOLE_LISTENERS: http://0.0.0.0:9021
+      # The services have no login, so their ports are published only on loopback.
+      MILLRACE_REGISTRY_ALLOW_UNAUTHENTICATED: "true"
+      MILLRACE_REST_ALLOW_UNAUTHENTICATED: "true"
+      MILLRACE_CONNECT_ALLOW_UNAUTHENTICATED: "true"
+      MILLRACE_SQL_ALLOW_UNAUTHENTICATED: "true"
+      MILLRACE_CONSOLE_ALLOW_UNAUTHENTICATED: "true"
       MILLRACE_SQL_KSQL_STREAMS_AUTO_OFFSET_RESET: earliest
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:8081:8081", "127.0.0.1:8082:8082", "127.0.0.1:8083:8083", "127.0.0.1:8088:8088",
       "127.0.0.1:9021:9021"]
@@ -67,6 +73,7 @@ services:
     image: docker.io/opensearchproject/opensearch:3.5.0
     environment:
       discovery.type: single-node
+      cluster.routing.allocation.disk.threshold_enabled: "false"
       DISABLE_INSTALL_DEMO_CONFIG: "true"
       DISABLE_SECURITY_PLUGIN: "true"
       OPENSEARCH_JAVA_OPTS: -Xms512m -Xmx512m
@@ -76,6 +83,9 @@ services:
     environment:
       NEO4J_AUTH: none
       NEO4J_dbms_usage__report_enabled: "false"
+      # There is no login, so web pages may not call the server, and queries may not read files.
+      NEO4J_dbms_security_http__access__control__allow__origin: http://127.0.0.1:7474
+      NEO4J_dbms_security_allow__csv__import__from__file__urls: "false"
     ports: ["127.0.0.1:7474:7474"]
   minio:
     image: quay.io/minio/minio:RELEASE.2025-01-20T14-49-07Z
