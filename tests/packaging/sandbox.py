@@ -15,6 +15,8 @@ import pytest
 from lib.faults import namespaces
 from lib.harness import ROOT, eventually
 
+BUILDAH = "buildah build --isolation chroot --format docker --pull-never"
+
 
 def sh(script, prefix=(), check=True, seconds=600):
     """Runs a bash script, which stops at its first error. Returns the standard output."""
@@ -122,6 +124,32 @@ def build_image(work, build):
         print("NOT TESTED: the Dockerfile's build stage; --build replaces it")
         sh(f"cmake --install {build} --component server --prefix {work}/given/out --strip")
         given = f"--build-context build={work}/given"
-    sh(f"buildah build --isolation chroot --format docker --pull-never {given} -f docker/Dockerfile -t millrace .", seconds=3600)
+    sh(f"{BUILDAH} {given} -f docker/Dockerfile -t millrace .", seconds=3600)
     sh(f"podman cp $(podman create millrace):/usr/bin/millrace {work}; podman rm --all")  # the client on the host
     print("# sizes:", sh("podman images --format '{{.Repository}} {{.Size}}' | uniq").replace("\n", ", "))
+
+
+@contextlib.contextmanager
+def engine_in_own_network():
+    """Moves the caller into a private network, and serves the API that Compose uses."""
+    namespaces.leave_network()
+    command = ["podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]]
+    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as engine:
+        try:
+            eventually(lambda: os.path.exists(os.environ["DOCKER_HOST"].removeprefix("unix://")))
+            yield
+        finally:
+            engine.terminate()
+
+
+@contextlib.contextmanager
+def scenario(name, compose_file=""):
+    print(f"# {name}")
+    os.environ["COMPOSE_FILE"] = compose_file
+    try:
+        yield
+    except BaseException:
+        print(sh("for c in $(podman ps -aq); do podman logs --names --tail 15 $c 2>&1; done", check=False))
+        raise
+    finally:
+        sh("podman rm --all --force --time 0; podman volume prune --force; podman network prune --force")

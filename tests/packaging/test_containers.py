@@ -1,32 +1,16 @@
 """Builds docker/Dockerfile and runs the compose files with Podman, in a private network. Needs root, but no registry:
 mmdebstrap makes the base image."""
 
-import contextlib
 import json
 import os
-import subprocess
 import unittest.mock
 
 import pytest
 
 from lib.certificates import Authority
-from lib.faults.namespaces import leave_network
 from lib.harness import eventually, poll_until
 from lib.programs import RELEASE
-from sandbox import build_image, configure_engine, own_cgroup, sh, step, workspace
-
-
-@contextlib.contextmanager
-def scenario(name, compose_file=""):
-    print(f"# {name}")
-    os.environ["COMPOSE_FILE"] = compose_file
-    try:
-        yield
-    except BaseException:
-        print(sh("for c in $(podman ps -aq); do podman logs --names --tail 15 $c 2>&1; done", check=False))
-        raise
-    finally:
-        sh("podman rm --all --force --time 0; podman volume prune --force; podman network prune --force")
+from sandbox import build_image, configure_engine, engine_in_own_network, own_cgroup, scenario, sh, step, workspace
 
 
 def expect_healthy(count):
@@ -127,12 +111,6 @@ def test_the_image_and_the_compose_files(build):
     with unittest.mock.patch.dict(os.environ), workspace("podman", "buildah", "docker-compose") as work, own_cgroup():
         configure_engine(work)
         build_image(work, build)
-        leave_network()
-        with subprocess.Popen(
-            ["podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]], stderr=subprocess.DEVNULL
-        ) as engine:
-            try:
-                check_ours()
-                check_written_for_kafka(work)
-            finally:
-                engine.terminate()
+        with engine_in_own_network():
+            check_ours()
+            check_written_for_kafka(work)
