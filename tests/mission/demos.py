@@ -118,3 +118,21 @@ class Demo:
         self.worker.await_task(f"{topic}-generator", state="PAUSED")
         yield self.records(topic)
         assert self.worker.put(f"/connectors/{topic}-generator/resume")[0] == 202
+
+
+def movie_fields(name):
+    return [line.split("::") for line in (EXAMPLES / "movie-ratings" / name).read_text().splitlines()]
+
+
+def movie_ratings():
+    """The list of ratings for each movie id, from the data of movie-ratings."""
+    ratings = {}
+    for _, movie, rating in movie_fields("ratings.dat"):
+        ratings.setdefault(int(movie), []).append(int(rating))
+    return ratings
+
+
+def rated_movies(ratings):
+    """The result that the application of movie-ratings must compute from these ratings."""
+    titles = {int(key): title for key, title, *_ in movie_fields("movies.dat")}
+    return {key: {"title": titles[key], "ratings": len(each), "average": sum(each) / len(each)} for key, each in ratings.items()}

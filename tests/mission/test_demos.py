@@ -20,7 +20,7 @@ import urllib.parse
 
 import pytest
 
-from demos import EXAMPLES, PORTS, Demo
+from demos import EXAMPLES, PORTS, Demo, movie_ratings, rated_movies
 from lib import zoo
 from lib.debian_package import unpacked
 from lib.harness import BINARY, ROOT, assert_becomes, eventually, free_ports
@@ -378,16 +378,10 @@ def maven_libraries(folder):
 
 @demo_test("DS-8")
 def test_movie_ratings(in_folder, maven_libraries, default_ports):
-    def fields(name):
-        return [line.split("::") for line in (EXAMPLES / "movie-ratings" / name).read_text().splitlines()]
-
-    titles = {int(key): title for key, title, *_ in fields("movies.dat")}
-    ratings = grouped((int(movie), int(rating)) for _, movie, rating in fields("ratings.dat"))
+    ratings = movie_ratings()
 
     def check():
-        rated = {
-            key: {"title": titles[key], "ratings": len(each), "average": sum(each) / len(each)} for key, each in ratings.items()
-        }
+        rated = rated_movies(ratings)
         best = sorted([key, movie["title"], movie["average"]] for key, movie in rated.items() if movie["average"] > 8)
         assert_becomes(lambda: demo.sql.table("SELECT movie_id, title, average FROM best_movies;"), best, "SQL")
         for instance in (WEB, Http("http://127.0.0.1:8090")):

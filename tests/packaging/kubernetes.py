@@ -53,12 +53,17 @@ def print_pods():
 
 
 @contextlib.contextmanager
-def kubernetes(volumes=10):
-    """Gives a folder. kubectl and helm are on the path, and the default namespace enforces the "restricted" pod security level."""
+def kubernetes(volumes=10, save_more_images=None):
+    """Gives a folder. kubectl and helm are on the path, and the default namespace enforces the "restricted" pod security level.
+
+    `save_more_images` is called with the folder while packages can still be downloaded. The node imports the folder's tar files.
+    """
     with unittest.mock.patch.dict(os.environ), workspace("podman", "buildah", "nft") as work, own_cgroup():
         configure_engine(work)
         build_image(work, RELEASE)
         save_images(work)
+        if save_more_images:
+            save_more_images(work)
         leave_network()
         sh(f"echo nameserver {NODE_ADDRESS} > {work}/resolv.conf; mount --bind {work}/resolv.conf /etc/resolv.conf")
         runtime = zoo.BUILD / "containerd/usr"
