@@ -106,9 +106,9 @@ SaslStep SaslServer::scram_first(std::string_view message) {
     if (take_until(rest, ',') == "tokenauth=true") by_token_ = true;
   }
 
-  const ScramCredential credential = scram_credential();
+  challenged_ = scram_credential();
   std::string challenge = fmt::format("r={}{},s={},i={}", client_nonce_, server_nonce_,
-                                      to_base64(credential.salt), credential.iterations);
+                                      to_base64(challenged_.salt), challenged_.iterations);
   gs2_header_ = message.substr(0, message.size() - bare.size());
   transcript_ = fmt::format("{},{},", bare, challenge);
   state_ = State::scram_final;
@@ -131,8 +131,10 @@ SaslStep SaslServer::scram_final(std::string_view message, int64_t wall_ms) cons
   const std::string sent = client_nonce_ + server_nonce_;
   if (nonce != sent && nonce != client_nonce_ + sent) return failed_step("wrong nonce");
 
-  // Looked up again: the user may have been deleted since the first message.
-  const ScramCredential credential = scram_credential();
+  // The proof belongs to the salt of the challenge. Storing a password changes the salt, even if the password is the
+  // same, and clients do not repeat a failed login. Only a user that was deleted meanwhile is rejected.
+  const ScramCredential current = scram_credential();
+  const ScramCredential credential = credentials_.scram(name_, mechanism) ? challenged_ : current;
   if (!by_token_) return proof.check(credential, Principal::user(name_), kNoDeadline);
   const auto token = credentials_.token(name_);
   if (!token || token->expiry_ms <= wall_ms) return failed_step("unknown or expired delegation token");

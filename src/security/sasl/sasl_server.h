@@ -69,6 +69,7 @@ class SaslServer {
   std::string name_;
   // Between the two steps of SCRAM.
   bool by_token_ = false;
+  ScramCredential challenged_;
   std::string gs2_header_;
   std::string client_nonce_;
   std::string transcript_;  // the start of the AuthMessage

@@ -116,6 +116,14 @@ TEST_CASE_METHOD(SaslRig, "sasl: a user that is deleted during the exchange is r
   CHECK(server.step(kRfcClientFinal, 0).kind == SaslStep::Kind::failure);
 }
 
+TEST_CASE_METHOD(SaslRig, "sasl: storing the same password again does not break a running exchange") {
+  SaslServer server(config, credentials, kRfcServerNonce);
+  REQUIRE(server.step(kRfcClientFirst, 0).message == kRfcServerFirst);
+  credentials.users[{"user", ScramMechanism::sha256}] =
+      credential_of_password(ScramMechanism::sha256, "pencil", Bytes(16, 7), kScramIterationsMin);
+  CHECK(server.step(kRfcClientFinal, 0).kind == SaslStep::Kind::success);
+}
+
 TEST_CASE_METHOD(SaslRig, "sasl: an unknown user gets a stable challenge of its own") {
   const SaslStep step = after({"n,,n=ann,r=a"});
   CHECK(step.kind == SaslStep::Kind::challenge);
