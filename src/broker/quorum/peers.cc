@@ -38,7 +38,8 @@ struct Peers::Peer {
   std::shared_ptr<link::BrokerLink> link;
   // Sent when the connection is made: the Raft messages first.
   std::deque<Question> waiting;
-  std::deque<Bytes> early;
+  // Each has the id of its quorum. They are not encoded yet, because most are for nodes that are down.
+  std::deque<std::pair<raft::Message, Uuid>> early;
 };
 
 Peers::~Peers() {
@@ -114,7 +115,7 @@ void Peers::send(const std::vector<raft::Message>& messages) {
       if (!peer->link->may_connect()) continue;
       await_connection(peer);
       if (peer->early.size() == kEarlyMax) peer->early.pop_front();
-      peer->early.push_back(ledger::encode_raft_message(m, quorum_));
+      peer->early.emplace_back(m, quorum_);
       continue;
     }
     link::ClientConnection& connection = *peer->link->connection();
@@ -179,13 +180,15 @@ void Peers::await_connection(const std::shared_ptr<Peer>& peer) {
 
 void Peers::flush(Peer& peer, const Status& connected) {
   std::deque<Peer::Question> waiting = std::exchange(peer.waiting, {});
-  const std::deque<Bytes> early = std::exchange(peer.early, {});
+  const auto early = std::exchange(peer.early, {});
   if (!connected.ok()) {
     for (Peer::Question& q : waiting) q.done(connected.error());
     return;
   }
-  for (const Bytes& message : early) {
-    if (peer.link->ready()) peer.link->connection()->send_bytes_only(ledger::kRaftApi, 0, message);
+  for (const auto& [message, quorum] : early) {
+    if (peer.link->ready())
+      peer.link->connection()->send_bytes_only(ledger::kRaftApi, 0,
+                                               ledger::encode_raft_message(message, quorum));
   }
   const int64_t now_ms = env_.clock->now().mono_ms;
   for (Peer::Question& q : waiting) {
