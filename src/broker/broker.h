@@ -87,7 +87,7 @@ class Broker {
   struct NoController {
     std::string reason;
     bool leads = false;           // some partitions are still served
-    bool is_left_behind = false;  // the rest of the cluster has a controller
+    bool is_left_behind = false;  // see BrokerRegistration::is_left_behind()
   };
   /// Set if this node has started, and has had no contact with a controller for a session timeout.
   std::optional<NoController> no_controller() const;

@@ -290,9 +290,12 @@ void BrokerRegistration::watch_lease() {
 // acknowledge records of which it has the only copy. After a pause, it first needs some time to find that out.
 void BrokerRegistration::watch_lone_leaders(int64_t now_ms) {
   if (now_ms - std::exchange(watched_ms_, now_ms) > kPauseMs) awake_since_ms_ = now_ms;
-  missed_index_ = lease_->session_over(now_ms)
-                      ? discovery_.committed_by_leader(lease_->session_ends_mono_ms()).value_or(missed_index_)
-                      : LogIndex(0);
+  if (!lease_->session_over(now_ms)) {
+    missed_index_ = LogIndex(0);
+  } else {
+    while (const ledger::HelloReply* witness = discovery_.committed_beyond(missed_index_))
+      missed_index_ = witness->committed;
+  }
   // Messages that have waited in the sockets can look like those of a leader for two election timeouts.
   const bool is_awake = now_ms - awake_since_ms_ >= 3 * config_.election_timeout_ms;
   lease_->lead_alone_until(is_awake && !is_left_behind() ? now_ms + kPauseMs : INT64_MIN);

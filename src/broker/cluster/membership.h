@@ -59,7 +59,7 @@ class BrokerRegistration {
   bool is_registered(const meta::Image& image) const;
   /// Whether the newest view shows this broker as registered and not fenced.
   bool serves() const;
-  /// Whether the session is over, and the cluster is known to go on without this process. For example, another
+  /// Whether the session is over, and the cluster is known to have gone on without this process. For example, another
   /// process has taken its node id.
   bool is_left_behind() const;
   bool started_from_backup() const;
@@ -95,7 +95,7 @@ class BrokerRegistration {
   const Events events_;
   const std::shared_ptr<partition::Lease> lease_ = std::make_shared<partition::Lease>();
   bool session_over_ = false;   // the state that was logged last
-  LogIndex missed_index_{0};    // what a controller has committed since the session ended
+  LogIndex missed_index_{0};    // the highest commit index of other nodes, while the session is over
   int64_t watched_ms_ = 0;      // the last run of watch_lone_leaders()
   int64_t awake_since_ms_ = 0;  // the end of the last pause of this process
   HandOver hand_over_;

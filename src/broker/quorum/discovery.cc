@@ -313,15 +313,6 @@ const ledger::HelloReply* Discovery::committed_beyond(LogIndex index) const {
   return nullptr;
 }
 
-std::optional<LogIndex> Discovery::committed_by_leader(int64_t since_mono_ms) const {
-  for (const auto& [address, p] : probes_) {
-    if (p.reply && p.ended_ms > since_mono_ms && is_member(*p.reply) && p.reply->leader == p.reply->node &&
-        p.reply->process != identity_.process())
-      return p.reply->committed;
-  }
-  return std::nullopt;
-}
-
 const ledger::Founding* Discovery::successor() const {
   for (const auto& [address, p] : probes_) {
     if (p.reply && p.reply->founding && p.reply->founding->replaces(identity_.founding().quorum_id()))

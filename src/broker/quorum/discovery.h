@@ -72,8 +72,6 @@ class Discovery {
   bool has_answered(BrokerId node) const { return answered_.contains(node); }
   /// The answer of a node of this quorum that has committed entries after `index`; null if there is none.
   const ledger::HelloReply* committed_beyond(LogIndex index) const;
-  /// The commit index of an active controller on another node, if one has answered after `since_mono_ms`.
-  std::optional<LogIndex> committed_by_leader(int64_t since_mono_ms) const;
   /// A quorum that has replaced this node's; null if no answer names one.
   const ledger::Founding* successor() const;
   /// Why this node has no leader, as text for the operator that continues "waiting for".

@@ -644,7 +644,8 @@ def test_duplicate(site):
 
 
 @pytest.mark.faults
-def test_a_displaced_broker_acknowledges_nothing(site):
+@pytest.mark.parametrize("lost_voters", [(), (1, 2)], ids=["with a quorum", "without a quorum"])
+def test_a_displaced_broker_acknowledges_nothing(site, lost_voters):
     broker = site.extra(4, "original", "broker")
     site.up(*site.nodes.values(), broker)
     site.must("topic", "create", "single", "--partitions", 4, "--replication-factor", 1)
@@ -656,12 +657,17 @@ def test_a_displaced_broker_acknowledges_nothing(site):
 
     eventually(takes_a_record, PATIENCE, 0.1)
     broker.pause()
+    for n in range(40):  # more changes than the controller sends ahead, so the news of the twin does not wait in a socket
+        site.must("topic", "alter", "single", "--set", f"max.message.bytes={100_000 + n}")
     twin = site.extra(4, "twin", "broker")
     site.up(twin)
+    for number in lost_voters:
+        site.nodes[number].kill()
     broker.resume()
     assert not poll_until(takes_a_record, 8, 0.1), "an operator could now reset the partition"
     assert not broker.healthy()
     twin.kill()
+    site.up()
     eventually(takes_a_record, PATIENCE, 0.1)
 
 
