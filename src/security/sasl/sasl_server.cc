@@ -49,7 +49,7 @@ SaslStep SaslServer::step(std::string_view message, int64_t wall_ms) {
   if (config_.mechanism == SaslMechanism::oauthbearer) return bearer(message, wall_ms);
   if (message.size() > kPasswordMessageBytesMax) return failed_step("the message is too long");
   if (config_.mechanism == SaslMechanism::plain) return plain(message);
-  return state == State::first ? scram_first(message) : scram_final(message, wall_ms);
+  return state == State::first ? scram_first(message, wall_ms) : scram_final(message, wall_ms);
 }
 
 // [authzid] NUL user NUL password
@@ -91,7 +91,7 @@ SaslStep SaslServer::bearer(std::string_view message, int64_t wall_ms) const {
 }
 
 // gs2-header n=user,r=nonce[,extension]...
-SaslStep SaslServer::scram_first(std::string_view message) {
+SaslStep SaslServer::scram_first(std::string_view message, int64_t wall_ms) {
   std::string_view rest = message;
   const auto authzid = take_gs2_header(rest);
   const std::string_view bare = rest;
@@ -106,6 +106,7 @@ SaslStep SaslServer::scram_first(std::string_view message) {
     if (take_until(rest, ',') == "tokenauth=true") by_token_ = true;
   }
 
+  challenged_wall_ms_ = wall_ms;
   challenged_ = scram_credential();
   std::string challenge = fmt::format("r={}{},s={},i={}", client_nonce_, server_nonce_,
                                       to_base64(challenged_.salt), challenged_.iterations);
@@ -132,9 +133,12 @@ SaslStep SaslServer::scram_final(std::string_view message, int64_t wall_ms) cons
   if (nonce != sent && nonce != client_nonce_ + sent) return failed_step("wrong nonce");
 
   // The proof belongs to the salt of the challenge. Storing a password changes the salt, even if the password is the
-  // same, and clients do not repeat a failed login. Only a user that was deleted meanwhile is rejected.
+  // same, and clients do not repeat a failed login. A deleted user is rejected at once, and a changed password soon.
+  constexpr int64_t kChallengeHoldsMs = 10'000;
+  const bool holds =
+      credentials_.scram(name_, mechanism) && wall_ms - challenged_wall_ms_ <= kChallengeHoldsMs;
   const ScramCredential current = scram_credential();
-  const ScramCredential credential = credentials_.scram(name_, mechanism) ? challenged_ : current;
+  const ScramCredential credential = holds ? challenged_ : current;
   if (!by_token_) return proof.check(credential, Principal::user(name_), kNoDeadline);
   const auto token = credentials_.token(name_);
   if (!token || token->expiry_ms <= wall_ms) return failed_step("unknown or expired delegation token");

@@ -58,7 +58,7 @@ class SaslServer {
 
   SaslStep plain(std::string_view message);
   SaslStep bearer(std::string_view message, int64_t wall_ms) const;
-  SaslStep scram_first(std::string_view message);
+  SaslStep scram_first(std::string_view message, int64_t wall_ms);
   SaslStep scram_final(std::string_view message, int64_t wall_ms) const;
   ScramCredential scram_credential() const;
 
@@ -70,6 +70,7 @@ class SaslServer {
   // Between the two steps of SCRAM.
   bool by_token_ = false;
   ScramCredential challenged_;
+  int64_t challenged_wall_ms_ = 0;
   std::string gs2_header_;
   std::string client_nonce_;
   std::string transcript_;  // the start of the AuthMessage

@@ -121,7 +121,12 @@ TEST_CASE_METHOD(SaslRig, "sasl: storing the same password again does not break 
   REQUIRE(server.step(kRfcClientFirst, 0).message == kRfcServerFirst);
   credentials.users[{"user", ScramMechanism::sha256}] =
       credential_of_password(ScramMechanism::sha256, "pencil", Bytes(16, 7), kScramIterationsMin);
-  CHECK(server.step(kRfcClientFinal, 0).kind == SaslStep::Kind::success);
+  SECTION("within seconds") {
+    CHECK(server.step(kRfcClientFinal, 0).kind == SaslStep::Kind::success);
+  }
+  SECTION("but the old credential expires") {
+    CHECK(server.step(kRfcClientFinal, 60'000).kind == SaslStep::Kind::failure);
+  }
 }
 
 TEST_CASE_METHOD(SaslRig, "sasl: an unknown user gets a stable challenge of its own") {
