@@ -15,6 +15,9 @@
 namespace millrace::control {
 namespace {
 
+// Session::heard_mono_ms of a lost broker that expire_sessions() fences in a later turn.
+constexpr int64_t kAwaitsFencing = INT64_MIN / 2;
+
 // Damaged replicas that are handled per heartbeat of a broker: each costs a new leader epoch and a full copy.
 constexpr size_t kGivenUpAtOnce = 16;
 
@@ -50,7 +53,8 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
   // A controller that handled a whole zone at once would be silent for so long that it lost its leadership.
   fenced_replicas_ = 0;
   for (const BrokerId b : lost) {
-    if (fenced_replicas_ >= limits_.fenced_replicas_per_tick) break;
+    sessions_[b].heard_mono_ms = kAwaitsFencing;
+    if (fenced_replicas_ >= limits_.fenced_replicas_per_tick) continue;
     fence(draft, rules, b, lost);
     out.fenced.push_back(b);
   }
@@ -203,7 +207,7 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
 
   const meta::Broker& broker = *image_.broker(request.broker);
   Session& session = sessions_[request.broker];
-  session.heard_mono_ms = now.mono_ms;
+  const bool awaited_fencing = std::exchange(session.heard_mono_ms, now.mono_ms) == kAwaitsFencing;
   session.applied = std::max(session.applied, request.applied);
   session.told_damage = true;
   session.damaged.clear();
@@ -230,7 +234,8 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
       fence(draft, rules, request.broker);
       sessions_[request.broker] = {now.mono_ms, request.applied};  // the broker is still alive
     }
-  } else if (broker.fenced && reply.caught_up && !broker.in_controlled_shutdown) {
+  } else if ((broker.fenced ? reply.caught_up : awaited_fencing) && !broker.in_controlled_shutdown) {
+    // A broker that is back before its turn has already left the ISRs that it shared with fenced brokers.
     unfence(draft, rules, request.broker);
   }
   if (broker.retention_defaults.empty() && !request.retention_defaults.empty() && !request.want_shutdown) {
@@ -263,7 +268,7 @@ Decision<BrokerUnreachableReply> Controller::handle(const BrokerUnreachable& req
   sessions_.erase(request.broker);
   if (was_fenced) return decision;  // its next incarnation can register at once
   if (fenced_replicas_ >= limits_.fenced_replicas_per_tick) {
-    sessions_[request.broker].heard_mono_ms = INT64_MIN / 2;  // expire_sessions() fences it in its turn
+    sessions_[request.broker].heard_mono_ms = kAwaitsFencing;
     return decision;
   }
   Draft draft(image_);

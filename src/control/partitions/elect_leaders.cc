@@ -84,11 +84,13 @@ Decision<ElectLeadersReply> Controller::handle(const ElectLeaders& request, Now)
   } else if (known_type) {
     const PartitionSet& wanting =
         request.type == ElectionType::preferred ? index_.not_preferred() : index_.leaderless();
+    size_t elected = 0;  // failures do not count, or they would hide the same partitions from every request
     wanting.scan([&](const PartitionKey& key) {
       Outcome outcome = elect(draft, rules, key, request.type);
+      if (outcome.ok()) ++elected;
       decision.reply.partitions.push_back(
           {{image_.topic(key.topic)->name, key.partition}, std::move(outcome)});
-      return decision.reply.partitions.size() < limits_.partitions_per_request;
+      return elected < limits_.partitions_per_request;
     });
   }
   const auto lacks_report = [](const ElectedPartition& p) {
@@ -156,7 +158,9 @@ Decision<Ticked> Controller::tick(Now now, bool clock_trusted) {
   Draft draft(image_);
   TopicRules rules(view(image_));
   expire_sessions(draft, rules, now, decision.reply);
-  elect_in_time(draft, rules, now, decision.reply);
+  // A broker that awaits its fencing must not be elected.
+  if (!ticked_ || fenced_replicas_ < limits_.fenced_replicas_per_tick)
+    elect_in_time(draft, rules, now, decision.reply);
   if (clock_trusted) remove_expired_tokens(draft, now);
   ticked_ = true;
   decision.records = draft.take();

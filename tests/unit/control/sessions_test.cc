@@ -229,6 +229,16 @@ TEST_CASE("brokers with many replicas are fenced in turns, and still stay eligib
   CHECK(c.partition("t", 1).isr == ids({3}));
 }
 
+TEST_CASE("a broker that is back before its turn to be fenced leads again") {
+  Cluster c(3, {}, {.fenced_replicas_per_tick = 1});
+  c.create("t", {{1, 2}}, {{"min.insync.replicas", "1"}});
+  (void)c.pass(0);
+  c.live(600'000, {3});  // the periodic elections are due, too
+  CHECK(c.partition("t").leader == kNoBroker);
+  (void)c.heartbeat(2);
+  CHECK(c.partition("t").leader == BrokerId(2));
+}
+
 TEST_CASE("the session timeout is a setting") {
   Cluster c(2, {{"broker.session.timeout.ms", "500"}});
   CHECK(c.pass(499).fenced.empty());

@@ -261,7 +261,7 @@ Result<std::vector<Election>> elect_leaders(Session& session,
   for (std::vector<Election> all;;) {
     TRY_ASSIGN(const std::vector<Election> some, with_retries(session, deadline_mono_ms, ask));
     const bool is_last =
-        !changes_all || some.size() != kElectionsPerRequest || std::ranges::none_of(some, succeeded);
+        !changes_all || some.size() < kElectionsPerRequest || std::ranges::none_of(some, succeeded);
     // The next response has the failed elections again.
     std::ranges::copy_if(some, std::back_inserter(all),
                          [&](const Election& e) { return is_last || succeeded(e); });
