@@ -644,7 +644,7 @@ def test_duplicate(site):
 
 
 @pytest.mark.faults
-@pytest.mark.parametrize("lost_voters", [(), (1, 2)], ids=["with a quorum", "without a quorum"])
+@pytest.mark.parametrize("lost_voters", [0, 2], ids=["with a quorum", "without a quorum"])
 def test_a_displaced_broker_acknowledges_nothing(site, lost_voters):
     broker = site.extra(4, "original", "broker")
     site.up(*site.nodes.values(), broker)
@@ -661,8 +661,8 @@ def test_a_displaced_broker_acknowledges_nothing(site, lost_voters):
         site.must("topic", "alter", "single", "--set", f"max.message.bytes={100_000 + n}")
     twin = site.extra(4, "twin", "broker")
     site.up(twin)
-    for number in lost_voters:
-        site.nodes[number].kill()
+    for voter in site.roles()[:lost_voters]:
+        voter.kill()
     broker.resume()
     assert not poll_until(takes_a_record, 8, 0.1), "an operator could now reset the partition"
     assert not broker.healthy()
