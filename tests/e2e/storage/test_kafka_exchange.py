@@ -317,7 +317,9 @@ def test_partitions_move_to_kafka_and_back(folder):
         kafka.format()
         kafka.spawn()
         millrace.start()
-        create(millrace, {**OURS, **THEIRS})
+        # Millrace's cleaner must not remove records while they are compared.
+        delayed = {"cleanup.policy": "compact", "min.compaction.lag.ms": "3600000"}
+        create(millrace, {**OURS, **THEIRS, "theirs-compact": (1, delayed)})
         ours["ours"] = fill_codecs(millrace, "ours", 3, 800)
         ours["ours-compact"] = produce(millrace, "ours-compact", 1, 500, "c", key=lambda i: f"k{i % 20}")
         ours["ours-empty"] = {0: [], 1: []}
