@@ -643,6 +643,7 @@ Status execute(const DiskAdopt& options, const CommandContext& context) {
   const log::PartitionCheck recorded = log::recorded_of(place.directory, place.partition, *topic_id);
   log::Adoption adoption{*topic_id, LeaderEpoch(options.leader_epoch),
                          recorded.log_start.value_or(Offset(0))};
+  adoption.compacted = options.compacted;
   if (options.log_start_offset) adoption.log_start = Offset(*options.log_start_offset);
   if (!recorded.written_here && !options.log_start_offset) {
     complain(

@@ -45,6 +45,7 @@ struct DiskAdopt {
   int32_t leader_epoch = 0;
   std::optional<int64_t> log_start_offset{};
   bool yes = false;
+  bool compacted = false;
 };
 
 struct DiskRecoverQuorum {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/binary/endian.h"
+#include "log/compaction/cleaned_batch.h"
 #include "log/compaction/compaction_horizon.h"
 #include "log/directory/checked_file.h"
 #include "log/directory/commit_file.h"
@@ -398,6 +399,27 @@ Status vouch(io::Disk& disk, const std::string& data_directory, const CommitKey&
   return disk.replace_file(path, CommitFile::encode_all(known));
 }
 
+namespace {
+
+// Ends a segment with a batch without records, as our own compaction does, so that the log has no gap between
+// segments. Its cleanup policy can then change, and a segment that is lost later is still noticed.
+struct GapFiller {
+  uint64_t position = 0;
+  Bytes batch;
+};
+
+Result<Bytes> filler_of_gap(const std::string& path, Offset from, Offset to, int64_t max_timestamp,
+                            const Adoption& adoption) {
+  if (adoption.compacted) return filler_batch(from, to, adoption.leader_epoch, max_timestamp);
+  return Error(
+      ErrorCode::invalid_argument,
+      fmt::format("offsets {} to {} are missing after {}. Check that every segment was copied. If so, "
+                  "and Kafka has compacted this topic, add --compacted",
+                  from.v, to.v - 1, path));
+}
+
+}  // namespace
+
 Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adoption& adoption) {
   TRY_ASSIGN(const Names names, names_in(disk, directory));
   // `mv` and `cp -r` put a directory into their target if that exists.
@@ -420,7 +442,9 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
   }
   // Everything is read before anything is changed.
   std::vector<std::vector<uint64_t>> to_patch(names.segments.size());
+  std::vector<GapFiller> fillers(names.segments.size());
   std::optional<Offset> first;
+  int64_t last_timestamp = -1;
   for (size_t i = 0; i < names.segments.size(); ++i) {
     const std::string path = io::join_path(directory, file_name(names.segments[i], FileKind::log));
     const bool last = i + 1 == names.segments.size();
@@ -428,6 +452,8 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
                walk_segment(disk, path, names.segments[i], last ? Offset(INT64_MAX) : names.segments[i + 1],
                             [&](const WalkedBatch& b) {
                               ++out.batches;
+                              fillers[i].position = b.position + b.bytes.size();
+                              last_timestamp = b.header.max_timestamp;
                               if (!first) first = b.header.base_offset;
                               if (b.header.leader_epoch != adoption.leader_epoch)
                                 to_patch[i].push_back(b.position);
@@ -440,6 +466,12 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
                    fmt::format("{}: {} at position {}, offset {}: repair it first (`millrace disk repair`)",
                                path, span.what, span.position, span.expected.v));
     }
+    const Offset next = last ? walk.end : names.segments[i + 1];
+    if (walk.end >= next || adoption.log_start >= next || given_up(names.lost, walk.end, next)) continue;
+    // No batch can close a gap that is wider than a segment; such a log must stay compacted.
+    if (adoption.compacted && next - names.segments[i] > INT32_MAX) continue;
+    TRY_ASSIGN(fillers[i].batch, filler_of_gap(path, walk.end, next, last_timestamp, adoption));
+    if (!first) first = walk.end;
   }
   if (adoption.log_start > out.end) {
     return Error(ErrorCode::invalid_argument,
@@ -453,9 +485,16 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
     const std::string path = io::join_path(directory, file_name(names.segments[i], FileKind::log));
     TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
     for (const uint64_t position : to_patch[i]) TRY(file->write_at(position + kEpochPosition, epoch));
+    if (const GapFiller& filler = fillers[i]; !filler.batch.empty()) {
+      TRY(file->truncate(filler.position));
+      TRY(file->write_at(filler.position, filler.batch));
+    }
     TRY(file->sync());
     out.rewritten += to_patch[i].size();
   }
+  // A new replica must know that records and markers may have been removed.
+  if (adoption.compacted && names.segments.size() > 1)
+    TRY(write_horizon(disk, directory, CompactionHorizon::at(names.segments.back())));
   EpochCache epochs;
   if (first) (void)epochs.assign(adoption.leader_epoch, *first);
   TRY(disk.replace_file(io::join_path(directory, kEpochCheckpointName), as_bytes(epochs.encode())));

@@ -101,6 +101,7 @@ struct Adoption {
   LeaderEpoch leader_epoch{0};        // written into every batch: the new cluster has its own epochs
   Offset recorded_start{0};           // the log start that the data directory has recorded for this partition
   std::optional<Offset> log_start{};  // the operator's choice; required if records below recorded_start exist
+  bool compacted = false;             // the operator says that gaps between segments come from compaction
 };
 struct Adopted {
   uint64_t batches = 0;

@@ -229,12 +229,12 @@ def move(source, target, topic, partitions, topic_id):
         if old.exists():
             shutil.rmtree(old)
         shutil.move(source.directory / f"{topic}-{p}", old)
-        adopt(old, topic_id)
+        adopt(old, topic_id, *(["--compacted"] if topic.endswith("-compact") else []))
 
 
-def adopt(directory, topic_id):
+def adopt(directory, topic_id, *options):
     done = subprocess.run(
-        [BINARY, "disk", "adopt", str(directory), "--topic-id", topic_id, "--yes"],
+        [BINARY, "disk", "adopt", str(directory), "--topic-id", topic_id, "--yes", *options],
         capture_output=True,
         text=True,
         env=OWN_ENVIRONMENT,
@@ -317,9 +317,8 @@ def test_partitions_move_to_kafka_and_back(folder):
         kafka.format()
         kafka.spawn()
         millrace.start()
-        # Millrace's cleaner must not remove records while they are compared.
-        delayed = {"cleanup.policy": "compact", "min.compaction.lag.ms": "3600000"}
-        create(millrace, {**OURS, **THEIRS, "theirs-compact": (1, delayed)})
+        # The topic is no longer compacted when it moves, but it still has the gaps.
+        create(millrace, {**OURS, **THEIRS, "theirs-compact": (1, {"cleanup.policy": "delete"})})
         ours["ours"] = fill_codecs(millrace, "ours", 3, 800)
         ours["ours-compact"] = produce(millrace, "ours-compact", 1, 500, "c", key=lambda i: f"k{i % 20}")
         ours["ours-empty"] = {0: [], 1: []}

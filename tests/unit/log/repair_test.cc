@@ -237,6 +237,20 @@ TEST_CASE("what the manifest says of a log that was changed is over") {
   CHECK_FALSE(f.disk.has(path));
 }
 
+TEST_CASE("a gap between segments is adopted only as compaction's, and then holds under any policy") {
+  Repair f;
+  for (const FileKind kind : {FileKind::log, FileKind::offset_index, FileKind::time_index})
+    f.disk.erase(f.path(f.segments[1].base_offset, kind));
+  const auto missing = static_cast<size_t>(f.segments[2].base_offset - f.segments[1].base_offset) / 2;
+  CHECK(adopt(f.disk, kDirectory, {kRepairedTopic}).code() == ErrorCode::invalid_argument);
+  CHECK_FALSE(f.disk.has(kDirectory + "/partition.metadata"));
+  REQUIRE(adopt(f.disk, kDirectory, {.topic_id = kRepairedTopic, .compacted = true}).ok());
+  CHECK(adopt(f.disk, kDirectory, {kRepairedTopic}).ok());
+  REQUIRE(f.reopen(Offset(0)).ok());
+  CHECK(f.log->log_end_offset() == Offset(80));
+  CHECK(f.readable().size() == 40 - missing + 1);
+}
+
 TEST_CASE("a damaged directory is not adopted, and nothing is changed") {
   Repair f;
   f.disk.flip_bit(f.path(f.segments[1].base_offset, FileKind::log), 100, 1);
