@@ -138,15 +138,15 @@ void ImageApplier::next_change() {
     change->image->topics().for_each(
         [&](const std::string&, const meta::TopicRef& t) { change->replanned.insert(t->id); });
   }
-  if (membership_.is_registered(*change->image)) change->replanned.merge(std::exchange(withheld_, {}));
+  const bool registered = membership_.is_registered(*change->image);
+  if (registered) change->replanned.merge(std::exchange(withheld_, {}));
   change->delta.topics.insert(change->replanned.begin(), change->replanned.end());
   // Nothing is served before this broker has registered: the registration begins new leader epochs.
   if (const meta::Broker* self = change->image->broker(config_.node_id)) {
-    if (!membership_.is_registered(*change->image)) host_.missing().expect(self->log_dirs);
-    if (membership_.is_registered(*change->image))
-      change->keeps_moved = !strays_reported_ && membership_.started_from_backup();
+    if (!registered) host_.missing().expect(self->log_dirs);
+    if (registered) change->keeps_moved = !strays_reported_ && membership_.started_from_backup();
     for (const Uuid& id : change->delta.topics) plan_topic(*change, id);
-    if (membership_.is_registered(*change->image)) {
+    if (registered) {
       change->strays = host_.found().take_strays(*change->image);
       if (!std::exchange(strays_reported_, true)) {
         host_.found().report_strays(*change->image);

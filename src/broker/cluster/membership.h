@@ -36,7 +36,7 @@ class BrokerRegistration {
 
   BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                      const PartitionHost& host, MetadataLedger& metadata, const QuorumIdentity& identity,
-                     const Discovery& discovery, ControllerChannel& controller, Events events);
+                     Discovery& discovery, ControllerChannel& controller, Events events);
 
   /// Call it when the metadata log gets a leader or loses it (kNoBroker). The registration begins with the
   /// first leader.
@@ -90,7 +90,7 @@ class BrokerRegistration {
   const PartitionHost& host_;
   MetadataLedger& ledger_;
   const QuorumIdentity& identity_;
-  const Discovery& discovery_;
+  Discovery& discovery_;
   ControllerChannel& controller_;
   const Events events_;
   const std::shared_ptr<partition::Lease> lease_ = std::make_shared<partition::Lease>();

@@ -57,12 +57,17 @@ void Discovery::step(BrokerId leader) {
   if (cleared_) store_addresses(leader != kNoBroker);
 }
 
-// A voter must hear every node that could show it to be outdated. The others only look for the leader, and take the
-// nodes in turns: if all asked all, an election would cost a large cluster two more sockets for each pair of nodes.
-std::set<BrokerId> Discovery::nodes_to_search() {
+std::set<BrokerId> Discovery::known_nodes() const {
   std::set<BrokerId> known;
   for (const ledger::NodeAddress& a : peers_.addresses()) known.insert(a.node);
   for (const auto& [node, hints] : hints_) known.insert(node);
+  return known;
+}
+
+// A voter must hear every node that could show it to be outdated. The others only look for the leader, and take the
+// nodes in turns: if all asked all, an election would cost a large cluster two more sockets for each pair of nodes.
+std::set<BrokerId> Discovery::nodes_to_search() {
+  std::set<BrokerId> known = known_nodes();
   const raft::VoterSet members = membership();
   if (members.is_voter(config_.node_id)) return known;
   std::set<BrokerId> chosen(members.voters.begin(), members.voters.end());
@@ -78,6 +83,10 @@ std::set<BrokerId> Discovery::nodes_to_search() {
 
 void Discovery::ask(BrokerId node) {
   probe_node(node, kUrgentGapMs);
+}
+
+void Discovery::ask_all() {
+  for (const BrokerId node : known_nodes()) ask(node);
 }
 
 void Discovery::ask_voters() {
@@ -306,11 +315,14 @@ const Discovery::Probe* Discovery::rival() const {
 }
 
 const ledger::HelloReply* Discovery::committed_beyond(LogIndex index) const {
+  const ledger::HelloReply* furthest = nullptr;
   for (const auto& [address, p] : probes_) {
-    if (p.reply && is_member(*p.reply) && p.reply->node != config_.node_id && p.reply->committed > index)
-      return &*p.reply;
+    if (!p.reply || !is_member(*p.reply) || p.reply->node == config_.node_id || p.reply->committed <= index)
+      continue;
+    furthest = &*p.reply;
+    index = furthest->committed;
   }
-  return nullptr;
+  return furthest;
 }
 
 const ledger::Founding* Discovery::successor() const {

@@ -57,6 +57,7 @@ class Discovery {
   void step(BrokerId leader);
   /// Sends a request to `node` soon.
   void ask(BrokerId node);
+  void ask_all();
   void ask_voters();
   /// Lets the ClusterClock compare the clocks of the nodes, and sends the requests that it needs.
   void compare_clocks();
@@ -70,7 +71,7 @@ class Discovery {
 
   /// Whether `node` has answered this process.
   bool has_answered(BrokerId node) const { return answered_.contains(node); }
-  /// The answer of a node of this quorum that has committed entries after `index`; null if there is none.
+  /// The answer of the node of this quorum that has committed the most entries after `index`; null if there is none.
   const ledger::HelloReply* committed_beyond(LogIndex index) const;
   /// A quorum that has replaced this node's; null if no answer names one.
   const ledger::Founding* successor() const;
@@ -87,6 +88,7 @@ class Discovery {
     std::optional<ledger::HelloReply> reply;  // to that request
   };
 
+  std::set<BrokerId> known_nodes() const;
   /// The nodes that this step asks while there is no leader.
   std::set<BrokerId> nodes_to_search();
   void probe(const io::Endpoint& at, int64_t gap_ms);
