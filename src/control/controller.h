@@ -165,6 +165,7 @@ class Controller {
     LogIndex applied{0};
     bool told_damage = false;  // true once a heartbeat has filled in `damaged`
     std::set<PartitionKey> damaged = {};
+    bool awaits_fencing = false;  // the broker is lost, and expire_sessions() fences it in a later turn
   };
   /// The log entries of a broker's registration and of the start of its shutdown.
   struct Milestones {
@@ -177,6 +178,8 @@ class Controller {
   // Sessions (sessions.cc). A broker that has not yet sent a heartbeat to this controller gets a full session
   // timeout.
   bool has_session(BrokerId broker, Now now);
+  /// Whether a replica is on a lost broker that the image still shows as alive. Elections wait for its fencing.
+  bool awaits_fencing(const PartitionKey& key) const;
   Outcome check_registration(const RegisterBroker& request, Now now);
   void expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out);
   void elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked& out);

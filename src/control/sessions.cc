@@ -15,9 +15,6 @@
 namespace millrace::control {
 namespace {
 
-// Session::heard_mono_ms of a lost broker that expire_sessions() fences in a later turn.
-constexpr int64_t kAwaitsFencing = INT64_MIN / 2;
-
 // Damaged replicas that are handled per heartbeat of a broker: each costs a new leader epoch and a full copy.
 constexpr size_t kGivenUpAtOnce = 16;
 
@@ -42,7 +39,15 @@ bool Controller::has_session(BrokerId broker, Now now) {
     if (known == nullptr || known->fenced) return false;
     at = sessions_.emplace(broker, Session{now.mono_ms}).first;
   }
-  return now.mono_ms - at->second.heard_mono_ms < view(image_).broker_number("broker.session.timeout.ms");
+  return !at->second.awaits_fencing &&
+         now.mono_ms - at->second.heard_mono_ms < view(image_).broker_number("broker.session.timeout.ms");
+}
+
+bool Controller::awaits_fencing(const PartitionKey& key) const {
+  return std::ranges::any_of(image_.partition(key.topic, key.partition)->replicas, [this](BrokerId id) {
+    const auto at = sessions_.find(id);
+    return at != sessions_.end() && at->second.awaits_fencing;
+  });
 }
 
 void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out) {
@@ -50,10 +55,10 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
   image_.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
     if (!b->fenced && !alone_.contains(id) && !has_session(id, now)) lost.push_back(id);
   });
-  // A controller that handled a whole zone at once would be silent for so long that it lost its leadership.
+  // A controller that handled a whole zone at once would answer no heartbeat for seconds.
   fenced_replicas_ = 0;
   for (const BrokerId b : lost) {
-    sessions_[b].heard_mono_ms = kAwaitsFencing;
+    sessions_[b].awaits_fencing = true;
     if (fenced_replicas_ >= limits_.fenced_replicas_per_tick) continue;
     fence(draft, rules, b, lost);
     out.fenced.push_back(b);
@@ -61,10 +66,11 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
   // The session of a fenced broker only prevents another process from registering with its id.
   const int64_t timeout = view(image_).broker_number("broker.session.timeout.ms");
   std::erase_if(sessions_, [&](const auto& s) {
-    return now.mono_ms - s.second.heard_mono_ms >= timeout && !contains(lost, s.first);
+    return (s.second.awaits_fencing || now.mono_ms - s.second.heard_mono_ms >= timeout) &&
+           !contains(lost, s.first);
   });
   for (const auto& [id, s] : sessions_) {
-    out.next_mono_ms = std::min(out.next_mono_ms, s.heard_mono_ms + timeout);
+    out.next_mono_ms = std::min(out.next_mono_ms, s.awaits_fencing ? now.mono_ms : s.heard_mono_ms + timeout);
   }
 }
 
@@ -207,7 +213,8 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
 
   const meta::Broker& broker = *image_.broker(request.broker);
   Session& session = sessions_[request.broker];
-  const bool awaited_fencing = std::exchange(session.heard_mono_ms, now.mono_ms) == kAwaitsFencing;
+  session.heard_mono_ms = now.mono_ms;
+  const bool awaited_fencing = std::exchange(session.awaits_fencing, false);
   session.applied = std::max(session.applied, request.applied);
   session.told_damage = true;
   session.damaged.clear();
@@ -268,7 +275,7 @@ Decision<BrokerUnreachableReply> Controller::handle(const BrokerUnreachable& req
   sessions_.erase(request.broker);
   if (was_fenced) return decision;  // its next incarnation can register at once
   if (fenced_replicas_ >= limits_.fenced_replicas_per_tick) {
-    sessions_[request.broker].heard_mono_ms = kAwaitsFencing;
+    sessions_[request.broker].awaits_fencing = true;
     return decision;
   }
   Draft draft(image_);

@@ -1,17 +1,10 @@
 #include "client/admin/configs.h"
 
+#include "client/admin/config_codes.h"
 #include "wire/messages/incremental_alter_configs.h"
 
 namespace millrace::client {
 namespace {
-
-// Resource types and operations in the protocol.
-constexpr int8_t kTopicResource = 2;
-constexpr int8_t kBrokerResource = 4;
-constexpr int8_t kLoggerResource = 8;
-constexpr int8_t kGroupResource = 32;
-constexpr int8_t kSetOperation = 0;
-constexpr int8_t kDeleteOperation = 1;
 
 struct WireResource {
   int8_t type = 0;

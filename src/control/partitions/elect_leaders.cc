@@ -32,6 +32,8 @@ bool is_reset(ElectionType type) {
 }  // namespace
 
 Outcome Controller::elect(Draft& draft, TopicRules& rules, const PartitionKey& key, ElectionType type) const {
+  if (awaits_fencing(key))
+    return {ErrorCode::request_timed_out, "A broker of this partition is being fenced."};
   if (type == ElectionType::preferred) return elect_preferred(draft, rules, key);
   UncleanRecovery recovery(draft, key, rules.of(*image_.topic(key.topic)), reported_logs_);
   return is_reset(type) ? recovery.reset() : recovery.elect();
@@ -47,7 +49,7 @@ void Controller::elect_by_logs(Draft& draft, TopicRules& rules, BrokerId reporte
   // Every broker that can be elected sends heartbeats, so it is enough to look at the sender's partitions.
   const PartitionSet& own = index_.replicas_on(reporter);
   (own.size() < index_.leaderless().size() ? own : index_.leaderless()).scan([&](const PartitionKey& key) {
-    if (!own.contains(key) || !index_.leaderless().contains(key)) return true;
+    if (!own.contains(key) || !index_.leaderless().contains(key) || awaits_fencing(key)) return true;
     const PartitionRules& rule = rules.of(*image_.topic(key.topic));
     const meta::Partition& p = *image_.partition(key.topic, key.partition);
     if ((!rule.unclean && !p.elr.empty()) || std::ranges::any_of(p.replicas, is_starting)) return true;
@@ -84,10 +86,16 @@ Decision<ElectLeadersReply> Controller::handle(const ElectLeaders& request, Now)
   } else if (known_type) {
     const PartitionSet& wanting =
         request.type == ElectionType::preferred ? index_.not_preferred() : index_.leaderless();
-    size_t elected = 0;  // failures do not count, or they would hide the same partitions from every request
+    // Failures do not end the search, or they would hide the same partitions from every request.
+    size_t elected = 0;
+    size_t failed = 0;
     wanting.scan([&](const PartitionKey& key) {
       Outcome outcome = elect(draft, rules, key, request.type);
-      if (outcome.ok()) ++elected;
+      if (outcome.ok()) {
+        ++elected;
+      } else if (++failed > limits_.partitions_per_request) {
+        return true;
+      }
       decision.reply.partitions.push_back(
           {{image_.topic(key.topic)->name, key.partition}, std::move(outcome)});
       return elected < limits_.partitions_per_request;

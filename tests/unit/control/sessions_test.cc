@@ -239,6 +239,34 @@ TEST_CASE("a broker that is back before its turn to be fenced leads again") {
   CHECK(c.partition("t").leader == BrokerId(2));
 }
 
+TEST_CASE("a requested election does not choose a broker that awaits its fencing") {
+  Cluster c(3, {}, {.fenced_replicas_per_tick = 1});
+  c.create("t", {{2, 3}, {1, 3}}, {{"min.insync.replicas", "1"}});
+  c.crash(2);
+  (void)c.restart(2);
+  REQUIRE(c.alter("t", 0, {2, 3}).outcome.ok());
+  (void)c.pass(0);
+  for (const int32_t id : {1, 2})
+    (void)c.run(BrokerUnreachable{BrokerId(id), c.broker(id).epoch, BrokerId(3), c.broker(3).epoch});
+  REQUIRE_FALSE(c.broker(2).fenced);
+  (void)c.run(ElectLeaders{ElectionType::preferred, std::nullopt});
+  CHECK(c.partition("t").leader == BrokerId(3));
+}
+
+TEST_CASE("an election of all leaders limits its successes and its failures separately") {
+  Cluster c(3, {}, {.partitions_per_request = 2});
+  for (const char* topic : {"a", "b", "c"}) c.create(topic, {{1, 3}, {2, 3}}, {{"min.insync.replicas", "1"}});
+  c.crash(1);
+  c.crash(2);
+  (void)c.restart(2);
+  for (const char* topic : {"a", "b", "c"}) REQUIRE(c.alter(topic, 1, {2, 3}).outcome.ok());
+  const ElectLeaders all{ElectionType::preferred, std::nullopt};
+  (void)c.run(all);
+  CHECK(c.controller().index().led_by(BrokerId(2)) == 2);
+  CHECK(c.run(all).partitions.size() == 2 + 1);
+  CHECK(c.controller().index().led_by(BrokerId(2)) == 3);
+}
+
 TEST_CASE("the session timeout is a setting") {
   Cluster c(2, {{"broker.session.timeout.ms", "500"}});
   CHECK(c.pass(499).fenced.empty());

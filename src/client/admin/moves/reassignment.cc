@@ -21,8 +21,6 @@ constexpr int64_t kDisplacedMs = 5'000;
 // Longer than a restart of the leader's broker usually takes.
 constexpr int64_t kLeaderlessMs = 30'000;
 
-constexpr size_t kElectionsPerRequest = 10'000;  // the controller stops after so many
-
 enum class Stage : uint8_t { pending, moving, done, failed };
 
 struct Item {
@@ -255,17 +253,20 @@ Result<std::vector<Election>> elect_leaders(Session& session,
     }
     return out;
   };
-  const bool changes_all =
-      !which && (type == wire::ElectionType::preferred || type == wire::ElectionType::unclean);
-  const auto succeeded = [](const Election& e) { return e.error == ErrorCode::none; };
-  for (std::vector<Election> all;;) {
+  if (which || (type != wire::ElectionType::preferred && type != wire::ElectionType::unclean))
+    return with_retries(session, deadline_mono_ms, ask);
+  // Controllers limit the elections of one request, so it is repeated while it elects new leaders.
+  std::vector<Election> all;
+  for (std::set<TopicPartition> elected;;) {
     TRY_ASSIGN(const std::vector<Election> some, with_retries(session, deadline_mono_ms, ask));
-    const bool is_last =
-        !changes_all || some.size() < kElectionsPerRequest || std::ranges::none_of(some, succeeded);
-    // The next response has the failed elections again.
+    const size_t before = all.size();
+    for (const Election& e : some) {
+      if (e.error == ErrorCode::none && elected.insert(e.partition).second) all.push_back(e);
+    }
+    if (all.size() > before) continue;
     std::ranges::copy_if(some, std::back_inserter(all),
-                         [&](const Election& e) { return is_last || succeeded(e); });
-    if (is_last) return all;
+                         [&](const Election& e) { return !elected.contains(e.partition); });
+    return all;
   }
 }
 

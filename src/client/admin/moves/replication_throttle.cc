@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/contains.h"
+#include "client/admin/config_codes.h"
 #include "client/admin/configs.h"
 #include "wire/messages/describe_configs.h"
 #include "wire/messages/incremental_alter_configs.h"
@@ -14,10 +15,6 @@
 namespace millrace::client {
 namespace {
 
-constexpr int8_t kTopicType = 2;
-constexpr int8_t kBrokerType = 4;
-constexpr int8_t kSet = 0;
-constexpr int8_t kDelete = 1;
 constexpr const char* kLeaderReplicas = "leader.replication.throttled.replicas";
 constexpr const char* kFollowerReplicas = "follower.replication.throttled.replicas";
 constexpr const char* kLeaderRate = "leader.replication.throttled.rate";
@@ -31,7 +28,7 @@ void alter_key(Alter& request, int8_t type, const std::string& name, const char*
   if (resources.empty() || resources.back().resource_type != type || resources.back().resource_name != name) {
     resources.push_back({type, name, {}});
   }
-  const int8_t operation = value ? kSet : kDelete;
+  const int8_t operation = value ? kSetOperation : kDeleteOperation;
   resources.back().configs.push_back({key, operation, std::move(value)});
 }
 
@@ -56,7 +53,7 @@ Result<std::set<std::string>> throttled_topics(Session& session, const std::vect
   wire::DescribeConfigsRequest request;
   for (const std::string& t : topics) {
     auto& r = request.resources.emplace_back();
-    r.resource_type = kTopicType;
+    r.resource_type = kTopicResource;
     r.resource_name = t;
     r.configuration_keys = std::vector<std::string>{kLeaderReplicas, kFollowerReplicas};
   }
@@ -91,15 +88,16 @@ Status set_throttle(Session& session, const ClusterState& state, const std::vect
   }
   Alter request;
   for (const auto& [topic, replicas] : topics) {
-    alter_key(request, kTopicType, topic, kLeaderReplicas, fmt::format("{}", fmt::join(replicas.first, ",")));
-    alter_key(request, kTopicType, topic, kFollowerReplicas,
+    alter_key(request, kTopicResource, topic, kLeaderReplicas,
+              fmt::format("{}", fmt::join(replicas.first, ",")));
+    alter_key(request, kTopicResource, topic, kFollowerReplicas,
               fmt::format("{}", fmt::join(replicas.second, ",")));
   }
   for (const int32_t b : brokers) {
     if (!state.brokers.contains(b)) continue;
     const std::string name = std::to_string(b);
-    alter_key(request, kBrokerType, name, kLeaderRate, std::to_string(bytes_per_second));
-    alter_key(request, kBrokerType, name, kFollowerRate, std::to_string(bytes_per_second));
+    alter_key(request, kBrokerResource, name, kLeaderRate, std::to_string(bytes_per_second));
+    alter_key(request, kBrokerResource, name, kFollowerRate, std::to_string(bytes_per_second));
   }
   return send_alter(session, request);
 }
@@ -119,14 +117,14 @@ Status lift_throttle(Session& session, const std::vector<TopicPartition>& partit
   Alter request;
   for (const std::string& name : names) {
     if (throttled.erase(name) == 0) continue;
-    alter_key(request, kTopicType, name, kLeaderReplicas, std::nullopt);
-    alter_key(request, kTopicType, name, kFollowerReplicas, std::nullopt);
+    alter_key(request, kTopicResource, name, kLeaderReplicas, std::nullopt);
+    alter_key(request, kTopicResource, name, kFollowerReplicas, std::nullopt);
   }
   // Moves of another command may still need the rates.
   if (throttled.empty()) {
     for (const auto& [id, b] : state.brokers) {
-      alter_key(request, kBrokerType, std::to_string(id), kLeaderRate, std::nullopt);
-      alter_key(request, kBrokerType, std::to_string(id), kFollowerRate, std::nullopt);
+      alter_key(request, kBrokerResource, std::to_string(id), kLeaderRate, std::nullopt);
+      alter_key(request, kBrokerResource, std::to_string(id), kFollowerRate, std::nullopt);
     }
   }
   return send_alter(session, request);
