@@ -8,6 +8,8 @@ namespace {
 
 // Positions in the batch header (record/batch.h).
 constexpr size_t kCrcAt = 17;
+constexpr size_t kBaseTimestampAt = 27;
+constexpr size_t kMaxTimestampAt = 35;
 constexpr size_t kProducerIdAt = 43;
 constexpr size_t kProducerEpochAt = 51;
 constexpr size_t kSequenceAt = 53;
@@ -25,10 +27,9 @@ void ProduceCalls::prepare(Bytes& frame, int64_t due_ns) {
   for (const ProduceFrame::Spot& spot : options_.frame.spots) {
     store_be(frame.data() + spot.partition_at, options_.partitions[next_]);
     uint8_t* batch = frame.data() + spot.batch_at;
-    const bool stamped = options_.stamped && options_.frame.stamp_offset > 0;
-    if (stamped) {
-      store_be(batch + options_.frame.stamp_offset, kStampMagic);
-      store_be(batch + options_.frame.stamp_offset + sizeof(kStampMagic), due_ns);
+    if (options_.stamped) {
+      store_be(batch + kBaseTimestampAt, stamp_of(due_ns));
+      store_be(batch + kMaxTimestampAt, stamp_of(due_ns));
     }
     if (!sequences_.empty()) {
       int32_t& sequence = sequences_[next_];
@@ -37,7 +38,7 @@ void ProduceCalls::prepare(Bytes& frame, int64_t due_ns) {
       store_be(batch + kSequenceAt, sequence);
       sequence = record::advance_sequence(sequence, options_.records);
     }
-    if (stamped || !sequences_.empty()) {
+    if (options_.stamped || !sequences_.empty()) {
       const ByteView covered(batch + record::kCrcStart, spot.batch_bytes - record::kCrcStart);
       store_be(batch + kCrcAt, crc32c(covered));
     }

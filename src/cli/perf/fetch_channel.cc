@@ -34,6 +34,13 @@ FetchChannel::FetchChannel(const SocketPtr& socket, Options options, Tally& tall
   buffer_.resize(kBufferBytes);
 }
 
+std::vector<FetchPosition> FetchChannel::positions() const {
+  std::vector<FetchPosition> out;
+  out.reserve(positions_.size());
+  for (const Position& p : positions_) out.push_back({p.partition, p.offset});
+  return out;
+}
+
 void FetchChannel::ask() {
   ASSERT(!asked_);
   asked_positions_.clear();
@@ -248,9 +255,7 @@ Result<bool> FetchChannel::read_batch() {
     return true;
   }
   // How much of the batch must be in the buffer.
-  const size_t needed = options_.verify    ? static_cast<size_t>(whole)
-                        : options_.stamped ? std::min<size_t>(static_cast<size_t>(whole), 256)
-                                           : kBatchHeaderSize;
+  const size_t needed = options_.verify ? static_cast<size_t>(whole) : kBatchHeaderSize;
   if (kept() < needed) {
     make_room(needed);
     return false;
@@ -277,16 +282,7 @@ Result<bool> FetchChannel::read_batch() {
     if (visible) tally_.records += static_cast<uint64_t>(count);
     tally_.bytes += whole;
     if (options_.stamped) {
-      // A producer of this program writes its stamp at the beginning of the first value, a few varints after
-      // the batch header.
-      uint8_t magic_bytes[sizeof(kStampMagic)];
-      store_be(magic_bytes, kStampMagic);
-      const uint8_t* end = b + needed;
-      const uint8_t* at =
-          std::search(b + kBatchHeaderSize, end, magic_bytes, magic_bytes + sizeof(magic_bytes));
-      if (end - at >= static_cast<ptrdiff_t>(kStampBytes)) {
-        tally_.end_to_end.record(now_ns() - load_be<int64_t>(at + sizeof(kStampMagic)));
-      }
+      if (const auto age = age_of_stamp(load_be<int64_t>(b + 27), now_ns())) tally_.end_to_end.record(*age);
     }
   }
   skip_left_ = whole;

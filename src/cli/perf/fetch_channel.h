@@ -1,8 +1,8 @@
 // A connection that reads partitions, one Fetch at a time, with an incremental fetch session (KIP-227) if
 // `session` is set.
 //
-// Answers are parsed as they arrive. Only the batch headers are read and, with `stamped`, the send time in
-// each batch's first record. All other bytes are discarded; the kernel discards long ranges without copying
+// Answers are parsed as they arrive. Only the batch headers are read, which with `stamped` have the
+// send time. All other bytes are discarded; the kernel discards long ranges without copying
 // them. With `verify` every batch is collected completely, and its CRC and the order of offsets are checked.
 // Transaction markers and, with `read_committed`, aborted records count as bytes but not as records.
 #pragma once
@@ -39,6 +39,8 @@ class FetchChannel final : public Channel {
   bool quiet() const override { return !asked_; }
   /// Whether every partition was read to its end.
   bool at_ends() const { return reading_ == 0; }
+  /// The next offset to read in each partition.
+  std::vector<FetchPosition> positions() const;
 
  private:
   enum class State : uint8_t { head, topic, partition, batch, skip, partition_end, topic_end };

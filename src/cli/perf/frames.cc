@@ -13,6 +13,9 @@
 namespace millrace::cli::perf {
 namespace {
 
+constexpr int64_t kSomeTime = 1'700'000'000'000;
+constexpr int64_t kStampPeriodUs = int64_t{1} << 28;
+
 /// Appends to `out`, whose capacity is reused.
 class FrameWriter {
  public:
@@ -78,45 +81,40 @@ Bytes make_value(size_t size, int32_t random_percent, Noise& noise) {
 
 }  // namespace
 
+int64_t stamp_of(int64_t due_ns) {
+  return kSomeTime + 1 + due_ns / 1000 % kStampPeriodUs;
+}
+
+std::optional<int64_t> age_of_stamp(int64_t timestamp, int64_t at_ns) {
+  if (timestamp <= kSomeTime || timestamp > kSomeTime + kStampPeriodUs) return std::nullopt;
+  return (stamp_of(at_ns) - timestamp + kStampPeriodUs) % kStampPeriodUs * 1000;
+}
+
 size_t ProduceFrame::batch_bytes() const {
   size_t sum = 0;
   for (const Spot& s : spots) sum += s.batch_bytes;
   return sum;
 }
 
-Result<Bytes> make_batch(const RecordShape& shape, uint64_t seed, size_t& stamp_offset) {
-  constexpr int64_t kSomeTime = 1'700'000'000'000;
+Result<Bytes> make_batch(const RecordShape& shape, uint64_t seed) {
   Noise noise(seed);
   record::BatchBuilder builder({.codec = shape.codec, .level = record::kDefaultLevel});
-  Bytes first;
   for (int32_t i = 0; i < shape.records; ++i) {
     record::OptionalBytes key;
     Bytes key_bytes(shape.key_bytes);
     for (uint8_t& b : key_bytes) b = static_cast<uint8_t>('a' + noise.next() % 26);
     if (shape.key_bytes > 0) key = key_bytes;
     const Bytes value = make_value(shape.value_bytes, shape.random_percent, noise);
-    if (i == 0) first = value;
     builder.append(kSomeTime, key, ByteView(value));
   }
-  stamp_offset = 0;
-  if (shape.codec != record::Codec::none) {
-    record::Codecs codecs;
-    return builder.build(codecs);
-  }
-  Bytes batch = builder.build();
-  if (first.size() >= kStampBytes) {
-    const auto at = std::search(batch.begin(), batch.end(), first.begin(), first.end());
-    ASSERT(at != batch.end());
-    stamp_offset = static_cast<size_t>(at - batch.begin());
-  }
-  return batch;
+  record::Codecs codecs;
+  return builder.build(codecs);
 }
 
 ProduceFrame make_produce_frame(int16_t version, std::string_view topic, int16_t acks, int32_t timeout_ms,
-                                ByteView batch, size_t stamp_offset, size_t partitions) {
+                                ByteView batch, size_t partitions) {
   ASSERT(version >= kProduceVersionMin && version <= kProduceVersionMax);
   ProduceFrame frame;
-  frame.stamp_offset = stamp_offset;
   FrameWriter w(frame.bytes);
   w.header(wire::ApiKey::produce, version, 0);
   w.null();  // transactional id

@@ -35,10 +35,12 @@ struct RecordShape {
   record::Codec codec = record::Codec::none;
 };
 
-/// A load that measures the time from producer to consumer writes this stamp into the first bytes of every
-/// batch's first value: magic u64 | nanoseconds i64.
-inline constexpr uint64_t kStampMagic = 0x6d696c6c72616365;
-inline constexpr size_t kStampBytes = 16;
+/// To measure the time from producer to consumer, a batch carries its due time as its timestamp, which is outside
+/// the compressed bytes. The stamp counts microseconds from a day in 2023, and wraps after 268 s, so that no two
+/// timestamps differ by the default segment.ms.
+int64_t stamp_of(int64_t due_ns);
+/// Nanoseconds since a batch was due; nullopt if its timestamp is no stamp.
+std::optional<int64_t> age_of_stamp(int64_t timestamp, int64_t at_ns);
 
 struct ProduceFrame {
   struct Spot {
@@ -48,18 +50,15 @@ struct ProduceFrame {
   };
   Bytes bytes;
   std::vector<Spot> spots;  // one per partition of the request
-  /// Position of the first value in a batch; 0 if there is no room for a stamp, or the batch is compressed.
-  size_t stamp_offset = 0;
 
   size_t batch_bytes() const;
 };
 
-/// Makes a batch without producer id. Different seeds give different bytes. `stamp_offset`: as in
-/// ProduceFrame, from the batch's first byte. Errors: those of compression.
-Result<Bytes> make_batch(const RecordShape& shape, uint64_t seed, size_t& stamp_offset);
+/// Makes a batch without producer id. Different seeds give different bytes. Errors: those of compression.
+Result<Bytes> make_batch(const RecordShape& shape, uint64_t seed);
 /// A request for one topic, with the batch in each of `partitions` partitions. acks -1, 0 or 1.
 ProduceFrame make_produce_frame(int16_t version, std::string_view topic, int16_t acks, int32_t timeout_ms,
-                                ByteView batch, size_t stamp_offset, size_t partitions);
+                                ByteView batch, size_t partitions);
 /// OffsetCommit of one partition for a group without members.
 Bytes make_commit_frame(std::string_view group, std::string_view topic, int32_t partition, int64_t offset);
 

@@ -5,6 +5,7 @@
 
 #include "cli/arguments.h"
 #include "cli/perf/call_kinds.h"
+#include "cli/perf/group_member.h"
 #include "cli/perf/login.h"
 #include "cli/perf/share_consumer.h"
 #include "cli/perf/transactional_producer.h"
@@ -138,8 +139,7 @@ Result<SocketPtr> connect_to(const PerfLoad& options, Session& session, const io
 }
 
 size_t batch_size_of(const RecordShape& shape) {
-  size_t unused = 0;
-  const auto batch = make_batch(shape, 1, unused);
+  const auto batch = make_batch(shape, 1);
   return batch.ok() ? batch->size() : 0;
 }
 
@@ -195,19 +195,17 @@ Status add_producers(const PerfLoad& options, Session& session, const std::map<i
   for (size_t i = 0; i < options.connections; ++i) {
     const Leader& leader = next->second;
     if (++next == leaders.end()) next = leaders.begin();
-    size_t stamp_offset = 0;
-    TRY_ASSIGN(const Bytes batch, make_batch(shape, i + 1, stamp_offset));
+    TRY_ASSIGN(const Bytes batch, make_batch(shape, i + 1));
     scene.batch_bytes = batch.size();
     ProduceCalls::Options calls;
     calls.acks = acks;
     calls.records = shape.records;
     calls.partitions = leader.partitions;
     calls.first_partition = i * leader.partitions.size() / options.connections;
-    calls.stamped = options.kind == LoadKind::both && stamp_offset > 0;
+    calls.stamped = options.kind == LoadKind::both;
     const size_t at_once = std::min(options.produce.partitions_per_request, leader.partitions.size());
-    calls.frame =
-        make_produce_frame(leader.produce_version, options.topic, acks,
-                           static_cast<int32_t>(session.timeout_ms()), batch, stamp_offset, at_once);
+    calls.frame = make_produce_frame(leader.produce_version, options.topic, acks,
+                                     static_cast<int32_t>(session.timeout_ms()), batch, at_once);
     if (options.produce.idempotent) {
       TRY_ASSIGN(const auto producer, init_producer(session, client::Target::any()));
       calls.producer_id = producer.producer_id;
@@ -227,8 +225,7 @@ Status add_transactional_producers(const PerfLoad& options, Session& session,
                  "--partitions-per-transaction: the topic has only " + std::to_string(scene.partitions));
   }
   TRY_ASSIGN(const RecordShape shape, choose_shape(options.produce, scene));
-  size_t unused = 0;
-  TRY_ASSIGN(const Bytes bytes, make_batch(shape, 1, unused));
+  TRY_ASSIGN(const Bytes bytes, make_batch(shape, 1));
   TRY_ASSIGN(const record::BatchView batch, record::BatchView::parse(bytes));
   scene.batch_bytes = batch.size();
   TransactionalProducer::Options each;
@@ -261,6 +258,39 @@ Status add_transactional_producers(const PerfLoad& options, Session& session,
   return {};
 }
 
+/// Waits until the coordinator accepts commits: a new one may need a moment.
+Status await_coordinator(Session& session, const std::string& group, const std::string& topic) {
+  using Codes = std::map<client::TopicPartition, ErrorCode>;
+  const client::TopicPartition tp{topic, 0};
+  const int64_t deadline = session.mono_ms() + session.timeout_ms();
+  for (;;) {
+    const Result<Codes> codes = session.wait<Codes>([&](client::Done<Codes> done) {
+      client::commit_offsets(session.client(), {.group = group, .member_id = {}, .instance_id = {}},
+                             {{tp, 0}}, session.timeout_ms(), std::move(done));
+    });
+    const ErrorCode code = codes.ok() ? codes->at(tp) : codes.code();
+    if (code == ErrorCode::none) return {};
+    if (session.mono_ms() > deadline) return Error(code, "group " + group + " does not accept commits");
+    TRY(session.pause(kLeaderPollMs));
+  }
+}
+
+Status add_group_member(const PerfLoad& options, Session& session, size_t consumer,
+                        std::vector<const FetchChannel*> fetchers, LoadRun& run, LoadScene& scene) {
+  GroupMember::Options member{.group = options.group + "-" + std::to_string(consumer),
+                              .member_id = io::PosixRandom().uuid().to_string(),
+                              .topic = options.topic,
+                              .commit_interval_ms = options.fetch.commit_interval_ms,
+                              .fetchers = std::move(fetchers)};
+  TRY(await_coordinator(session, member.group, options.topic));
+  TRY_ASSIGN(const io::Endpoint endpoint,
+             endpoint_of(session, client::Target::coordinator(member.group),
+                         wire::ApiKey::consumer_group_heartbeat, GroupMember::kHeartbeatVersion));
+  TRY_ASSIGN(const SocketPtr socket, connect_to(options, session, endpoint, scene));
+  run.add(std::make_unique<GroupMember>(socket, std::move(member)));
+  return {};
+}
+
 Status add_consumers(const PerfLoad& options, Session& session, const client::TopicInfo& topic,
                      const std::map<int32_t, Leader>& leaders, LoadRun& run, LoadScene& scene) {
   TRY_ASSIGN(const Offsets begin,
@@ -270,6 +300,7 @@ Status add_consumers(const PerfLoad& options, Session& session, const client::To
     TRY_ASSIGN(end, offsets_at(session, topic, client::kLatest));
   }
   for (size_t consumer = 0; consumer < options.fetch.consumers; ++consumer) {
+    std::vector<const FetchChannel*> fetchers;
     for (const auto& [id, leader] : leaders) {
       const size_t connections = std::min(options.fetch.fetchers, leader.partitions.size());
       for (size_t c = 0; c < connections; ++c) {
@@ -279,16 +310,20 @@ Status add_consumers(const PerfLoad& options, Session& session, const client::To
         fetch.read_committed = options.fetch.read_committed;
         fetch.session = !options.fetch.no_session;
         fetch.verify = options.fetch.verify;
-        fetch.stamped = options.kind == LoadKind::both && !options.fetch.verify;
+        fetch.stamped = options.kind == LoadKind::both;
         for (size_t i = c; i < leader.partitions.size(); i += connections) {
           const client::TopicPartition tp{options.topic, leader.partitions[i]};
           fetch.positions.push_back({.partition = tp.partition, .offset = begin.at(tp).offset});
           if (options.fetch.until_end) fetch.ends.push_back(end.at(tp).offset);
         }
         TRY_ASSIGN(const SocketPtr socket, connect_to(options, session, leader.endpoint, scene));
-        run.add(std::make_unique<FetchChannel>(socket, std::move(fetch), run.fetches_tally()));
+        auto channel = std::make_unique<FetchChannel>(socket, std::move(fetch), run.fetches_tally());
+        fetchers.push_back(channel.get());
+        run.add(std::move(channel));
       }
     }
+    if (options.fetch.commit_interval_ms > 0)
+      TRY(add_group_member(options, session, consumer, std::move(fetchers), run, scene));
   }
   return {};
 }
@@ -353,23 +388,6 @@ Status add_share_consumers(const PerfLoad& options, Session& session, const clie
     run.add(std::move(consumer));
   }
   return {};
-}
-
-/// Waits until the coordinator accepts commits: a new one may need a moment.
-Status await_coordinator(Session& session, const std::string& group, const std::string& topic) {
-  using Codes = std::map<client::TopicPartition, ErrorCode>;
-  const client::TopicPartition tp{topic, 0};
-  const int64_t deadline = session.mono_ms() + session.timeout_ms();
-  for (;;) {
-    const Result<Codes> codes = session.wait<Codes>([&](client::Done<Codes> done) {
-      client::commit_offsets(session.client(), {.group = group, .member_id = {}, .instance_id = {}},
-                             {{tp, 0}}, session.timeout_ms(), std::move(done));
-    });
-    const ErrorCode code = codes.ok() ? codes->at(tp) : codes.code();
-    if (code == ErrorCode::none) return {};
-    if (session.mono_ms() > deadline) return Error(code, "group " + group + " does not accept commits");
-    TRY(session.pause(kLeaderPollMs));
-  }
 }
 
 Status add_committers(const PerfLoad& options, Session& session, LoadRun& run, LoadScene& scene) {

@@ -105,6 +105,10 @@ void add_fetch_options(CLI::App* c, perf::PerfLoad& o) {
     c->add_flag("--read-committed", o.fetch.read_committed, "Fetch with the isolation level read_committed");
     c->add_flag("--no-session", o.fetch.no_session,
                 "Use no fetch session: list every partition in every fetch");
+    c->add_option("--commit-interval-ms", o.fetch.commit_interval_ms,
+                  "Each consumer joins its own group, and commits its offsets this often")
+        ->check(CLI::Range(1, 5000));
+    c->add_option("--group", o.group, "Prefix of the names of these groups")->capture_default_str();
   }
   if (o.only_fetches()) {
     c->add_flag("--from-beginning", o.fetch.from_beginning, "Start at the oldest record instead of the end");

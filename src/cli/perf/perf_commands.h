@@ -42,6 +42,7 @@ struct FetchLoad {
   bool verify = false;
   bool read_committed = false;
   bool no_session = false;
+  int64_t commit_interval_ms = 0;  // 0: the consumers are in no group
 };
 
 struct PerfLoad {

@@ -22,11 +22,11 @@
 namespace millrace::cli::perf {
 namespace {
 
-Result<Bytes> some_batch(int32_t records, size_t value_bytes, size_t& stamp) {
+Result<Bytes> some_batch(int32_t records, size_t value_bytes) {
   RecordShape shape;
   shape.records = records;
   shape.value_bytes = value_bytes;
-  return make_batch(shape, 7, stamp);
+  return make_batch(shape, 7);
 }
 
 /// The frame's header and body, decoded by the generated codec; nothing is left over.
@@ -73,10 +73,8 @@ TEST_CASE("a histogram holds small and very large values, and what another holds
 }
 
 TEST_CASE("a produce frame is what the codec would have written, before and after it is prepared") {
-  size_t stamp = 0;
-  const auto batch = some_batch(3, 100, stamp);
+  const auto batch = some_batch(3, 100);
   REQUIRE(batch.ok());
-  REQUIRE(stamp > record::kBatchHeaderSize);
   ProduceCalls::Options options;
   options.records = 3;
   options.partitions = {4, 6, 9};
@@ -84,7 +82,7 @@ TEST_CASE("a produce frame is what the codec would have written, before and afte
   options.stamped = true;
   options.producer_id = 77;
   options.producer_epoch = 2;
-  options.frame = make_produce_frame(9, "topic", -1, 1000, *batch, stamp, 2);
+  options.frame = make_produce_frame(9, "topic", -1, 1000, *batch, 2);
   ProduceCalls calls(std::move(options));
   Bytes frame = calls.make_frame();
   std::vector<int32_t> partitions;
@@ -102,7 +100,7 @@ TEST_CASE("a produce frame is what the codec would have written, before and afte
       CHECK(view->crc_matches());
       CHECK(view->record_count() == 3);
       CHECK(view->producer_id() == ProducerId(77));
-      CHECK(load_be<int64_t>(p.records.view.data() + stamp + 8) == due);
+      CHECK(age_of_stamp(load_be<int64_t>(p.records.view.data() + 35), due + 7'000) == 7'000);
       partitions.push_back(p.index);
       sequences.push_back(view->base_sequence());
     }
@@ -197,8 +195,7 @@ FetchChannel::Options two_partitions(bool verify) {
 }
 
 TEST_CASE("fetch answers are understood however the network cuts them") {
-  size_t stamp = 0;
-  Bytes first = some_batch(3, 100, stamp).value();
+  Bytes first = some_batch(3, 100).value();
   Bytes second = first;
   record::set_base_offset(second, Offset(3));
   Bytes other = first;
@@ -239,8 +236,7 @@ TEST_CASE("fetch answers are understood however the network cuts them") {
 }
 
 TEST_CASE("verification finds a damaged record and a hole; a mad answer ends the run") {
-  size_t stamp = 0;
-  const Bytes good = some_batch(3, 100, stamp).value();
+  const Bytes good = some_batch(3, 100).value();
   const auto outcome = [](const Bytes& answer) {
     Pair sockets;
     Tally tally;
@@ -262,11 +258,10 @@ TEST_CASE("verification finds a damaged record and a hole; a mad answer ends the
 }
 
 TEST_CASE("calls keep so many under way, in order, and notice an answer out of turn") {
-  size_t stamp = 0;
-  const Bytes batch = some_batch(1, 10, stamp).value();
+  const Bytes batch = some_batch(1, 10).value();
   ProduceCalls::Options options;
   options.partitions = {0};
-  options.frame = make_produce_frame(9, "t", 1, 1000, batch, stamp, 1);
+  options.frame = make_produce_frame(9, "t", 1, 1000, batch, 1);
   Pair sockets;
   Tally tally;
   CallChannel channel(sockets.ours, std::make_unique<ProduceCalls>(std::move(options)), 2, true, tally);
