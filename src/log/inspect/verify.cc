@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "log/compaction/compaction_horizon.h"
 #include "log/directory/partition_metadata.h"
 #include "log/epoch_cache.h"
 #include "log/inspect/lost_ranges.h"
@@ -103,6 +104,7 @@ class PartitionVerifier {
   void finish_indexes(const SegmentWalk& walk, bool closed, Indexes& indexes, size_t findings_before);
   void report_damage(size_t at, const SegmentWalk& walk);
   void note_hole(const std::string& path, Offset from, Offset to);
+  bool may_be_compacted(Offset at) const { return !check_.holes_are_damage || at < compacted_end_; }
   void compare_snapshots(Offset up_to);
   void compare_snapshot(Offset at);
   void check_ends();
@@ -115,6 +117,7 @@ class PartitionVerifier {
   std::vector<Offset> snapshots_;
   size_t next_snapshot_ = 0;
   std::vector<LostRange> lost_;
+  Offset compacted_end_{0};  // the topic may have had another policy once
   std::optional<EpochCache> epochs_;
   std::set<int32_t> epochs_told_;
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
@@ -147,6 +150,8 @@ Status PartitionVerifier::list_names() {
     if (!name) {
       if (const std::optional<LostRange> lost = parse_lost_name(entry.name)) {
         lost_.push_back(*lost);
+      } else if (const auto horizon = parse_horizon_name(entry.name)) {
+        compacted_end_ = std::max(compacted_end_, horizon->compacted_end);
       } else if (entry.name.ends_with(".tmp")) {
         note(path, "left by an interrupted replacement; removed at the next start");
       }
@@ -246,14 +251,17 @@ void PartitionVerifier::see_batch(const WalkedBatch& batch, Indexes& indexes) {
   const BatchHeader& h = batch.header;
   compare_snapshots(h.base_offset);
   // Offsets that were in skipped bytes are reported with that damage.
-  if (h.base_offset > *end_ && batch.position == end_position_) note_hole(walking_, *end_, h.base_offset);
+  if (h.base_offset > *end_ && batch.position == end_position_ &&
+      (h.base_offset >= compacted_end_ || !check_.holes_are_damage))
+    note_hole(walking_, *end_, h.base_offset);
   end_ = h.next_offset();
   end_position_ = batch.position + batch.bytes.size();
   see_epoch(batch);
   if (h.is_transactional() && h.record_count > 0 && !h.is_control()) has_data_.insert(h.producer_id);
   if (const std::optional<AbortedTxn> aborted = apply_batch(producers_, h, batch.bytes, 0)) {
     // If compaction has removed all data of a transaction, the index need not say how it ended.
-    if (check_.holes_are_damage || has_data_.contains(h.producer_id)) indexes.aborted.push_back(*aborted);
+    if (!may_be_compacted(aborted->first_offset) || has_data_.contains(h.producer_id))
+      indexes.aborted.push_back(*aborted);
   }
   if (h.is_control()) has_data_.erase(h.producer_id);
   if (h.is_control()) indexes.markers.insert(h.last_offset().v);
@@ -461,7 +469,7 @@ void PartitionVerifier::finish_indexes(const SegmentWalk& walk, bool closed, Ind
   for (const AbortedTxn& txn : x.aborted) {
     const bool known = std::ranges::any_of(x.txns, [&](const AbortedTxn& t) {
       // Retention or compaction may have removed its beginning.
-      const bool may_begin_earlier = !check_.holes_are_damage || t.first_offset < verdict_.start;
+      const bool may_begin_earlier = may_be_compacted(t.first_offset) || t.first_offset < verdict_.start;
       return t.producer_id == txn.producer_id && t.last_offset == txn.last_offset &&
              (t.first_offset == txn.first_offset || (may_begin_earlier && t.first_offset < txn.first_offset));
     });

@@ -1,5 +1,6 @@
 // The rules of compaction, one by one.
 #include "compaction_fixture.h"
+#include "log/inspect/verify.h"
 
 namespace millrace::log {
 namespace {
@@ -552,6 +553,20 @@ TEST_CASE("offsets in holes are read from what follows; timestamps are found") {
     CHECK((*at)->offset == Offset(expected));
   }
   CHECK((*f.log->reader().offset_of_max_timestamp())->offset == Offset(29));
+}
+
+TEST_CASE("the holes of an earlier compaction are no damage under another policy") {
+  CompactionFixture f;
+  f.open();
+  for (const char* key : {"a", "b", "b"}) f.append_keyed({{key, "v"}});
+  f.settle();
+  f.compact();
+  PartitionCheck check;
+  check.holes_are_damage = true;
+  REQUIRE(write_horizon(f.disk, kDirectory, CompactionHorizon::at(Offset(3))).ok());
+  CHECK(verify_partition(f.disk, kDirectory, check)->findings.damages == 0);
+  REQUIRE(write_horizon(f.disk, kDirectory, CompactionHorizon::at(Offset(1))).ok());
+  CHECK(verify_partition(f.disk, kDirectory, check)->findings.damages == 1);
 }
 
 TEST_CASE("the greatest timestamp is that of a record, also when an empty batch has a greater one") {
