@@ -65,7 +65,8 @@ void report_unassigned(const View& view, const PartitionHost& host, control::Reg
 BrokerRegistration::BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config,
                                        const ViewPublisher& views, const PartitionHost& host,
                                        MetadataLedger& metadata, const QuorumIdentity& identity,
-                                       Discovery& discovery, ControllerChannel& controller, Events events)
+                                       const Discovery& discovery, ControllerChannel& controller,
+                                       Events events)
     : env_(env),
       config_(config),
       views_(views),
@@ -286,22 +287,20 @@ void BrokerRegistration::watch_lease() {
 }
 
 // An operator can reset the partitions of a broker that seems dead. So a broker that has missed metadata must not
-// acknowledge records of which it has the only copy. After a pause, it first needs some time to find that out.
+// acknowledge records of which it has the only copy. After a pause, only the controller can tell it that it
+// has missed nothing: the other nodes may have restarted, or may not answer.
 void BrokerRegistration::watch_lone_leaders(int64_t now_ms) {
   // A longer time between two steps shows that the process did not run.
   const int64_t session_ms = config_.setting_int(views_.image(), "broker.session.timeout.ms");
   const int64_t pause_ms = std::clamp(session_ms - kLeaseStepMs, 2 * kLeaseStepMs, kPauseMsMax);
-  if (now_ms - std::exchange(watched_ms_, now_ms) > pause_ms) awake_since_ms_ = now_ms;
-  // Messages that have waited in the sockets can look like those of a leader for two election timeouts.
-  const bool is_awake = now_ms - awake_since_ms_ >= 3 * config_.election_timeout_ms;
+  if (now_ms - std::exchange(watched_ms_, now_ms) > pause_ms) slept_past_session_ = true;
   if (!lease_->session_over(now_ms)) {
+    slept_past_session_ = false;
     missed_index_ = LogIndex(0);
-  } else {
-    if (!is_awake) discovery_.ask_all();  // any node may be the only witness that is left
-    if (const ledger::HelloReply* witness = discovery_.committed_beyond(missed_index_))
-      missed_index_ = witness->committed;
+  } else if (const ledger::HelloReply* witness = discovery_.committed_beyond(missed_index_)) {
+    missed_index_ = witness->committed;
   }
-  lease_->lead_alone_until(is_awake && !is_left_behind() ? now_ms + pause_ms : INT64_MIN);
+  lease_->lead_alone_until(slept_past_session_ || is_left_behind() ? INT64_MIN : now_ms + pause_ms);
 }
 
 bool BrokerRegistration::is_left_behind() const {

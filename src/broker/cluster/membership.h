@@ -36,7 +36,7 @@ class BrokerRegistration {
 
   BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                      const PartitionHost& host, MetadataLedger& metadata, const QuorumIdentity& identity,
-                     Discovery& discovery, ControllerChannel& controller, Events events);
+                     const Discovery& discovery, ControllerChannel& controller, Events events);
 
   /// Call it when the metadata log gets a leader or loses it (kNoBroker). The registration begins with the
   /// first leader.
@@ -90,14 +90,14 @@ class BrokerRegistration {
   const PartitionHost& host_;
   MetadataLedger& ledger_;
   const QuorumIdentity& identity_;
-  Discovery& discovery_;
+  const Discovery& discovery_;
   ControllerChannel& controller_;
   const Events events_;
   const std::shared_ptr<partition::Lease> lease_ = std::make_shared<partition::Lease>();
-  bool session_over_ = false;   // the state that was logged last
-  LogIndex missed_index_{0};    // the highest commit index of other nodes, while the session is over
-  int64_t watched_ms_ = 0;      // the last run of watch_lone_leaders()
-  int64_t awake_since_ms_ = 0;  // the end of the last pause of this process
+  bool session_over_ = false;        // the state that was logged last
+  LogIndex missed_index_{0};         // the highest commit index of other nodes, while the session is over
+  int64_t watched_ms_ = 0;           // the last run of watch_lone_leaders()
+  bool slept_past_session_ = false;  // this process was paused, and has had no session since
   HandOver hand_over_;
   std::unique_ptr<Lifecycle> lifecycle_;  // null until the metadata log has had a leader
   DirectoryReports directory_reports_;

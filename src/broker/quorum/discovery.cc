@@ -57,17 +57,12 @@ void Discovery::step(BrokerId leader) {
   if (cleared_) store_addresses(leader != kNoBroker);
 }
 
-std::set<BrokerId> Discovery::known_nodes() const {
-  std::set<BrokerId> known;
-  for (const ledger::NodeAddress& a : peers_.addresses()) known.insert(a.node);
-  for (const auto& [node, hints] : hints_) known.insert(node);
-  return known;
-}
-
 // A voter must hear every node that could show it to be outdated. The others only look for the leader, and take the
 // nodes in turns: if all asked all, an election would cost a large cluster two more sockets for each pair of nodes.
 std::set<BrokerId> Discovery::nodes_to_search() {
-  std::set<BrokerId> known = known_nodes();
+  std::set<BrokerId> known;
+  for (const ledger::NodeAddress& a : peers_.addresses()) known.insert(a.node);
+  for (const auto& [node, hints] : hints_) known.insert(node);
   const raft::VoterSet members = membership();
   if (members.is_voter(config_.node_id)) return known;
   std::set<BrokerId> chosen(members.voters.begin(), members.voters.end());
@@ -83,10 +78,6 @@ std::set<BrokerId> Discovery::nodes_to_search() {
 
 void Discovery::ask(BrokerId node) {
   probe_node(node, kUrgentGapMs);
-}
-
-void Discovery::ask_all() {
-  for (const BrokerId node : known_nodes()) ask(node);
 }
 
 void Discovery::ask_voters() {

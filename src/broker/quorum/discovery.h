@@ -57,7 +57,6 @@ class Discovery {
   void step(BrokerId leader);
   /// Sends a request to `node` soon.
   void ask(BrokerId node);
-  void ask_all();
   void ask_voters();
   /// Lets the ClusterClock compare the clocks of the nodes, and sends the requests that it needs.
   void compare_clocks();
@@ -88,7 +87,6 @@ class Discovery {
     std::optional<ledger::HelloReply> reply;  // to that request
   };
 
-  std::set<BrokerId> known_nodes() const;
   /// The nodes that this step asks while there is no leader.
   std::set<BrokerId> nodes_to_search();
   void probe(const io::Endpoint& at, int64_t gap_ms);

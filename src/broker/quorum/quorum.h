@@ -45,7 +45,7 @@ class Quorum {
   Uuid id() const;
   /// The leader of the metadata log, or kNoBroker.
   BrokerId leader() const { return leader_; }
-  Discovery& discovery() { return discovery_; }
+  const Discovery& discovery() const { return discovery_; }
   /// What keeps this node from following a leader of the metadata log, as text for the operator that continues
   /// "waiting for"; empty if nothing does.
   std::string waiting_for() const;

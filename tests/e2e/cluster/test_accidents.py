@@ -644,7 +644,7 @@ def test_duplicate(site):
 
 
 @pytest.mark.faults
-@pytest.mark.parametrize("lost_voters", [0, 2], ids=["with a quorum", "without a quorum"])
+@pytest.mark.parametrize("lost_voters", [0, 2, 3], ids=["with a quorum", "without a quorum", "without a witness"])
 def test_a_displaced_broker_acknowledges_nothing(site, lost_voters):
     broker = site.extra(4, "original", "broker")
     site.up(*site.nodes.values(), broker)
