@@ -51,12 +51,6 @@ void report_to_leader(const FetchState& fetch, FetchEntry& e, const wire::FetchR
   }
 }
 
-bool follows_racks(const FetchState& fetch) {
-  const std::optional<std::string> selector =
-      fetch.call.broker().config().setting(*fetch.call.view().image, "replica.selector.class");
-  return selector && selector->ends_with("RackAwareReplicaSelector");
-}
-
 // KIP-392.
 void prefer_replica(const FetchState& fetch, FetchEntry& e) {
   const std::vector<partition::ReplicaState> states = e.partition->as_leader().replica_states();
@@ -99,7 +93,7 @@ FetchEntry& add_entry(FetchState& fetch, const std::string& name, const Uuid& id
   const meta::Topic* topic = fetch.topics.back().known;
   FetchEntry& e = fetch.entries.emplace_back();
   e.topic = fetch.topics.size() - 1;
-  if (fetch.session) e.key = {by_id ? id.to_string() : name, p.partition};
+  if (fetch.session) e.key = {id, name, p.partition};
   e.index = p.partition;
   e.from = Offset(p.fetch_offset);
   e.bytes_max = static_cast<size_t>(std::max(p.partition_max_bytes, 0));
@@ -133,6 +127,12 @@ FetchEntry& add_entry(FetchState& fetch, const std::string& name, const Uuid& id
 
 }  // namespace
 
+bool follows_racks(const FetchState& fetch) {
+  const std::optional<std::string> selector =
+      fetch.call.broker().config().setting(*fetch.call.view().image, "replica.selector.class");
+  return selector && selector->ends_with("RackAwareReplicaSelector");
+}
+
 void add_entries(FetchState& fetch, const wire::FetchRequest& request) {
   if (fetch.replica < 0 && !request.rack_id.empty() && follows_racks(fetch)) fetch.rack = request.rack_id;
   if (!fetch.incremental) {
@@ -142,6 +142,7 @@ void add_entries(FetchState& fetch, const wire::FetchRequest& request) {
     }
     return;
   }
+  fetch.entries.reserve(fetch.by_session ? fetch.session->due.size() : fetch.session->partitions.size());
   // A session begins after the partition that had records last, so that a full answer starves none.
   if (fetch.by_session) {
     const auto due = [&](const FetchSession::Key& key) {

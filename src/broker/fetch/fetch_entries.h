@@ -16,4 +16,7 @@ FetchEntry& add_session_entry(FetchState& fetch,
 /// Checks the permissions again: the client chooses how long a fetch waits, and may lose them meanwhile.
 void authorize_again(FetchState& fetch);
 
+/// Whether consumers may be sent to a follower in their rack (replica.selector.class).
+bool follows_racks(const FetchState& fetch);
+
 }  // namespace millrace::broker

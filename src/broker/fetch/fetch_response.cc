@@ -31,7 +31,7 @@ void remember(const FetchState& fetch, const FetchEntry& e) {
     kept->second.high_watermark = e.offsets.high_watermark.v;
     kept->second.log_start = e.offsets.log_start.v;
   }
-  if (e.found.bytes > 0) fetch.session->first = {e.key.first, e.key.second + 1};
+  if (e.found.bytes > 0) fetch.session->first = {e.key.topic_id, e.key.topic, e.key.partition + 1};
 }
 
 void fill_in_offsets(const FetchState& fetch, const FetchEntry& e, FetchReply::PartitionData& p) {

@@ -13,6 +13,8 @@ namespace {
 
 constexpr int64_t kBudgetStepMs = 20;   // a cold read without budget is tried again after this time
 constexpr int64_t kWaitStepMs = 5'000;  // how often a waiting fetch checks that its client is connected
+// A new high watermark waits this long for records with which it can go to a follower. That saves every second round trip.
+constexpr int64_t kWatermarkLingerMs = 20;
 
 /// A replica's fetch in a session.
 class SessionFetch {
@@ -86,14 +88,22 @@ class FetchRun final : public partition::DataWaiter,
   void on_change(FetchEntry& e) {
     if (reading_) return;  // all partitions are looked at again afterwards
     look_again(fetch_, e);
-    if (satisfied()) look_at_all(fetch_);
-    if (satisfied() || e.cold_limit > 0 || e.at_rest) advance();
+    if (std::exchange(advancing_, true)) return;
+    // One produce request or sync changes many partitions, which should share a response.
+    loop().at_end_of_tick([self = shared_from_this()] {
+      self->advancing_ = false;
+      if (self->answered_ || self->reading_) return;
+      if (self->is_due()) look_at_all(self->fetch_);
+      self->advance();
+    });
   }
+
+  bool is_due() const { return satisfied() || fetch_.call.now().mono_ms >= deadline_ms_; }
 
   /// After every look: answers, reads what is cold, or waits.
   void advance() {
     if (answered_ || reading_ || open_logs() || read_cold()) return;
-    if (satisfied() || fetch_.call.now().mono_ms >= deadline_ms_) {
+    if (is_due()) {
       answer();
       return;
     }
@@ -106,9 +116,15 @@ class FetchRun final : public partition::DataWaiter,
                                       : e.partition->watch(shared_from_this(), i);
       }
       if (fetch_.replica >= 0) fetch_.call.loop_state().parked_replicas[fetch_.replica] = weak_from_this();
-      look_at_all(fetch_);  // for what changed before the watch
-      advance();
-      return;
+      if (!fetch_.by_session) {
+        look_at_all(fetch_);  // for what changed before the watch
+        return advance();
+      }
+    }
+    if (fetch_.by_session && std::ranges::any_of(fetch_.entries, has_news)) {
+      const int64_t latest_ms = fetch_.call.now().mono_ms + kWatermarkLingerMs;
+      if (latest_ms < deadline_ms_ && timer_ != 0) loop().cancel(std::exchange(timer_, 0));
+      deadline_ms_ = std::min(deadline_ms_, latest_ms);
     }
     if (timer_ == 0) arm_timer();
   }
@@ -148,7 +164,7 @@ class FetchRun final : public partition::DataWaiter,
   /// Starts the reads from the medium, as far as the request and the budget allow. False if there are none.
   bool read_cold() {
     if (cold_bytes_ > 0 && fetch_.replica < 0) return false;
-    const bool would_answer = satisfied() || fetch_.call.now().mono_ms >= deadline_ms_;
+    const bool would_answer = is_due();
     ColdReads planned(fetch_, would_answer);
     if (planned.empty()) {
       if (!planned.lacks_budget() || would_answer) return false;
@@ -178,9 +194,17 @@ class FetchRun final : public partition::DataWaiter,
     if (nothing_asked || fetch_.ready_bytes >= fetch_.bytes_min || cold_bytes_ > 0) return true;
     return std::ranges::any_of(fetch_.entries, [this](const FetchEntry& e) {
       if (e.error != ErrorCode::none || e.diverging || e.preferred != kNoBroker) return true;
-      // A replica gets a new high watermark at once, not with the next record.
-      return fetch_.replica >= 0 && fetch_.session && has_news(e);
+      return fetch_.by_session && has_news(e) && !may_linger(e);
     });
+  }
+
+  /// Whether the only news is a high watermark for which no consumer of the follower waits (KIP-392).
+  bool may_linger(const FetchEntry& e) const {
+    if (e.found.bytes > 0 || e.told_error || !e.told_high_watermark ||
+        e.told_log_start != e.offsets.log_start.v)
+      return false;
+    if (!followers_serve_) followers_serve_ = follows_racks(fetch_);
+    return !*followers_serve_;
   }
 
   void arm_timer() {
@@ -214,12 +238,14 @@ class FetchRun final : public partition::DataWaiter,
   }
 
   FetchState fetch_;
-  const int64_t deadline_ms_;
+  int64_t deadline_ms_;
+  mutable std::optional<bool> followers_serve_;  // looked up when it is needed
   size_t cold_bytes_ = 0;
   io::TimerId timer_ = 0;
   bool answered_ = false;
   bool watching_ = false;
-  bool reading_ = false;  // a job on the pool is running
+  bool advancing_ = false;  // at the end of this tick
+  bool reading_ = false;    // a job on the pool is running
 };
 
 void SessionWaiter::on_data(uint64_t tag) {

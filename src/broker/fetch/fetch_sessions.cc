@@ -17,17 +17,12 @@ constexpr size_t kPartitionsMax = 200'000;      // of one session; larger fetche
 constexpr size_t kClientBytesMax = 256u << 20;  // of the sessions of all clients on a loop
 constexpr size_t kPartitionBytes = 320;         // without the topic's name, which is kept twice
 
-FetchSession::Key session_key(bool by_id, const std::string& topic, const Uuid& id, int32_t partition) {
-  return {by_id ? id.to_string() : topic, partition};
-}
-
 // Adds the partitions that the request names, and removes those that it forgets.
 void update(FetchSession& session, const wire::FetchRequest& request) {
   for (const auto& t : request.topics) {
     session.name_bytes_max = std::max(session.name_bytes_max, t.topic.size());
     for (const auto& p : t.partitions) {
-      FetchSession::Partition& kept =
-          session.partitions[session_key(session.by_id, t.topic, t.topic_id, p.partition)];
+      FetchSession::Partition& kept = session.partitions[{t.topic_id, t.topic, p.partition}];
       kept.topic = t.topic;
       kept.topic_id = t.topic_id;
       // A follower drops the answer that was on its way when the leader epoch changed.
@@ -35,12 +30,11 @@ void update(FetchSession& session, const wire::FetchRequest& request) {
         kept.high_watermark.reset();
       kept.asked = p;
       kept.fresh = true;
-      if (session.of_replica)
-        session.due.insert(session_key(session.by_id, t.topic, t.topic_id, p.partition));
+      if (session.of_replica) session.due.insert({t.topic_id, t.topic, p.partition});
     }
   }
   for (const auto& t : request.forgotten_topics_data) {
-    for (const int32_t p : t.partitions) session.forget(session_key(session.by_id, t.topic, t.topic_id, p));
+    for (const int32_t p : t.partitions) session.forget({t.topic_id, t.topic, p});
   }
 }
 

@@ -40,7 +40,12 @@ struct FetchSession {
     partition::DataWatches::Id watch = 0;
     uint64_t tag = 0;
   };
-  using Key = std::pair<std::string, int32_t>;  // topic name or the id's bytes, partition
+  struct Key {
+    Uuid topic_id;      // from Fetch version 13 on
+    std::string topic;  // before it
+    int32_t partition = 0;
+    auto operator<=>(const Key&) const = default;
+  };
 
   FetchSession() = default;
   ~FetchSession();

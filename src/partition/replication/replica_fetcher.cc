@@ -11,7 +11,8 @@ constexpr int64_t kConnectBackoffMs = 50;
 // Allowed on top of replica.fetch.response.max.bytes: a single batch may be larger, and the frame holds more
 // than records.
 constexpr size_t kResponseSlack = size_t{128} << 20;
-constexpr size_t kNudgesMax = 4;  // unanswered at a time; later durable ends are sent together
+// Their answers queue behind that of the parked fetch. Beyond this number, durable ends wait for it.
+constexpr size_t kNudgesMax = 64;
 
 }  // namespace
 
@@ -106,11 +107,17 @@ void ReplicaFetcher::on_data(uint64_t tag) {
   const auto it = entries_.find(tag);
   if (closed_ || it == entries_.end()) return;
   owing_.insert(tag);
-  if (fetching_) {
-    nudge();
-  } else {
-    pump();
-  }
+  if (std::exchange(reporting_, true)) return;
+  // One sync of the journal ends for many partitions, which should share a request.
+  env_.loop->at_end_of_tick([self = shared_from_this()] {
+    self->reporting_ = false;
+    if (self->closed_) return;
+    if (self->fetching_) {
+      self->nudge();
+    } else {
+      self->pump();
+    }
+  });
 }
 
 void ReplicaFetcher::connect() {

@@ -5,7 +5,7 @@
 // One fetch is in flight at a time; the leader parks it (does not answer yet) while there is nothing new.
 // Meanwhile the leader may be waiting for this replica's new durable end (the end of its synced records).
 // That offset is sent at once, in a private tagged field of a separate fetch, which is outside the session
-// and asks for no bytes. If the offset advances the high watermark, the leader completes the parked fetch.
+// and asks for no bytes.
 //
 // A partition whose answer was an error leaves the session until its back-off is over. Otherwise the leader
 // would answer every fetch at once with the same error.
@@ -112,6 +112,7 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   std::shared_ptr<link::BrokerLink> link_;  // null after close()
   bool fetching_ = false;                   // the session's fetch is in flight
   size_t nudges_ = 0;                       // fetches in flight that only report durable ends
+  bool reporting_ = false;                  // `owing_` is sent at the end of this tick
   bool kicking_ = false;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;

@@ -1,10 +1,14 @@
 """`millrace perf` against a broker: every load runs, counts what the broker has, and says what it cannot do. No figure is
 judged."""
 
+import contextlib
 import json
 import subprocess
 
+from confluent_kafka import Consumer, TopicPartition
+
 from lib import harness
+from lib.clients.disk_client import metric
 
 SECONDS = ["--warmup", "0.2", "--seconds", "0.5"]
 
@@ -204,3 +208,25 @@ def test_refusals(broker):
     assert code == 5 and r["produce"]["errors"].get("MESSAGE_TOO_LARGE", 0) >= 5, (
         f"refused batches are counted: {(code, r.get('produce', {}).get('errors'), err)}"
     )
+
+
+def test_a_group_commits_and_times_compressed_batches(broker):
+    load = ["--create-partitions", "2", "--compression", "lz4", "--records", "10", "--idempotent", "--requests", "500"]
+    code, r, err = perf(broker, "both", *load, "--commit-interval-ms", "50")
+    assert (code, err) == (0, "")
+    assert r["fetch"]["end_to_end_us"]["count"] * 10 == r["fetch"]["records"] > 0
+    with contextlib.closing(Consumer({"bootstrap.servers": f"127.0.0.1:{broker.port}", "group.id": "perf-0"})) as consumer:
+        committed = consumer.committed([TopicPartition("perf", p) for p in range(2)], 30)
+    assert sum(p.offset for p in committed) >= r["fetch"]["records"]
+
+
+def test_a_high_watermark_costs_no_fetch_of_its_own(cluster):
+    assert cluster.create("perf", 1, config={"durability": "replicated"}) is None
+
+    def fetches():
+        return sum(metric(node, r'millrace_requests_total\{api="Fetch"\}') for node in cluster.nodes.values())
+
+    before = fetches()
+    code, r, err = perf(cluster.nodes[1], "produce", "-k", "1", "-d", "1", "--rate", "200", "--requests", "200")
+    assert (code, err) == (0, "")
+    assert 1.9 < (fetches() - before) / r["produce"]["requests"] < 3, "each of the two followers needs one fetch for a batch"

@@ -71,7 +71,7 @@ TEST_CASE("a full fetch begins a session that later ones change", "[sessions]") 
   CHECK(second.incremental);
   CHECK(second.session == first.session);
   REQUIRE(second.session->partitions.size() == 2);
-  CHECK(second.session->partitions.begin()->first.second == 1);
+  CHECK(second.session->partitions.begin()->first.partition == 1);
   const auto third = rig.open(fetch_of(id, 2, {}));
   CHECK(third.error == ErrorCode::none);
   CHECK(third.session->partitions.size() == 2);
