@@ -46,6 +46,12 @@ Status check_open_transactions(const log::Log& log, std::span<const MutableByteV
   return {};
 }
 
+int64_t charge_disk(const PartitionLog& log, std::span<const MutableByteView> batches) {
+  size_t bytes = 0;
+  for (const MutableByteView batch : batches) bytes += batch.size();
+  return log.home().tail_buffer ? log.home().tail_buffer->charge(bytes, log.config()->fsync) : 0;
+}
+
 }  // namespace
 
 Partition::Partition(Environment environment, PartitionName name, Uuid topic_id, LogHome home,
@@ -182,6 +188,7 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
         commit_.count_batches_locked(appended->batches);
         log_.mark_changed();
         local_.note_roll_locked(*appended);
+        result->throttle_ms = charge_disk(log_, batches);
         commit_.request_sync_locked(loop, (log_.config()->fsync && acks_all) || result->flush);
         local_.on_ends_locked(notices);
         if (log_->failed())

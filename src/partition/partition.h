@@ -47,6 +47,8 @@ struct Appended {
   /// Pass this number to await_commit() as Awaited::leadership_id. The number changes when this broker stops
   /// leading; the records may be truncated after that.
   uint64_t leadership_id = 0;
+  /// The producer should pause this long, so that the disk has time for the syncs of other topics.
+  int64_t throttle_ms = 0;
 };
 
 class Partition final : public std::enable_shared_from_this<Partition> {

@@ -79,7 +79,11 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
     Counter& buffer_waits = m.counter(
         "millrace_tail_buffer_waits_total",
         "Appends that had to wait for a write from the tail buffer, because the disk was too slow.", labels);
-    host.data_directories().set_metrics(directory, {sync, &direct_bytes, &buffer_waits});
+    Counter& throttles = m.counter(
+        "millrace_disk_throttled_appends_total",
+        "Appends without a sync whose producer was throttled, so that syncs of other topics stay fast.",
+        labels);
+    host.data_directories().set_metrics(directory, {sync, &direct_bytes, &buffer_waits, &throttles});
   }
 }
 

@@ -230,6 +230,7 @@ void Produce::on_append(const ProducedBatch& batch, const PartitionRef& partitio
   metrics.records_in->add(batch.records);
   partition->traffic().produced_bytes.add(batch.bytes);
   partition->traffic().produced_records.add(batch.records);
+  if (appended->throttle_ms > 0) call_.throttle(appended->throttle_ms);
   r.base_offset = appended->base_offset.v;
   // Only a topic with LogAppendTime reports the time.
   if (r.log_append_time_ms >= 0) r.log_append_time_ms = appended->log_append_time_ms;

@@ -146,7 +146,7 @@ void DataDirectories::set_up_writes(const WritePathOptions& options, const std::
     const Metrics metrics = metrics_of(path);
     tail_buffers_[index] = std::make_shared<partition::TailBuffer>(
         partition::TailBuffer::Environment{&disk_, loop_, trace_, on_storage_failure_, metrics.direct_bytes,
-                                           metrics.buffer_waits},
+                                           metrics.buffer_waits, metrics.throttles},
         options.tail_buffer, path);
   }
   writing_[index] = options.appends;

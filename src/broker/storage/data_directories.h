@@ -50,6 +50,7 @@ class DataDirectories {
     partition::SyncMetrics sync;
     Counter* direct_bytes = nullptr;
     Counter* buffer_waits = nullptr;
+    Counter* throttles = nullptr;
   };
 
   DataDirectories(io::Disk& disk, const io::Clock& clock, io::Random& random, Trace trace,

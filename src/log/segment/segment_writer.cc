@@ -53,10 +53,11 @@ bool has_large_pages(io::Disk& disk, const std::string& directory) {
 
 Status SegmentWriter::write(Segment& segment, std::span<const ByteView> pieces, size_t bytes, Now now) {
   const bool busy = is_busy(bytes, now);
-  const bool buffered = !readers_need_page_cache(now) && busy;
-  if (buffered && tail_files_ && segment.tail() == nullptr)
+  const bool has_late_readers = readers_need_page_cache(now);
+  if (busy && tail_files_ && segment.tail() == nullptr)
     segment.set_tail(tail_files_(segment.file(), segment.base_offset()));
   if (TailFile* const tail = segment.tail()) {
+    const bool buffered = busy && (!has_late_readers || tail->avoids_page_cache());
     TRY_ASSIGN(const bool taken, tail->append(segment.size_bytes(), pieces, bytes, buffered));
     if (taken) return {};
   }

@@ -236,6 +236,9 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
 
 Result<log::AppendResult> FollowerRole::append_followed(log::Log& log, ByteView records, Now now) const {
   TRY(log_.usable());
+  // Only producers can be throttled: a follower that paused would fall out of the ISR.
+  if (log_.config()->fsync && log_.home().tail_buffer)
+    (void)log_.home().tail_buffer->charge(records.size(), true);
   Result<log::AppendResult> appended = log.append_as_follower(records, now);
   if (appended.code() == ErrorCode::no_space && log_.home().state) log_.home().state->note_no_space();
   return appended;

@@ -13,6 +13,8 @@ constexpr uint64_t kWritesPerTurn = 4;
 // A file collects only so much that it is written this often between two checks. Producers fill their
 // partitions evenly, so all files come due together, and a journal write would wait behind a large burst.
 constexpr uint64_t kWritesPerCheck = 16;
+// The size of a direct write while the buffer yields to syncs, each step of which waits for one such write.
+constexpr uint64_t kYieldingWritePieces = 4;
 // With this many writes waiting in one file, one more writer is started.
 constexpr uint64_t kOverdueWrites = 2;
 // An append writes at most this share of the buffer to the page cache itself, unless it has no other way.
@@ -138,6 +140,11 @@ Status BufferedFile::seal(uint64_t size) {
   return {};
 }
 
+bool BufferedFile::avoids_page_cache() const {
+  const std::shared_ptr<TailBuffer> buffer = buffer_.lock();
+  return buffer && buffer->yields();
+}
+
 // --- the disk's threads ---
 
 bool BufferedFile::has_work_locked() const {
@@ -160,7 +167,7 @@ void BufferedFile::schedule(TailBuffer& buffer, Lock& lock) {
   const bool overdue = waiting_writes_locked() >= kOverdueWrites && !std::exchange(overdue_, true);
   lock.unlock();
   if (starts) buffer.schedule(shared_from_this());
-  if (overdue) buffer.add_writer(TailBuffer::kWritersMax);
+  if (overdue && !buffer.yields()) buffer.add_writer(TailBuffer::kWritersMax);
 }
 
 void BufferedFile::check(TailBuffer& buffer) {
@@ -203,11 +210,13 @@ void BufferedFile::prepare(TailBuffer& buffer) {
   const size_t write_bytes = buffer.write_bytes();
   Lock lock(mutex_);
   write_bytes_ = write_bytes;
-  if (!must_prepare_locked()) return;
+  const bool must_prepare = must_prepare_locked();
   const uint64_t wanted = offered_end_ + reserve_ahead_locked();
   std::shared_ptr<TailStore> store = store_;
   lock.unlock();
-  if (store == nullptr) store = buffer.open_store();
+  if (must_prepare && store == nullptr) store = buffer.open_store();
+  if (store != nullptr) store->touch_ahead();
+  if (!must_prepare) return;
   if (store != nullptr && direct_.file == nullptr) {
     if (Result<io::DirectFile> direct = plain_->open_direct(io::DirectWrites::unsynced); direct.ok())
       direct_ = std::move(*direct);
@@ -221,6 +230,8 @@ void BufferedFile::prepare(TailBuffer& buffer) {
 }
 
 Status BufferedFile::write_up_to(uint64_t end, bool may_be_direct) {
+  const std::shared_ptr<TailBuffer> buffer = buffer_.lock();
+  const bool yields = buffer && buffer->yields();
   Lock lock(mutex_);
   TRY(failure_);
   const uint64_t from = written_;
@@ -228,16 +239,17 @@ Status BufferedFile::write_up_to(uint64_t end, bool may_be_direct) {
   const uint64_t block = direct_.block_bytes;
   uint64_t direct_from = (from + block - 1) / block * block;
   uint64_t direct_to = end - end % block;
-  if (!may_be_direct || store_->held_bytes() > options_.bytes / 2 ||
+  if (!may_be_direct || (!yields && store_->held_bytes() > options_.bytes / 2) ||
       direct_to < direct_from + options_.piece_bytes)
     direct_from = direct_to = end;
   const std::shared_ptr<const TailStore> store = store_;
   lock.unlock();
   Status written = write_range(*plain_, from, direct_from);
-  if (written.ok()) written = write_range(*direct_.file, direct_from, direct_to);
+  const uint64_t step = yields ? kYieldingWritePieces * options_.piece_bytes : direct_to - direct_from;
+  for (uint64_t at = direct_from; at < direct_to && written.ok(); at += step)
+    written = write_range(*direct_.file, at, std::min(at + step, direct_to));
   if (written.ok()) written = write_range(*plain_, direct_to, end);
   if (written.ok()) written = store->check_intact();
-  const std::shared_ptr<TailBuffer> buffer = buffer_.lock();
   if (written.ok() && buffer && buffer->env_.direct_bytes != nullptr)
     buffer->env_.direct_bytes->add(direct_to - direct_from);
   lock.lock();

@@ -39,6 +39,7 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   Result<bool> append(uint64_t position, std::span<const ByteView> pieces, size_t bytes,
                       bool wanted) override;
   Status seal(uint64_t size) override;
+  bool avoids_page_cache() const override;
 
   // --- io::File ---
   Result<size_t> read_at(uint64_t position, MutableByteView out) const override;

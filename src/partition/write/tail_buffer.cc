@@ -1,6 +1,7 @@
 #include "partition/write/tail_buffer.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "partition/write/buffered_file.h"
@@ -19,6 +20,13 @@ constexpr size_t kIdleChecksMax = 30;
 constexpr size_t kPausedChecks = 300;
 // The buffer is not created if the directory has less free space than this multiple of its size.
 constexpr uint64_t kRoomForBuffers = 4;
+// Appends without syncs are heavy from this share of the buffer on, within about two checks.
+constexpr uint64_t kHeavyShare = 4;
+// Throttling begins above what files hold while they collect their writes. It reaches kThrottleMsMax where appends begin
+// to go through the page cache.
+constexpr double kThrottleFrom = 0.375;
+constexpr double kThrottleTo = 0.75;
+constexpr double kThrottleMsMax = 500;
 
 }  // namespace
 
@@ -35,6 +43,26 @@ log::TailFileFactory TailBuffer::files_of(std::string partition, const Uuid& top
   };
 }
 
+// --- sharing the disk ---
+
+bool TailBuffer::yields() const {
+  const uint64_t synced = synced_bytes_.load(std::memory_order_relaxed);
+  return synced > 0 &&
+         unsynced_bytes_.load(std::memory_order_relaxed) > std::max(synced, options_.bytes / kHeavyShare);
+}
+
+int64_t TailBuffer::charge(size_t bytes, bool synced) {
+  (synced ? synced_bytes_ : unsynced_bytes_).fetch_add(bytes, std::memory_order_relaxed);
+  if (synced || !yields()) return 0;
+  const std::lock_guard lock(mutex_);
+  const double full =
+      store_ ? static_cast<double>(store_->held_bytes()) / static_cast<double>(options_.bytes) : 0;
+  if (full <= kThrottleFrom) return 0;
+  if (env_.throttles != nullptr) env_.throttles->add();
+  const double excess = std::min(1.0, (full - kThrottleFrom) / (kThrottleTo - kThrottleFrom));
+  return static_cast<int64_t>(std::ceil(kThrottleMsMax * excess * excess));
+}
+
 // --- files ---
 
 bool TailBuffer::enroll(std::shared_ptr<BufferedFile> file) {
@@ -45,6 +73,7 @@ bool TailBuffer::enroll(std::shared_ptr<BufferedFile> file) {
     enrolled_.push_back(std::move(file));
     idle_checks_ = 0;
     if (std::exchange(checking_, true)) return true;
+    synced_bytes_ = unsynced_bytes_ = 0;  // no check has aged them
   }
   env_.loop->post([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->arm_check();
@@ -87,7 +116,7 @@ void TailBuffer::run_writer() {
     std::shared_ptr<BufferedFile> file;
     {
       const std::lock_guard lock(mutex_);
-      if (scheduled_.empty()) {
+      if (scheduled_.empty() || (writers_ > 1 && yields())) {
         --writers_;
         return;
       }
@@ -121,7 +150,10 @@ std::shared_ptr<TailStore> TailBuffer::open_store() {
   Result<std::shared_ptr<TailStore>> made =
       TailStore::create(*env_.disk, directory_, static_cast<size_t>(options_.bytes / options_.piece_bytes),
                         options_.piece_bytes);
-  if (made.ok()) return store_ = std::move(*made);
+  if (made.ok()) {
+    const std::lock_guard lock(mutex_);
+    return store_ = std::move(*made);
+  }
   env_.trace.info("{}: no tail buffer, all appends go through the page cache: {}", directory_,
                   made.error().message);
   (void)log::remove_tail_buffer(*env_.disk, directory_);  // its index names nothing
@@ -170,6 +202,8 @@ void TailBuffer::check() {
     const std::lock_guard lock(mutex_);
     while (kept_.size() > kept_since_check_) kept_.pop_front();
     kept_since_check_ = 0;
+    synced_bytes_ = synced_bytes_ / 2;
+    unsynced_bytes_ = unsynced_bytes_ / 2;
     if (paused_checks_ > 0) --paused_checks_;
     files = enrolled_;
     idle = files.empty() && ++idle_checks_ >= kIdleChecksMax;
@@ -184,6 +218,7 @@ void TailBuffer::check() {
 }
 
 Status TailBuffer::remove_store() {
+  std::shared_ptr<TailStore> store;
   const std::lock_guard files(files_mutex_);
   {
     const std::lock_guard lock(mutex_);
@@ -191,9 +226,10 @@ Status TailBuffer::remove_store() {
     if (failed_ || !enrolled_.empty())
       return Error(ErrorCode::io_error, directory_ + ": the tail buffer is still needed");
     kept_.clear();
+    store = std::exchange(store_, nullptr);
   }
-  ASSERT(store_->held_bytes() == 0);
-  store_ = nullptr;
+  ASSERT(store->held_bytes() == 0);
+  store = nullptr;
   Status removed = log::remove_tail_buffer(*env_.disk, directory_);
   if (!removed.ok()) fail(removed.error());
   return removed;

@@ -6,7 +6,11 @@
 // The buffer is a mapped file (tail_store.h). So, like the page cache, it keeps its bytes when the process is
 // killed, and loses them when the power fails. It makes nothing durable: a sync still does that.
 //
-// When the disk is slower than the producers, the page cache takes the excess (buffered_file.h). The files are
+// When the disk is slower than the producers, the page cache takes the excess (buffered_file.h). But syncs
+// would wait for seconds behind that backlog. So while topics with and without syncs share the directory, the buffer
+// yields: it makes one small write at a time, and throttles the producers that do not wait for syncs.
+//
+// The files are
 // created for the first busy log, and removed when no log has been busy for a while. Before files of a log are
 // truncated, replaced or removed, its partition must call leave(). After an error the directory is fenced
 // (taken offline), and the files stay for the next start.
@@ -51,6 +55,7 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
     std::function<void(const std::string& directory, const Error&)> on_storage_failure;
     Counter* direct_bytes = nullptr;  // may be null, like the next
     Counter* waits = nullptr;         // appends that waited for a write
+    Counter* throttles = nullptr;     // calls of charge() that asked for a pause
   };
 
   TailBuffer(Environment environment, Options options, std::string data_directory);
@@ -62,6 +67,9 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   /// frees their space. Afterwards no start restores bytes of a segment that was not appended to since. Blocks.
   /// Errors: io_error.
   Status leave(const std::string& partition);
+  /// Counts an append to any log of the directory. `synced`: its topic has durability=fsync. Returns for
+  /// how many milliseconds the producer should be throttled, usually 0. Does not block.
+  int64_t charge(size_t bytes, bool synced);
   /// Removes the files; call it when all logs are closed. Blocks. After an error they stay, because some
   /// records may be only there.
   Status close();
@@ -78,6 +86,8 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   static constexpr size_t kWritePiecesMin = 2;
   static constexpr size_t kWritePiecesMax = 16;
 
+  /// Whether recent appends with syncs were outweighed by heavy ones without.
+  bool yields() const;
   /// False if too many files use the buffer.
   bool enroll(std::shared_ptr<BufferedFile> file);
   void withdraw(const BufferedFile& file);
@@ -103,9 +113,11 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   const Options options_;
   const std::string directory_;
   std::atomic<bool> names_unsynced_ = false;  // a log was opened since the data directory was synced
+  std::atomic<uint64_t> synced_bytes_ = 0;    // of charge(); both are halved at each check
+  std::atomic<uint64_t> unsynced_bytes_ = 0;
 
-  std::mutex files_mutex_;  // held while the files are created, synced or removed
-  std::shared_ptr<TailStore> store_;
+  std::mutex files_mutex_;            // held while the files are created, synced or removed
+  std::shared_ptr<TailStore> store_;  // changed under both mutexes
 
   mutable std::mutex mutex_;  // never held across a call to the disk
   std::vector<std::shared_ptr<BufferedFile>> enrolled_;

@@ -19,23 +19,37 @@ Result<std::shared_ptr<io::File>> create_zeroed(io::Disk& disk, const std::strin
 
 Result<std::shared_ptr<TailStore>> TailStore::create(io::Disk& disk, const std::string& data_directory,
                                                      size_t pieces, size_t piece_bytes) {
-  const std::shared_ptr<TailStore> store(new TailStore(piece_bytes));
+  const std::shared_ptr<TailStore> store(new TailStore(pieces, piece_bytes));
   TRY_ASSIGN(const std::shared_ptr<io::File> buffer,
              create_zeroed(disk, io::join_path(data_directory, log::kTailBufferName), pieces * piece_bytes));
   TRY_ASSIGN(store->buffer_, buffer->map());
   TRY_ASSIGN(store->index_file_, create_zeroed(disk, io::join_path(data_directory, log::kTailIndexName),
                                                pieces * log::kTailEntryBytes));
   TRY_ASSIGN(store->index_, store->index_file_->map());
-  for (size_t i = pieces; i-- > 0;) store->free_.push_back(static_cast<uint32_t>(i));
   return store;
 }
 
 std::shared_ptr<TailPiece> TailStore::take() {
   const std::lock_guard lock(mutex_);
+  if (free_.empty() && touched_ < pieces_) free_.push_back(touched_++);
   if (free_.empty()) return nullptr;
   auto piece = std::make_shared<TailPiece>(shared_from_this(), free_.back());
   free_.pop_back();
   return piece;
+}
+
+void TailStore::touch_ahead() {
+  constexpr size_t kAheadShare = 32;
+  std::unique_lock lock(mutex_);
+  while (free_.size() < pieces_ / kAheadShare && touched_ < pieces_) {
+    const uint32_t number = touched_++;
+    lock.unlock();
+    const uint8_t zero = 0;
+    (void)buffer_->store(uint64_t{number} * piece_bytes_,
+                         {&zero, 1});  // an append would meet the error again
+    lock.lock();
+    free_.insert(free_.begin(), number);
+  }
 }
 
 TailPiece::TailPiece(std::shared_ptr<TailStore> store, uint32_t number)

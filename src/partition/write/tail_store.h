@@ -60,6 +60,8 @@ class TailStore final : public std::enable_shared_from_this<TailStore> {
   /// Null if all pieces have an owner. The piece that was released last is used first, so that light traffic
   /// touches few pages.
   std::shared_ptr<TailPiece> take();
+  /// Takes the first page faults of the next few pieces. That of a huge page stops a thread for milliseconds. Blocks.
+  void touch_ahead();
   /// The bytes of all pieces that are begun and not retired.
   uint64_t held_bytes() const { return held_.load(std::memory_order_relaxed) * piece_bytes_; }
   /// After this, a power failure brings back no piece that was retired before. Blocks.
@@ -69,8 +71,9 @@ class TailStore final : public std::enable_shared_from_this<TailStore> {
 
  private:
   friend class TailPiece;
-  explicit TailStore(size_t piece_bytes) : piece_bytes_(piece_bytes) {}
+  TailStore(size_t pieces, size_t piece_bytes) : pieces_(pieces), piece_bytes_(piece_bytes) {}
 
+  const size_t pieces_;
   const size_t piece_bytes_;
   std::shared_ptr<io::File> index_file_;
   std::unique_ptr<io::Mapping> index_;
@@ -78,6 +81,7 @@ class TailStore final : public std::enable_shared_from_this<TailStore> {
   std::atomic<uint64_t> held_{0};
   std::mutex mutex_;
   std::vector<uint32_t> free_;
+  uint32_t touched_ = 0;  // the pieces from this number on were never used, and are not in `free_`
 };
 
 }  // namespace millrace::partition

@@ -254,6 +254,32 @@ def test_slow_disk(folder, shim):
         topic.check("slow disk")
 
 
+def test_a_flood_is_throttled_beside_a_topic_that_syncs(folder, shim):
+    with Shimmed(folder, "mixed", shim, [folder / "mixed-data"]) as broker:
+        broker.settings += [SMALL_BUFFER, "log.segment.bytes=1073741824"]
+        flood, synced = Topic(broker.start(), "flood", 1, durability="replicated"), Topic(broker, "synced", -1)
+
+        def throttles():
+            return metric(broker, "millrace_disk_throttled_appends_total")
+
+        def throttles_after_a_sync():
+            for p in range(PARTITIONS):
+                assert c.produce("synced", batch_at(p, synced.acked[p]), p)[0] == 0
+                synced.acked[p] += 1
+            return throttles()
+
+        with busy(flood), broker.connect() as c:
+            broker.rule("direct flood- 1 1000000 slow 50")
+            assert not poll_until(throttles, 2, 0.1), "alone, it may use the page cache"
+            eventually(throttles_after_a_sync, 30, 0.2)
+            broker.kill()
+        assert flood.errors == []
+        broker.rule()
+        broker.start()
+        for topic in flood, synced:
+            topic.check("throttled")
+
+
 def test_power_cuts(folder, image):
     with Broker(folder, "cuts", image.path / "cuts", [SMALL_BUFFER, "log.journal.bytes=2097152"]).start() as broker:
         topic = Topic(broker, "cuts", -1, **{"segment.bytes": str(6 << 20)})

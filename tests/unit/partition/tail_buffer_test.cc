@@ -101,6 +101,27 @@ struct TailRig {
 
 }  // namespace
 
+TEST_CASE("tail buffer: a backlog throttles appends without syncs, but only beside syncs", "[tail]") {
+  TailRig r;
+  Tail tail = r.open_ready();
+  const size_t backlog = kBufferPieces * kPiece * 5 / 8;
+  REQUIRE(*tail.append(backlog));
+  CHECK(r.buffer->charge(backlog, false) == 0);
+  CHECK(r.buffer->charge(1, true) == 0);
+  CHECK(r.buffer->charge(1, false) > 0);
+  SECTION("until it is written, without the page cache") {
+    r.work();
+    CHECK(r.direct_bytes.value() >= backlog - 2 * kPiece);
+    REQUIRE(tail.file->sync().ok());
+    CHECK(r.on_disk() == bytes_at(0, tail.size));
+  }
+  SECTION("until the syncs have ended") {
+    r.loop.settle();
+    r.loop.advance(1'000);
+  }
+  CHECK(r.buffer->charge(backlog, false) == 0);
+}
+
 TEST_CASE("tail buffer: buffered bytes are read back, and survive a kill", "[tail]") {
   TailRig r;
   Tail tail = r.open_ready();
