@@ -1,25 +1,26 @@
-"""Memory that is there, and that may be written.
+"""Memory that is there.
 
 A virtual machine gets memory that it has not used for a while from its host, page by page, at many times the cost of the page itself: who
 writes first, or most, would pay for it. So memory is taken beforehand and given back at the pace at which files need it, as on a machine
 whose memory has long been in use.
 
-The kernel also makes whoever writes wait for the disk while more than a fifth of memory is unwritten: the faster broker would meet the
-disk's speed, the slower one not. As root that limit is raised for the time of the measurements, as Kafka's operators are told to do."""
+Two seconds after memory is freed, the kernel of such a machine reports it to the host, in steps that can each stop the machine or its
+disk for more than 100 ms. So rows about latency take no memory beforehand, and wait until the steps after earlier rows are over."""
 
 import contextlib
 import mmap
+import os
 import pathlib
-import sys
 import threading
+import time
 
 SHARE_OF_FREE = 0.8
 AHEAD_BYTES = 512 << 20  # given back before it is needed
 LARGE_PAGE_BYTES = 2 << 20
 LOOK_EVERY_S = 0.005
 MADV_POPULATE_WRITE = 23  # Linux 5.14; the module has no name for it
+STALL_S, CALM_S, CALM_WAIT_MAX_S = 0.015, 4.5, 40
 DIRTY_RATIO = pathlib.Path("/proc/sys/vm/dirty_ratio")
-DIRTY_PERCENT = "80"
 
 
 def figure(name):
@@ -36,10 +37,6 @@ def stock(gigabytes):
     with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS) as region:
         region.madvise(mmap.MADV_HUGEPAGE)
         region.madvise(MADV_POPULATE_WRITE)
-        if size <= AHEAD_BYTES:
-            region.madvise(mmap.MADV_DONTNEED)
-            yield  # and nobody looks at the clock beside what may be about latency
-            return
         over, before = threading.Event(), figure("Cached")
 
         def give_back():
@@ -60,16 +57,14 @@ def stock(gigabytes):
             giver.join()
 
 
-@contextlib.contextmanager
-def much_unwritten():
-    before = DIRTY_RATIO.read_text()
-    try:
-        DIRTY_RATIO.write_text(DIRTY_PERCENT)
-    except OSError:
-        print(f"vm.dirty_ratio stays at {before.strip()}: fast writers will wait for the disk", file=sys.stderr)
-        yield
-        return
-    try:
-        yield
-    finally:
-        DIRTY_RATIO.write_text(before)
+def await_calm(folder):
+    """Returns when small synced writes to `folder` have not stalled for a while, or after a time limit."""
+    path = folder / "calm"
+    began = stalled = time.monotonic()
+    with path.open("wb", buffering=0) as f:
+        while (now := time.monotonic()) - stalled < CALM_S and now - began < CALM_WAIT_MAX_S:
+            os.pwrite(f.fileno(), b"x", 0)
+            os.fdatasync(f.fileno())
+            if time.monotonic() - now > STALL_S:
+                stalled = time.monotonic()
+    path.unlink()

@@ -32,10 +32,13 @@ LOG4J = """<?xml version="1.0" encoding="UTF-8"?>
 """
 
 
-def answers(port):
+def answers(port, tls=None):
     """Whether ApiVersions v0 is answered without an error."""
     try:
-        with socket.create_connection(("127.0.0.1", port), timeout=2) as s:
+        with (
+            socket.create_connection(("127.0.0.1", port), timeout=2) as plain,
+            tls.wrap_socket(plain, server_hostname="127.0.0.1") if tls else plain as s,
+        ):
             frame = struct.pack(">hhih", 18, 0, 1, 5) + b"bench"
             s.sendall(struct.pack(">i", len(frame)) + frame)
             got = s.recv(10)
@@ -101,6 +104,7 @@ class System:
 
     stands_still = False  # while others are measured
     with_tls = False  # a single node gets an SSL listener beside its PLAINTEXT listener
+    probe_tls = None  # the SSLContext for the first port of a node, if that needs one
 
     def __init__(self, folder, base, nodes=1, cpus=None, settings=None):
         self.folder = pathlib.Path(folder)
@@ -130,6 +134,7 @@ class System:
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
         }
         (self.folder / "client.properties").write_text("\n".join(["security.protocol=SSL", *authority.settings()]))
+        return authority
 
     def client_listeners(self, node):
         return f"PLAINTEXT://127.0.0.1:{node.port}" + (f",SSL://127.0.0.1:{node.port + TLS_PORT_OFFSET}" if self.with_tls else "")
@@ -162,7 +167,7 @@ class System:
 
     def await_answer(self, node):
         deadline = time.monotonic() + START_SECONDS_MAX
-        while not answers(node.port):
+        while not answers(node.port, self.probe_tls):
             if node.process.poll() is not None or time.monotonic() > deadline:
                 raise RuntimeError(f"{self.name}: node {node.number} does not answer:\n{node.tail()}")
             time.sleep(0.002)
@@ -219,7 +224,7 @@ class Millrace(System):
         if len(self.nodes) > 1:
             voters = ",".join(f"{n.number}@127.0.0.1:{n.controller_port}" for n in self.nodes)
             settings |= {
-                "listeners": f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}",
+                "listeners": f"{self.client_listeners(node)},CONTROLLER://127.0.0.1:{node.controller_port}",
                 "controller.listener.names": "CONTROLLER",
                 "controller.quorum.voters": voters,
             }

@@ -10,6 +10,10 @@ SMALL = {"requests_per_s": 3, "cpu_us_per_request": 1 / 5}
 LARGE = {"mb_per_s": 3.5, "cpu_s_per_gb": 1 / 5, "machine_s_per_gb": 1 / 5}
 CALM = {"p50_us": 1, "p99_9_us": 1 / 5}
 RATIOS = {
+    "production/max": {"mb_per_s": 3, "cpu_s_per_produced_gb": 1 / 5},
+    "production/half/durable": {"e2e_p99_us": 1 / 3, "e2e_p99_9_us": 1 / 3},
+    "E2": {"cpu_s_per_gb": 1 / 4},
+    "E3": {"cpu_s_per_gb": 1 / 4},
     "P1": SMALL,
     "P2": SMALL,
     "P3": LARGE | {"mb_per_s": 4},
@@ -33,6 +37,7 @@ RATIOS = {
     "S1": {"clean_start_s": 1 / 20, "idle_rss_mb": 1 / 20},
 }
 FIGURES = {
+    "L3": {"p99_ratio": 3},
     "S1": {"idle_cores": 0.001},
     "M1": {"create_per_s": 20_000},
     "M1/100000": {},

@@ -4,6 +4,7 @@ A row gives, for one system, one sample: a dict with at least `rate` (larger is 
 `metrics` of a row name what is compared: (key of the sample, title, larger is better).
 """
 
+import concurrent.futures
 import contextlib
 import dataclasses
 import json
@@ -85,6 +86,7 @@ def flat(report):
         sample["cpu_us_per_request"] = cpu * 1e6 / max(requests, 1)
         sample["cpu_us_per_batch"] = sample["cpu_us_per_request"] / max(1, report["settings"].get("partitions_per_request", 1))
         sample["cpu_s_per_gb"] = cpu * 1e9 / max(volume, 1)
+        sample["cpu_s_per_produced_gb"] = cpu * 1e9 / max(direction["bytes"], 1)
         raw = report["settings"].get("payload_bytes", 0) / max(report["settings"].get("batch_bytes", 1), 1)
         sample["cpu_s_per_raw_gb"] = sample["cpu_s_per_gb"] / raw if raw else None
         sample["raw_mb_per_s"] = direction["mb_per_s"] * raw
@@ -129,6 +131,23 @@ def load(bench, system, row):
         finally:
             bench.delete_topic(system, topic)
     return sample
+
+
+def beside_flood(bench, system, row):
+    """The row's durable load alone, and then beside a topic that is written at full speed without syncs."""
+    alone = load(bench, system, row)
+    topics = bench.new_topic(row), bench.new_topic(row)
+    window = ["--warmup", 3, "--seconds", bench.seconds(row), *bench.congestion_arguments()]
+    unsynced = topic_arguments(bench, system, dataclasses.replace(row, options={}), 16, name=topics[0])
+    synced = topic_arguments(bench, system, row, row.options["partitions"], name=topics[1])
+    try:
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            flood = pool.submit(perf, bench, system, "produce", "-k", 4, "--batch-bytes", 65536, *unsynced, *window)
+            sample = flat(perf(bench, system, *row.arguments, *synced, *window))
+    finally:
+        for topic in topics:
+            bench.delete_topic(system, topic)
+    return sample | {"p99_ratio": sample["p99_us"] / alone["p99_us"], "flood_mb_per_s": flood.result()["produce"]["mb_per_s"]}
 
 
 def machine_cpu_seconds(system):
@@ -800,6 +819,16 @@ def rows():
             durable=durable,
             seconds=10,
         )
+    add(
+        "L3",
+        "durable writes at 500 requests/s beside a topic that is written at full speed without syncs",
+        [P99, ("p99_ratio", "p99 / p99 alone", False), ("flood_mb_per_s", "the other topic's MB/s", True)],
+        beside_flood,
+        p + kib + ["--rate", 500],
+        "p99 <= 3 times that alone",
+        partitions=4,
+        durable=True,
+    )
     add(
         "L1/depth1",
         "one connection, one request under way, 1 KiB",
