@@ -18,7 +18,7 @@ LOAD = ["both", *PRODUCERS.split(), "--commit-interval-ms", 1000, "--buckets"]
 WARMUP_STEP_SECONDS = 10
 WARMUP_STEPS_MAX = 60
 # A JVM is warm when the mean rate of so many steps is at most this much above that of the steps before them.
-STEADY_STEPS, STEADY_GAIN = 4, 0.03
+STEADY_STEPS, STEADY_GAIN = 6, 0.03
 RESUME_SECONDS = 8  # for a paused cluster to elect its controller again
 
 
@@ -79,32 +79,29 @@ def is_steady(rates):
 
 
 def warm_up(bench, system):
-    """Runs the load at full speed until the rate has stopped rising, and records the rates with the results."""
+    """Starts Kafka, loads it until its rate has stopped rising, and pauses it. Returns its steady requests a second."""
+    system.set_up()
     bench.warm.add((system.name, "production"))
-    if bench.quick:
-        return
     row, rates = rows()[0], []
     topic = bench.new_topic(row)
     target = [*workloads.topic_arguments(bench, system, row, 100, 3, topic), "--group", topic, *bench.congestion_arguments()]
-    while not is_steady(rates):
+    while not (rates if bench.quick else is_steady(rates)):
         if len(rates) == WARMUP_STEPS_MAX:
             raise RuntimeError(f"{system.name}: the rate is still rising: {rates}")
         report = workloads.perf(bench, system, *LOAD, *target, "--warmup", 1, "--seconds", WARMUP_STEP_SECONDS)
-        rates.append(round(report["produce"]["mb_per_s"], 1))
-        print(f"  {system.name} warms up: {rates[-1]} MB/s", flush=True)
-        if not isinstance(system, systems.Kafka):
-            break  # it only has to touch its buffers
+        rates.append(round(report["produce"]["requests_per_s"]))
+        print(f"  {system.name} warms up: {rates[-1]} requests/s", flush=True)
     bench.delete_topic(system, topic)
     (bench.o.results / f"warm-up-{system.name}.json").write_text(json.dumps(rates))
+    system.pause()
+    return statistics.mean(rates[-STEADY_STEPS:])
 
 
 def load(bench, system, row):
     arguments, options = [*row.arguments, "--group", bench.new_topic(row)], row.options
     if options.get("at_half"):
-        # Fixed at its first use, so that all rounds and systems get the same load.
-        bench.o.rate = bench.o.rate or round((bench.best_kafka("production/max", "requests_per_s") or 0) / 2)
         if not bench.o.rate:
-            raise RuntimeError("measure production/max with Kafka in the same run, or give --rate")
+            raise RuntimeError("without Kafka in the run, this row needs --rate")
         arguments += ["--rate", bench.o.rate]
         if isinstance(system, systems.Kafka):
             options = options | {"durable": False}
@@ -119,16 +116,17 @@ def measure(bench, wanted, kinds):
         for i, kind in enumerate(kinds)
     ]
     try:
+        best = max((warm_up(bench, system) for system in everyone if isinstance(system, systems.Kafka)), default=0)
+        o.rate = o.rate or round(best / 2)
         for r in range(o.pairs):
-            for position, system in enumerate(everyone if r % 2 else everyone[::-1]):  # Kafka's best rate is needed first
-                is_kafka = isinstance(system, systems.Kafka)
-                if is_kafka and r > 0:
+            for position, system in enumerate(everyone if r % 2 else everyone[::-1]):
+                if is_kafka := isinstance(system, systems.Kafka):
                     system.resume()
                     time.sleep(RESUME_SECONDS)
                 else:
                     system.set_up()
-                    warm_up(bench, system)
-                for row in wanted:
+                # The rows about latency come first, because the others leave the machine much to clean up.
+                for row in sorted(wanted, key=lambda row: "at_half" not in row.options):
                     print(f"{row.id}:", flush=True)
                     bench.measure(row, system, r, position)
                 (system.pause if is_kafka else system.stop)()
@@ -143,7 +141,7 @@ def rows():
     tail = [(f"e2e_{p.replace('.', '_')}_us", f"end to end {p} us", False) for p in ("p50", "p99", "p99.9")] + [cpu]
 
     def row(name, title, metrics, **options):
-        options |= {"partitions": 100, "copies": 3, "writes_gb": 5}
+        options |= {"partitions": 100, "copies": 3, "writes_gb": 3, "warmup_s": 8}
         return workloads.Row(f"production/{name}", title, metrics, load, LOAD, group="production", options=options)
 
     return [

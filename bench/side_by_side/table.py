@@ -125,7 +125,7 @@ def is_slower(entry):
 
 
 def text(entries, other="kafka"):
-    lines = [f"{'row':<12} {'metric':<26} {'millrace':>10} {other:>10} {'ratio':>7} {'range':>13}  {'load':>5}  marks"]
+    lines = [f"{'row':<23} {'metric':<26} {'millrace':>10} {other:>10} {'ratio':>7} {'range':>13}  {'load':>5}  marks"]
     for e in entries:
         ratio = f"{e['ratio']:.2f}x" if e["ratio"] is not None else "-"
         spread = f"{e['low']:.2f}..{e['high']:.2f}" if e["ratio"] is not None else "-"
@@ -138,7 +138,7 @@ def text(entries, other="kafka"):
             ]
         )
         lines.append(
-            f"{e['row']:<12} {e['metric']:<26} {number(e['millrace']):>10} {number(e['other']):>10} {ratio:>7} {spread:>13}  "
+            f"{e['row']:<23} {e['metric']:<26} {number(e['millrace']):>10} {number(e['other']):>10} {ratio:>7} {spread:>13}  "
             f"{e['load']:>5.1f}  {marks}"
         )
     return "\n".join(lines)
