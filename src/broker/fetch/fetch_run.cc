@@ -203,6 +203,9 @@ class FetchRun final : public partition::DataWaiter,
     if (e.found.bytes > 0 || e.told_error || !e.told_high_watermark ||
         e.told_log_start != e.offsets.log_start.v)
       return false;
+    // A successor below min.insync.replicas could not advance its high watermark, and would hide committed records.
+    const meta::Partition* state = fetch_.call.view().image->partition(e.key.topic_id, PartitionId(e.index));
+    if (state == nullptr || state->isr.size() <= e.partition->config()->min_insync_replicas) return false;
     if (!followers_serve_) followers_serve_ = follows_racks(fetch_);
     return !*followers_serve_;
   }

@@ -5,6 +5,7 @@ import contextlib
 import json
 import subprocess
 
+import pytest
 from confluent_kafka import Consumer, TopicPartition
 
 from lib import harness
@@ -220,8 +221,9 @@ def test_a_group_commits_and_times_compressed_batches(broker):
     assert sum(p.offset for p in committed) >= r["fetch"]["records"]
 
 
-def test_a_high_watermark_costs_no_fetch_of_its_own(cluster):
-    assert cluster.create("perf", 1, config={"durability": "replicated"}) is None
+@pytest.mark.parametrize("min_insync", [2, 3])
+def test_a_high_watermark_needs_its_own_fetch_only_without_a_spare_replica(cluster, min_insync):
+    assert cluster.create("perf", 1, config={"durability": "replicated", "min.insync.replicas": str(min_insync)}) is None
 
     def fetches():
         return sum(metric(node, r'millrace_requests_total\{api="Fetch"\}') for node in cluster.nodes.values())
@@ -229,4 +231,5 @@ def test_a_high_watermark_costs_no_fetch_of_its_own(cluster):
     before = fetches()
     code, r, err = perf(cluster.nodes[1], "produce", "-k", "1", "-d", "1", "--rate", "200", "--requests", "200")
     assert (code, err) == (0, "")
-    assert 1.9 < (fetches() - before) / r["produce"]["requests"] < 3, "each of the two followers needs one fetch for a batch"
+    for_each_follower = (fetches() - before) / r["produce"]["requests"] / 2
+    assert 0.95 < for_each_follower < 1.5 if min_insync == 2 else for_each_follower > 1.5
