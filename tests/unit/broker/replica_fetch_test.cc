@@ -26,6 +26,7 @@ struct FollowedRig : BrokerRig {
     hosted->id = topic;
     for (int i = 0; i < kQuiet; ++i) {
       add_partition(1);
+      std::get<meta::PartitionRecord>(records.back()).state.isr.pop_back();  // as in lead()
       partition::rig::Rig& door = doors.emplace_back();
       door.config.min_insync_replicas = 2;
       lead(door);
