@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import faulthandler
 import fcntl
 import os
 import pathlib
@@ -16,6 +17,7 @@ from runner import choice, needs, passes
 from runner.groups import GROUPS, commit_seed
 
 OUT_OF_TIME = "left for another commit: the time is used up"
+STDERR = pytest.StashKey[int]()  # as it is while pytest captures nothing
 
 
 def pytest_addoption(parser):
@@ -43,6 +45,7 @@ def pytest_cmdline_main(config):
 
 
 def pytest_configure(config):
+    config.stash[STDERR] = os.dup(2)
     for group in GROUPS.values():
         config.addinivalue_line("markers", f"{group.name}: slow group: {group.about}")
     if config.option.seed is None:
@@ -115,6 +118,16 @@ def pytest_runtest_protocol(item):
         return (yield)
     with turn(pathlib.Path(item.config.option.basetemp).parent, item.get_closest_marker("alone")):
         return (yield)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_timeout_set_timer(item, settings):
+    """The timeout's signal cannot interrupt a C library. A worker that hangs in one ends, so that the others get their turn."""
+    faulthandler.dump_traceback_later(1.5 * settings.timeout, exit=True, file=item.config.stash[STDERR])
+
+
+def pytest_runtest_logfinish():
+    faulthandler.cancel_dump_traceback_later()
 
 
 @pytest.hookimpl(tryfirst=True)

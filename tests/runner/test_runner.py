@@ -139,3 +139,10 @@ def test_what_a_program_leaves_behind_is_ended(folder, exit_code):
         left = psutil.Process(int((folder / "left").read_text()))
         eventually(lambda: not programs.runs(left))
     assert bystander.poll() is None
+
+
+def test_a_worker_that_no_signal_reaches_is_replaced(folder):
+    hangs = "@pytest.mark.timeout(1)\ndef test_a(): signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM]); time.sleep(60)"
+    done = run_pytest(folder, f"import pytest, signal, time\n{hangs}\ndef test_b(): pass\n", "--numprocesses=1")
+    assert done.stdout.splitlines()[-1] == "1 passed, 1 failed", done.stdout
+    assert "in test_a" in done.stderr
