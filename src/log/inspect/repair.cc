@@ -30,6 +30,7 @@ struct Names {
   std::vector<Offset> snapshots;
   std::vector<Offset> txn_indexes;
   std::vector<LostRange> lost;
+  CompactionHorizon horizon;
   std::string nested_partition;  // a directory in this one that is named like a partition, if there is one
 };
 
@@ -38,6 +39,7 @@ Result<Names> names_in(io::Disk& disk, const std::string& directory) {
   Names out;
   for (const io::DirectoryEntry& entry : entries) {
     if (const std::optional<LostRange> lost = parse_lost_name(entry.name)) out.lost.push_back(*lost);
+    if (const auto horizon = parse_horizon_name(entry.name)) out.horizon = out.horizon.raised_to(*horizon);
     if (entry.is_directory && (parse_partition_directory(entry.name) || entry.name.ends_with(kStraySuffix)))
       out.nested_partition = entry.name;
     const std::optional<FileName> name = parse_file_name(entry.name);
@@ -479,6 +481,10 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
                              adoption.log_start->v));
   }
   out.start = std::max(out.start, adoption.log_start.value_or(Offset(0)));
+  // A new replica must know that records and markers may have been removed. Once the gaps are filled, nothing else shows it.
+  if (adoption.compacted && names.segments.size() > 1)
+    TRY(write_horizon(disk, directory,
+                      names.horizon.raised_to(CompactionHorizon::at(names.segments.back()))));
   Bytes epoch(4);
   store_be(epoch.data(), adoption.leader_epoch.v);
   for (size_t i = 0; i < names.segments.size(); ++i) {
@@ -492,9 +498,6 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
     TRY(file->sync());
     out.rewritten += to_patch[i].size();
   }
-  // A new replica must know that records and markers may have been removed.
-  if (adoption.compacted && names.segments.size() > 1)
-    TRY(write_horizon(disk, directory, CompactionHorizon::at(names.segments.back())));
   EpochCache epochs;
   if (first) (void)epochs.assign(adoption.leader_epoch, *first);
   TRY(disk.replace_file(io::join_path(directory, kEpochCheckpointName), as_bytes(epochs.encode())));

@@ -103,7 +103,7 @@ class PartitionVerifier {
   void see_records(const WalkedBatch& batch);
   void finish_indexes(const SegmentWalk& walk, bool closed, Indexes& indexes, size_t findings_before);
   void report_damage(size_t at, const SegmentWalk& walk);
-  void note_hole(const std::string& path, Offset from, Offset to);
+  void note_hole(const std::string& path, Offset from, Offset to, bool is_damage);
   bool may_be_compacted(Offset at) const { return !check_.holes_are_damage || at < compacted_end_; }
   void compare_snapshots(Offset up_to);
   void compare_snapshot(Offset at);
@@ -220,7 +220,7 @@ Status PartitionVerifier::walk_one(size_t at) {
   if (end_ && base < *end_) {
     damage(path, fmt::format("the segment before it reaches offset {}", end_->v), {}, base);
   } else if (end_ && base > *end_ && !check_.buffered.contains(bases_[at - 1])) {
-    note_hole(path, *end_, base);
+    note_hole(path, *end_, base, check_.holes_are_damage);
   }
   TRY_ASSIGN(const std::shared_ptr<io::File> file, disk_.open(path, io::OpenMode::read));
   TRY_ASSIGN(const uint64_t file_bytes, file->size());
@@ -251,9 +251,8 @@ void PartitionVerifier::see_batch(const WalkedBatch& batch, Indexes& indexes) {
   const BatchHeader& h = batch.header;
   compare_snapshots(h.base_offset);
   // Offsets that were in skipped bytes are reported with that damage.
-  if (h.base_offset > *end_ && batch.position == end_position_ &&
-      (h.base_offset >= compacted_end_ || !check_.holes_are_damage))
-    note_hole(walking_, *end_, h.base_offset);
+  if (h.base_offset > *end_ && batch.position == end_position_)
+    note_hole(walking_, *end_, h.base_offset, !may_be_compacted(h.base_offset));
   end_ = h.next_offset();
   end_position_ = batch.position + batch.bytes.size();
   see_epoch(batch);
@@ -320,12 +319,12 @@ void PartitionVerifier::see_records(const WalkedBatch& batch) {
   }
 }
 
-void PartitionVerifier::note_hole(const std::string& path, Offset from, Offset to) {
+void PartitionVerifier::note_hole(const std::string& path, Offset from, Offset to, bool is_damage) {
   if (given_up(lost_, from, to)) return;
   if (check_.log_start && to <= *check_.log_start) return;
-  add(check_.holes_are_damage ? Severity::damage : Severity::note, path,
+  add(is_damage ? Severity::damage : Severity::note, path,
       fmt::format("offsets {} to {} are missing{}", from.v, to.v - 1,
-                  check_.holes_are_damage ? "" : " (as a compacted log may have it)"),
+                  is_damage ? "" : " (as a compacted log may have it)"),
       {}, from);
 }
 
@@ -548,7 +547,8 @@ void PartitionVerifier::check_ends() {
   }
   // The first segment must begin at or before the log start; otherwise the offsets between them are missing.
   if (check_.log_start && bases_.front() > *check_.log_start) {
-    note_hole(path_of(bases_.front(), FileKind::log), *check_.log_start, bases_.front());
+    note_hole(path_of(bases_.front(), FileKind::log), *check_.log_start, bases_.front(),
+              check_.holes_are_damage);
   }
   const std::string epochs = path_of(kEpochCheckpointName);
   if (epochs_ && epochs_->latest() && epochs_->latest()->start_offset > *end_) {

@@ -564,7 +564,9 @@ TEST_CASE("the holes of an earlier compaction are no damage under another policy
   PartitionCheck check;
   check.holes_are_damage = true;
   REQUIRE(write_horizon(f.disk, kDirectory, CompactionHorizon::at(Offset(3))).ok());
-  CHECK(verify_partition(f.disk, kDirectory, check)->findings.damages == 0);
+  const Findings findings = verify_partition(f.disk, kDirectory, check)->findings;
+  CHECK(findings.damages == 0);
+  CHECK(findings.notes == 1);
   REQUIRE(write_horizon(f.disk, kDirectory, CompactionHorizon::at(Offset(1))).ok());
   CHECK(verify_partition(f.disk, kDirectory, check)->findings.damages == 1);
 }

@@ -251,6 +251,13 @@ TEST_CASE("a gap between segments is adopted only as compaction's, and then hold
   CHECK(f.readable().size() == 40 - missing + 1);
 }
 
+TEST_CASE("an adoption keeps the higher horizon of a repair") {
+  Repair f;
+  f.disk.put(kDirectory + "/compacted-81-81", {});
+  REQUIRE(adopt(f.disk, kDirectory, {.topic_id = kRepairedTopic, .compacted = true}).ok());
+  CHECK(f.disk.has(kDirectory + "/compacted-81-81"));
+}
+
 TEST_CASE("a damaged directory is not adopted, and nothing is changed") {
   Repair f;
   f.disk.flip_bit(f.path(f.segments[1].base_offset, FileKind::log), 100, 1);
