@@ -32,6 +32,7 @@ struct ConnectionContext {
   std::shared_ptr<security::Authorizer> authorizer;  // null until ACLs are first checked for this connection
   std::shared_ptr<const security::ClientQuotas> quotas;  // null until the cluster has quotas
   int64_t throttled_until_ms = 0;  // on the monotonic clock; 0 if the connection was never throttled
+  bool waited_for_fetch_quota = false;
   // From ApiVersions v3+ (KIP-511). Empty before that request, and always with older clients.
   std::string software_name;
   std::string software_version;

@@ -28,6 +28,7 @@ bool charge_quota(Call& call, QuotaKind kind, size_t amount) {
   const int64_t now_ms = call.now().mono_ms;
   const int64_t wait_ms = usage.charge(*quotas, kind, static_cast<double>(amount), now_ms);
   if (wait_ms == 0) return false;
+  if (kind == QuotaKind::fetch) call.connection().waited_for_fetch_quota = true;
   const int64_t muted_until_ms = call.connection().throttled_until_ms;
   if (now_ms + wait_ms > muted_until_ms) usage.count_throttle(kind, wait_ms);
   if ((now_ms + wait_ms) / 1000 > muted_until_ms / 1000) {  // at most once a second for each connection
@@ -82,7 +83,7 @@ int32_t fetch_bytes_within_quota(Call& call, int32_t max_bytes) {
 }
 
 bool throttle_new_fetcher(Call& call) {
-  return call.connection().throttled_until_ms == 0 && charge_quota(call, QuotaKind::fetch, 0);
+  return !call.connection().waited_for_fetch_quota && charge_quota(call, QuotaKind::fetch, 0);
 }
 
 void charge_fetch(Call& call, size_t bytes) {
