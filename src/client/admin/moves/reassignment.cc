@@ -258,13 +258,18 @@ Result<std::vector<Election>> elect_leaders(Session& session,
   // Controllers limit the elections of one request, so it is repeated while it elects new leaders.
   std::vector<Election> all;
   for (std::set<TopicPartition> elected;;) {
-    TRY_ASSIGN(const std::vector<Election> some, with_retries(session, deadline_mono_ms, ask));
+    const Result<std::vector<Election>> some = with_retries(session, deadline_mono_ms, ask);
+    if (!some && all.empty()) return some.error();
+    if (!some) {
+      return Error(some.code(), fmt::format("{} leaders were elected, but the request for more failed: {}",
+                                            all.size(), some.error().message));
+    }
     const size_t before = all.size();
-    for (const Election& e : some) {
+    for (const Election& e : *some) {
       if (e.error == ErrorCode::none && elected.insert(e.partition).second) all.push_back(e);
     }
     if (all.size() > before) continue;
-    std::ranges::copy_if(some, std::back_inserter(all),
+    std::ranges::copy_if(*some, std::back_inserter(all),
                          [&](const Election& e) { return !elected.contains(e.partition); });
     return all;
   }
