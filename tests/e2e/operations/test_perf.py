@@ -5,11 +5,9 @@ import contextlib
 import json
 import subprocess
 
-import pytest
 from confluent_kafka import Consumer, TopicPartition
 
 from lib import harness
-from lib.clients.disk_client import metric
 
 SECONDS = ["--warmup", "0.2", "--seconds", "0.5"]
 
@@ -219,17 +217,3 @@ def test_a_group_commits_and_times_compressed_batches(broker):
     with contextlib.closing(Consumer({"bootstrap.servers": f"127.0.0.1:{broker.port}", "group.id": "perf-0"})) as consumer:
         committed = consumer.committed([TopicPartition("perf", p) for p in range(2)], 30)
     assert sum(p.offset for p in committed) >= r["fetch"]["records"]
-
-
-@pytest.mark.parametrize("min_insync", [2, 3])
-def test_a_high_watermark_needs_its_own_fetch_only_without_a_spare_replica(cluster, min_insync):
-    assert cluster.create("perf", 1, config={"durability": "replicated", "min.insync.replicas": str(min_insync)}) is None
-
-    def fetches():
-        return sum(metric(node, r'millrace_requests_total\{api="Fetch"\}') for node in cluster.nodes.values())
-
-    before = fetches()
-    code, r, err = perf(cluster.nodes[1], "produce", "-k", "1", "-d", "1", "--rate", "200", "--requests", "200")
-    assert (code, err) == (0, "")
-    for_each_follower = (fetches() - before) / r["produce"]["requests"] / 2
-    assert 0.95 < for_each_follower < 1.5 if min_insync == 2 else for_each_follower > 1.5

@@ -20,7 +20,7 @@ struct FollowedRig : BrokerRig {
   int32_t partition_bytes_max = 1 << 20;
   int32_t bytes_max = 10 << 20;
 
-  FollowedRig() {
+  explicit FollowedRig(uint8_t min_insync_replicas = 2) {
     connection->listener = test_rig::kInternal;
     auto hosted = std::make_shared<HostedTopic>();
     hosted->id = topic;
@@ -28,7 +28,7 @@ struct FollowedRig : BrokerRig {
       add_partition(1);
       std::get<meta::PartitionRecord>(records.back()).state.isr.pop_back();  // as in lead()
       partition::rig::Rig& door = doors.emplace_back();
-      door.config.min_insync_replicas = 2;
+      door.config.min_insync_replicas = min_insync_replicas;
       lead(door);
       hosted->partitions.push_back(door.partition);
     }
@@ -158,6 +158,30 @@ TEST_CASE("a fetch looks at what has changed, not at everything that is followed
     CHECK(rig.named(**after).empty());
     CHECK(rig.looks() == kQuiet + 7);
   }
+}
+
+TEST_CASE("a high watermark waits for records if the ISR has a spare replica", "[fetch]") {
+  FollowedRig rig(1);
+  rig.begin();
+  (void)rig.door(3).append();
+  rig.door(3).run_all();
+  rig.loop.settle();
+  REQUIRE(*rig.fetch({}));
+  const auto lingering = rig.fetch({{3, 1, 1}});
+  rig.loop.advance(19);
+  CHECK_FALSE(*lingering);
+  SECTION("but not for long") {
+    rig.loop.advance(1);
+    REQUIRE(*lingering);
+    CHECK(rig.named(**lingering) == std::vector<int32_t>{3});
+  }
+  SECTION("and goes with all records of a tick") {
+    for (const int i : {4, 5}) (void)rig.door(i).append();
+    rig.loop.settle();
+    REQUIRE(*lingering);
+    CHECK(rig.named(**lingering) == std::vector<int32_t>{3, 4, 5});
+  }
+  CHECK((*lingering)->responses.front().partitions.front().high_watermark == 1);
 }
 
 TEST_CASE("what moves a log's start, or ends a leader epoch, is told like records", "[fetch]") {
