@@ -21,6 +21,13 @@ void Consumer::assign(const std::map<TopicPartition, int64_t>& offsets) {
   reassign(partitions(), offsets);
 }
 
+void Consumer::enlarge_fetches(int32_t factor) {
+  options_.fetch_bytes_max *= factor;
+  options_.partition_bytes_max *= factor;
+  options_.buffered_bytes_max *= static_cast<size_t>(factor);
+  for (auto& [where, p] : partitions_) p.bytes_max = std::max(p.bytes_max, options_.partition_bytes_max);
+}
+
 void Consumer::reassign(const Partitions& removed, const std::map<TopicPartition, int64_t>& added) {
   remove_partitions(removed);
   active_ms_ = client_.now_ms();

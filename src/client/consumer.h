@@ -76,6 +76,8 @@ class Consumer {
   void assign(const std::map<TopicPartition, int64_t>& offsets);
   /// Changes the result of assign(); the other partitions keep their prefetched records.
   void reassign(const Partitions& removed, const std::map<TopicPartition, int64_t>& added);
+  /// Multiplies the limits of the options for a fetch, for a partition in it, and for the buffer.
+  void enlarge_fetches(int32_t factor);
   /// Joins a group, which assigns and revokes partitions. Call it once, instead of assign().
   void subscribe(GroupOptions group, RebalanceListener listener = {});
   /// Drops the partition's prefetched records and continues at `offset`, kEarliest or kLatest.
@@ -205,7 +207,7 @@ class Consumer {
   void note_error(Partition& p, ErrorCode code) const;
 
   Client& client_;
-  const ConsumerOptions options_;
+  ConsumerOptions options_;
   record::Codecs codecs_;
   std::map<TopicPartition, Partition> partitions_;
   std::map<int32_t, bool> leaders_busy_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <deque>
 
@@ -28,6 +29,7 @@ struct InputQueue {
   std::vector<client::FetchedRecord> views;        // for FetchedBatch::rest
   std::span<const client::FetchedRecord> records;  // the next ones of the first batch
   size_t announced = 0;                            // of `records`; see Operator::expect()
+  int64_t read_ahead_end = 0;                      // the offset behind the records whose keys were read ahead
   size_t bytes = 0;
   int64_t position = -1;
 
@@ -54,6 +56,28 @@ struct InputQueue {
     --announced;
     arena.reset();
     records = {records.data() + 1, records.size() - 1};
+  }
+
+  /// Announces the next records, across batches, for TaskState::read_ahead().
+  void announce_far(size_t count) {
+    const auto announce = [&](std::span<const client::FetchedRecord> some) {
+      while (!some.empty() && count > 0) {
+        const auto next = some.first(std::min({some.size(), count, kExpectedMax}));
+        for (SourceOperator* source : sources) source->expect(next);
+        read_ahead_end = next.back().offset + 1;
+        some = some.subspan(next.size());
+        count -= next.size();
+      }
+    };
+    std::array<client::FetchedRecord, kExpectedMax> few;
+    for (size_t i = 0; i < batches.size() && count > 0; ++i) {
+      announce(i == 0 ? records : batches[i].records);
+      for (client::UnreadRecords rest = batches[i].rest; !rest.empty() && count > 0;) {
+        const auto read = rest.read(few);
+        if (!read) return;  // refill() reports it, after the records before it
+        announce(*read);
+      }
+    }
   }
 
   /// Call it when `records` is empty. Error: corrupt.
@@ -207,7 +231,9 @@ class GraphTask final : public Task, private OperatorContext {
     if (input.records.empty()) refill(input);
   }
 
-  [[gnu::noinline]] static void announce(InputQueue& input) {
+  [[gnu::noinline]] void announce(InputQueue& input) {
+    if (input.front().offset >= input.read_ahead_end)
+      state_.read_ahead([&input](size_t records) { input.announce_far(records); });
     while (input.announced < std::min(2 * kExpectedMax, input.records.size())) {
       const auto next = input.records.subspan(input.announced,
                                               std::min(input.records.size() - input.announced, kExpectedMax));

@@ -36,6 +36,8 @@ class StateFiles final : public streams::StateDirectory {
     return streams::TaskState::open(backend, std::move(specs), std::move(options));
   }
 
+  service::Budget& shared_cache() override { return shared_cache_; }
+
   std::vector<std::string> applications() const override { return {}; }
 
   std::vector<std::string> tasks(std::string_view) const override {
@@ -57,6 +59,7 @@ class StateFiles final : public streams::StateDirectory {
 
  private:
   const int64_t checkpoint_records_;
+  service::Budget shared_cache_{0};
   std::map<std::string, std::shared_ptr<streams::StateBackend>> backends_;
 };
 

@@ -164,27 +164,64 @@ TEST_CASE("state: keys that are not cached are read ahead") {
       store.put(probes[i].key, deletes ? std::nullopt : std::optional(as_bytes(expected[i])), 1);
     }
   }
+  state->set_cache_bytes(1 << 20);
   const auto announce = [&](size_t first) {
-    const size_t before = state->cached_bytes();
-    store.prefetch(std::span(probes).subspan(first, kExpectedMax));
-    return state->cached_bytes() > before;
+    size_t end = first;
+    state->read_ahead([&](size_t records) {
+      for (; end < std::min(kKeys, first + records); ++end) store.prefetch({&probes[end], 1});
+    });
+    return end;
   };
 
   SECTION("with their latest values") {
-    for (size_t i = 0; i < kKeys; ++i) {
-      if (i % kExpectedMax == 0) REQUIRE(announce(i));
-      const std::optional<StoredValue> found = store.get(probes[i].key);
-      REQUIRE((found ? as_text(found->value) : "none") == expected[i]);
+    for (size_t i = 0; i < kKeys;) {
+      const size_t end = announce(i);
+      const size_t cached = state->cached_bytes();
+      REQUIRE(end > i);
+      for (; i < end; ++i) {
+        const std::optional<StoredValue> found = store.get(probes[i].key);
+        REQUIRE((found ? as_text(found->value) : "none") == expected[i]);
+      }
+      CHECK(state->cached_bytes() == cached);
     }
   }
   SECTION("but not for long if a filter drops most records") {
-    size_t reads = 0;
-    for (size_t i = 0; i < kKeys; i += kExpectedMax) {
-      reads += announce(i);
-      store.get(probes[i].key);
-    }
-    CHECK(reads < 15);
+    const size_t end = announce(0);
+    for (size_t i = 0; i < end; i += 10) store.get(probes[i].key);
+    CHECK(end < kKeys / 10);
+    CHECK(announce(end) == end);
   }
+  SECTION("and only as long as their values fit") {
+    const Bytes large(10'000, 'x');
+    for (size_t i = 0; i < 400; ++i) store.put(probes[i].key, large, 2);
+    REQUIRE(state->checkpoint(Checkpoint::now).ok());
+    for (size_t i = 400; i < kKeys; ++i) store.get(probes[i].key);
+    REQUIRE(announce(0) > 200);
+    CHECK_FALSE(state->full());
+    for (size_t i = 0; i < 400; ++i) REQUIRE(store.get(probes[i].key)->value.size() == large.size());
+  }
+}
+
+TEST_CASE("state: a cache grows within the shared memory, if keys return") {
+  constexpr size_t kOwnBytes = 10'000;
+  const auto fillings = [](service::Budget& shared, int keys, size_t bytes_max) {
+    const auto state = TaskState::in_memory({{"store"}}, {.cache_bytes = kOwnBytes, .shared_cache = &shared});
+    int count = 0;
+    for (int i = 0; i < 20'000; ++i) {
+      const std::string key = std::to_string(i % keys);
+      const std::optional<StoredValue> found = state->key_value(0).get(as_bytes(key));
+      REQUIRE((found ? found->timestamp : -1) == std::max(i - keys, -1));
+      state->key_value(0).put(as_bytes(key), as_bytes("value"), i);
+      count += state->full();
+      REQUIRE(state->checkpoint(Checkpoint::if_due).ok());
+      REQUIRE(state->cached_bytes() <= bytes_max);
+    }
+    return count;
+  };
+  service::Budget shared(100'000);
+  CHECK(fillings(shared, 20'000, kOwnBytes) > 100);
+  CHECK(fillings(shared, 5'000, kOwnBytes + 100'000) > 50);
+  for (int task = 0; task < 3; ++task) CHECK(fillings(shared, 1'000, kOwnBytes + 100'000) < 15);
 }
 
 TEST_CASE("state: a checkpoint of an earlier release, without a mark, is kept") {

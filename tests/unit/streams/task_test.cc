@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "base/binary/endian.h"
 #include "client/fetched_batch.h"
 #include "platform/streams/state/task_state.h"
 #include "record/builder.h"
@@ -58,6 +59,29 @@ TEST_CASE("task: reads the records of a batch that have no views yet, and fails 
     t.task->add(0, *client::FetchedBatch::read({}, *record::BatchView::parse(cut), 0, codecs, 0, 16));
     CHECK(t.task->process(1000).code() == ErrorCode::corrupt);
   }
+}
+
+TEST_CASE("task: keys that are read ahead across batches change no result") {
+  const auto results = [](size_t cache_bytes) {
+    Builder b;
+    const Stream events = b.events("s");
+    LoneTask t(b.show(b.join(events, b.rows("t"), pairing(JoinKind::left))));
+    t.state->set_cache_bytes(cache_bytes);
+    record::Codecs codecs;
+    for (int i = 0; i < 30'000;) {
+      record::BatchBuilder builder;
+      const Offset base(i);
+      for (int end = i + 300; i < end; ++i)
+        builder.append(i, as_bytes(std::to_string(i * 7919 % 5003)), as_bytes(std::to_string(i)));
+      Bytes batch = builder.build();
+      store_be(batch.data(), base.v);
+      t.task->add(i % 900 == 0,
+                  *client::FetchedBatch::read({}, *record::BatchView::parse(batch), 0, codecs, 0, 16));
+    }
+    while (*t.task->process(1000) > 0) REQUIRE(t.state->checkpoint(Checkpoint::if_due).ok());
+    return t.seen;
+  };
+  CHECK((results(150'000) == results(16 << 20)));
 }
 
 TEST_CASE("task: merges its inputs by timestamp, a table first, and waits for an input that lags") {

@@ -61,6 +61,13 @@ inline constexpr service::Option kOptions[] = {
      .min = 1 << 20,
      .max = INT64_MAX,
      .doc = "Bytes of the block cache of all stores."},
+    {.name = "ksql.state.cache.shared.bytes",
+     .type = service::OptionType::number,
+     .default_value = "-1",
+     .min = -1,
+     .max = INT64_MAX,
+     .doc = "Bytes by which the caches of all persistent queries together may grow. -1: an eighth of the "
+            "memory of the machine or container, at most 1 GiB."},
     {.name = "ksql.internal.topic.replicas",
      .type = service::OptionType::number,
      .default_value = "3",

@@ -92,7 +92,7 @@ class Operator {
   virtual TableRow lookup(const Event& /*probe*/) { return {}; }
 
   /// A hint that these input records, at most kExpectedMax, come after those of the last call. A store then loads the
-  /// entries of their keys together, from memory or from disk, instead of waiting for each. None: those of the last call
+  /// entries of their keys together (from disk: TaskState::read_ahead()), instead of waiting for each. None: those of the last call
   /// are needed now. No result depends on it.
   virtual void expect(std::span<const client::FetchedRecord> records) {
     for (const Child& child : children_) {

@@ -49,6 +49,7 @@ Result<ApplicationOptions> read_application_options(const service::Settings& set
   if (!out.exactly_once && !guarantee.empty() && guarantee != "at_least_once")
     return invalid("processing.guarantee must be at_least_once or exactly_once_v2");
   if (out.exactly_once && !options.is_set("commit.interval.ms")) out.commit_interval_ms = 100;
+  out.cache_grows = !options.is_set("statestore.cache.max.bytes");
   out.from_beginning = options.text("auto.offset.reset") == "earliest";
   TRY_ASSIGN(out.codec, record::parse_codec(options.text("compression.type")));
   out.heartbeat_interval_ms = std::min(out.heartbeat_interval_ms, out.session_timeout_ms / 3);

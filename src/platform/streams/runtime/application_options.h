@@ -32,6 +32,7 @@ struct ApplicationOptions {
   int64_t standbys = 0;                       ///< num.standby.replicas
   int64_t commit_interval_ms = 2'000;         ///< commit.interval.ms; 100 by default with exactly_once
   int64_t cache_bytes = kCacheBytes;          ///< statestore.cache.max.bytes, cache.max.bytes.buffering
+  bool cache_grows = true;                    ///< unless its size is set
   int64_t task_idle_ms = 0;                   ///< max.task.idle.ms
   int64_t replication_factor = -1;            ///< replication.factor
   int64_t session_timeout_ms = 10'000;        ///< session.timeout.ms

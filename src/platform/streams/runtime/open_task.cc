@@ -60,6 +60,8 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
   // reused.
   StateOptions options{.coalesce = instance.options.cache_bytes > 0, .transient = instance.options.transient};
   if (instance.options.transient) options.origin = instance.id;
+  if (instance.options.cache_grows && !options.transient)
+    options.shared_cache = &instance.directory.shared_cache();
   for (size_t i = 0; i < sub.changelogs.size() && !instance.options.transient; ++i) {
     task->changelogs_.push_back(
         {{topology.topics[sub.changelogs[i]].name, id.partition}, layout.ids[sub.changelogs[i]], i});

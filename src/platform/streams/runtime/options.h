@@ -34,7 +34,8 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "16777216",
      .max = int64_t{1} << 40,
      .older_name = "cache.max.bytes.buffering",
-     .doc = "The cache size for each query; at least 1 MiB for a task."},
+     .doc = "The cache size for each query; at least 1 MiB for a task. If it is not set, the cache of a "
+            "persistent query grows as needed, within ksql.state.cache.shared.bytes."},
     {.name = "max.task.idle.ms",
      .type = service::OptionType::number,
      .default_value = "0",

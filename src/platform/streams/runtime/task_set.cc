@@ -14,6 +14,8 @@ constexpr int64_t kTablesPollMs = 100;  // while a join waits for a repartitione
 constexpr int64_t kIdleFlushMs = 100;   // caches hold no results back once the inputs pause for this long
 constexpr size_t kTaskCacheBytesMin = 1 << 20;
 constexpr size_t kLocalBytesMax = 4 << 20;  // repartitioned records of a transient application
+// Once the state exceeds a cache, fetches are so many times larger: the more keys are read together, the less each costs.
+constexpr int32_t kReadAheadFetchScale = 4;
 
 }  // namespace
 
@@ -350,6 +352,10 @@ Result<int64_t> TaskSet::step() {
     if (instance_.events.on_progress) instance_.events.on_progress();
   }
   const bool paused = instance_.paused;
+  if (!fetches_enlarged_ && !options_.transient && any(&OpenTask::full)) {
+    fetches_enlarged_ = true;
+    session_.on_loop([this] { consumer_->enlarge_fetches(kReadAheadFetchScale); });
+  }
   // A full cache forces a commit, because the state is written to disk only after one
   // (OpenTask::committed()).
   if (any(&OpenTask::full) || ((now >= commit_due_ms_ || paused) && any(&OpenTask::uncommitted)))

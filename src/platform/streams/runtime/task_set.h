@@ -69,6 +69,7 @@ class TaskSet {
   int64_t tables_due_ms_ = INT64_MAX;
   int64_t flush_due_ms_ = INT64_MAX;
   int64_t commit_due_ms_ = 0;
+  bool fetches_enlarged_ = false;
   bool processed_ = false;  // since the last commit
   bool has_committed_records_ = false;
 };

@@ -29,6 +29,7 @@ std::optional<StoreEntry> next_from_backend(BackendCursor* cursor) {
 
 void CachedMap::reset(bool stored) {
   cache_ = {};
+  loaded_bytes_ = 0;
   unstored_.clear();
   unlogged_ = std::vector<EntryId>();
   idle_cursors_.clear();
@@ -36,7 +37,7 @@ void CachedMap::reset(bool stored) {
   stored_ = stored;
   complete_ = !stored;
   has_misses_ = stored;
-  read_ahead_credit_ = kFirstCredit;
+  read_ahead_credit_ = std::max(read_ahead_credit_, kFirstCredit);
 }
 
 // A miss is cached, too, as an entry that does not exist.
@@ -58,10 +59,42 @@ void CachedMap::load(CacheEntry& entry) {
   if (bytes) fill(entry, *bytes);
 }
 
-void CachedMap::read_ahead(std::span<CacheEntry* const> entries) {
-  has_misses_ = !entries.empty();
-  if (!has_misses_) return;
-  std::array<ByteView, kExpectedMax> keys;
+size_t CachedMap::begin_read_ahead(size_t room_bytes) {
+  if (!has_misses_ || read_ahead_credit_ <= 0 || cache_.size() <= kHotEntriesMax) return 0;
+  read_ahead_credit_ = std::min(read_ahead_credit_, kReadAheadKeysMax);
+  const size_t keys =
+      std::min(static_cast<size_t>(read_ahead_credit_), room_bytes / (cached_bytes() / cache_.size()));
+  collecting_ = keys > 0;
+  return keys;
+}
+
+void CachedMap::want(ByteView key) {
+  if (cache_.find(key) != 0) return;
+  if (const EntryCache::Found found = wanted_.find_or_add(key); found.added) wanted_in_order_.add(found.id);
+}
+
+void CachedMap::read_ahead(size_t room_bytes) {
+  if (!std::exchange(collecting_, false)) return;
+  has_misses_ = wanted_.size() > 0;
+  const size_t loaded_max = loaded_bytes_ + room_bytes;
+  SortedEntries::Place place = wanted_in_order_.seek(ByteView());
+  std::array<CacheEntry*, StateBackend::kKeysMax> group{};
+  for (size_t left = wanted_.size(); left > 0 && loaded_bytes_ < loaded_max;) {
+    const std::span<CacheEntry*> entries(group.data(), std::min(left, group.size()));
+    for (CacheEntry*& entry : entries) {
+      const ByteView key = wanted_[wanted_in_order_.peek(place, ScanOrder::ascending)].key();
+      SortedEntries::skip(place, ScanOrder::ascending);
+      entry = &cache_[cache_.find_or_add(key).id];
+    }
+    load_each(entries);
+    left -= entries.size();
+  }
+  wanted_in_order_.clear();
+  wanted_ = {};
+}
+
+void CachedMap::load_each(std::span<CacheEntry* const> entries) {
+  std::array<ByteView, StateBackend::kKeysMax> keys;
   for (size_t i = 0; i < entries.size(); ++i) {
     keys[i] = with_number(buffers_[i], number_, entries[i]->key());
     entries[i]->read_ahead = true;
@@ -76,6 +109,7 @@ void CachedMap::fill(CacheEntry& entry, ByteView backend_value) {
   cache_.set_value(entry, stored.value);
   entry.timestamp = stored.timestamp;
   entry.exists = true;
+  loaded_bytes_ += sizeof(entry) + entry.key_size + entry.value_size;
 }
 
 std::optional<StoredValue> CachedMap::peek(ByteView key, Bytes& buffer) {

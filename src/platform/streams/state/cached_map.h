@@ -24,22 +24,21 @@ class CachedMap {
   /// See StateStore::prefetch(). `key_of` returns the key of a probe, valid until its next call.
   template <class KeyOf>
   void prefetch(std::span<const StateStore::Probe> probes, const KeyOf& key_of) {
-    if (cache_.size() <= kHotEntriesMax) return;
-    if (has_misses_ && read_ahead_credit_ > 0 && !probes.empty()) {
-      for (const StateStore::Probe& probe : probes) cache_.prefetch_slot(key_of(probe));
-      std::array<CacheEntry*, kExpectedMax> missing{};
-      size_t count = 0;
-      for (const StateStore::Probe& probe : probes) {
-        if (const EntryCache::Found found = cache_.find_or_add(key_of(probe)); found.added)
-          missing[count++] = &cache_[found.id];
-      }
-      return read_ahead({missing.data(), count});
+    if (collecting_) {
+      for (const StateStore::Probe& probe : probes) want(key_of(probe));
+      return;
     }
+    if (cache_.size() <= kHotEntriesMax) return;
     for (size_t i = 0; i < prefetched_count_; ++i) cache_.prefetch_entry(prefetched_[i]);
     prefetched_count_ = 0;
     for (const StateStore::Probe& probe : probes)
       prefetched_[prefetched_count_++] = cache_.prefetch_slot(key_of(probe));
   }
+  /// Returns the number of keys that are worth reading ahead into `room_bytes` of the cache. Unless that is 0,
+  /// prefetch() collects the keys that are not cached, until read_ahead().
+  size_t begin_read_ahead(size_t room_bytes);
+  /// Loads the collected keys in their order, so that neighbours share the blocks of index, filter and data.
+  void read_ahead(size_t room_bytes);
   /// With `unlogged`, the next flush() reports the entry.
   void put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged);
   /// Visits from <= key < to. The bounds must stay valid. Returns false if `visit` has ended the scan.
@@ -56,6 +55,8 @@ class CachedMap {
   size_t cached_bytes() const {
     return cache_.bytes() + (unstored_.size() + unlogged_.size()) * sizeof(EntryId);
   }
+  /// The part of cached_bytes() that was read from the backend.
+  size_t loaded_bytes() const { return loaded_bytes_; }
 
  private:
   /// So few stay in the processor's cache.
@@ -66,9 +67,11 @@ class CachedMap {
   static constexpr int64_t kReadAheadCost = 3;
   static constexpr int64_t kReadAheadReward = 4;
   static constexpr int64_t kFirstCredit = 8 * kExpectedMax * kReadAheadCost;
+  static constexpr int64_t kReadAheadKeysMax = 16'384;
 
   [[gnu::noinline]] void load(CacheEntry& entry);
-  [[gnu::noinline]] void read_ahead(std::span<CacheEntry* const> entries);
+  [[gnu::noinline]] void want(ByteView key);
+  void load_each(std::span<CacheEntry* const> entries);
   void fill(CacheEntry& entry, ByteView backend_value);
   [[gnu::noinline]] void note_new_key(ByteView key);
   StoreEntry view(const CacheEntry& entry) const;
@@ -80,6 +83,7 @@ class CachedMap {
   EntryCache cache_;
   SortedEntries unstored_{cache_};
   std::vector<EntryId> unlogged_;
+  size_t loaded_bytes_ = 0;
   bool stored_ = false;   // the backend may have keys
   bool complete_ = true;  // the cache has all keys
   /// No key before this one exists; no value: none at all. A map that is used as a queue is scanned from its
@@ -87,10 +91,13 @@ class CachedMap {
   std::optional<std::string> first_key_ = std::string();
   Bytes erased_before_;
   std::vector<std::unique_ptr<BackendCursor>> idle_cursors_;
-  std::array<Bytes, kExpectedMax> buffers_;
+  std::array<Bytes, StateBackend::kKeysMax> buffers_;
   std::array<uint32_t, kExpectedMax> prefetched_{};  // hashes whose slots are being loaded
   size_t prefetched_count_ = 0;
-  bool has_misses_ = false;  // since the last hint whose keys were all cached
+  EntryCache wanted_;  // only keys
+  SortedEntries wanted_in_order_{wanted_};
+  bool collecting_ = false;
+  bool has_misses_ = false;  // since the last read_ahead() whose keys were all cached
   int64_t read_ahead_credit_ = kFirstCredit;
 };
 

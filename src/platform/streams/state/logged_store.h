@@ -46,6 +46,7 @@ class LoggedStore {
 
   StoreProgress& progress() { return progress_; }
   bool has_unstored() const { return entries_.has_unstored() || by_time_.has_unstored(); }
+  CachedMap& entries() { return entries_; }
   size_t cached_bytes() const { return entries_.cached_bytes() + by_time_.cached_bytes(); }
 
  protected:

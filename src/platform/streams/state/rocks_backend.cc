@@ -48,8 +48,9 @@ constexpr std::string_view kRocksOptions =
     "create_if_missing=true;max_open_files=128;max_file_opening_threads=1;table_cache_numshardbits=0;"
     "max_manifest_file_size=4194304;"
     "stats_dump_period_sec=0;stats_persist_period_sec=0;allow_fallocate=false;"
-    "level_compaction_dynamic_level_bytes=true;compression=kNoCompression;"
-    "block_based_table_factory={{block_size=2048;checksum=kXXH3;filter_policy=bloomfilter:10;"
+    "level_compaction_dynamic_level_bytes=true;level0_file_num_compaction_trigger=8;compression="
+    "kNoCompression;"
+    "block_based_table_factory={{block_size=8192;checksum=kXXH3;filter_policy=bloomfilter:10;"
     "data_block_index_type=kDataBlockBinaryAndHash;block_restart_interval=8;"
     "cache_index_and_filter_blocks=true;metadata_cache_options={{unpartitioned_pinning=kAll}};"
     "block_cache={};{}}}";
@@ -215,16 +216,16 @@ class RocksBackend final : public StateBackend {
   }
   void get_each(std::span<const ByteView> keys, const std::function<void(size_t, ByteView)>& found) override {
     if (!database_) return;
-    std::array<const char*, kExpectedMax> starts{};
-    std::array<size_t, kExpectedMax> sizes{};
-    std::array<rocksdb_pinnableslice_t*, kExpectedMax> values{};
-    std::array<char*, kExpectedMax> errors{};
+    std::array<const char*, kKeysMax> starts{};
+    std::array<size_t, kKeysMax> sizes{};
+    std::array<rocksdb_pinnableslice_t*, kKeysMax> values{};
+    std::array<char*, kKeysMax> errors{};
     for (size_t i = 0; i < keys.size(); ++i) {
       starts[i] = as_text(keys[i]).data();
       sizes[i] = keys[i].size();
     }
     rocks().batched_multi_get_cf(database_.get(), settings_->read.get(), family_.get(), keys.size(),
-                                 starts.data(), sizes.data(), values.data(), errors.data(), false);
+                                 starts.data(), sizes.data(), values.data(), errors.data(), true);
     for (size_t i = 0; i < keys.size(); ++i) {
       const RocksError error(status_, errors[i]);
       value_.reset(values[i]);

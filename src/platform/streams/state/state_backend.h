@@ -25,6 +25,8 @@ class BackendCursor {
 
 class StateBackend {
  public:
+  static constexpr size_t kKeysMax = 32;
+
   virtual ~StateBackend() = default;
 
   /// The first error of any call. No batch is applied after it.
@@ -32,7 +34,7 @@ class StateBackend {
 
   /// Valid until the next get, commit or clear.
   virtual std::optional<ByteView> get(ByteView key) = 0;
-  /// Looks up at most kExpectedMax keys, and calls `found` with the index and the value of each that exists.
+  /// Looks up at most kKeysMax ascending keys, and calls `found` with the index and the value of each that exists.
   virtual void get_each(std::span<const ByteView> keys, const std::function<void(size_t, ByteView)>& found) {
     for (size_t i = 0; i < keys.size(); ++i) {
       if (const std::optional<ByteView> value = get(keys[i])) found(i, *value);

@@ -124,6 +124,7 @@ class LockedStateDirectory final : public StateDirectory {
     TRY_ASSIGN(const std::string path, task_path(application, task));
     return remove(path);
   }
+  service::Budget& shared_cache() override { return shared_cache_; }
   Status remove_application(std::string_view application) override {
     TRY_ASSIGN(const std::string path, state_path_below(path_, application));
     return remove(path);
@@ -202,6 +203,7 @@ class LockedStateDirectory final : public StateDirectory {
   const std::string path_;
   const std::string file_;
   const StateLimits limits_;
+  service::Budget shared_cache_{limits_.shared_cache_bytes};
   int descriptor_ = -1;
   std::once_flag rocks_loaded_;
   Result<std::shared_ptr<RocksSettings>> rocks_ = ErrorCode::not_found;

@@ -16,6 +16,8 @@ namespace millrace::streams {
 struct StateLimits {
   /// Of the one cache for data, indexes and filters that all databases share.
   size_t block_cache_bytes = 16 << 20;
+  /// By which the caches of all tasks together may grow (StateOptions::shared_cache).
+  size_t shared_cache_bytes = 0;
   /// Bytes of the file system that stay free; transient applications leave twice as much. -1: the smaller of
   /// 2 GiB and 10 %, which is twice the default reserve of a broker on the same disk.
   int64_t free_bytes_min = -1;
@@ -37,6 +39,8 @@ class StateDirectory {
   virtual Result<std::unique_ptr<TaskState>> open_task(std::string_view application, std::string_view task,
                                                        std::vector<StoreSpec> specs,
                                                        StateOptions options) = 0;
+
+  virtual service::Budget& shared_cache() = 0;
 
   /// The applications that have files, sorted.
   virtual std::vector<std::string> applications() const = 0;

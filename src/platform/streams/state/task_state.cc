@@ -16,6 +16,8 @@ constexpr uint8_t kCheckpointKey[] = {0xff, 0xff};
 constexpr size_t kFieldsWithoutMark = 3;  // of StoreProgress, in the checkpoints of earlier releases
 constexpr size_t kTaskStoresMax = 10'000;
 constexpr size_t kTaskCacheBytesMax = size_t{4} << 30;
+// A cache grows if at least this share of it was read from the backend. Keys that never return gain nothing from more.
+constexpr size_t kLoadedShare = 4;
 
 class CachedTaskState final : public TaskState {
  public:
@@ -64,6 +66,20 @@ class CachedTaskState final : public TaskState {
     return static_cast<SessionStore&>(of_kind(store, StoreKind::session));
   }
 
+  void read_ahead(const std::function<void(size_t)>& announce) override {
+    if (!stored_ || stores_.empty() || full()) return;
+    // If the keys filled the cache, it would be emptied before they are used.
+    const size_t room_bytes = (cache_bytes() - cached_bytes()) / 2 / stores_.size();
+    size_t records = SIZE_MAX;
+    for (const auto& store : stores_) {
+      if (const size_t keys = store->entries().begin_read_ahead(room_bytes))
+        records = std::min(records, keys);
+    }
+    if (records == SIZE_MAX) return;
+    announce(records);
+    for (const auto& store : stores_) store->entries().read_ahead(room_bytes);
+  }
+
   void set_changelog(ChangelogWriter writer) override { changelog_ = std::move(writer); }
   Status flush() override {
     for (bool again = true; again;) {  // a listener may write to a store that was flushed already
@@ -99,7 +115,7 @@ class CachedTaskState final : public TaskState {
       advance_ = 0;
     }
     // Dropping everything needs no bookkeeping for each access. It costs one read for each frequent key.
-    if (was_full) drop_caches();
+    if (was_full && !grow_cache()) drop_caches();
     return {};
   }
 
@@ -112,7 +128,7 @@ class CachedTaskState final : public TaskState {
     return status();
   }
 
-  bool full() const override { return cached_bytes() > std::min(options_.cache_bytes, kTaskCacheBytesMax); }
+  bool full() const override { return cached_bytes() > cache_bytes(); }
   size_t cached_bytes() const override {
     size_t sum = 0;
     for (const auto& store : stores_) sum += store->cached_bytes();
@@ -126,7 +142,21 @@ class CachedTaskState final : public TaskState {
     return stores_[store]->interface();
   }
 
+  size_t cache_bytes() const { return std::min(options_.cache_bytes + borrowed_bytes_, kTaskCacheBytesMax); }
+
+  bool grow_cache() {
+    size_t loaded = 0;
+    for (const auto& store : stores_) loaded += store->entries().loaded_bytes();
+    if (options_.shared_cache == nullptr || loaded < cached_bytes() / kLoadedShare) return false;
+    const size_t more = cached_bytes() / 2;
+    borrowed_.push_back(options_.shared_cache->take(more));
+    borrowed_bytes_ += more;
+    return !options_.shared_cache->exhausted() && !full();
+  }
+
   void drop_caches() {
+    borrowed_.clear();
+    borrowed_bytes_ = 0;
     for (const auto& store : stores_) store->reset(stored_);
   }
 
@@ -146,6 +176,8 @@ class CachedTaskState final : public TaskState {
   std::string description_;
   ChangelogWriter changelog_;
   std::vector<std::unique_ptr<LoggedStore>> stores_;
+  std::vector<service::Budget::Lease> borrowed_;
+  size_t borrowed_bytes_ = 0;
   bool stored_ = false;  // the backend has a checkpoint
   int64_t advance_ = 0;  // of the positions since the last checkpoint
 };

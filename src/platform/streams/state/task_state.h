@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "platform/service/budget.h"
 #include "platform/streams/state/store.h"
 
 namespace millrace::streams {
@@ -30,6 +31,9 @@ struct StateOptions {
   std::string origin = {};
   /// Of an application that is not worth the last free bytes: see StateLimits.
   bool transient = false;
+  /// Memory from which the cache grows beyond `cache_bytes` while it has to read keys back from the backend. It must
+  /// outlive the task. Null: the size is fixed.
+  service::Budget* shared_cache = nullptr;
 };
 
 /// Lets saved state prove that it belongs to the changelog as it is now.
@@ -61,6 +65,10 @@ class TaskState {
   virtual WindowStore& window(size_t store) = 0;
   virtual SessionStore& session(size_t store) = 0;
 
+  /// If stores are missing keys in their caches, calls `announce` with a number of records. It should pass the keys of about
+  /// so many coming records to StateStore::prefetch(), and use the stores in no other way. They are then loaded together.
+  virtual void read_ahead(const std::function<void(size_t records)>& announce) = 0;
+
   /// Without a writer, changelog records are dropped.
   virtual void set_changelog(ChangelogWriter writer) = 0;
   /// Passes coalesced writes to the changelog and to the flush listeners. Returns status().
@@ -77,7 +85,7 @@ class TaskState {
   virtual ChangelogMark& mark(size_t store) = 0;
   /// The greatest window start or session end in the store, or -1. Entries expire StoreSpec::retention_ms before it.
   virtual int64_t latest_time(size_t store) const = 0;
-  /// Makes state and positions durable, and empties a full cache. Blocks. Every write so far must be flushed
+  /// Makes state and positions durable, and enlarges or empties a full cache. Blocks. Every write so far must be flushed
   /// and committed. A checkpoint is due if full(), or after StateOptions::checkpoint_records.
   virtual Status checkpoint(Checkpoint when) = 0;
   /// Deletes all state and resets the positions, for example when a position is beyond the changelog's end.
