@@ -12,7 +12,7 @@
 // The fuller the buffer, the more goes through the page cache: from a half on, the disk's threads write that
 // way; from three quarters on, appends do. The last quarter is for files whose write is running, which an
 // append would have to wait for. An append waits only if that quarter, or the file's reserved blocks, are used
-// up before the write ends.
+// up before the write ends. While the buffer yields to syncs, the disk's threads always write directly.
 //
 // Thread-safe; the calls of append(), seal(), write_at() and truncate() are serialised by the log's owner.
 #pragma once
@@ -141,6 +141,7 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   bool scheduled_ = false;
   bool overdue_ = false;  // has asked for another writer since it was scheduled
   bool leaving_ = false;  // the next work() withdraws
+  uint64_t stagger_ = 0;  // the delay of the next write, in steps
   bool stalled_ = false;  // prepare() has failed; it is tried again after the next check
 };
 

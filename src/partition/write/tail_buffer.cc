@@ -14,6 +14,8 @@ namespace {
 constexpr uint64_t kWaitingShare = 4;
 // Written pieces that are kept for readers may take this share.
 constexpr uint64_t kKeptShare = 4;
+// If most appends wait for syncs, pieces are kept only for this part of one or two checks.
+constexpr size_t kKeptPartWithSyncs = 8;
 // The files are removed after this many checks without a busy log.
 constexpr size_t kIdleChecksMax = 30;
 // If the files could not be created, this many checks pass before the next attempt.
@@ -25,7 +27,6 @@ constexpr uint64_t kHeavyShare = 4;
 // Throttling begins above what files hold while they collect their writes. It reaches kThrottleMsMax where appends begin
 // to go through the page cache.
 constexpr double kThrottleFrom = 0.375;
-constexpr double kThrottleTo = 0.75;
 constexpr double kThrottleMsMax = 500;
 
 }  // namespace
@@ -59,7 +60,7 @@ int64_t TailBuffer::charge(size_t bytes, bool synced) {
       store_ ? static_cast<double>(store_->held_bytes()) / static_cast<double>(options_.bytes) : 0;
   if (full <= kThrottleFrom) return 0;
   if (env_.throttles != nullptr) env_.throttles->add();
-  const double excess = std::min(1.0, (full - kThrottleFrom) / (kThrottleTo - kThrottleFrom));
+  const double excess = std::min(1.0, (full - kThrottleFrom) / (kQuartersForAppends / 4.0 - kThrottleFrom));
   return static_cast<int64_t>(std::ceil(kThrottleMsMax * excess * excess));
 }
 
@@ -178,11 +179,19 @@ bool TailBuffer::take(TailStore& store, size_t count, Pieces& out) {
   return true;
 }
 
+// Now and then the kernel writes all changed pages of the buffer to the disk at once, and syncs wait behind that.
+size_t TailBuffer::kept_max_locked() const {
+  const uint64_t share = options_.bytes / kKeptShare;
+  const uint64_t synced = synced_bytes_.load(std::memory_order_relaxed);
+  if (synced <= unsynced_bytes_.load(std::memory_order_relaxed)) return share / options_.piece_bytes;
+  return std::clamp(synced / kKeptPartWithSyncs, share / kKeptPartWithSyncs, share) / options_.piece_bytes;
+}
+
 void TailBuffer::keep_for_readers(std::shared_ptr<TailPiece> retired) {
   const std::lock_guard lock(mutex_);
   kept_.push_back(std::move(retired));
   ++kept_since_check_;
-  if (kept_.size() * options_.piece_bytes > options_.bytes / kKeptShare) kept_.pop_front();
+  for (const size_t most = kept_max_locked(); kept_.size() > most;) kept_.pop_front();
 }
 
 // --- housekeeping ---

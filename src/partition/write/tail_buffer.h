@@ -10,8 +10,7 @@
 // would wait for seconds behind that backlog. So while topics with and without syncs share the directory, the buffer
 // yields: it makes one small write at a time, and throttles the producers that do not wait for syncs.
 //
-// The files are
-// created for the first busy log, and removed when no log has been busy for a while. Before files of a log are
+// The files are created for the first busy log, and removed when no log has been busy for a while. Before a log's files are
 // truncated, replaced or removed, its partition must call leave(). After an error the directory is fenced
 // (taken offline), and the files stay for the next start.
 //
@@ -85,6 +84,8 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   /// The size of a direct write, in pieces.
   static constexpr size_t kWritePiecesMin = 2;
   static constexpr size_t kWritePiecesMax = 16;
+  /// If the buffer is fuller, appends go through the page cache.
+  static constexpr size_t kQuartersForAppends = 3;
 
   /// Whether recent appends with syncs were outweighed by heavy ones without.
   bool yields() const;
@@ -104,6 +105,7 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   void keep_for_readers(std::shared_ptr<TailPiece> retired);
   void fail(const Error& error);
 
+  size_t kept_max_locked() const;
   void run_writer();
   void arm_check();
   void check();
@@ -115,6 +117,7 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   std::atomic<bool> names_unsynced_ = false;  // a log was opened since the data directory was synced
   std::atomic<uint64_t> synced_bytes_ = 0;    // of charge(); both are halved at each check
   std::atomic<uint64_t> unsynced_bytes_ = 0;
+  std::atomic<uint64_t> files_prepared_ = 0;
 
   std::mutex files_mutex_;            // held while the files are created, synced or removed
   std::shared_ptr<TailStore> store_;  // changed under both mutexes

@@ -31,10 +31,10 @@ Result<std::shared_ptr<TailStore>> TailStore::create(io::Disk& disk, const std::
 
 std::shared_ptr<TailPiece> TailStore::take() {
   const std::lock_guard lock(mutex_);
-  if (free_.empty() && touched_ < pieces_) free_.push_back(touched_++);
+  if (free_.empty() && touched_ < pieces_) free_.push(touched_++);
   if (free_.empty()) return nullptr;
-  auto piece = std::make_shared<TailPiece>(shared_from_this(), free_.back());
-  free_.pop_back();
+  auto piece = std::make_shared<TailPiece>(shared_from_this(), free_.top());
+  free_.pop();
   return piece;
 }
 
@@ -48,7 +48,7 @@ void TailStore::touch_ahead() {
     (void)buffer_->store(uint64_t{number} * piece_bytes_,
                          {&zero, 1});  // an append would meet the error again
     lock.lock();
-    free_.insert(free_.begin(), number);
+    free_.push(number);
   }
 }
 
@@ -58,7 +58,7 @@ TailPiece::TailPiece(std::shared_ptr<TailStore> store, uint32_t number)
 TailPiece::~TailPiece() {
   if (begun_) return;
   const std::lock_guard lock(store_->mutex_);
-  store_->free_.push_back(number_);
+  store_->free_.push(number_);
 }
 
 // A byte has the same place in its block as in the segment, which direct writes need.

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <queue>
 #include <string>
 #include <vector>
 
@@ -80,7 +81,8 @@ class TailStore final : public std::enable_shared_from_this<TailStore> {
   std::unique_ptr<io::Mapping> buffer_;
   std::atomic<uint64_t> held_{0};
   std::mutex mutex_;
-  std::vector<uint32_t> free_;
+  // The lowest first, so that few large pages are changed.
+  std::priority_queue<uint32_t, std::vector<uint32_t>, std::greater<>> free_;
   uint32_t touched_ = 0;  // the pieces from this number on were never used, and are not in `free_`
 };
 
