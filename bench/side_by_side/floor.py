@@ -10,14 +10,14 @@ import socket
 import subprocess
 import time
 
-PIECE_BYTES, PIECES = 128 << 10, 4000
+PIECE_BYTES, WRITE_BYTES, TOTAL_BYTES = 128 << 10, 2 << 20, 512 << 20
 
 
-def cost(step):
+def cost(step, piece_bytes=PIECE_BYTES):
     began = time.thread_time()
-    for i in range(PIECES):
-        step(i * PIECE_BYTES)
-    return (time.thread_time() - began) * 1e9 / (PIECES * PIECE_BYTES)
+    for at in range(0, TOTAL_BYTES, piece_bytes):
+        step(at)
+    return (time.thread_time() - began) * 1e9 / TOTAL_BYTES
 
 
 def cipher():
@@ -44,10 +44,11 @@ def sockets():
 
 def files(folder):
     path = folder / "floor"
-    with mmap.mmap(-1, PIECE_BYTES) as piece, path.open("w+b", buffering=0) as cached:
-        os.posix_fallocate(cached.fileno(), 0, PIECES * PIECE_BYTES)
+    piece = bytearray(PIECE_BYTES)
+    with mmap.mmap(-1, WRITE_BYTES) as aligned, path.open("w+b", buffering=0) as cached:
+        os.posix_fallocate(cached.fileno(), 0, TOTAL_BYTES)
         direct = os.open(path, os.O_WRONLY | os.O_DIRECT)
-        write = cost(lambda at: os.pwrite(direct, piece, at))
+        write = cost(lambda at: os.pwrite(direct, aligned, at), WRITE_BYTES)
         os.close(direct)
         read = min(cost(lambda at: os.preadv(cached.fileno(), [piece], at)) for _ in range(2))  # the first pass fills the cache
     path.unlink()

@@ -130,6 +130,8 @@ def measure(bench, wanted, kinds):
                     print(f"{row.id}:", flush=True)
                     bench.measure(row, system, r, position)
                 (system.pause if is_kafka else system.stop)()
+    except RuntimeError as failed_start:
+        bench.failures.append(f"production: {failed_start}")
     finally:
         for system in everyone:
             system.stop()
