@@ -16,6 +16,14 @@ std::string cleaned_name(Offset base_offset, FileKind kind) {
   return file_name(base_offset, kind) + std::string(kCleanedSuffix);
 }
 
+void remove_segment_files(io::Disk& disk, const std::string& directory, Offset base_offset,
+                          std::string_view suffix) {
+  for (const FileKind kind :
+       {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
+    (void)disk.remove(io::join_path(directory, file_name(base_offset, kind)).append(suffix));
+  }
+}
+
 Result<std::unique_ptr<CleanedSegment>> CleanedSegment::create(io::Disk& disk, const std::string& directory,
                                                                Offset base_offset, const LogConfig& config) {
   for (const FileKind kind :
@@ -70,11 +78,7 @@ Status CleanedSegment::finish(const std::vector<AbortedTxn>& aborted) {
 }
 
 void CleanedSegment::remove() {
-  for (const FileKind kind :
-       {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
-    // A file that cannot be removed now is removed at the next open.
-    (void)disk_.remove(io::join_path(directory_, cleaned_name(base_offset(), kind)));
-  }
+  remove_segment_files(disk_, directory_, base_offset(), kCleanedSuffix);
 }
 
 }  // namespace millrace::log

@@ -345,7 +345,11 @@ Status Compaction::finish_group() {
             .sources = {},
             .generation = plan_.generation,
             .horizon = {std::max({end, map_end_, decided_end_}), removed_end_}};
-  for (size_t i = group_first_; i < group_end_; ++i) ready_.sources.push_back(plan_.sources[i].file);
+  for (size_t i = group_first_; i < group_end_; ++i) {
+    ready_.sources.push_back(plan_.sources[i].file);
+    // The swap would replace what an earlier one has retired, and free those blocks under the partition's lock.
+    remove_segment_files(disk_, plan_.directory, plan_.sources[i].base_offset, kDeletedSuffix);
+  }
   phase_ = Phase::swapping;
   return {};
 }

@@ -114,6 +114,9 @@ struct CompactionFixture : Fixture {
       if (*state == Compaction::State::done) break;
       if (*state != Compaction::State::group_ready) continue;
       TRY(log->compactor().begin_swap(run.ready()));
+      // To rename a source over this file would free its blocks under the partition's lock.
+      CHECK_FALSE(disk.exists(io::join_path(kDirectory, file_name(run.ready().base_offset, FileKind::log))
+                                  .append(kDeletedSuffix)));
       const Status synced = disk.sync_directory(kDirectory);
       TRY(log->compactor().finish_swap(run.ready(), synced, at_ms(ms)));
       run.group_swapped();

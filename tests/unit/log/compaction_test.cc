@@ -566,7 +566,8 @@ TEST_CASE("the holes of an earlier compaction are no damage under another policy
   REQUIRE(write_horizon(f.disk, kDirectory, CompactionHorizon::at(Offset(3))).ok());
   const Findings findings = verify_partition(f.disk, kDirectory, check)->findings;
   CHECK(findings.damages == 0);
-  CHECK(findings.notes == 1);
+  CHECK(std::ranges::count(findings.list, "offsets 1 to 1 are missing (as a compacted log may have it)",
+                           &Finding::what) == 1);
   REQUIRE(write_horizon(f.disk, kDirectory, CompactionHorizon::at(Offset(1))).ok());
   CHECK(verify_partition(f.disk, kDirectory, check)->findings.damages == 1);
 }
