@@ -17,6 +17,7 @@ from runner import choice, needs, passes
 from runner.groups import GROUPS, commit_seed
 
 OUT_OF_TIME = "left for another commit: the time is used up"
+TEARDOWN_SECONDS_MAX = 600
 STDERR = pytest.StashKey[int]()  # as it is while pytest captures nothing
 
 
@@ -124,6 +125,13 @@ def pytest_runtest_protocol(item):
 def pytest_timeout_set_timer(item, settings):
     """The timeout's signal cannot interrupt a C library. A worker that hangs in one ends, so that the others get their turn."""
     faulthandler.dump_traceback_later(1.5 * settings.timeout, exit=True, file=item.config.stash[STDERR])
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_exception_interact(node):
+    """After a failure pytest cancels both time limits, but the teardown can hang, too."""
+    if isinstance(node, pytest.Item) and not node.config.option.usepdb:
+        faulthandler.dump_traceback_later(TEARDOWN_SECONDS_MAX, exit=True, file=node.config.stash[STDERR])
 
 
 def pytest_runtest_logfinish():
