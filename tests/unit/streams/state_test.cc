@@ -186,17 +186,20 @@ TEST_CASE("state: keys that are not cached are read ahead") {
     }
   }
   SECTION("but not for long if a filter drops most records") {
-    const size_t end = announce(0);
-    for (size_t i = 0; i < end; i += 10) store.get(probes[i].key);
-    CHECK(end < kKeys / 10);
-    CHECK(announce(end) == end);
+    size_t i = 0;
+    for (size_t end = announce(0); end > i; end = announce(i)) {
+      for (; i < end; ++i) {
+        if (i % kExpectedMax == 0) store.get(probes[i].key);
+      }
+    }
+    CHECK(i < 15 * kExpectedMax);
   }
   SECTION("and only as long as their values fit") {
     const Bytes large(10'000, 'x');
     for (size_t i = 0; i < 400; ++i) store.put(probes[i].key, large, 2);
     REQUIRE(state->checkpoint(Checkpoint::now).ok());
     for (size_t i = 400; i < kKeys; ++i) store.get(probes[i].key);
-    REQUIRE(announce(0) > 200);
+    REQUIRE(announce(0) * large.size() > (1 << 20));
     CHECK_FALSE(state->full());
     for (size_t i = 0; i < 400; ++i) REQUIRE(store.get(probes[i].key)->value.size() == large.size());
   }

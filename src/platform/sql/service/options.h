@@ -67,7 +67,8 @@ inline constexpr service::Option kOptions[] = {
      .min = -1,
      .max = INT64_MAX,
      .doc = "Bytes by which the caches of all persistent queries together may grow. -1: an eighth of the "
-            "memory of the machine or container, at most 1 GiB."},
+            "memory of the machine or container, at most 1 GiB, or 0 if "
+            "ksql.query.persistent.max.bytes.buffering.total is set."},
     {.name = "ksql.internal.topic.replicas",
      .type = service::OptionType::number,
      .default_value = "3",

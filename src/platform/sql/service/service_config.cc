@@ -189,8 +189,11 @@ void read_budgets(const service::Options& options, ServiceConfig& out) {
   streams::StateLimits& state = out.state_limits;
   state.block_cache_bytes = static_cast<size_t>(options.number("ksql.plugins.rocksdb.cache.size"));
   const int64_t shared = options.number("ksql.state.cache.shared.bytes");
-  state.shared_cache_bytes =
-      shared >= 0 ? static_cast<size_t>(shared) : std::min<size_t>(io::memory_bytes_max() / 8, 1 << 30);
+  if (shared >= 0) {
+    state.shared_cache_bytes = static_cast<size_t>(shared);
+  } else if (!options.is_set("ksql.query.persistent.max.bytes.buffering.total")) {
+    state.shared_cache_bytes = std::min<size_t>(io::memory_bytes_max() / 8, 1 << 30);
+  }
   state.free_bytes_min = options.number("ksql.state.free.bytes.min");
   state.transient_bytes_max = options.number("ksql.query.transient.max.bytes.state");
   out.push_cache_bytes_max = options.number("ksql.query.transient.max.bytes.buffering.total");

@@ -352,14 +352,12 @@ Result<int64_t> TaskSet::step() {
     if (instance_.events.on_progress) instance_.events.on_progress();
   }
   const bool paused = instance_.paused;
-  if (!fetches_enlarged_ && !options_.transient && any(&OpenTask::full)) {
-    fetches_enlarged_ = true;
+  const bool full = any(&OpenTask::full);
+  if (full && !options_.transient && !std::exchange(fetches_enlarged_, true))
     session_.on_loop([this] { consumer_->enlarge_fetches(kReadAheadFetchScale); });
-  }
   // A full cache forces a commit, because the state is written to disk only after one
   // (OpenTask::committed()).
-  if (any(&OpenTask::full) || ((now >= commit_due_ms_ || paused) && any(&OpenTask::uncommitted)))
-    TRY(commit());
+  if (full || ((now >= commit_due_ms_ || paused) && any(&OpenTask::uncommitted))) TRY(commit());
   if (now >= flush_due_ms_) TRY(flush());
 
   int64_t due_ms = std::min({start_due_ms_, tables_due_ms_, flush_due_ms_,

@@ -60,26 +60,27 @@ void CachedMap::load(CacheEntry& entry) {
 }
 
 size_t CachedMap::begin_read_ahead(size_t room_bytes) {
-  if (!has_misses_ || read_ahead_credit_ <= 0 || cache_.size() <= kHotEntriesMax) return 0;
-  read_ahead_credit_ = std::min(read_ahead_credit_, kReadAheadKeysMax);
-  const size_t keys =
-      std::min(static_cast<size_t>(read_ahead_credit_), room_bytes / (cached_bytes() / cache_.size()));
+  if (!wants_read_ahead()) return 0;
+  read_ahead_credit_ = std::min(read_ahead_credit_, kReadAheadKeysMax * kReadAheadCost);
+  const size_t keys = std::min(static_cast<size_t>(read_ahead_credit_ / kReadAheadCost),
+                               room_bytes / (cached_bytes() / cache_.size()));
   collecting_ = keys > 0;
+  room_bytes_ = room_bytes;
   return keys;
 }
 
 void CachedMap::want(ByteView key) {
-  if (cache_.find(key) != 0) return;
+  if (wanted_.bytes() > room_bytes_ || cache_.find(key) != 0) return;
   if (const EntryCache::Found found = wanted_.find_or_add(key); found.added) wanted_in_order_.add(found.id);
 }
 
-void CachedMap::read_ahead(size_t room_bytes) {
+void CachedMap::read_ahead() {
   if (!std::exchange(collecting_, false)) return;
   has_misses_ = wanted_.size() > 0;
-  const size_t loaded_max = loaded_bytes_ + room_bytes;
+  const size_t cached_max = cached_bytes() + room_bytes_;
   SortedEntries::Place place = wanted_in_order_.seek(ByteView());
   std::array<CacheEntry*, StateBackend::kKeysMax> group{};
-  for (size_t left = wanted_.size(); left > 0 && loaded_bytes_ < loaded_max;) {
+  for (size_t left = wanted_.size(); left > 0 && cached_bytes() < cached_max;) {
     const std::span<CacheEntry*> entries(group.data(), std::min(left, group.size()));
     for (CacheEntry*& entry : entries) {
       const ByteView key = wanted_[wanted_in_order_.peek(place, ScanOrder::ascending)].key();

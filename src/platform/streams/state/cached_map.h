@@ -34,11 +34,14 @@ class CachedMap {
     for (const StateStore::Probe& probe : probes)
       prefetched_[prefetched_count_++] = cache_.prefetch_slot(key_of(probe));
   }
+  bool wants_read_ahead() const {
+    return has_misses_ && read_ahead_credit_ >= kReadAheadCost && cache_.size() > kHotEntriesMax;
+  }
   /// Returns the number of keys that are worth reading ahead into `room_bytes` of the cache. Unless that is 0,
   /// prefetch() collects the keys that are not cached, until read_ahead().
   size_t begin_read_ahead(size_t room_bytes);
   /// Loads the collected keys in their order, so that neighbours share the blocks of index, filter and data.
-  void read_ahead(size_t room_bytes);
+  void read_ahead();
   /// With `unlogged`, the next flush() reports the entry.
   void put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged);
   /// Visits from <= key < to. The bounds must stay valid. Returns false if `visit` has ended the scan.
@@ -96,6 +99,7 @@ class CachedMap {
   size_t prefetched_count_ = 0;
   EntryCache wanted_;  // only keys
   SortedEntries wanted_in_order_{wanted_};
+  size_t room_bytes_ = 0;  // for the wanted entries
   bool collecting_ = false;
   bool has_misses_ = false;  // since the last read_ahead() whose keys were all cached
   int64_t read_ahead_credit_ = kFirstCredit;

@@ -67,7 +67,8 @@ class CachedTaskState final : public TaskState {
   }
 
   void read_ahead(const std::function<void(size_t)>& announce) override {
-    if (!stored_ || stores_.empty() || full()) return;
+    const auto wants = [](const auto& store) { return store->entries().wants_read_ahead(); };
+    if (std::ranges::none_of(stores_, wants) || full()) return;
     // If the keys filled the cache, it would be emptied before they are used.
     const size_t room_bytes = (cache_bytes() - cached_bytes()) / 2 / stores_.size();
     size_t records = SIZE_MAX;
@@ -77,7 +78,7 @@ class CachedTaskState final : public TaskState {
     }
     if (records == SIZE_MAX) return;
     announce(records);
-    for (const auto& store : stores_) store->entries().read_ahead(room_bytes);
+    for (const auto& store : stores_) store->entries().read_ahead();
   }
 
   void set_changelog(ChangelogWriter writer) override { changelog_ = std::move(writer); }
@@ -148,14 +149,14 @@ class CachedTaskState final : public TaskState {
     size_t loaded = 0;
     for (const auto& store : stores_) loaded += store->entries().loaded_bytes();
     if (options_.shared_cache == nullptr || loaded < cached_bytes() / kLoadedShare) return false;
-    const size_t more = cached_bytes() / 2;
-    borrowed_.push_back(options_.shared_cache->take(more));
-    borrowed_bytes_ += more;
+    borrowed_bytes_ += cached_bytes() / 2;
+    borrowed_ = options_.shared_cache->take(borrowed_bytes_);
     return !options_.shared_cache->exhausted() && !full();
   }
 
+  // An empty cache needs no shared memory, so the other tasks get their turn.
   void drop_caches() {
-    borrowed_.clear();
+    borrowed_.reset();
     borrowed_bytes_ = 0;
     for (const auto& store : stores_) store->reset(stored_);
   }
@@ -176,7 +177,7 @@ class CachedTaskState final : public TaskState {
   std::string description_;
   ChangelogWriter changelog_;
   std::vector<std::unique_ptr<LoggedStore>> stores_;
-  std::vector<service::Budget::Lease> borrowed_;
+  service::Budget::Lease borrowed_;
   size_t borrowed_bytes_ = 0;
   bool stored_ = false;  // the backend has a checkpoint
   int64_t advance_ = 0;  // of the positions since the last checkpoint
