@@ -107,7 +107,9 @@ TEST_CASE("tail buffer: a backlog throttles appends without syncs, but only besi
   const size_t backlog = kBufferPieces * kPiece * 5 / 8;
   REQUIRE(*tail.append(backlog));
   CHECK(r.buffer->charge(backlog, false) == 0);
+  CHECK_FALSE(tail.file->avoids_page_cache());
   CHECK(r.buffer->charge(1, true) == 0);
+  CHECK(tail.file->avoids_page_cache());
   CHECK(r.buffer->charge(1, false) > 0);
   SECTION("until it is written, without the page cache") {
     r.work();
@@ -120,6 +122,18 @@ TEST_CASE("tail buffer: a backlog throttles appends without syncs, but only besi
     r.loop.advance(1'000);
   }
   CHECK(r.buffer->charge(backlog, false) == 0);
+}
+
+TEST_CASE("tail buffer: fewer written pieces are kept if appends wait for syncs", "[tail]") {
+  const bool synced = GENERATE(false, true);
+  TailRig r;
+  Tail tail = r.open_ready();
+  REQUIRE(*tail.append(10 * kPiece));
+  CHECK(r.buffer->charge(10 * kPiece, synced) == 0);
+  r.work();
+  CHECK(log::is_buffered(*tail.file, 2 * kPiece, 1) == !synced);
+  CHECK(log::is_buffered(*tail.file, 9 * kPiece, 1));
+  CHECK(tail.reads(0, tail.size));
 }
 
 TEST_CASE("tail buffer: buffered bytes are read back, and survive a kill", "[tail]") {
