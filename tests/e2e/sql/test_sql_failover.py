@@ -492,6 +492,24 @@ def test_restart(folder, brokers):
             assert took < 3, f"served {took:.2f} s after the restart, {restored} changelog records replayed"
 
 
+@pytest.mark.long_platform
+def test_a_grown_cache_returns_its_memory(folder, brokers):
+    keys = 50_000
+    with Deployment(folder, brokers, "growth") as sql:
+        server = sql.add(f"ksql.state.cache.shared.bytes={256 << 20}")
+        sql.source("STREAM", "pages", "k STRING KEY, text STRING", 1)
+        sql.derive("TABLE", "sizes", "SELECT k, COUNT(*) AS c, LEN(MAX(text)) AS n FROM pages GROUP BY k")
+        memory = []
+        for count, text in (1, "x" * 2500), (2, "a"):
+            sql.write("pages", (f"k{key}:{text}" for key in range(keys)))
+            probe = f"SELECT c FROM sizes WHERE k = 'k{keys - 1}';"
+            assert_becomes(lambda: server.sql.table(probe), [[count]], "all records are counted", seconds=PATIENCE)
+            memory.append(server.memory_mb())
+        assert memory[1] > memory[0] + 50, "the cache grows when its keys return"
+        server.sql.run("TERMINATE ALL;")
+        eventually(lambda: server.memory_mb() < memory[0] + 25)
+
+
 @pytest.mark.speed
 @pytest.mark.alone
 @pytest.mark.timeout(1200)

@@ -3,6 +3,7 @@
 #include "platform/streams/state/task_state.h"
 
 #include <fmt/format.h>
+#include <malloc.h>
 
 #include <algorithm>
 
@@ -54,6 +55,8 @@ class CachedTaskState final : public TaskState {
     drop_caches();
     return {};
   }
+
+  ~CachedTaskState() override { drop_caches(); }
 
   const std::vector<StoreSpec>& specs() const override { return specs_; }
   KeyValueStore& key_value(size_t store) override {
@@ -149,16 +152,19 @@ class CachedTaskState final : public TaskState {
     size_t loaded = 0;
     for (const auto& store : stores_) loaded += store->entries().loaded_bytes();
     if (options_.shared_cache == nullptr || loaded < cached_bytes() / kLoadedShare) return false;
-    borrowed_bytes_ += cached_bytes() / 2;
-    borrowed_ = options_.shared_cache->take(borrowed_bytes_);
-    return !options_.shared_cache->exhausted() && !full();
+    const size_t wanted = borrowed_bytes_ + cached_bytes() / 2;
+    borrowed_ = options_.shared_cache->take(wanted);
+    if (options_.shared_cache->exhausted()) return false;
+    borrowed_bytes_ = wanted;
+    return !full();
   }
 
   // An empty cache needs no shared memory, so the other tasks get their turn.
   void drop_caches() {
-    borrowed_.reset();
-    borrowed_bytes_ = 0;
     for (const auto& store : stores_) store->reset(stored_);
+    // The allocator would keep the memory for this thread, where no other query can use it.
+    if (std::exchange(borrowed_bytes_, 0) > 0) ::malloc_trim(0);
+    borrowed_.reset();
   }
 
   Bytes checkpoint_value() const {
