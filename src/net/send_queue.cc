@@ -21,7 +21,6 @@ constexpr size_t kBytesPerSend = size_t{1} << 20;
 // Fairness: one stream sends at most this much before other streams get their turn.
 constexpr size_t kBytesPerTurn = size_t{2} << 20;
 constexpr size_t kScratchBytes = size_t{256} << 10;
-constexpr size_t kJoinedSliceMax = size_t{4} << 10;
 
 const io::FileRegion& as_region(const Payload::Piece& piece) {
   const auto* foreign = std::get_if<std::shared_ptr<const ForeignBytes>>(&piece);
@@ -57,22 +56,9 @@ struct SendQueue::Gathered {
 
   bool full() const { return count == pieces.size() || bytes >= bytes_max; }
   void add(const uint8_t* data, size_t size) {
-    bytes += size;
-    iovec* last = count > 0 ? &pieces[count - 1] : nullptr;
-    if (last != nullptr && static_cast<uint8_t*>(last->iov_base) + last->iov_len == data) {
-      last->iov_len += size;
-      return;
-    }
     // sendmsg only reads these buffers.
     pieces[count++] = iovec{const_cast<uint8_t*>(data), size};
-  }
-  /// A TLS record that spans pieces is copied as a whole. So the headers between regions join them in the scratch buffer.
-  void add_slice(const uint8_t* data, size_t size) {
-    if (for_kernel || scratch_used == 0 ||
-        size > std::min(kJoinedSliceMax, scratch.capacity() - scratch_used))
-      return add(data, size);
-    std::memcpy(scratch.data() + scratch_used, data, size);
-    add(scratch.data() + std::exchange(scratch_used, scratch_used + size), size);
+    bytes += size;
   }
   /// Adds as much of a region as it can, from `offset` on. Returns whether that was all.
   Result<bool> add(const io::FileRegion& region, size_t offset, BufferPool& buffers);
@@ -168,7 +154,7 @@ inline bool SendQueue::gather(Gathered& g, BufferPool& buffers, Status& why) con
     const std::vector<Payload::Piece>& pieces = payloads_[p].pieces();
     for (; at_piece < pieces.size() && !g.full(); ++at_piece, at_offset = 0) {
       if (const Slice* slice = std::get_if<Slice>(&pieces[at_piece])) {
-        if (slice->size() > at_offset) g.add_slice(slice->data() + at_offset, slice->size() - at_offset);
+        if (slice->size() > at_offset) g.add(slice->data() + at_offset, slice->size() - at_offset);
         continue;
       }
       Result<bool> whole = g.add(as_region(pieces[at_piece]), at_offset, buffers);

@@ -13,9 +13,6 @@ constexpr uint64_t kWritesPerTurn = 4;
 // A file collects only so much that it is written this often between two checks. Producers fill their
 // partitions evenly, so all files come due together, and a journal write would wait behind a large burst.
 constexpr uint64_t kWritesPerCheck = 16;
-// For the same reason each file delays its first write by another part of a write's size.
-constexpr uint64_t kStaggerSteps = 64;
-constexpr uint64_t kStaggerStride = 25;  // spreads a few files, too
 // The size of a direct write while the buffer yields to syncs, each step of which waits for one such write.
 constexpr uint64_t kYieldingWritePieces = 4;
 // With this many writes waiting in one file, one more writer is started.
@@ -158,9 +155,7 @@ bool BufferedFile::has_work_locked() const {
 uint64_t BufferedFile::waiting_writes_locked() const {
   if (store_ == nullptr) return 0;
   const uint64_t least = TailBuffer::kWritePiecesMin * options_.piece_bytes;
-  const uint64_t size = std::clamp<uint64_t>(traffic_locked() / kWritesPerCheck, least, write_bytes_);
-  const uint64_t waiting = end_ - written_;
-  return (waiting - std::min(waiting, size * stagger_ / kStaggerSteps)) / size;
+  return (end_ - written_) / std::clamp<uint64_t>(traffic_locked() / kWritesPerCheck, least, write_bytes_);
 }
 
 bool BufferedFile::must_prepare_locked() const {
@@ -231,7 +226,6 @@ void BufferedFile::prepare(TailBuffer& buffer) {
   lock.lock();
   stalled_ = !ready;
   if (!ready) return;
-  if (store_ == nullptr) stagger_ = buffer.files_prepared_++ * kStaggerStride % kStaggerSteps;
   store_ = std::move(store);
   reserved_ = std::max(reserved_, wanted);
 }
@@ -263,7 +257,6 @@ Status BufferedFile::write_up_to(uint64_t end, bool may_be_direct) {
   // not_found: retention has removed the segment.
   if (!written.ok() && written.code() != ErrorCode::not_found) return fail_locked(written.error());
   written_ = end;
-  stagger_ = 0;
   return retire_locked(false);
 }
 

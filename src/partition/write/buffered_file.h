@@ -141,7 +141,6 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   bool scheduled_ = false;
   bool overdue_ = false;  // has asked for another writer since it was scheduled
   bool leaving_ = false;  // the next work() withdraws
-  uint64_t stagger_ = 0;  // the delay of the next write, in steps
   bool stalled_ = false;  // prepare() has failed; it is tried again after the next check
 };
 

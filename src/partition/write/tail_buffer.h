@@ -117,7 +117,6 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   std::atomic<bool> names_unsynced_ = false;  // a log was opened since the data directory was synced
   std::atomic<uint64_t> synced_bytes_ = 0;    // of charge(); both are halved at each check
   std::atomic<uint64_t> unsynced_bytes_ = 0;
-  std::atomic<uint64_t> files_prepared_ = 0;
 
   std::mutex files_mutex_;            // held while the files are created, synced or removed
   std::shared_ptr<TailStore> store_;  // changed under both mutexes

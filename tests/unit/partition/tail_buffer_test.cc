@@ -177,17 +177,6 @@ TEST_CASE("tail buffer: one writer serves all files, until one of them is overdu
   CHECK(r.on_disk("t-2") == bytes_at(0, 7 * kPiece));
 }
 
-TEST_CASE("tail buffer: files that fill evenly come due at different times", "[tail]") {
-  TailRig rig;
-  std::array tails{rig.open_ready("t-0"), rig.open_ready("t-1"), rig.open_ready("t-2")};
-  while (rig.on_disk("t-0").size() == 100) {
-    for (Tail& tail : tails) REQUIRE(*tail.append(kPiece / 4));
-    rig.work();
-  }
-  CHECK(rig.on_disk("t-1").size() == 100);
-  CHECK(rig.on_disk("t-2").size() == 100);
-}
-
 TEST_CASE("tail buffer: forgotten bytes are read from the segment, unless it lacks them", "[tail]") {
   TailRig r;
   Tail tail = r.open_ready();
