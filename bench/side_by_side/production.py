@@ -141,6 +141,7 @@ def rows():
     cpu = ("cpu_s_per_produced_gb", "broker s/GB produced", False)
     full = [workloads.MB, cpu]
     tail = [(f"e2e_{p.replace('.', '_')}_us", f"end to end {p} us", False) for p in ("p50", "p99", "p99.9")] + [cpu]
+    half = {"at_half": True, "seconds": 30}  # a shorter run could miss the kernel's periodic write-back
 
     def row(name, title, metrics, **options):
         options |= {"partitions": 100, "copies": 3, "writes_gb": 3, "warmup_s": 8}
@@ -149,6 +150,6 @@ def rows():
     return [
         row("max", "three brokers, three replicas, TLS, SCRAM, ACLs, lz4, 100 partitions, at full speed", full),
         row("max/durable", "the same, and both sync every write", full, durable=True),
-        row("half", "the same without syncs, at half of Kafka's best rate", tail, at_half=True),
-        row("half/durable", "the same rate; Millrace syncs every write, Kafka none", tail, at_half=True, durable=True),
+        row("half", "the same without syncs, at half of Kafka's best rate", tail, **half),
+        row("half/durable", "the same rate; Millrace syncs every write, Kafka none", tail, durable=True, **half),
     ]
