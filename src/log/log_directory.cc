@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 
 #include "base/contains.h"
@@ -48,13 +47,10 @@ void LogDirectory::synced(const SyncPlan& plan) {
   parent_dirty_ = parent_dirty_ && plan.directories.empty();
 }
 
-// The indexes go first, because a segment without them can be repaired.
 Status LogDirectory::retire(const Segment& segment, int64_t due_mono_ms) {
-  constexpr std::array kKinds{FileKind::offset_index, FileKind::time_index, FileKind::txn_index,
-                              FileKind::log};
   PendingRemoval removal;
   removal.due_mono_ms = due_mono_ms;
-  for (const FileKind kind : kKinds) {
+  for (const FileKind kind : kSegmentFileKinds) {
     const std::string path = segment.path_of(kind);
     const std::string to = path + std::string(kDeletedSuffix);
     Status renamed = disk_.rename(path, to);

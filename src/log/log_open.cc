@@ -237,8 +237,7 @@ Status LogOpener::finish_swap(Offset offset) {
       ++it;
       continue;
     }
-    for (const FileKind kind :
-         {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
+    for (const FileKind kind : kSegmentFileKinds) {
       const std::string name = file_name(*it, kind);
       if (files_.disk().exists(path(name))) TRY(remove_leftover(name));
     }
@@ -353,8 +352,7 @@ Status LogOpener::cut(size_t at, const Segment::ScanResult& scan) {
   while (segments_.size() > at + 1) {
     Segment& last = segments_.active();
     stats_.bytes_cut += last.size_bytes();
-    for (const FileKind kind :
-         {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
+    for (const FileKind kind : kSegmentFileKinds) {
       TRY(files_.disk().remove_if_exists(last.path_of(kind)));
     }
     ++stats_.segments_removed;

@@ -16,20 +16,17 @@ std::string cleaned_name(Offset base_offset, FileKind kind) {
   return file_name(base_offset, kind) + std::string(kCleanedSuffix);
 }
 
-void remove_segment_files(io::Disk& disk, const std::string& directory, Offset base_offset,
-                          std::string_view suffix) {
-  for (const FileKind kind :
-       {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
-    (void)disk.remove(io::join_path(directory, file_name(base_offset, kind)).append(suffix));
+Status remove_segment_files(io::Disk& disk, const std::string& directory, Offset base_offset,
+                            std::string_view suffix) {
+  for (const FileKind kind : kSegmentFileKinds) {
+    TRY(disk.remove_if_exists(io::join_path(directory, file_name(base_offset, kind)).append(suffix)));
   }
+  return {};
 }
 
 Result<std::unique_ptr<CleanedSegment>> CleanedSegment::create(io::Disk& disk, const std::string& directory,
                                                                Offset base_offset, const LogConfig& config) {
-  for (const FileKind kind :
-       {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
-    TRY(disk.remove_if_exists(io::join_path(directory, cleaned_name(base_offset, kind))));
-  }
+  TRY(remove_segment_files(disk, directory, base_offset, kCleanedSuffix));
   const std::string path = io::join_path(directory, cleaned_name(base_offset, FileKind::log));
   TRY_ASSIGN(std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::create_new));
   return std::unique_ptr<CleanedSegment>(
@@ -78,7 +75,7 @@ Status CleanedSegment::finish(const std::vector<AbortedTxn>& aborted) {
 }
 
 void CleanedSegment::remove() {
-  remove_segment_files(disk_, directory_, base_offset(), kCleanedSuffix);
+  (void)remove_segment_files(disk_, directory_, base_offset(), kCleanedSuffix);
 }
 
 }  // namespace millrace::log

@@ -56,8 +56,8 @@ class CleanedSegment {
 /// The name of a segment's file with the suffix .cleaned.
 std::string cleaned_name(Offset base_offset, FileKind kind);
 
-/// Removes a segment's files whose names end in `suffix`. A file that cannot be removed now is removed at the next open.
-void remove_segment_files(io::Disk& disk, const std::string& directory, Offset base_offset,
-                          std::string_view suffix);
+/// Removes a segment's files whose names end in `suffix`. After an error, the next open removes the rest.
+Status remove_segment_files(io::Disk& disk, const std::string& directory, Offset base_offset,
+                            std::string_view suffix);
 
 }  // namespace millrace::log

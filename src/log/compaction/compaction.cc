@@ -348,7 +348,7 @@ Status Compaction::finish_group() {
   for (size_t i = group_first_; i < group_end_; ++i) {
     ready_.sources.push_back(plan_.sources[i].file);
     // The swap would replace what an earlier one has retired, and free those blocks under the partition's lock.
-    remove_segment_files(disk_, plan_.directory, plan_.sources[i].base_offset, kDeletedSuffix);
+    (void)remove_segment_files(disk_, plan_.directory, plan_.sources[i].base_offset, kDeletedSuffix);
   }
   phase_ = Phase::swapping;
   return {};

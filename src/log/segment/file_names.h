@@ -38,6 +38,9 @@ inline constexpr std::string_view kPartitionMetadataName = "partition.metadata";
 inline constexpr std::string_view kUnconfirmedCopyName = "unconfirmed-copy";
 
 enum class FileKind : uint8_t { log, offset_index, time_index, txn_index, snapshot };
+/// The files of a segment, in the order of their removal: a segment without its indexes can be repaired.
+inline constexpr FileKind kSegmentFileKinds[] = {FileKind::offset_index, FileKind::time_index,
+                                                 FileKind::txn_index, FileKind::log};
 enum class FileStage : uint8_t { live, deleted, cleaned, swap };
 
 struct FileName {
