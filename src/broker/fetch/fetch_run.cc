@@ -87,6 +87,7 @@ class FetchRun final : public partition::DataWaiter,
  private:
   void on_change(FetchEntry& e) {
     if (reading_) return;  // all partitions are looked at again afterwards
+    if (advancing_ && fetch_.replica < 0 && fetch_.ready_bytes >= fetch_.bytes_min) return;  // likewise
     look_again(fetch_, e);
     if (std::exchange(advancing_, true)) return;
     // One produce request or sync changes many partitions, which should share a response.

@@ -180,7 +180,7 @@ bool TailBuffer::take(TailStore& store, size_t count, Pieces& out) {
 }
 
 // Now and then the kernel writes all changed pages of the buffer to the disk at once, and syncs wait behind that.
-size_t TailBuffer::kept_max_locked() const {
+size_t TailBuffer::kept_pieces_max() const {
   const uint64_t share = options_.bytes / kKeptShare;
   const uint64_t synced = synced_bytes_.load(std::memory_order_relaxed);
   if (synced <= unsynced_bytes_.load(std::memory_order_relaxed)) return share / options_.piece_bytes;
@@ -191,7 +191,7 @@ void TailBuffer::keep_for_readers(std::shared_ptr<TailPiece> retired) {
   const std::lock_guard lock(mutex_);
   kept_.push_back(std::move(retired));
   ++kept_since_check_;
-  for (const size_t most = kept_max_locked(); kept_.size() > most;) kept_.pop_front();
+  for (const size_t most = kept_pieces_max(); kept_.size() > most;) kept_.pop_front();
 }
 
 // --- housekeeping ---

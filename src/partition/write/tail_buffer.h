@@ -105,7 +105,7 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   void keep_for_readers(std::shared_ptr<TailPiece> retired);
   void fail(const Error& error);
 
-  size_t kept_max_locked() const;
+  size_t kept_pieces_max() const;
   void run_writer();
   void arm_check();
   void check();
