@@ -18,7 +18,6 @@ import threading
 import time
 from collections.abc import Callable
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent / "tests/e2e"))
 from lib import harness
 
 from . import systems
@@ -725,6 +724,7 @@ def rows():
             load,
             p + ["--value-size", 1024, "--records", 1, "-k", k, "-d", d],
             f"rate >= {wanted}x",
+            needs_calm=True,
             partitions=1,
             durable=True,
         )
@@ -736,6 +736,7 @@ def rows():
         p + ["--value-size", 1024, "--batch-bytes", 4300, "-k", 16, "-d", 5],
         "rate >= 10x",
         partitions=100,
+        needs_calm=True,
         durable=True,
     )
     add(
@@ -836,6 +837,7 @@ def rows():
         load,
         p + ["--value-size", 1024, "--records", 1, "-k", 1, "-d", 1],
         "",
+        needs_calm=True,
         partitions=1,
     )
     for fetchers in (1, 4):
