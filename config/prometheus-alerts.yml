@@ -20,6 +20,22 @@ groups:
           summary: "{{ $labels.instance }} has suspended retention and compaction, so disks may fill."
           description: "Its clock disagrees with the other nodes, or the brokers have different defaults. /health says which."
 
+      - alert: MillraceTieringFailing
+        expr: millrace_tier_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its object store, so old records may be unreadable and disks may fill."
+          description: "/health and `millrace tier status` say why."
+
+      - alert: MillraceUploadLag
+        expr: millrace_tier_upload_lag_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The uploads of {{ $labels.topic }} on {{ $labels.instance }} are more than 15 minutes late."
+          description: "Check the object store, remote.log.manager.copier.thread.pool.size and the rate limit for uploads."
+
       - alert: MillraceBrokerFenced
         expr: max by (job) (millrace_cluster_brokers{state="fenced"}) > 0
         for: 5m

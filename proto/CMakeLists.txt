@@ -1,6 +1,6 @@
 # Our own contracts (metadata records, snapshots, Raft, the controller) as millrace_proto; headers are "proto/<name>.pb.h".
 # Generated code is compiled without our warnings.
-set(contracts metadata snapshot raft controller)
+set(contracts metadata snapshot raft controller tier)
 set(generated)
 foreach(contract ${contracts})
   set(out ${PROJECT_BINARY_DIR}/generated/proto/${contract}.pb)

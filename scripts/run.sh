@@ -30,6 +30,7 @@ fi
 [ "$mode" != --demo ] || MILLRACE_BIN=$root/build/release/millrace exec examples/ratings-in-sqlite/run "$@"
 
 data=${MILLRACE_DATA:-${XDG_DATA_HOME:-$HOME/.local/share}/millrace}
-mkdir -p "$data"
+store=$(realpath -m "$data")-store # stands in for the bucket of tiered storage
+mkdir -p "$data" "$store"
 echo "data in $data"
-exec build/release/millrace server --config config/dev.properties --set "log.dirs=$data" "$@"
+exec build/release/millrace server --config config/dev.properties --set "log.dirs=$data" --set "remote.log.storage.url=file://$store" "$@"

@@ -27,6 +27,7 @@
 #include "broker/request/view_publisher.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
+#include "broker/tiering/tiering.h"
 #include "log/directory/directory_record.h"
 
 namespace millrace::broker {
@@ -108,9 +109,11 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
                                             *replication_, *moves_, std::move(events));
   housekeeping_ = std::make_unique<Housekeeping>(env_, config_, *views_, *host_, *applier_, *moves_,
                                                  membership_->lease());
+  tiering_ = std::make_unique<Tiering>(env_, config_, *views_, *controller_, *membership_->lease());
+  env_.remote = tiering_->remote();
   context_ = std::make_unique<HandlerContext>(env_, config_, *views_, *host_, *quorum_, *controller_,
                                               *automatic_topics_, *producer_ids_, *replication_, *moves_,
-                                              *housekeeping_, *membership_->lease());
+                                              *housekeeping_, *tiering_, *membership_->lease());
 
   clock_->register_metrics(*env_.metrics);
   register_partition_metrics(env_, config_, *views_);
@@ -324,6 +327,7 @@ void Broker::on_registered(BrokerEpoch epoch, bool first) {
   if (!first) return;
   host_->recorded().forget_manifests();
   housekeeping_->start();
+  tiering_->start();
 }
 
 void Broker::started(Status status) {
@@ -443,6 +447,10 @@ std::string Broker::suspended_deletion() const {
   return clock_->problem().empty() ? housekeeping_->differing_defaults() : clock_->problem();
 }
 
+std::string Broker::tiering_problem() const {
+  return tiering_->problem();
+}
+
 std::optional<Broker::NoController> Broker::no_controller() const {
   const int64_t now_ms = env_.clock->now().mono_ms;
   const int64_t session_ms = config_.setting_int(views_->image(), "broker.session.timeout.ms");
@@ -501,6 +509,7 @@ void Broker::begin_stop() {
   reachability_->begin_stop();
   automatic_topics_->begin_stop();
   housekeeping_->begin_stop();
+  tiering_->begin_stop();
 }
 
 void Broker::stop_all(std::function<void(Status)> done) {

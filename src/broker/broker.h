@@ -34,6 +34,7 @@ class ReplicaMoves;
 class Replication;
 class QuorumIdentity;
 class SafeStop;
+class Tiering;
 class ViewPublisher;
 struct LoopState;
 
@@ -84,6 +85,8 @@ class Broker {
   std::string refused_writes() const;
   /// Why this node has suspended retention or expiry; empty if it has not.
   std::string suspended_deletion() const;
+  /// Why uploads to the object store or reads from it fail; empty if they do not.
+  std::string tiering_problem() const;
   struct NoController {
     std::string reason;
     bool leads = false;           // some partitions are still served
@@ -149,6 +152,7 @@ class Broker {
   std::unique_ptr<ReplicaMoves> moves_;
   std::unique_ptr<ImageApplier> applier_;
   std::unique_ptr<Housekeeping> housekeeping_;
+  std::unique_ptr<Tiering> tiering_;
   std::unique_ptr<HandlerContext> context_;
   std::function<void(Status)> ready_;  // set while start() is not finished
   bool starting_job_ = false;          // a job of start() runs on the pool

@@ -26,7 +26,7 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
                                const ViewPublisher& views, PartitionHost& host, Quorum& quorum,
                                ControllerChannel& controller, AutomaticTopics& automatic_topics,
                                ProducerIds& producer_ids, Replication& replication, ReplicaMoves& moves,
-                               Housekeeping& housekeeping, partition::Lease& lease)
+                               Housekeeping& housekeeping, const Tiering& tiering, partition::Lease& lease)
     : env_(env),
       config_(config),
       views_(views),
@@ -38,6 +38,7 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
       replication_(replication),
       moves_(moves),
       housekeeping_(housekeeping),
+      tiering_(tiering),
       lease_(lease),
       cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
       last_cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),

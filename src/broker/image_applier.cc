@@ -43,6 +43,17 @@ void update_schema_policies(const meta::Delta& delta, View& view) {
   }
 }
 
+void update_tiered_topics(const meta::Delta& delta, View& view) {
+  for (const Uuid& id : delta.topics) {
+    const meta::Topic* topic = view.image->topic(id);
+    if (topic != nullptr && meta::is_tiered(*view.image, topic->name)) {
+      view.tiered.insert_or_assign(id, topic->name);
+    } else {
+      view.tiered.erase(id);
+    }
+  }
+}
+
 }  // namespace
 
 // One step of the metadata on its way to the loops: the partitions to open, to remove or to lead in a new
@@ -128,7 +139,7 @@ void ImageApplier::next_change() {
   }
   events_.on_begin(*change->image);
   // The configuration of a broker can contain the default of any topic.
-  bool every_topic = false;
+  bool every_topic = change->image->format_level() != views_.image().format_level();
   for (const meta::ConfigResource& r : change->delta.configs) {
     if (r.type == meta::ResourceType::broker) every_topic = true;
     if (r.type != meta::ResourceType::topic) continue;
@@ -167,10 +178,15 @@ std::vector<size_t> ImageApplier::partitions_to_plan(const Change& change, const
   const bool all = before == nullptr || before->partitions.size() != topic.partitions.size() ||
                    change.replanned.contains(topic.id) || !membership_.is_registered(*change.image);
   const auto is_here = [this](const meta::Partition& p) { return contains(p.replicas, config_.node_id); };
+  const bool is_tiered = views_.newest().tiered.contains(topic.id);
   std::vector<size_t> numbers;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const meta::Partition& state = topic.partitions[i];
-    if (all || (&state != &before->partitions[i] && (is_here(state) || is_here(before->partitions[i]))))
+    const PartitionId number(static_cast<int32_t>(i));
+    const bool tier_changed = is_tiered && is_here(state) &&
+                              change.image->tier(topic.id, number) != views_.image().tier(topic.id, number);
+    if (all || tier_changed ||
+        (&state != &before->partitions[i] && (is_here(state) || is_here(before->partitions[i]))))
       numbers.push_back(i);
   }
   return numbers;
@@ -199,7 +215,8 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
   row.resize(topic->partitions.size());
   for (const size_t i : numbers) {
     const meta::Partition& state = topic->partitions[i];
-    const std::shared_ptr<const partition::PartitionConfig> config = configs.of(state);
+    const std::shared_ptr<const partition::PartitionConfig> config =
+        configs.of(state, change.image->tier(id, PartitionId(static_cast<int32_t>(i))));
     if (!contains(state.replicas, config_.node_id)) {
       if (!row[i]) continue;
       // The replica was moved to another broker.
@@ -234,6 +251,8 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
       continue;
     }
     partition::Partition::Leadership leadership = leadership_of(*change.image, state);
+    if (membership_.is_registered(*change.image)) leadership.tier = config->tier;
+    leadership.unclean_epoch = state.unclean_epoch;
     if (row[i]) {
       row[i]->configure(config, state.replicas.size());
       row[i]->group_commit().sync_tail(*env_.control_loop);  // fsync may be on now: for earlier records, too
@@ -489,6 +508,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
     next->hosted.insert_or_assign(id, std::move(hosted));
   }
   for (const Uuid& id : change->gone) next->hosted.erase(id);
+  update_tiered_topics(change->delta, *next);
   if (env_.schemas != nullptr) update_schema_policies(change->delta, *next);
   if (!next->schema_policies.empty() && membership_.is_registered(*next->image)) env_.schemas->prepare();
   note_departures(*change, *next);
@@ -566,7 +586,9 @@ void ImageApplier::plan_again(std::set<Uuid> topics) {
 partition::PartitionConfig ImageApplier::partition_config(const meta::Image& image,
                                                           std::string_view topic) const {
   const meta::ConfigView settings(image, config_.node_id, *config_.settings);
-  partition::PartitionConfig c = partition_config_of(meta::topic_config(settings, topic), config_.node_id);
+  const meta::TopicConfig of_topic = meta::topic_config(settings, topic);
+  partition::PartitionConfig c = partition_config_of(of_topic, config_.node_id);
+  if (meta::is_tiered(image, topic)) use_tiering(of_topic.tiering, c);
   if (config_.segment_bytes) c.log.segment_bytes = *config_.segment_bytes;
   return c;
 }

@@ -16,6 +16,7 @@ namespace millrace::client {
 // Special timestamps in ListOffsets.
 inline constexpr int64_t kLatest = -1;
 inline constexpr int64_t kEarliest = -2;
+inline constexpr int64_t kEarliestLocal = -4;  // earlier records are only in tiered storage (KIP-405)
 /// Later versions of Fetch identify topics only by their ids.
 inline constexpr int16_t kLastFetchByName = 12;
 

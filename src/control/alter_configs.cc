@@ -10,6 +10,7 @@
 #include "control/draft.h"
 #include "control/group_configs.h"
 #include "control/partitions/placement.h"
+#include "control/tiering.h"
 #include "meta/coordinator_topics.h"
 #include "meta/min_insync.h"
 #include "meta/options.h"
@@ -324,12 +325,16 @@ Decision<AlterConfigsReply> Controller::alter_each(const Request& request, const
             fmt::format("A resource may have at most {} configs", limits_.configs_per_resource));
       }
       keep_min_isr(r.resource, view(no_settings), draft.image().config(r.resource), changes);
+      Draft trial(draft.image());
+      record_changes(trial, r.resource, changes);
       if (r.resource.type == ResourceType::broker) {
-        Draft trial(draft.image());
-        record_changes(trial, r.resource, changes);
         if (Outcome fine = check_defaults_stay_equal(draft.image(), trial.image()); !fine.ok()) return fine;
+      } else if (r.resource.type == ResourceType::topic) {
+        const Status fine = check_tiering(image_, trial.image(), view(trial.image()), r.resource.name);
+        if (!fine.ok()) return {fine.code(), fine.error().message};
       }
       record_changes(draft, r.resource, changes);
+      if (r.resource.type == ResourceType::topic) drop_disabled_tier(image_, draft, r.resource.name);
       if (changes.contains(std::string(meta::kMinInsyncReplicas))) settle_min_isr(draft, r.resource);
       return {};
     };

@@ -183,4 +183,19 @@ struct UpdateFeaturesReply {
   std::vector<NamedOutcome> features;
 };
 
+/// A leader changes the state of a tiered partition; its start never goes back. A record without a state, which any broker may
+/// send, says that the objects of a deleted topic are gone.
+struct CommitTier {
+  BrokerId leader = kNoBroker;
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  /// The sequence of the state that is replaced. nullopt: only the start is taken from the record (DeleteRecords).
+  std::optional<int64_t> base_sequence{};
+  meta::TierRecord record;
+};
+
+struct CommitTierReply {
+  Outcome
+      outcome;  // not_leader_or_follower, unknown_topic_or_partition, invalid_update_version, invalid_request
+};
+
 }  // namespace millrace::control

@@ -398,6 +398,34 @@ Result<BrokerReply> take(const pb::ProducerIdsAnswer& in) {
   return BrokerReply(std::move(m));
 }
 
+// --- tiered storage ---
+
+void put(const CommitTier& m, pb::BrokerRequest& request) {
+  pb::CommitTierRequest& out = *request.mutable_commit_tier();
+  out.set_leader(m.leader.v);
+  out.set_leader_epoch(m.leader_epoch.v);
+  if (m.base_sequence) out.set_base_sequence(*m.base_sequence);
+  out.set_record(meta::encode_tier_record(m.record));
+}
+
+Result<BrokerRequest> take(const pb::CommitTierRequest& in) {
+  Result<meta::TierRecord> record = meta::decode_tier_record(in.record());
+  if (!record) return not_asked("not a tier record");
+  return BrokerRequest(CommitTier{BrokerId(in.leader()), LeaderEpoch(in.leader_epoch()),
+                                  in.has_base_sequence() ? std::optional(in.base_sequence()) : std::nullopt,
+                                  std::move(*record)});
+}
+
+void put(const CommitTierReply& m, pb::BrokerReply& reply) {
+  put_outcome(m.outcome, *reply.mutable_commit_tier()->mutable_outcome());
+}
+
+Result<BrokerReply> take(const pb::CommitTierAnswer& in) {
+  CommitTierReply m;
+  TRY(take_outcome(in.outcome(), m.outcome));
+  return BrokerReply(std::move(m));
+}
+
 // --- alter partition ---
 
 void put(const AlterPartition& m, pb::BrokerRequest& request) {
@@ -561,6 +589,8 @@ Result<BrokerReply> take_reply(const pb::BrokerReply& in) {
       return take(in.alter_partition());
     case pb::BrokerReply::kNewTopics:
       return take(in.new_topics());
+    case pb::BrokerReply::kCommitTier:
+      return take(in.commit_tier());
     case pb::BrokerReply::kRefused:
     case pb::BrokerReply::BODY_NOT_SET:
       break;
@@ -594,6 +624,8 @@ Result<BrokerRequest> decode_broker_request(ByteView bytes) {
       return take(in.alter_partition());
     case pb::BrokerRequest::kNewTopics:
       return take(in.new_topics());
+    case pb::BrokerRequest::kCommitTier:
+      return take(in.commit_tier());
     case pb::BrokerRequest::BODY_NOT_SET:
       break;
   }

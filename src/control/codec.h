@@ -14,10 +14,10 @@
 namespace millrace::control {
 
 using BrokerRequest = std::variant<RegisterBroker, BrokerHeartbeat, BrokerUnreachable, AssignDirectories,
-                                   AllocateProducerIds, AlterPartition, CreateTopics>;
-using BrokerReply =
-    std::variant<RegisterBrokerReply, BrokerHeartbeatReply, BrokerUnreachableReply, AssignDirectoriesReply,
-                 AllocateProducerIdsReply, AlterPartitionReply, CreateTopicsReply>;  // in request order
+                                   AllocateProducerIds, AlterPartition, CreateTopics, CommitTier>;
+using BrokerReply = std::variant<RegisterBrokerReply, BrokerHeartbeatReply, BrokerUnreachableReply,
+                                 AssignDirectoriesReply, AllocateProducerIdsReply, AlterPartitionReply,
+                                 CreateTopicsReply, CommitTierReply>;  // in request order
 
 namespace detail {
 template <class T, class Variant>

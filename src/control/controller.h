@@ -120,6 +120,7 @@ class Controller {
   /// The ids are below 2^53, and are not repeated after a restore (see producer_ids.cc).
   /// Errors: broker_id_not_registered, stale_broker_epoch.
   Decision<AllocateProducerIdsReply> handle(const AllocateProducerIds& request, Now now);
+  Decision<CommitTierReply> handle(const CommitTier& request, Now now);
 
   // --- the cluster ---
 

@@ -8,6 +8,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/partitions/placement.h"
+#include "control/tiering.h"
 #include "meta/options.h"
 #include "meta/unsupported_settings.h"
 
@@ -169,11 +170,14 @@ Decision<CreateTopicsReply> Controller::handle(const CreateTopics& request, cons
       TRY_ASSIGN(Places places, t.assignments.empty() ? automatic_places(draft.image(), defaults, t, left)
                                                       : manual_places(draft.image(), t));
 
+      Draft settings(draft.image());
+      for (const NamedValue& c : t.configs)
+        settings.add(meta::ConfigRecord{{meta::ResourceType::topic, t.name}, c.name, c.value});
+      TRY(check_tiering(image_, settings.image(), view(settings.image()), t.name));
+
       const Uuid id = uuids();
       draft.add(meta::TopicRecord{t.name, id});
-      for (const NamedValue& c : t.configs) {
-        draft.add(meta::ConfigRecord{{meta::ResourceType::topic, t.name}, c.name, c.value});
-      }
+      for (meta::Record& setting : settings.take()) draft.add(std::move(setting));
       const size_t min_insync = TopicRules(view(draft.image())).of(*draft.image().topic(id)).min_insync;
       for (size_t p = 0; p < places.size(); ++p) {
         draft.add(meta::PartitionRecord{id, PartitionId(static_cast<int32_t>(p)),

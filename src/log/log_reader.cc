@@ -208,6 +208,30 @@ Result<std::vector<AbortedTxn>> LogReader::aborted_transactions(Offset from, Off
   return out;
 }
 
+Result<std::optional<TimestampOffset>> find_in_batch(ByteView batch, int64_t timestamp, bool exactly,
+                                                     Offset from) {
+  using Found = std::optional<TimestampOffset>;
+  TRY_ASSIGN(const record::BatchView view, record::BatchView::parse(batch));
+  const BatchHeader header = BatchHeader::of(view);
+  record::Codecs codecs;
+  TRY_ASSIGN(const record::OpenedBatch opened, record::OpenedBatch::open(view, codecs, kInflatedMax));
+  record::RecordReader reader = opened.reader();
+  record::Record record;
+  while (true) {
+    TRY_ASSIGN(const bool any, reader.next(record));
+    if (!any) break;
+    const int64_t at = opened.timestamp_of(record);
+    const Offset offset = opened.offset_of(record);
+    if (offset < from || (exactly ? at != timestamp : at < timestamp)) continue;
+    return Found({offset, at, header.leader_epoch});
+  }
+  // No record has the timestamp that the header promised. Batches may be large, so no other batch is
+  // decompressed.
+  if (header.base_offset >= from)
+    return Found({header.base_offset, header.max_timestamp, header.leader_epoch});
+  return Found();
+}
+
 Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, int64_t timestamp,
                                                               bool exactly, Offset from) {
   using Found = std::optional<TimestampOffset>;
@@ -224,7 +248,6 @@ Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, 
              segment.locate(start, segments_.scratch(), config_.index_interval_bytes, ReadMode::may_block,
                             would_block));
   if (!place) return Found();
-  record::Codecs codecs;
   BatchScanner scanner(*segment.file(), place->position, segment.size_bytes(), segments_.scratch(),
                        kReadWindow);
   while (true) {
@@ -235,22 +258,8 @@ Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, 
     if (header.record_count == 0 || header.max_timestamp < timestamp || header.last_offset() < from) continue;
     if (exactly && header.is_control()) continue;
     TRY_ASSIGN(const ByteView bytes, scanner.bytes());
-    TRY_ASSIGN(const record::BatchView view, record::BatchView::parse(bytes));
-    TRY_ASSIGN(const record::OpenedBatch opened, record::OpenedBatch::open(view, codecs, kInflatedMax));
-    record::RecordReader reader = opened.reader();
-    record::Record record;
-    while (true) {
-      TRY_ASSIGN(const bool any, reader.next(record));
-      if (!any) break;
-      const int64_t at = opened.timestamp_of(record);
-      const Offset offset = opened.offset_of(record);
-      if (offset < from || (exactly ? at != timestamp : at < timestamp)) continue;
-      return Found({offset, at, header.leader_epoch});
-    }
-    // No record has the timestamp that the header promised. Batches may be large, so no other batch is
-    // decompressed.
-    if (header.base_offset >= from)
-      return Found({header.base_offset, header.max_timestamp, header.leader_epoch});
+    TRY_ASSIGN(const Found found, find_in_batch(bytes, timestamp, exactly, from));
+    if (found) return found;
   }
 }
 

@@ -37,6 +37,11 @@ struct TimestampOffset {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
 };
 
+/// The first record of a verified batch at or after `from` whose timestamp is at least, or `exactly`, `timestamp`. The batch's
+/// greatest timestamp must be at least that. Decompresses the batch.
+Result<std::optional<TimestampOffset>> find_in_batch(ByteView batch, int64_t timestamp, bool exactly,
+                                                     Offset from);
+
 class LogReader {
  public:
   LogReader(const LogDirectory& files, const LogConfig& config, SegmentList& segments,

@@ -153,6 +153,17 @@ struct Image::Applier {
     return {};
   }
 
+  Status operator()(const TierRecord& r) const {
+    const TierKey key{r.topic_id, r.partition};
+    if (r.state) {
+      image.tiers_.insert_or_assign(key, std::make_shared<const TierState>(*r.state));
+    } else {
+      image.tiers_.erase(key);
+    }
+    if (image.partition(r.topic_id, r.partition) != nullptr) touch(r.topic_id, r.partition);
+    return {};
+  }
+
   Status operator()(const ConfigRecord& r) const {
     if (r.key.empty()) return misfit("a configuration without a key");
     const std::shared_ptr<const ConfigValues>* at = image.configs_.find(r.resource);
@@ -275,6 +286,11 @@ std::vector<std::string> Image::colliding_topics(std::string_view name) const {
                [name](const std::string& other) { return other != name; });
   std::sort(names.begin(), names.end());
   return names;
+}
+
+TierRef Image::tier(const Uuid& topic_id, PartitionId partition) const {
+  const TierRef* state = tiers_.find(TierKey{topic_id, partition});
+  return state == nullptr ? nullptr : *state;
 }
 
 const Broker* Image::broker(BrokerId id) const {

@@ -43,6 +43,18 @@ struct HashConfigResource {
   }
 };
 
+struct TierKey {
+  Uuid topic_id;
+  PartitionId partition;
+  auto operator<=>(const TierKey&) const = default;
+};
+
+struct HashTierKey {
+  size_t operator()(const TierKey& key) const noexcept {
+    return std::hash<Uuid>()(key.topic_id) * 31 + static_cast<size_t>(key.partition.v);
+  }
+};
+
 /// What a series of records changed. A topic in `topics` was created, changed or, if the image no longer has
 /// it, removed. ACLs, users, tokens and quotas are not listed: readers look them up in the latest image.
 struct Delta {
@@ -67,6 +79,10 @@ class Image {
   /// Existing topics whose names differ from `name` only in '.' and '_', so that their metric names would
   /// collide.
   std::vector<std::string> colliding_topics(std::string_view name) const;
+
+  /// Null if the partition was never tiered. Deleted topics keep their states until their objects are gone.
+  TierRef tier(const Uuid& topic_id, PartitionId partition) const;
+  const PersistentMap<TierKey, TierRef, HashTierKey>& tiers() const { return tiers_; }
 
   const Broker* broker(BrokerId id) const;
   const PersistentMap<BrokerId, BrokerRef>& brokers() const { return brokers_; }
@@ -127,6 +143,7 @@ class Image {
   PersistentMap<std::string, TopicRef> topics_;
   PersistentMap<Uuid, TopicRef> topics_by_id_;
   PersistentMap<std::string, std::vector<std::string>> collisions_;  // names with '.' as '_' -> real names
+  PersistentMap<TierKey, TierRef, HashTierKey> tiers_;
   PersistentMap<BrokerId, BrokerRef> brokers_;
   PersistentMap<ConfigResource, std::shared_ptr<const ConfigValues>, HashConfigResource> configs_;
   PersistentMap<std::string, int16_t> features_;

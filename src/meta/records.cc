@@ -425,6 +425,51 @@ Result<Record> get_record(const pb::Quota& in) {
   return Record(std::move(r));
 }
 
+void put_record(const TierRecord& in, pb::Record& out) {
+  pb::Tier& tier = *out.mutable_tier();
+  tier.set_topic_id(protobuf_uuid(in.topic_id));
+  tier.set_partition(in.partition.v);
+  if (!in.state) return;
+  pb::Tier::State& m = *tier.mutable_state();
+  m.set_sequence(in.state->sequence);
+  m.set_manifest_key(in.state->manifest.key);
+  m.set_manifest_size(in.state->manifest.size);
+  m.set_manifest_crc(in.state->manifest.crc);
+  m.set_start(in.state->start.v);
+  m.set_end(in.state->end.v);
+  m.set_bytes(in.state->bytes);
+  m.set_max_timestamp(in.state->max_timestamp);
+  for (const auto& [epoch, start] : in.state->epochs) {
+    pb::Tier::Epoch& entry = *m.add_epochs();
+    entry.set_epoch(epoch.v);
+    entry.set_start(start.v);
+  }
+  m.set_spared_after(in.state->spared_after);
+  m.set_spared_to(in.state->spared_to);
+}
+
+Result<Record> get_record(const pb::Tier& in) {
+  TierRecord r{{}, PartitionId(in.partition())};
+  TRY(uuid_from_pb(in.topic_id(), r.topic_id));
+  if (!in.has_state()) return Record(std::move(r));
+  const pb::Tier::State& m = in.state();
+  if (std::min({m.sequence(), m.start(), m.end()}) < 0 ||
+      static_cast<size_t>(m.epochs_size()) > TierState::kEpochsMax)
+    return corrupt_record("the state of a tiered partition is out of range");
+  r.state = {m.sequence(),
+             {m.manifest_key(), 0, m.manifest_size(), m.manifest_crc()},
+             Offset(m.start()),
+             Offset(m.end()),
+             m.bytes(),
+             m.max_timestamp(),
+             {},
+             m.spared_after(),
+             m.spared_to()};
+  for (const pb::Tier::Epoch& e : m.epochs())
+    r.state->epochs.push_back({LeaderEpoch(e.epoch()), Offset(e.start())});
+  return Record(std::move(r));
+}
+
 Result<Record> from_message(const pb::Record& in) {
   if (in.level() > uint32_t{kFormatLatest}) return from_newer_release(in.level());
   switch (in.kind_case()) {
@@ -462,6 +507,8 @@ Result<Record> from_message(const pb::Record& in) {
       return Record(RemoveTokenRecord{in.remove_token().id()});
     case pb::Record::kQuota:
       return get_record(in.quota());
+    case pb::Record::kTier:
+      return get_record(in.tier());
     case pb::Record::KIND_NOT_SET:
       break;
   }
@@ -518,6 +565,18 @@ Result<std::vector<Record>> decode_entry(ByteView bytes) {
     records.push_back(std::move(record));
   }
   return records;
+}
+
+std::string encode_tier_record(const TierRecord& record) {
+  const Record one[] = {record};
+  return std::string(as_text(encode_entry(one)));
+}
+
+Result<TierRecord> decode_tier_record(std::string_view bytes) {
+  TRY_ASSIGN(const std::vector<Record> records, decode_entry(as_bytes(bytes)));
+  if (records.size() != 1 || !std::holds_alternative<TierRecord>(records[0]))
+    return corrupt_record("not a tier record");
+  return std::get<TierRecord>(records[0]);
 }
 
 }  // namespace millrace::meta

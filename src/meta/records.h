@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "meta/format_level.h"
+#include "meta/tier_state.h"
 #include "security/acls/acl.h"
 #include "security/quotas/quota.h"
 #include "security/sasl/delegation_token.h"
@@ -247,10 +248,19 @@ struct QuotaRecord {
   bool operator==(const QuotaRecord&) const = default;
 };
 
+/// Replaces the partition's state. The state outlives a deleted topic until a record without one says that all objects are gone.
+struct TierRecord {
+  static constexpr int16_t kLevel = kFormatTiering;
+  Uuid topic_id;
+  PartitionId partition;
+  std::optional<TierState> state = {};
+  bool operator==(const TierRecord&) const = default;
+};
+
 using Record = std::variant<NoOpRecord, ClusterRecord, FeatureLevelRecord, TopicRecord, PartitionRecord,
                             PartitionChangeRecord, RemoveTopicRecord, ConfigRecord, RegisterBrokerRecord,
                             BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord, AclRecord,
-                            ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord>;
+                            ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord, TierRecord>;
 
 /// Error: unsupported_version, with advice for the operator, if the format level `in_force` is below `needed`.
 Status check_format_level(int16_t in_force, int16_t needed);
@@ -262,5 +272,8 @@ Status check_writable(const Record& record, int16_t in_force);
 Bytes encode_entry(std::span<const Record> records);
 /// Errors: corrupt (not an entry, a value out of range), unsupported_version (a newer release has written it).
 Result<std::vector<Record>> decode_entry(ByteView bytes);
+/// The same for an entry with this one record, as requests and manifests contain it.
+std::string encode_tier_record(const TierRecord& record);
+Result<TierRecord> decode_tier_record(std::string_view bytes);
 
 }  // namespace millrace::meta

@@ -35,6 +35,7 @@ inline constexpr RetentionKey kRetentionKeys[] = {
 
 /// The controller applies these keys, but users set them on brokers. They may differ: the safest value counts.
 inline constexpr std::string_view kSafeguardKeys[] = {"default.replication.factor", "delete.topic.enable",
+                                                      "remote.log.storage.system.enable",
                                                       "unclean.leader.election.enable"};
 
 /// The value of each of kRetentionKeys and kSafeguardKeys by this properties file, in one spelling.

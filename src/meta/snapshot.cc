@@ -90,6 +90,9 @@ void for_each_record(const Image& image, const std::function<void(Record)>& out)
       [&](const ConfigResource& resource, const std::shared_ptr<const ConfigValues>& values) {
         for (const auto& [key, value] : *values) out(ConfigRecord{resource, key, value});
       });
+  image.tiers().for_each([&](const TierKey& key, const TierRef& state) {
+    out(TierRecord{key.topic_id, key.partition, *state});
+  });
   for_each_security_record(image, out);
 }
 

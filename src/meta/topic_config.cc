@@ -88,6 +88,10 @@ TopicConfig topic_config(const ConfigView& view, std::string_view topic) {
   c.log.producer_id_expiration_ms = producer_id_expiration(view);
   c.log.preallocate = read.flag("preallocate");
 
+  c.tiering.uploads = !read.flag("remote.log.copy.disable");
+  c.tiering.local_retention_ms = read.number("local.retention.ms");
+  c.tiering.local_retention_bytes = read.number("local.retention.bytes");
+
   c.validation.max_message_bytes = read.number32("max.message.bytes");
   c.validation.timestamp_before_max_ms = read.number("message.timestamp.before.max.ms");
   c.validation.timestamp_after_max_ms = read.number("message.timestamp.after.max.ms");
@@ -110,6 +114,13 @@ TopicConfig topic_config(const ConfigView& view, std::string_view topic) {
   c.leader_throttled_replicas = read.list("leader.replication.throttled.replicas");
   c.follower_throttled_replicas = read.list("follower.replication.throttled.replicas");
   return c;
+}
+
+bool topic_flag(const Image& image, std::string_view topic, std::string_view key) {
+  const ConfigValues* values = image.topic_config(topic);
+  if (values == nullptr || !values->contains(key)) return false;
+  const Result<bool> flag = parse_config_bool(values->find(key)->second);
+  return flag && *flag;
 }
 
 }  // namespace millrace::meta

@@ -14,6 +14,9 @@ namespace millrace::meta {
 
 enum class TopicCompression : uint8_t { producer, none, gzip, snappy, lz4, zstd };
 
+/// The default of local.retention.ms and local.retention.bytes.
+inline constexpr int64_t kSameAsTotal = -2;
+
 struct TopicConfig {
   struct Log {
     int32_t segment_bytes = 1 << 30;
@@ -49,8 +52,16 @@ struct TopicConfig {
 
     bool operator==(const Compaction&) const = default;
   };
+  struct Tiering {
+    bool uploads = true;
+    int64_t local_retention_ms = kSameAsTotal;
+    int64_t local_retention_bytes = kSameAsTotal;
+
+    bool operator==(const Tiering&) const = default;
+  };
 
   Log log;
+  Tiering tiering;
   Validation validation;
   Compaction compaction;
   bool fsync = true;  // true: durability=fsync; false: durability=replicated
@@ -68,5 +79,12 @@ struct TopicConfig {
 
 /// The configuration of `topic`, which need not exist, according to `view`.
 TopicConfig topic_config(const ConfigView& view, std::string_view topic);
+
+/// For a boolean key that is false unless the topic sets it.
+bool topic_flag(const Image& image, std::string_view topic, std::string_view key);
+/// Below the format level of tiered storage, the key is left from a release in which it had no effect.
+inline bool is_tiered(const Image& image, std::string_view topic) {
+  return topic_flag(image, topic, "remote.storage.enable") && image.format_level() >= kFormatTiering;
+}
 
 }  // namespace millrace::meta

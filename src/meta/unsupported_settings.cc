@@ -15,17 +15,13 @@ struct UnsupportedKey {
   std::string_view why;
 };
 
-constexpr std::string_view kNoTiers = "Millrace has no tiered storage, so no segment would be copied";
-
 constexpr UnsupportedKey kUnsupportedKeys[] = {
     {"confluent.log.placement.constraints", "", "replicas are placed only by broker.rack"},
-    {"confluent.tier.enable", "false", kNoTiers},
+    {"confluent.tier.enable", "false", "use remote.storage.enable and remote.log.storage.url"},
     {"cordoned.log.dirs", "",
      "only * is supported, as a dynamic setting of one broker (`millrace cluster drain`)"},
     {"log.message.timestamp.difference.max.ms", "9223372036854775807",
      "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms"},
-    {"remote.log.storage.system.enable", "false", kNoTiers},
-    {"remote.storage.enable", "false", kNoTiers},
     {"transaction.two.phase.commit.enable", "false", "Millrace aborts every transaction after its timeout"},
     {"zookeeper.metadata.migration.enable", "false", "Millrace cannot read metadata from ZooKeeper"},
 };

@@ -91,17 +91,19 @@ LeaderEpoch LocalReplica::epoch_locked() const {
 
 Offsets LocalReplica::offsets_locked() const {
   Offsets o;
-  o.log_start = log_.start();
+  o.local_start = log_.start();
   o.log_end = log_.end();
+  o.log_start = std::min(log_.config()->log_start(o.local_start), o.log_end);
+  const Offset deleted_end = std::max(o.log_start, o.local_start);
   o.high_watermark = leader_     ? leader_->high_watermark()
                      : follower_ ? follower_->high_watermark()
                                  : known_high_watermark_;
   o.end_known = leader_ && leader_->knows_committed_end();
-  o.high_watermark = std::max(o.high_watermark, o.log_start);
+  o.high_watermark = std::max(o.high_watermark, deleted_end);
   // If an open transaction began below the log start offset, the last stable offset is the log start offset.
   o.last_stable = std::max(log_ ? log_->last_stable_offset(o.high_watermark)
                                 : std::min(log_.outline().last_stable, o.high_watermark),
-                           o.log_start);
+                           deleted_end);
   return o;
 }
 

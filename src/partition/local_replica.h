@@ -38,6 +38,9 @@ struct Leadership {
   int32_t partition_epoch = 0;
   std::vector<replica::BrokerState> brokers{};  // the replicas' brokers; empty: the ISR never changes
   int64_t lag_time_max_ms = 30'000;
+  /// The log must continue these tiered records. Null if there are none, or if the metadata may be old.
+  meta::TierRef tier{};
+  LeaderEpoch unclean_epoch = kNoLeaderEpoch;  // see meta::Partition
 
   replica::Assignment assignment() const;
 };

@@ -89,7 +89,7 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
       cuts_ = cuts;
       TRY_ASSIGN(offsets, partition_->offsets(kInAnyRole));
     }
-    const Offset from = log_ ? log_->log_end_offset() : offsets.log_start;
+    const Offset from = log_ ? log_->log_end_offset() : offsets.local_start;
     const size_t piece_bytes =
         std::min(kPieceBytes, static_cast<size_t>(partition_->config()->log.segment_bytes));
     Result<Fetched> piece =

@@ -20,6 +20,8 @@ Result<TimestampAnswer> LogLookup::search(EpochCheck check, const Search& find) 
     log_.mark_used();
     offsets = local_.offsets_locked();
     copy = log_->copy();
+    (void)copy->retention().advance_log_start(
+        offsets.log_start);  // the retention of the object store may be ahead
     log_.verified().begin_unverified_read();
     log_.forget_verified();
   }
@@ -57,6 +59,8 @@ Result<TimestampAnswer> LogLookup::offset_of_max_timestamp(Isolation isolation, 
 
 LeaderEpoch LogLookup::epoch_of(Offset offset) const {
   const std::lock_guard lock(local_.mutex());
+  if (const meta::TierRef& tier = log_.config()->tier; tier && offset < log_.start())
+    return tier->epoch_of(offset);
   if (log_) return log_->epochs().epoch_of(offset);
   if (log_.outline().log_start == log_.outline().log_end)
     return local_.leader() ? local_.leader()->epoch() : kNoLeaderEpoch;
@@ -72,6 +76,11 @@ Result<std::optional<log::EpochEnd>> LogLookup::end_offset_for_epoch(LeaderEpoch
   if (!local_.leader())
     return ErrorCode::not_leader_or_follower;  // followers serve reads, but cannot answer this
   if (epoch == local_.leader()->epoch()) return Known(log::EpochEnd{epoch, log_.end()});
+  if (const meta::TierRef& tier = log_.config()->tier; tier && !tier->empty()) {
+    const auto next = std::ranges::upper_bound(tier->epochs, epoch, {}, &meta::TierState::Epoch::epoch);
+    if (next != tier->epochs.end() && next->start <= log_.start())
+      return Known(log::EpochEnd{next == tier->epochs.begin() ? epoch : std::prev(next)->epoch, next->start});
+  }
   if (log_) return Known(log_->end_offset_for_epoch(epoch));
   if (epoch > local_.leader()->epoch()) return Known(log::EpochEnd{});
   // The last epoch with records ends where the current leader epoch, still without records, begins.
@@ -101,6 +110,37 @@ Result<std::vector<ActiveProducer>> LogLookup::producers() {
   }
   std::ranges::sort(found, {}, &ActiveProducer::id);
   return found;
+}
+
+Bytes LogLookup::tiered_producers() const {
+  const std::lock_guard lock(local_.mutex());
+  if (!log_ || log_.config()->log_start(log_.start()) >= log_.start()) return {};
+  const log::ProducerState below = log_->producers().sequences_below(log_.start());
+  return below.size() == 0 ? Bytes() : below.encode_snapshot();
+}
+
+Backlog LogLookup::upload_backlog() const {
+  const std::lock_guard lock(local_.mutex());
+  const Offsets offsets = local_.offsets_locked();
+  const meta::TierRef& tier = log_.config()->tier;
+  Backlog out{std::max(offsets.local_start, tier ? tier->covered_end() : Offset(0))};
+  const auto add = [&](Offset begin, Offset end, uint64_t bytes) {
+    out.local_bytes += bytes;
+    if (end <= std::max(begin, out.from)) return;
+    const double part =
+        static_cast<double>(end - std::max(begin, out.from)) / static_cast<double>(end - begin);
+    out.estimated_bytes += static_cast<uint64_t>(part * static_cast<double>(bytes));
+    if (log_ && begin >= out.from && end <= offsets.high_watermark) out.committed_bytes_min += bytes;
+  };
+  if (log_) {
+    for (const auto& segment : log_->segment_list())
+      add(segment->base_offset(), segment->next_offset(), segment->size_bytes());
+    out.has_closed_segment = log_->segment_count() > 1 && out.from < log_->active_segment().base_offset;
+  } else {
+    add(offsets.local_start, offsets.log_end, log_.outline().bytes);
+    out.has_closed_segment = log_.outline().segments > 1 && out.from < log_.outline().oldest_end;
+  }
+  return out;
 }
 
 }  // namespace millrace::partition

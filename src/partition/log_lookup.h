@@ -31,6 +31,15 @@ struct ActiveProducer {
   Offset last_offset = kNoOffset;
 };
 
+/// The records of a tiered partition that are not uploaded yet.
+struct Backlog {
+  Offset from{0};
+  uint64_t estimated_bytes = 0;
+  uint64_t committed_bytes_min = 0;  ///< counts only whole segments below the high watermark
+  bool has_closed_segment = false;
+  uint64_t local_bytes = 0;  ///< of the whole local log
+};
+
 class LogLookup {
  public:
   LogLookup(LocalReplica& local, PartitionLog& log, LogRest& rest) : local_(local), log_(log), rest_(rest) {}
@@ -49,6 +58,10 @@ class LogLookup {
   /// The idempotent and transactional producers in the leader's producer state, ordered by id. May open the
   /// log.
   Result<std::vector<ActiveProducer>> producers();
+  /// A snapshot of the producers whose batches are only in the object store, for a replica that begins at the local start.
+  /// Empty if there are none.
+  Bytes tiered_producers() const;
+  Backlog upload_backlog() const;
 
  private:
   using Search =

@@ -12,7 +12,8 @@ enum class Isolation : uint8_t { read_uncommitted = 0, read_committed = 1, repli
 
 /// The offsets that a response reports, all read at the same moment.
 struct Offsets {
-  Offset log_start{0};
+  Offset log_start{0};    ///< of both tiers; for Isolation::replica it equals `local_start`
+  Offset local_start{0};  ///< where the log on this broker begins
   Offset high_watermark{0};
   Offset last_stable{0};
   Offset log_end{0};

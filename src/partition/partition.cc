@@ -153,6 +153,7 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
       std::optional<Appended> before = log_ ? appended_before(*log_, batches.front()) : std::nullopt;
       if (!before) return room.error();
       before->leadership_id = local_.leadership_id();
+      before->log_start_offset = log_.config()->log_start(before->log_start_offset);
       return *before;
     }
     // The log was closed (at rest) since the caller checked: nothing was appended, and the client tries
@@ -176,7 +177,7 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
       result = Appended{appended->base_offset,
                         appended->last_offset,
                         appended->timestamp,
-                        appended->log_start_offset,
+                        log_.config()->log_start(appended->log_start_offset),
                         appended->duplicate,
                         false,
                         false,

@@ -140,7 +140,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
 
   // --- fetch ---
   /// Reads whole batches from `from`, if they are in the page cache (Fetched::cold if not); never blocks.
-  /// Errors: kafka_storage_error (damage), offset_out_of_range, fenced_leader_epoch, unknown_leader_epoch,
+  /// Errors: kafka_storage_error (damage), offset_out_of_range, offset_moved_to_tiered_storage, fenced_leader_epoch, unknown_leader_epoch,
   /// not_leader_or_follower. `offsets` is also set when an error is returned, if the partition serves.
   Result<Fetched> fetch(Offset from, size_t bytes_max, bool at_least_one, Isolation isolation,
                         EpochCheck check, Offsets& offsets) {

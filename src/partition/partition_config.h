@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "log/log_config.h"
+#include "meta/tier_state.h"
 #include "record/validate.h"
 
 namespace millrace::partition {
@@ -20,6 +22,13 @@ struct ThrottledPartitions {
   bool contains(int32_t partition) const {
     return all || std::binary_search(numbers.begin(), numbers.end(), partition);
   }
+};
+
+/// The settings of a topic with remote.storage.enable. Its log::LogConfig has the local retention.
+struct TieringConfig {
+  bool uploads = true;
+  int64_t retention_ms = -1;  // of both tiers together, like the next
+  int64_t retention_bytes = -1;
 };
 
 struct PartitionConfig {
@@ -37,6 +46,19 @@ struct PartitionConfig {
   size_t min_insync_replicas = 1;
   ThrottledPartitions throttled_as_leader;    // leader.replication.throttled.replicas
   ThrottledPartitions throttled_as_follower;  // follower.replication.throttled.replicas
+  std::optional<TieringConfig> tiering;
+  meta::TierRef tier;  // of one partition with `tiering`; null until its leader has reached the object store
+
+  /// The local log must keep the records from this offset on, because they are not uploaded yet.
+  Offset deletable_end() const {
+    if (!tiering || (!tiering->uploads && (!tier || tier->empty()))) return Offset(INT64_MAX);
+    return tier ? tier->covered_end() : Offset(0);
+  }
+  /// The log start offset that clients see.
+  Offset log_start(Offset local_start) const {
+    if (!tier) return local_start;
+    return tier->empty() ? std::max(tier->start, local_start) : tier->start;
+  }
 };
 
 }  // namespace millrace::partition

@@ -15,7 +15,7 @@ constexpr size_t kRetiredAtOnce = 8;  // segments renamed in one go, with the lo
 
 Result<Offset> PartitionRetention::delete_records(Offset before) {
   TRY(rest_.open());
-  Offset start;
+  Offset start, visible_start;
   Notices notices;
   {
     const std::lock_guard lock(local_.mutex());
@@ -34,32 +34,42 @@ Result<Offset> PartitionRetention::delete_records(Offset before) {
     }
     if (!log_) return ErrorCode::not_leader_or_follower;
     if (log_.exchanging()) return ErrorCode::not_leader_or_follower;
-    if (before > o.log_start) TRY(log_->retention().advance_log_start(before));
+    const PartitionConfig& config = *log_.config();
+    if (config.tiering && before > (config.tier ? config.tier->start : Offset(0)))
+      return Error(ErrorCode::request_timed_out,
+                   "the controller has not yet moved the start of the tiered records");
+    if (before > o.local_start) TRY(log_->retention().advance_log_start(before));
     log_.mark_used();
     log_.mark_changed();
     start = log_->log_start_offset();
+    visible_start = std::min(start, config.log_start(start));
     local_.watches().notify_replicas(notices);
   }
   local_.notify(std::move(notices));
   if (log_.home().recorder) TRY(log_.home().recorder->advance_start(log_.commit_key(), start));
-  return start;
+  return visible_start;
+}
+
+Offset PartitionRetention::deletable_end_locked() const {
+  const Offsets offsets = local_.offsets_locked();
+  return std::clamp(log_.config()->deletable_end(), offsets.local_start, offsets.high_watermark);
 }
 
 // Finds the expired segments in a copy of the log, makes the new log start offset durable without the lock,
 // and then removes the segments.
 Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& notices) {
   std::unique_ptr<log::Log> copy;
-  Offset high_watermark;
+  Offset deletable_end;
   {
     const std::lock_guard lock(local_.mutex());
     if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_->failed()) return {};
     (void)log_->producer_history().expire_producers(now);
     // A higher log start would spread to all replicas when this one becomes the leader.
     if (local_.follower() || local_.in_doubt_locked(now.mono_ms)) scope = log::RetentionScope::log_start;
-    high_watermark = local_.offsets_locked().high_watermark;
+    deletable_end = deletable_end_locked();
     copy = log_->copy();
   }
-  TRY_ASSIGN(log::ExpiredSegments expired, copy->retention().find_expired(now, high_watermark, scope));
+  TRY_ASSIGN(log::ExpiredSegments expired, copy->retention().find_expired(now, deletable_end, scope));
   bool replay = false;
   {
     const std::lock_guard lock(local_.mutex());
@@ -77,6 +87,8 @@ Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& n
     if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_.exchanging()) return {};
     version = log_->version();
     if (version != copy->version()) return {};
+    if (log_.config()->tiering && deletable_end_locked() < deletable_end)
+      return {};  // it was just switched on
     TRY_ASSIGN(retention, log_->retention().plan_retention(expired, now));
     if (retention.empty()) return {};
   }

@@ -32,6 +32,8 @@ class PartitionRetention {
   bool due_locked(Now now) const;
 
  private:
+  Offset deletable_end_locked() const;
+
   LocalReplica& local_;
   PartitionLog& log_;
   GroupCommit& commit_;

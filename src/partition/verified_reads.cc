@@ -48,6 +48,7 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
   if (isolation != Isolation::replica && local_.in_doubt_locked(local_.env().clock->now().mono_ms))
     return ErrorCode::not_leader_or_follower;
   offsets = local_.offsets_locked();
+  if (isolation == Isolation::replica) offsets.log_start = offsets.local_start;
   if (from > offsets.log_end) {
     // A follower may lack records that the leader has already shown to the consumer. So may a leader that was
     // replaced by another one.
@@ -56,7 +57,12 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
         (local_.env().lease && local_.env().lease->session_over(local_.env().clock->now().mono_ms));
     return Error(may_be_behind ? ErrorCode::offset_not_available : ErrorCode::offset_out_of_range, "");
   }
+  // A follower learns the local start from its leader, perhaps before its metadata show the upload.
+  if (from < offsets.local_start && isolation != Isolation::replica && log_.config()->tiering &&
+      !local_.leader())
+    return ErrorCode::not_leader_or_follower;
   if (from < offsets.log_start) return Error(ErrorCode::offset_out_of_range, "");
+  if (from < offsets.local_start) return ErrorCode::offset_moved_to_tiered_storage;
   const Offset bound = visible_end(isolation, offsets);
   if (from >= bound || bytes_max == 0) return log::ReadResult{};
   if (!log_) {

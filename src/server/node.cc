@@ -16,6 +16,7 @@
 #include "io/local_file.h"
 #include "millrace/version.h"
 #include "server/logins/http_logins.h"
+#include "server/object_store.h"
 #include "server/services/schema_follower.h"
 
 namespace millrace::server {
@@ -198,6 +199,7 @@ Status Node::start(const std::function<bool()>& give_up) {
     loops_->stop();
     control_->stop();
     disk_->stop();
+    if (object_store_) object_store_->stop();
     server_->drop_connections();
     return status;
   }
@@ -211,7 +213,12 @@ Status Node::start(const std::function<bool()>& give_up) {
 // broker is created when all ports are known, because it reports them.
 Status Node::run_start(const std::function<bool()>& give_up) {
   const Status logins = logins_.start(config_, loops_->size(), random_, metrics_, trace_);
+  auto store = open_object_store(config_, trace_.named("tier"));
+  if (store && *store)
+    object_store_ = std::make_unique<io::ThreadedStore>(
+        std::move(*store), static_cast<size_t>(config_.number("remote.log.reader.threads")));
   make_server();
+  if (!store) return store.error();
   TRY(logins);
   TRY(networks_->loaded());
   TRY(bind_listeners());
@@ -282,6 +289,7 @@ Result<broker::BrokerConfig> Node::broker_config() {
   c.token_secret = config_.value("delegation.token.secret.key").text.value_or("");
   c.authorizer = config_.authorizer;
   c.fetch_bytes_max = static_cast<size_t>(config_.number("fetch.max.bytes"));
+  c.tier_sizes.cache_bytes = static_cast<size_t>(config_.number("remote.log.cache.bytes"));
   c.write_path.journal.file_bytes = static_cast<uint64_t>(config_.number("log.journal.bytes"));
   c.write_path.tail_buffer.bytes = static_cast<uint64_t>(config_.number("log.tail.buffer.bytes"));
   c.settings = std::make_shared<const meta::ConfigValues>(settings_in_force(c));
@@ -317,6 +325,7 @@ void Node::make_server() {
   for (size_t i = 0; i < loops_->size(); ++i) environment.loops.push_back(&loops_->at(i));
   environment.control_loop = control_.get();
   environment.disk = disk_.get();
+  environment.object_store = object_store_.get();
   environment.network = config_.controller_listeners.empty()
                             ? network_.get()
                             : &networks_->of(config_.controller_listeners.front());
@@ -456,6 +465,8 @@ http::Response Node::health() const {
   if (!refused.empty()) return status_response(200, "refusing_writes", refused);
   const std::string suspended = server_->broker().suspended_deletion();
   if (!suspended.empty()) return status_response(200, "deletion_suspended", suspended);
+  const std::string tiering = server_->broker().tiering_problem();
+  if (!tiering.empty()) return status_response(200, "tiering_failing", tiering);
   return status_response(200, "ok");
 }
 
@@ -688,6 +699,7 @@ Status Node::stop() {
   loops_->stop();
   control_->stop();
   disk_->stop();
+  if (object_store_) object_store_->stop();
   server_->drop_connections();
   if (killed_) return status;
   trace_.info("the stop took {} ms to leave the cluster and {} ms to close the logs", left_ms - begun_ms,

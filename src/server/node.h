@@ -18,6 +18,7 @@
 #include "io/posix_disk.h"
 #include "io/posix_host.h"
 #include "io/posix_random.h"
+#include "io/threaded_store.h"
 #include "link/request_memory.h"
 #include "net/asio_loop.h"
 #include "net/tcp_network.h"
@@ -127,6 +128,7 @@ class Node {
   std::unique_ptr<ListenerNetworks> networks_;
   NodeLogins logins_;
   std::unique_ptr<broker::BrokerServer> server_;  // listeners as in config_.listeners, then the internal ones
+  std::unique_ptr<io::ThreadedStore> object_store_;  // null without remote.log.storage.url
   const std::shared_ptr<http::ServerMetrics> http_metrics_ = std::make_shared<http::ServerMetrics>();
   std::unique_ptr<http::Server> admin_;  // runs on the control loop, where gauges may be read
   std::atomic<bool> has_broker_{false};  // atomic: /health may read it while the broker is being created

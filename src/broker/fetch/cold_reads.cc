@@ -13,13 +13,16 @@ constexpr size_t kColdAnswerLeast = 64 * 1024;
 
 }  // namespace
 
-ColdReads::ColdReads(const FetchState& fetch, bool would_answer) {
+ColdReads::ColdReads(const FetchState& fetch, bool would_answer) : ColdReads(fetch, would_answer, nullptr) {}
+
+ColdReads::ColdReads(const FetchState& fetch, bool would_answer, const tier::WaiterRef& waiter) {
   size_t room = fetch.bytes_max > fetch.found_bytes ? fetch.bytes_max - fetch.found_bytes : 0;
   if (fetch.replica < 0) room = std::min(room, kColdAnswerMax);
+  bool has_first = false;
   for (size_t i = 0; i < fetch.entries.size(); ++i) {
     const FetchEntry& e = fetch.entries[i];
-    const bool first = e.cold_exceeds && reads_.empty();
-    if (e.cold_limit == 0 || (room == 0 && !first)) continue;
+    const bool first = e.cold_exceeds && !has_first;
+    if (e.cold_limit == 0 || e.is_remote != (waiter != nullptr) || (room == 0 && !first)) continue;
     size_t limit = std::max<size_t>(std::min(e.cold_limit, room), first ? 1 : 0);
     if (!first && limit <= e.cold_in_vain) continue;
     ColdReadBudget::Share share =
@@ -32,22 +35,21 @@ ColdReads::ColdReads(const FetchState& fetch, bool would_answer) {
       if (!share) continue;
       room = limit;
     }
+    Read read{i, {e.partition, e.from, limit, first, fetch.isolation, e.check}, std::move(share)};
+    if (e.is_remote) {
+      read.offsets = e.offsets;
+      read.result = read_remote(fetch.call.broker().environment(), read.what, waiter);
+      if (read.result.code() == tier::kPending) continue;
+      limit = read.result ? read.result->bytes : 0;
+    }
     room -= std::min(room, limit);
-    Read& r = reads_.emplace_back();
-    r.entry = i;
-    r.partition = e.partition;
-    r.from = e.from;
-    r.limit = limit;
-    r.may_exceed = first;
-    r.isolation = fetch.isolation;
-    r.check = e.check;
-    r.share = std::move(share);
+    has_first = has_first || limit > 0;
+    reads_.push_back(std::move(read));
   }
 }
 
 void ColdReads::run() {
-  for (Read& r : reads_)
-    r.result = r.partition->fetch_cold(r.from, r.limit, r.may_exceed, r.isolation, r.check, r.offsets);
+  for (Read& r : reads_) r.result = r.what.from_disk(r.offsets);
 }
 
 size_t ColdReads::deliver(FetchState& fetch) {
@@ -69,7 +71,7 @@ size_t ColdReads::deliver(FetchState& fetch) {
     // Nothing was read. Either there is nothing, and the partition is watched like any other; or the next
     // batch is larger than what was left of the answer.
     e.settled = e.found.bytes > 0;
-    if (!e.settled && !r.may_exceed) e.cold_in_vain = r.limit;
+    if (!e.settled && !r.what.at_least_one) e.cold_in_vain = r.what.bytes_max;
   }
   return bytes;
 }

@@ -6,6 +6,7 @@
 
 #include "broker/fetch/cold_read_budget.h"
 #include "broker/fetch/fetch_state.h"
+#include "broker/tiering/remote_reads.h"
 
 namespace millrace::broker {
 
@@ -14,6 +15,8 @@ class ColdReads {
   /// Plans the reads that the last look asks for, as far as the request and the budget allow. `would_answer`:
   /// the fetch does not wait for more, so that a consumer without records may use the reserve of the budget.
   ColdReads(const FetchState& fetch, bool would_answer);
+  /// Instead takes the tiered records that are in the cache of the object store, so run() is not needed. `waiter` is woken for the others.
+  ColdReads(const FetchState& fetch, bool would_answer, const tier::WaiterRef& waiter);
 
   bool empty() const { return reads_.empty(); }
   /// Whether the budget has refused a read, or a part of one.
@@ -26,12 +29,7 @@ class ColdReads {
  private:
   struct Read {
     size_t entry = 0;
-    PartitionRef partition;
-    Offset from;
-    size_t limit = 0;
-    bool may_exceed = false;
-    partition::Isolation isolation{};
-    partition::EpochCheck check;
+    ColdRead what{};
     ColdReadBudget::Share share;
     partition::Offsets offsets{};
     Result<partition::Fetched> result = ErrorCode::unknown_server_error;

@@ -47,6 +47,7 @@ void report_to_leader(const FetchState& fetch, FetchEntry& e, const wire::FetchR
   // The replica needs the log start of this log.
   if (const auto offsets = e.partition->offsets(); offsets.ok()) {
     e.offsets = *offsets;
+    e.offsets.log_start = offsets->local_start;
     e.known_offsets = true;
   }
 }
@@ -62,8 +63,9 @@ void prefer_replica(const FetchState& fetch, FetchEntry& e) {
   const auto add = [&](const partition::ReplicaState& state) {
     const meta::Broker* broker = image.broker(state.id);
     if (broker == nullptr || !broker->rack) return;
-    candidates.push_back({state.id, *broker->rack, state.in_sync, !broker->fenced, offsets->log_start,
-                          state.log_end, state.behind_ms});
+    candidates.push_back({state.id, *broker->rack, state.in_sync, !broker->fenced,
+                          std::max(offsets->log_start, offsets->local_start), state.log_end,
+                          state.behind_ms});
   };
   for (const partition::ReplicaState& state : states) add(state);
   partition::ReplicaState own;

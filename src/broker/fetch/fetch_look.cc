@@ -53,6 +53,11 @@ void look_at(const FetchState& fetch, FetchEntry& e, size_t budget, bool may_exc
   Result<partition::Fetched> fetched = e.partition->fetch(e.from, std::max<size_t>(limit, may_exceed ? 1 : 0),
                                                           may_exceed, fetch.isolation, e.check, e.offsets);
   e.known_offsets = e.offsets.log_end > Offset(0) || fetched.ok();
+  e.is_remote = fetched.code() == ErrorCode::offset_moved_to_tiered_storage;
+  if (e.is_remote) {
+    fetched = partition::Fetched();
+    fetched->cold = true;
+  }
   e.error = fetched.code();
   if (!fetched.ok()) return;
   // The broker's own request has no socket to send file regions to, so its records are read into memory.

@@ -63,6 +63,19 @@ void fill_in_offsets(const FetchState& fetch, const FetchEntry& e, FetchReply::P
   p.records.null = false;
 }
 
+// Without them, a replica that begins at the local start would append a retry of a tiered batch again.
+Bytes tiered_producers_for(FetchEntry& e, size_t& bytes_in_response) {
+  constexpr size_t kBytesMax = 32 << 20;
+  const bool may_begin =
+      e.from <= e.offsets.local_start || e.error == ErrorCode::offset_out_of_range || e.diverging;
+  if (!e.known_offsets || !may_begin || e.bytes_max == 0) return {};
+  Bytes snapshot = e.partition->lookup().tiered_producers();
+  if (snapshot.empty() || std::exchange(bytes_in_response, bytes_in_response + snapshot.size()) < kBytesMax)
+    return snapshot;
+  e.error = ErrorCode::replica_not_available;  // the replica asks again
+  return {};
+}
+
 void attach(FetchEntry& e, FetchReply::PartitionData& p) {
   Payload out;
   out.append(std::move(e.verified));
@@ -86,9 +99,12 @@ void respond(FetchState& fetch) {
     authorize_again(fetch);
   FetchReply response;
   size_t last_topic = fetch.topics.size();
+  size_t producer_bytes = 0;
   for (FetchEntry& e : fetch.entries) {
+    const bool is_answered = !fetch.incremental || has_news(e);
+    Bytes producers = is_answered && fetch.replica >= 0 ? tiered_producers_for(e, producer_bytes) : Bytes();
     if (fetch.by_session) update_due(fetch, e);
-    if (fetch.incremental && !has_news(e)) continue;
+    if (!is_answered) continue;
     if (e.topic != last_topic) {
       last_topic = e.topic;
       FetchReply::FetchableTopicResponse& out = response.responses.emplace_back();
@@ -97,6 +113,7 @@ void respond(FetchState& fetch) {
     }
     FetchReply::PartitionData& p = response.responses.back().partitions.emplace_back();
     fill_in_offsets(fetch, e, p);
+    p.tiered_producers = std::move(producers);
     if (fetch.session) remember(fetch, e);
     if (e.throttled) fetch.call.broker().leader_throttle().take(e.found.bytes, fetch.call.now().mono_ms);
     if (e.error == ErrorCode::none) {

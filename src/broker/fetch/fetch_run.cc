@@ -87,7 +87,7 @@ class FetchRun final : public partition::DataWaiter,
  private:
   void on_change(FetchEntry& e) {
     if (reading_) return;  // all partitions are looked at again afterwards
-    if (advancing_ && fetch_.replica < 0 && fetch_.ready_bytes >= fetch_.bytes_min) return;  // likewise
+    if (advancing_ && fetch_.replica < 0 && fetch_.ready_bytes > fetch_.bytes_min) return;  // likewise
     look_again(fetch_, e);
     if (std::exchange(advancing_, true)) return;
     // One produce request or sync changes many partitions, which should share a response.
@@ -162,13 +162,35 @@ class FetchRun final : public partition::DataWaiter,
     return true;
   }
 
+  static bool awaits_store(const FetchEntry& e) { return e.is_remote && e.cold_limit > 0; }
+
+  /// Takes the tiered records that have been downloaded. Other partitions do not wait for the rest. False if the budget is too small.
+  bool read_remote() {
+    if (!store_waiter_) {
+      store_waiter_ = std::make_shared<tier::Waiter>(tier::Waiter{loop(), [weak = weak_from_this()] {
+                                                                    if (const auto self = weak.lock())
+                                                                      self->advance();
+                                                                  }});
+      const int64_t wait_ms =
+          fetch_.call.broker().config().setting_int(*fetch_.image, "remote.fetch.max.wait.ms");
+      deadline_ms_ = std::max(deadline_ms_, fetch_.call.now().mono_ms + wait_ms);
+    }
+    ColdReads reads(fetch_, is_due(), store_waiter_);
+    if (!reads.empty()) {
+      cold_bytes_ += reads.deliver(fetch_);
+      look_at_all(fetch_);
+    }
+    return !reads.lacks_budget();
+  }
+
   /// Starts the reads from the medium, as far as the request and the budget allow. False if there are none.
   bool read_cold() {
     if (cold_bytes_ > 0 && fetch_.replica < 0) return false;
+    const bool remote_lacks_budget = std::ranges::any_of(fetch_.entries, awaits_store) && !read_remote();
     const bool would_answer = is_due();
     ColdReads planned(fetch_, would_answer);
     if (planned.empty()) {
-      if (!planned.lacks_budget() || would_answer) return false;
+      if (!(planned.lacks_budget() || remote_lacks_budget) || would_answer) return false;
       if (timer_ != 0) loop().cancel(timer_);
       timer_ = loop().call_after(kBudgetStepMs, [self = shared_from_this()] {
         self->timer_ = 0;
@@ -192,7 +214,9 @@ class FetchRun final : public partition::DataWaiter,
   bool satisfied() const {
     const bool nothing_asked =
         fetch_.by_session ? fetch_.session->partitions.empty() : fetch_.entries.empty();
-    if (nothing_asked || fetch_.ready_bytes >= fetch_.bytes_min || cold_bytes_ > 0) return true;
+    if (nothing_asked || fetch_.ready_bytes >= std::max<size_t>(fetch_.bytes_min, store_waiter_ ? 1 : 0) ||
+        cold_bytes_ > 0)
+      return true;
     return std::ranges::any_of(fetch_.entries, [this](const FetchEntry& e) {
       if (e.error != ErrorCode::none || e.diverging || e.preferred != kNoBroker) return true;
       return fetch_.by_session && has_news(e) && !may_linger(e);
@@ -245,6 +269,7 @@ class FetchRun final : public partition::DataWaiter,
   int64_t deadline_ms_;
   mutable std::optional<bool> followers_serve_;  // looked up when it is needed
   size_t cold_bytes_ = 0;
+  tier::WaiterRef store_waiter_;  // null until a partition needs the object store
   io::TimerId timer_ = 0;
   bool answered_ = false;
   bool watching_ = false;

@@ -40,6 +40,7 @@ struct FetchEntry {
   // ... or one batch that is larger, as in the page cache: otherwise the read would find nothing, and the
   // next look would ask for it again.
   bool cold_exceeds = false;
+  bool is_remote = false;   // the medium is the object store
   size_t cold_in_vain = 0;  // a read of this many bytes had no whole batch
   Slice verified;           // the bytes read from the medium
   bool settled = false;     // the result is final: not looked at again

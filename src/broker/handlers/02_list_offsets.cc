@@ -7,11 +7,12 @@
 // A search by time reads the disk, so a request with such a search runs where blocking is allowed.
 // A search that has not begun within the request's timeout is answered with REQUEST_TIMED_OUT.
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "broker/handlers/handlers.h"
 #include "broker/produce/end_wait.h"
 #include "broker/request/handler_context.h"
+#include "broker/tiering/remote_reads.h"
 #include "wire/messages/list_offsets.h"
 
 namespace millrace::broker {
@@ -39,6 +40,7 @@ struct ListJob {
   int64_t deadline_ms = kNoDeadline;                  // monotonic
   std::vector<std::vector<PartitionRef>> partitions;  // as in the request; null where there is none
   std::vector<std::vector<ErrorCode>> absences;       // the errors for those
+  std::map<meta::TierKey, TimeSearch> searches;
 };
 
 int16_t version_of_special(int64_t timestamp) {
@@ -63,22 +65,42 @@ ListAnswer list_refused(int32_t index, ErrorCode code) {
   return a;
 }
 
-ListAnswer answer_one(const ListRequest& request, int16_t version, Now now,
-                      const ListRequest::ListOffsetsPartition& asked, const PartitionRef& partition) {
+bool reads_disk(int64_t timestamp) {
+  return timestamp >= 0 || timestamp == kMaxTimestamp;
+}
+
+partition::Isolation isolation_of(const ListRequest& request) {
+  return request.isolation_level == 1 ? partition::Isolation::read_committed
+                                      : partition::Isolation::read_uncommitted;
+}
+
+// The answer to one of the timestamps -2, -4, -5 and -6.
+Offset tier_boundary(int64_t timestamp, const partition::Offsets& offsets,
+                     const partition::PartitionConfig& config) {
+  if (timestamp == kEarliest) return offsets.log_start;
+  if (timestamp == kEarliestLocal) return std::max(offsets.log_start, offsets.local_start);
+  const bool has_uploaded = config.tier && !config.tier->empty();
+  if (timestamp == kLatestTiered) return has_uploaded ? config.tier->end - 1 : kNoOffset;
+  if (!config.tiering) return kNoOffset;
+  return has_uploaded ? config.tier->end : offsets.log_start;
+}
+
+ListAnswer answer_one(const ListJob& job, const ListRequest::ListOffsetsPartition& asked,
+                      const PartitionRef& partition) {
+  const ListRequest& request = job.request;
+  const int16_t version = job.call->version();
   if (asked.timestamp < kEarliestPendingUpload || version < version_of_special(asked.timestamp)) {
     return list_refused(asked.partition_index, ErrorCode::unsupported_version);
   }
   const partition::EpochCheck check{LeaderEpoch(asked.current_leader_epoch)};
-  const auto isolation = request.isolation_level == 1 ? partition::Isolation::read_committed
-                                                      : partition::Isolation::read_uncommitted;
-  if (partition->in_doubt(now)) return list_refused(asked.partition_index, ErrorCode::not_leader_or_follower);
+  const partition::Isolation isolation = isolation_of(request);
+  if (partition->in_doubt(job.call->now()))
+    return list_refused(asked.partition_index, ErrorCode::not_leader_or_follower);
   const Result<partition::Offsets> offsets = partition->offsets(check);
   if (!offsets.ok()) return list_refused(asked.partition_index, offsets.code());
 
   ListAnswer a;
   a.partition_index = asked.partition_index;
-  // Without tiered storage these offsets do not exist: the answer is -1.
-  if (asked.timestamp == kLatestTiered || asked.timestamp == kEarliestPendingUpload) return a;
   // Older clients do not know OFFSET_NOT_AVAILABLE.
   const ErrorCode end_unknown =
       version >= 5 ? ErrorCode::offset_not_available : ErrorCode::leader_not_available;
@@ -90,15 +112,14 @@ ListAnswer answer_one(const ListRequest& request, int16_t version, Now now,
     a.leader_epoch = partition->leader_epoch().v;
     return a;
   }
-  if (asked.timestamp == kEarliest || asked.timestamp == kEarliestLocal) {
-    a.offset = offsets->log_start.v;
-    a.leader_epoch = partition->lookup().epoch_of(offsets->log_start).v;
+  if (!reads_disk(asked.timestamp)) {
+    const Offset boundary = tier_boundary(asked.timestamp, *offsets, *partition->config());
+    a.offset = boundary.v;
+    if (boundary != kNoOffset) a.leader_epoch = partition->lookup().epoch_of(boundary).v;
     return a;
   }
   const Result<partition::TimestampAnswer> found =
-      asked.timestamp == kMaxTimestamp
-          ? partition->lookup().offset_of_max_timestamp(isolation, check)
-          : partition->lookup().offset_for_timestamp(asked.timestamp, isolation, check);
+      job.searches.at({partition->topic_id(), partition->name().partition}).finish();
   if (!found.ok()) return list_refused(asked.partition_index, found.code());
   // The record may be one that an earlier leader committed, above the high watermark that this leader knows.
   if (!offsets->end_known && (found->offset < Offset(0) || asked.timestamp == kMaxTimestamp))
@@ -109,52 +130,55 @@ ListAnswer answer_one(const ListRequest& request, int16_t version, Now now,
   return a;
 }
 
-bool reads_disk(int64_t timestamp) {
-  return timestamp >= 0 || timestamp == kMaxTimestamp;
-}
-
 void run_list(ListJob& job) {
-  const int16_t version = job.call->version();
+  std::map<std::pair<std::string_view, int32_t>, size_t> mentions;
+  for (const auto& topic : job.request.topics) {
+    for (const auto& p : topic.partitions) ++mentions[{topic.name, p.partition_index}];
+  }
   for (size_t t = 0; t < job.request.topics.size(); ++t) {
     const auto& topic = job.request.topics[t];
-    std::set<int32_t> twice;
-    std::set<int32_t> seen;
-    for (const auto& p : topic.partitions) {
-      if (!seen.insert(p.partition_index).second) twice.insert(p.partition_index);
-    }
     auto& out = job.response.topics.emplace_back();
     out.name = topic.name;
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const auto& p = topic.partitions[i];
-      if (twice.contains(p.partition_index)) {
+      if (mentions[{topic.name, p.partition_index}] > 1) {
         out.partitions.push_back(list_refused(p.partition_index, ErrorCode::invalid_request));
       } else if (!job.partitions[t][i]) {
         out.partitions.push_back(list_refused(p.partition_index, job.absences[t][i]));
       } else if (reads_disk(p.timestamp) && job.call->now().mono_ms > job.deadline_ms) {
         out.partitions.push_back(list_refused(p.partition_index, ErrorCode::request_timed_out));
       } else {
-        out.partitions.push_back(answer_one(job.request, version, job.call->now(), p, job.partitions[t][i]));
+        out.partitions.push_back(answer_one(job, p, job.partitions[t][i]));
       }
     }
   }
 }
 
-void answer_list(const std::shared_ptr<ListJob>& job, bool disk) {
-  if (!disk) {
+void answer_list(const std::shared_ptr<ListJob>& job) {
+  Call& call = *job->call;
+  if (job->searches.empty()) {
     run_list(*job);
-    job->call->reply(job->response);
-    return;
+    return call.reply(job->response);
   }
-  job->call->broker().environment().disk->run_in(
-      io::Lane::read, job->call->loop(), [job] { run_list(*job); },
-      [job] { job->call->reply(job->response); });
+  const BrokerEnvironment& env = call.broker().environment();
+  const auto on_searched = [&env, job, left = std::make_shared<size_t>(job->searches.size())] {
+    if (--*left > 0) return;
+    env.disk->run_in(
+        io::Lane::read, job->call->loop(), [job] { run_list(*job); },
+        [job] { job->call->reply(job->response); });
+  };
+  // A quarter of the request's time is left for the disk.
+  const int64_t timeout_ms =
+      job->deadline_ms == kNoDeadline
+          ? call.broker().config().setting_int(*call.view().image, "remote.list.offsets.request.timeout.ms")
+          : std::max<int64_t>(job->deadline_ms - call.now().mono_ms, 0) * 3 / 4;
+  for (auto& [key, search] : job->searches) search.search_remote(env, call.loop(), timeout_ms, on_searched);
 }
 
 }  // namespace
 
 void handle(Call call, ListRequest& request) {
   auto job = std::make_shared<ListJob>();
-  bool disk = false;
   std::vector<PartitionRef> ends;
   for (const auto& topic : request.topics) {
     std::vector<PartitionRef>& row = job->partitions.emplace_back();
@@ -167,7 +191,13 @@ void handle(Call call, ListRequest& request) {
       row.push_back(found == nullptr ? nullptr : *found);
       absences.push_back(allowed ? absence(known, p.partition_index, call.broker().config().node_id)
                                  : ErrorCode::topic_authorization_failed);
-      disk = disk || reads_disk(p.timestamp);
+      if (found != nullptr && reads_disk(p.timestamp)) {
+        job->searches[{known->id, PartitionId(p.partition_index)}] = {
+            *found,
+            p.timestamp < 0 ? std::nullopt : std::optional(p.timestamp),
+            isolation_of(request),
+            {LeaderEpoch(p.current_leader_epoch)}};
+      }
       const bool from_mark =
           (p.timestamp == kLatest && request.replica_id != kDebuggingReplica) || reads_disk(p.timestamp);
       if (found != nullptr && from_mark) ends.push_back(*found);
@@ -181,9 +211,7 @@ void handle(Call call, ListRequest& request) {
   }
   job->request = std::move(request);
   job->call = share(std::move(call));
-  std::make_shared<EndWait>(job->call, now_ms + wait_ms, [job, disk] {
-    answer_list(job, disk);
-  })->start(ends);
+  std::make_shared<EndWait>(job->call, now_ms + wait_ms, [job] { answer_list(job); })->start(ends);
 }
 
 }  // namespace millrace::broker

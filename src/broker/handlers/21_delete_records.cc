@@ -11,6 +11,7 @@
 #include "broker/produce/end_wait.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/internal_topics.h"
+#include "broker/tiering/tier_commit.h"
 #include "wire/messages/delete_records.h"
 
 namespace millrace::broker {
@@ -113,6 +114,34 @@ void delete_and_answer(const std::shared_ptr<DeleteRecordsJob>& job) {
       });
 }
 
+// The start of a tiered partition is in the metadata, and moves before the local one. The object store is not needed. If
+// the controller has not moved it, delete_records() fails.
+void move_tiered_starts(const std::shared_ptr<DeleteRecordsJob>& job) {
+  const auto left = std::make_shared<size_t>(1);
+  const auto on_moved = [job, left](const Status&) {
+    if (--*left == 0) delete_and_answer(job);
+  };
+  std::set<const PartitionRef*> seen;
+  for (auto& t : job->request.topics) {
+    const meta::Topic* known = job->view->image->topic(t.name);
+    if (known == nullptr || job->denied.contains(t.name) || !job->view->tiered.contains(known->id)) continue;
+    for (auto& p : t.partitions) {
+      const PartitionRef* found = job->view->partition(known->id, p.partition_index);
+      if (found == nullptr || !seen.insert(found).second) continue;
+      const LeaderEpoch epoch = (*found)->leader_epoch();
+      const Result<partition::Offsets> offsets = (*found)->offsets({epoch});
+      if (offsets && p.offset == -1) p.offset = offsets->high_watermark.v;
+      if (!offsets || p.offset <= 0 || p.offset > offsets->high_watermark.v) continue;
+      ++*left;
+      const meta::TierRecord record{known->id, PartitionId(p.partition_index),
+                                    meta::TierState{.start = Offset(p.offset)}};
+      commit_tier(job->call->broker().controller(), job->call->loop(),
+                  {job->call->broker().config().node_id, epoch, std::nullopt, record}, on_moved);
+    }
+  }
+  on_moved({});
+}
+
 }  // namespace
 
 void handle(Call call, wire::DeleteRecordsRequest& request) {
@@ -125,7 +154,7 @@ void handle(Call call, wire::DeleteRecordsRequest& request) {
   job->view = call.loop_state().view;
   job->call = share(std::move(call));
   std::make_shared<EndWait>(job->call, job->deadline_ms, [job] {
-    delete_and_answer(job);
+    move_tiered_starts(job);
   })->start(partitions_behind(*job));
 }
 

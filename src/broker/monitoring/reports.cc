@@ -4,6 +4,7 @@
 
 #include "base/monitoring/broker_report.h"
 #include "broker/request/handler_context.h"
+#include "broker/tiering/tiering.h"
 #include "wire/messages/describe_configs.h"
 
 namespace millrace::broker {
@@ -34,6 +35,8 @@ void answer_report(Call call, const std::string& name) {
   const BrokerEnvironment& env = call.broker().environment();
   if (name == kLogReport && env.recent_log)
     return reply_with_report(call, name, ErrorCode::none, env.recent_log());
+  if (name == kTierReport)
+    return reply_with_report(call, name, ErrorCode::none, call.broker().tiering().report());
   if (name != kMetricsReport) return reply_with_report(call, name, ErrorCode::invalid_request);
 
   // Metrics are computed on the control loop, which also sends heartbeats. Requests that arrive meanwhile share

@@ -18,13 +18,18 @@
 #include "io/host.h"
 #include "io/loop.h"
 #include "io/network.h"
+#include "io/object_store.h"
 #include "io/random.h"
 #include "ledger/quorum_messages.h"
 #include "meta/image.h"
 #include "security/acls/authorizer.h"
+#include "tier/sizes.h"
 
 namespace millrace::security {
 class ClientLogin;
+}
+namespace millrace::tier {
+struct RemoteStorage;
 }
 
 namespace millrace::broker {
@@ -37,6 +42,8 @@ struct BrokerEnvironment {
   io::Loop* control_loop = nullptr;
   io::Disk* disk = nullptr;
   io::Network* network = nullptr;
+  io::ObjectStore* object_store = nullptr;               // null: no tiered storage
+  const tier::RemoteStorage* remote = nullptr;           // the Broker sets it if there is an `object_store`
   std::shared_ptr<const security::ClientLogin> login{};  // for connections to other nodes; null: no SASL
   const io::Clock* clock = nullptr;
   ClusterClock* cluster_clock = nullptr;  // the Broker sets it, and replaces `clock` with it
@@ -94,6 +101,7 @@ struct BrokerConfig {
   /// Segment size of every partition. May be below the configurable minimum: simulations use small segments.
   std::optional<int32_t> segment_bytes;
   WritePathOptions write_path;
+  tier::Sizes tier_sizes;
 
   /// Whether there may be other nodes. If so, requests for the controller are forwarded.
   bool has_peers() const { return internal.has_value(); }

@@ -49,6 +49,7 @@ struct View {
   PersistentMap<Uuid, std::shared_ptr<const HostedTopic>> hosted;
   /// Only of the topics that validate schemas.
   PersistentMap<Uuid, std::shared_ptr<const SchemaPolicy>> schema_policies;
+  PersistentMap<Uuid, std::string> tiered;  // the names of the topics that use tiered storage
 
   /// The broker; nullptr if it is fenced or does not answer.
   const meta::Broker* live_broker(BrokerId id) const {

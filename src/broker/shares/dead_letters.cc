@@ -3,6 +3,7 @@
 #include "broker/request/broker_requests.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/loop_state.h"
+#include "broker/tiering/remote_reads.h"
 #include "meta/config_view.h"
 #include "meta/topic_config.h"
 #include "share/dead_letter_batch.h"
@@ -42,11 +43,9 @@ Result<LetterTarget> letter_target(LoopState& state, const std::string& name, Pa
                       static_cast<size_t>(own.validation.max_message_bytes)};
 }
 
-// Blocks. Records that are deleted or damaged get letters without key and value.
-Status copy_letters(partition::Partition& source, Offset first, share::DeadLetterBatch& letters) {
-  partition::Offsets offsets;
-  const Result<partition::Fetched> read =
-      source.fetch_cold(first, kLetterBytesMax, true, partition::Isolation::read_uncommitted, {}, offsets);
+// Decompresses the batches. Records that are deleted or damaged get letters without key and value.
+Status copy_letters(const partition::Partition& source, Offset first, const Result<partition::Fetched>& read,
+                    const partition::Offsets& offsets, share::DeadLetterBatch& letters) {
   if (read) {
     if (first >= offsets.high_watermark && !offsets.end_known) return ErrorCode::offset_not_available;
     letters.add_copies(read->verified);
@@ -95,15 +94,21 @@ void send_dead_letters(LoopState& state, const std::string& group, const Partiti
     return produce_letters(state, *target, *letters, done);
   }
   const auto copied = std::make_shared<Status>();
-  state.broker.environment().disk->run_in(
-      io::Lane::read, *state.loop,
-      [source, letters, copied, first = dead.front().first] {
-        *copied = copy_letters(*source, first, *letters);
-      },
-      [&state, target, letters, copied, done] {
-        if (!*copied) return done(copied->error());
-        produce_letters(state, *target, *letters, done);
-      });
+  const auto produce = [&state, target, letters, copied, done] {
+    if (!*copied) return done(copied->error());
+    produce_letters(state, *target, *letters, done);
+  };
+  const BrokerEnvironment& env = state.broker.environment();
+  const Offset first = dead.front().first;
+  read_either_tier(env, *state.loop, {source, first, kLetterBytesMax},
+                   [=, &env, &state](Result<partition::Fetched> fetched, const partition::Offsets& offsets) {
+                     env.disk->run_in(
+                         io::Lane::read, *state.loop,
+                         [=, read = std::move(fetched)] {
+                           *copied = copy_letters(*source, first, read, offsets, *letters);
+                         },
+                         produce);
+                   });
 }
 
 }  // namespace millrace::broker

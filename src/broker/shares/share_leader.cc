@@ -7,6 +7,7 @@
 #include "broker/shares/dead_letters.h"
 #include "broker/shares/share_read.h"
 #include "broker/shares/share_state_channel.h"
+#include "broker/tiering/remote_reads.h"
 
 namespace millrace::broker {
 namespace {
@@ -132,16 +133,17 @@ void ShareLeader::choose_start() {
   if (reset.kind == meta::OffsetReset::Kind::latest) return on_loaded({latest_});
   if (reset.kind == meta::OffsetReset::Kind::earliest) return on_loaded({offsets->log_start});
   const int64_t since_ms = std::max<int64_t>(now().wall_ms - reset.duration_ms, 0);
+  const auto search =
+      std::make_shared<TimeSearch>(TimeSearch{partition_, since_ms, settings_->isolation, {epoch_}});
   const auto found = std::make_shared<Result<partition::TimestampAnswer>>(ErrorCode::unknown_server_error);
-  state_.broker.environment().disk->run_in(
-      io::Lane::read, *state_.loop,
-      [found, since_ms, source = partition_, isolation = settings_->isolation, epoch = epoch_] {
-        *found = source->lookup().offset_for_timestamp(since_ms, isolation, {epoch});
-      },
-      while_open([this, found, fail] {
-        if (!found->ok()) return fail(found->code());
-        on_loaded({(*found)->offset == kNoOffset ? latest_ : (*found)->offset});
-      }));
+  const auto on_found = while_open([this, found, fail] {
+    if (!found->ok()) return fail(found->code());
+    on_loaded({(*found)->offset == kNoOffset ? latest_ : (*found)->offset});
+  });
+  const BrokerEnvironment& env = state_.broker.environment();
+  search->search_remote(env, *state_.loop, kStoreWaitMs, [&env, loop = state_.loop, search, found, on_found] {
+    env.disk->run_in(io::Lane::read, *loop, [search, found] { *found = search->finish(); }, on_found);
+  });
 }
 
 // The write of confirm() stores a newly chosen start offset, also if no record is ever delivered.
@@ -190,6 +192,7 @@ Result<ShareDelivery> ShareLeader::acquire(share::Holder holder, share::Demand& 
     step_soon();
     return ShareDelivery();
   }
+  if (fetched.code() == ErrorCode::offset_moved_to_tiered_storage) return ShareDelivery{{}, {}, true};
   if (!fetched) return check() ? fetched.code() : ErrorCode::not_leader_or_follower;
   const std::optional<ShareRead> read =
       fetched->cold ? std::nullopt : ShareRead::of_cached(from, *fetched, wanted);
@@ -198,34 +201,26 @@ Result<ShareDelivery> ShareLeader::acquire(share::Holder holder, share::Demand& 
 }
 
 bool ShareLeader::read_cold(size_t bytes_max, std::function<void(Result<ShareRead>)> done) {
-  struct Job {
-    ColdReadBudget::Share budget;
-    Result<ShareRead> read = ErrorCode::unknown_server_error;
-  };
-  const auto job = std::make_shared<Job>();
+  const auto budget = std::make_shared<ColdReadBudget::Share>();
   size_t bytes = std::min(bytes_max, kShareColdBytes);
-  job->budget = ColdReadBudget::take(state_.broker.cold_reads(false), bytes);
-  if (!job->budget) {
+  *budget = ColdReadBudget::take(state_.broker.cold_reads(false), bytes);
+  if (!*budget) {
     bytes = std::min(bytes, kShareColdBytesLeast);
-    job->budget = ColdReadBudget::take(state_.broker.last_cold_reads(), bytes);
-    if (!job->budget) return false;
+    *budget = ColdReadBudget::take(state_.broker.last_cold_reads(), bytes);
+    if (!*budget) return false;
   }
   ASSERT(next_offset().has_value());
-  state_.broker.environment().disk->run_in(
-      io::Lane::read, *state_.loop,
-      [job, bytes, from = *next_offset(), source = partition_, isolation = settings_->isolation,
-       epoch = epoch_] {
-        partition::Offsets offsets;
-        Result<partition::Fetched> fetched =
-            source->fetch_cold(from, bytes, true, isolation, {epoch}, offsets);
-        if (!fetched) {
-          job->read = fetched.error();
-          return;
-        }
-        job->budget.resize(fetched->bytes);
-        job->read = ShareRead::of_cold(from, *fetched, job->budget.keep(std::move(fetched->verified)));
-      },
-      [job, then = std::move(done)] { then(std::move(job->read)); });
+  const Offset from = *next_offset();
+  read_either_tier(
+      state_.broker.environment(), *state_.loop,
+      {partition_, from, bytes, true, settings_->isolation, {epoch_}},
+      [budget, from, then = std::move(done)](Result<partition::Fetched> fetched, const partition::Offsets&) {
+        if (fetched.code() == ErrorCode::request_timed_out)
+          fetched = partition::Fetched();  // the next fetch tries again
+        if (!fetched) return then(fetched.error());
+        budget->resize(fetched->bytes);
+        then(ShareRead::of_cold(from, *fetched, budget->keep(std::move(fetched->verified))));
+      });
   return true;
 }
 

@@ -119,7 +119,7 @@ Status RecordedOffsets::write_checkpoints(const std::vector<PartitionRef>& parti
     if (usage.segments == 0) continue;  // never written
     const log::TopicPartition key{p->name().topic, p->name().partition};
     sheets[i].recovery_points[key] = usage.recovery_point;
-    sheets[i].log_starts[key] = usage.offsets.log_start;
+    sheets[i].log_starts[key] = usage.offsets.local_start;
     sheets[i].high_watermarks[key] = usage.offsets.high_watermark;
     (*sheets[i].topic_ids)[key] = p->topic_id();
     if (p->config()->log.compact_policy) sheets[i].cleaned_ends[key] = usage.cleaned_end;

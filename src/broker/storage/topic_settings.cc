@@ -86,7 +86,22 @@ partition::PartitionConfig partition_config_of(const meta::TopicConfig& c, Broke
   return out;
 }
 
-std::shared_ptr<const partition::PartitionConfig> PartitionConfigs::of(const meta::Partition& partition) {
+void use_tiering(const meta::TopicConfig::Tiering& tiering, partition::PartitionConfig& config) {
+  log::LogConfig& log = config.log;
+  if (!log.delete_policy) log.retention_ms = log.retention_bytes = -1;
+  config.tiering = {tiering.uploads, log.retention_ms, log.retention_bytes};
+  // The brokers' defaults can contradict the topic's settings, which the controller has checked.
+  const auto shorten = [&](int64_t& limit, int64_t local) {
+    if (tiering.uploads && local >= 0 && (limit < 0 || local < limit)) limit = local;
+  };
+  shorten(log.retention_ms, tiering.local_retention_ms);
+  shorten(log.retention_bytes, tiering.local_retention_bytes);
+  log.delete_policy = true;
+  log.compact_policy = config.validation.compacted = false;
+}
+
+std::shared_ptr<const partition::PartitionConfig> PartitionConfigs::of(const meta::Partition& partition,
+                                                                       meta::TierRef tier) {
   const size_t needed = meta::min_insync_replicas(of_topic_.min_insync_replicas, partition);
   std::shared_ptr<const partition::PartitionConfig>& made = by_min_insync_[needed];
   if (!made) {
@@ -94,7 +109,10 @@ std::shared_ptr<const partition::PartitionConfig> PartitionConfigs::of(const met
     own.min_insync_replicas = needed;
     made = std::make_shared<const partition::PartitionConfig>(std::move(own));
   }
-  return made;
+  if (!made->tiering) return made;
+  const auto tiered = std::make_shared<partition::PartitionConfig>(*made);
+  tiered->tier = std::move(tier);
+  return tiered;
 }
 
 control::NewTopic automatic_topic(const BrokerConfig& broker, const meta::Image& image,

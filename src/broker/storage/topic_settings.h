@@ -16,13 +16,15 @@ struct BrokerConfig;
 
 /// The settings of the replicas on broker `self`.
 partition::PartitionConfig partition_config_of(const meta::TopicConfig& config, BrokerId self);
+/// Gives the retention of `config` to the object store, and the local retention to the log.
+void use_tiering(const meta::TopicConfig::Tiering& tiering, partition::PartitionConfig& config);
 
-/// A topic's configuration for each of its partitions. Only the effective min.insync.replicas can differ
-/// between them, because it can depend on the partition's number of replicas.
+/// A topic's configuration for each of its partitions. They differ in their tiered records, and in the effective
+/// min.insync.replicas, which can depend on the partition's number of replicas.
 class PartitionConfigs {
  public:
   explicit PartitionConfigs(partition::PartitionConfig of_topic) : of_topic_(std::move(of_topic)) {}
-  std::shared_ptr<const partition::PartitionConfig> of(const meta::Partition& partition);
+  std::shared_ptr<const partition::PartitionConfig> of(const meta::Partition& partition, meta::TierRef tier);
 
  private:
   partition::PartitionConfig of_topic_;

@@ -122,6 +122,16 @@ struct MetadataRecordJson {
             {"max_ms", r.token.max_ms}};
   }
   Json operator()(const meta::RemoveTokenRecord& r) const { return {{"type", "remove_token"}, {"id", r.id}}; }
+  Json operator()(const meta::TierRecord& r) const {
+    Json j = {{"type", "tier"}, {"topic_id", r.topic_id.to_string()}, {"partition", r.partition.v}};
+    if (!r.state) return j;
+    j["sequence"] = r.state->sequence;
+    j["manifest"] = r.state->manifest.key;
+    j["start"] = r.state->start.v;
+    j["end"] = r.state->end.v;
+    j["bytes"] = r.state->bytes;
+    return j;
+  }
   Json operator()(const meta::QuotaRecord& r) const {
     Json j = {{"type", "quota"}};
     for (const auto& [type, name] : r.entity) j["entity"][type] = name ? Json(*name) : Json();

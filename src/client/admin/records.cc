@@ -47,21 +47,25 @@ Result<int64_t> log_offset(Session& session, const TopicPartition& where, int64_
   return found.begin()->second;
 }
 
-Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t offset) {
+Result<Bytes> batch_at(Session& session, const TopicPartition& where, int64_t offset, int32_t bytes_max) {
   wire::FetchRequest request;
   request.topics.emplace_back().topic = where.topic;
   auto& asked = request.topics[0].partitions.emplace_back();
   asked.partition = where.partition;
   asked.fetch_offset = offset;
-  request.max_bytes = asked.partition_max_bytes = 1;  // the first batch comes whole in any case (KIP-74)
+  request.max_bytes = asked.partition_max_bytes =
+      bytes_max;  // the first batch comes whole in any case (KIP-74)
   CallOptions options;
   options.timeout_ms = session.timeout_ms();
   options.version_max = kLastFetchByName;
-  const auto error_of = [](const wire::FetchResponse& r) {
+  const auto error_of = [offset](const wire::FetchResponse& r) {
     if (r.error_code != 0) return error_from_wire(r.error_code);
-    return r.responses.empty() || r.responses[0].partitions.empty()
-               ? ErrorCode::corrupt
-               : error_from_wire(r.responses[0].partitions[0].error_code);
+    if (r.responses.empty() || r.responses[0].partitions.empty()) return ErrorCode::corrupt;
+    const auto& p = r.responses[0].partitions[0];
+    // A broker answers without records while it waits for its object store.
+    if (p.error_code == 0 && p.records.view.empty() && offset < p.high_watermark)
+      return ErrorCode::request_timed_out;
+    return error_from_wire(p.error_code);
   };
   return session.wait<Bytes>([&](Done<Bytes> done) {
     session.client().call<wire::FetchRequest>(

@@ -24,6 +24,7 @@ struct Retention {
   explicit Retention(RetentionValues values) {
     const std::vector<std::string_view> policy = split_list(values["cleanup.policy"]);
     compacts = contains(policy, "compact");
+    is_tiered = lower_case(trim(values["remote.storage.enable"])) == "true";
     compaction_lag_ms = limit_of(values["min.compaction.lag.ms"]);
     tombstone_ms = limit_of(values["delete.retention.ms"]);
     if (!contains(policy, "delete")) return;
@@ -39,6 +40,7 @@ struct Retention {
   bool expires() const { return ms != INT64_MAX || bytes != INT64_MAX; }
 
   bool compacts = false;
+  bool is_tiered = false;
   int64_t compaction_lag_ms = 0;
   int64_t tombstone_ms = 0;
   int64_t ms = INT64_MAX;
@@ -55,6 +57,7 @@ std::string inherited_value(const wire::DescribeConfigsResponse::DescribeConfigs
     const std::optional<int64_t> number = parse_integer<int64_t>(*synonym.value, 0, INT64_MAX / unit_ms);
     return number ? std::to_string(*number * unit_ms) : *synonym.value;
   }
+  if (key.name == "remote.storage.enable") return "false";
   // Brokers do not list the default of log.retention.hours, seven days, among the synonyms.
   return key.name == "retention.ms" ? "604800000" : key.value.value_or("");
 }
@@ -63,8 +66,9 @@ std::string inherited_value(const wire::DescribeConfigsResponse::DescribeConfigs
 
 Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, const ConfigChanges& changes,
                                    const PartitionBytes& sizes) {
-  const std::vector<std::string> keys = {"cleanup.policy", "retention.ms", "retention.bytes",
-                                         "min.compaction.lag.ms", "delete.retention.ms"};
+  const std::vector<std::string> keys = {"cleanup.policy",      "retention.ms",
+                                         "retention.bytes",     "min.compaction.lag.ms",
+                                         "delete.retention.ms", "remote.storage.enable"};
   if (std::ranges::none_of(changes, [&](const auto& change) { return contains(keys, change.first); }))
     return 0;
   TRY_ASSIGN(const auto described, describe_configs(session, {.topic = topic}, keys));
@@ -89,8 +93,12 @@ Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, c
   TRY_ASSIGN(const auto ends, log_offsets(session, partitions, kLatest));
   TRY_ASSIGN(const PartitionOffsets first_kept,
              oldest_kept_ms.empty() ? PartitionOffsets() : offsets_at(session, oldest_kept_ms));
+  TRY_ASSIGN(const auto new_starts, before.is_tiered && !after.is_tiered
+                                        ? log_offsets(session, partitions, kEarliestLocal)
+                                        : starts);
+  // The sizes are those on the brokers' disks, and so too small for a tiered topic.
   const std::map<int32_t, int64_t> bytes =
-      after.bytes < before.bytes ? sizes() : std::map<int32_t, int64_t>();
+      after.bytes < before.bytes && !before.is_tiered ? sizes() : std::map<int32_t, int64_t>();
 
   // The records of a compacted topic are meant to stay, even if all of them are still young.
   const bool affects_all =
@@ -98,7 +106,7 @@ Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, c
   int64_t total = 0;
   for (const auto& [where, start] : starts) {
     const int64_t all = std::max<int64_t>(ends.at(where) - start, 0);
-    int64_t deleted = affects_all ? all : 0;
+    int64_t deleted = affects_all ? all : new_starts.at(where) - start;
     if (const auto kept = first_kept.find(where); kept != first_kept.end())
       deleted = std::max(deleted, kept->second.error == ErrorCode::none && kept->second.offset >= 0
                                       ? kept->second.offset - start

@@ -176,6 +176,17 @@ std::optional<ProducerState> ProducerState::last_seen_below(Offset at) const {
   return out;
 }
 
+ProducerState ProducerState::sequences_below(Offset at) const {
+  ProducerState out(entries_max_);
+  for (auto [id, entry] : entries_) {
+    if (entry.batch_count > 0 && entry.batches.front().last_offset >= at) continue;
+    while (entry.last_offset() >= at) --entry.batch_count;
+    entry.txn_first_offset = kNoOffset;
+    out.entries_.emplace(id, entry);
+  }
+  return out;
+}
+
 size_t ProducerState::expire(int64_t mono_ms, int64_t expiration_ms) {
   return std::erase_if(entries_, [&](const auto& item) {
     return !item.second.in_transaction() && mono_ms - item.second.touched_mono_ms >= expiration_ms;

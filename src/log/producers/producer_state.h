@@ -106,6 +106,8 @@ class ProducerState {
   /// The producers whose last batch lies below `at`: a replay from `at` on does not find them. nullopt if a
   /// transaction is open that began below `at`, or if one of these producers may have ended its own after `at`.
   std::optional<ProducerState> last_seen_below(Offset at) const;
+  /// What is remembered of the batches below `at`, without transactions. It lets a log that begins there detect retries of them.
+  ProducerState sequences_below(Offset at) const;
   /// True if a transaction is open that began below `at`.
   bool in_transaction_below(Offset at) const { return !open_txns_.empty() && open_txns_.begin()->first < at; }
 

@@ -180,8 +180,15 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
           "{}: the leader of epoch {} has lost committed records; this replica truncates them, too",
           log_.name().text(), local_.follower()->epoch().v);
     }
-    if (step.truncate_to || step.reset_to || step.horizon) {
+    // The second case follows a crash between the reset and the snapshot.
+    const bool begins_at_leaders_start =
+        step.reset_to
+            ? step.reset_to == answer.log_start
+            : log_.end() == answer.log_start && log_->size_bytes() == 0 && log_->producers().size() == 0;
+    const bool takes_producers = begins_at_leaders_start && !answer.tiered_producers.empty();
+    if (step.truncate_to || step.reset_to || step.horizon || takes_producers) {
       cut_ = std::make_unique<Cut>();
+      if (takes_producers) cut_->producers = to_bytes(answer.tiered_producers);
       cut_->step = step;
       cut_->epoch = local_.follower()->epoch();
       if (step.append) cut_->records = to_bytes(records);
@@ -247,8 +254,7 @@ Result<log::AppendResult> FollowerRole::append_followed(log::Log& log, ByteView 
 // The new log start offset, if recording it is the only pending work.
 std::optional<Offset> FollowerRole::take_moved_start() {
   const std::lock_guard lock(local_.mutex());
-  if (!cut_ || cut_->step.truncate_to || cut_->step.reset_to || cut_->step.horizon || !log_)
-    return std::nullopt;
+  if (!cut_ || cut_->changes_log() || !log_) return std::nullopt;
   cut_.reset();
   return log_->log_start_offset();
 }
@@ -342,6 +348,11 @@ void FollowerRole::cut_log(Now now) {
     TRY(set_aside_before(step, l));
     if (step.reset_to) TRY(truncation.restart(l, *step.reset_to, now, cut_at));
     if (step.truncate_to) TRY(truncation.truncate(l, *step.truncate_to, now, cut_at));
+    if (!told->producers.empty()) {
+      TRY(l.producer_history().state().load_snapshot(told->producers, now.mono_ms));
+      TRY(l.producer_history().write_snapshot_of(l.producers(), l.log_end_offset()));
+      TRY(truncation.flush(l));
+    }
     if (step.horizon) {
       // This replica's own compaction may have raised the horizon since the answer arrived.
       const log::CompactionHorizon horizon =

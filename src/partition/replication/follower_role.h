@@ -29,6 +29,7 @@ struct ReplicaAnswer {
   Offset log_start = kNoOffset;
   log::CompactionHorizon horizon{};  // see replica::FetchAnswer
   uint64_t removals = 0;
+  ByteView tiered_producers{};  // see LogLookup::tiered_producers()
 };
 
 /// What FollowerRole::on_replica_answer() has done.
@@ -89,11 +90,16 @@ class FollowerRole {
   void cancel_cut_locked() { cut_.reset(); }
 
  private:
-  // The work for cut_log(). Without truncate_to, reset_to and horizon, only the new log start offset is recorded.
+  // The work for cut_log(). Unless it changes_log(), only the new log start offset is recorded.
   struct Cut {
     replica::Step step;
     LeaderEpoch epoch = kNoLeaderEpoch;  // valid only while following in this epoch
     Bytes records;                       // for step.append
+    Bytes producers;                     // the snapshot with which the empty log begins
+
+    bool changes_log() const {
+      return step.truncate_to || step.reset_to || step.horizon || !producers.empty();
+    }
   };
   void begin_epoch_if_empty_locked();
   std::optional<Offset> take_moved_start();

@@ -4,16 +4,18 @@
 #include <utility>
 
 #include "base/contains.h"
+#include "log/inspect/set_aside.h"
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
 #include "partition/replication/follower_role.h"
+#include "partition/replication/log_truncation.h"
 #include "partition/write/group_commit.h"
 
 namespace millrace::partition {
 
 Status LeaderRole::lead(const Leadership& leadership) {
   // With other replicas the log must stay open, because they fetch from it.
-  if (leadership.replicas > 1) TRY(rest_.open(true));
+  if (leadership.replicas > 1 || !continues_tier(leadership)) TRY(rest_.open(true));
   const auto refusal_locked = [&]() -> Status {
     // New records would have a lower epoch than those before them, and the next recovery would remove them.
     if (const LeaderEpoch last = local_.local_log_locked().last_epoch; last > leadership.epoch) {
@@ -44,6 +46,7 @@ Status LeaderRole::lead(const Leadership& leadership) {
   outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
   // With a full disk the partition can still serve: the small files are written at the next checkpoint.
   if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
+  if (outcome.ok() && !continues_tier(leadership)) outcome = restart_after_tier(leadership, notices);
   if (outcome.ok()) outcome = settle_incomplete_log(leadership, notices);
   {
     const std::lock_guard lock(local_.mutex());
@@ -64,6 +67,51 @@ Status LeaderRole::lead(const Leadership& leadership) {
   outcome = commit_.sync_held(log::SyncScope::everything, later);
   local_.notify(std::move(later));
   return outcome.code() == ErrorCode::no_space ? Status() : outcome;
+}
+
+// Also false if that cannot be known before the log is opened.
+bool LeaderRole::continues_tier(const Leadership& leadership) const {
+  if (!leadership.tier) return true;
+  const meta::TierState& tier = *leadership.tier;
+  const std::lock_guard lock(local_.mutex());
+  if (log_.end() < tier.covered_end()) return false;
+  const bool may_differ = local_.local_log_locked().last_epoch < leadership.unclean_epoch;
+  if (!may_differ || tier.empty() || log_.start() >= tier.end) return true;
+  return log_ && log_->epochs().epoch_of(tier.end - 1) == tier.epoch_of(tier.end - 1);
+}
+
+// After an unclean election or a loss, the object store can have records that this log lacks. They were committed, so they
+// win, and the log begins again where they end. The store is not needed for that.
+Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& notices) {
+  const Now now = local_.env().clock->now();
+  const Offset start = leadership.tier->covered_end();
+  std::unique_ptr<log::Log> taken;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_->failed()) return Error(ErrorCode::kafka_storage_error, "the log is not open");
+    local_.follow_locked(notices);
+    (void)local_.follower()->on_leader(leadership.epoch, kNoBroker, now);  // no more appends
+    taken = log_.take_out();
+  }
+  LogTruncation truncation(local_, log_);
+  const Status restarted = truncation.cut(std::move(taken), [&](log::Log& log, Offset& cut_at) {
+    const Offset end = log.log_end_offset();
+    local_.env().trace.warn(
+        "{}: this log ends at offset {} and lacks records that the object store has; it continues after "
+        "them, at {}",
+        log_.name().text(), end.v, start.v);
+    const bool is_prefix =
+        end <= start && log.epochs().epoch_of(end - 1) == leadership.tier->epoch_of(end - 1);
+    if (!is_prefix && log.log_start_offset() < end) {
+      const auto copy = log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
+      local_.env().trace.warn("{}: {}", log_.name().text(),
+                              copy ? "a copy of its records is in " + *copy : copy.error().message);
+    }
+    return truncation.restart(log, start, now, cut_at);
+  });
+  const std::lock_guard lock(local_.mutex());
+  if (local_.follower()) local_.on_follower_log_locked(notices);
+  return restarted;
 }
 
 // An unclean election can choose a log that ends below its compaction horizon. It lacks values that other

@@ -62,6 +62,8 @@ class LeaderRole {
   Result<Offset> log_start_of_isr() const;
 
  private:
+  bool continues_tier(const Leadership& leadership) const;
+  Status restart_after_tier(const Leadership& leadership, Notices& notices);
   Status settle_incomplete_log(const Leadership& leadership, Notices& notices);
   void note_isr_locked();
 

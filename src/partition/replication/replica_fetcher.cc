@@ -362,6 +362,7 @@ void ReplicaFetcher::on_partition(uint64_t tag, const wire::FetchResponse::Parti
   answer.log_start = Offset(p.log_start_offset);
   answer.horizon = {Offset(p.compacted_end), Offset(p.removed_end)};
   answer.removals = static_cast<uint64_t>(p.removals);
+  answer.tiered_producers = p.tiered_producers;
   answered(tag, answer);
 }
 

@@ -52,6 +52,8 @@ class Transfer {
     set_callback(CURLOPT_WRITEFUNCTION, CURLOPT_WRITEDATA, &on_body);
     set_callback(CURLOPT_XFERINFOFUNCTION, CURLOPT_XFERINFODATA, &on_progress);
     set(CURLOPT_NOPROGRESS, 0L);
+    set(CURLOPT_LOW_SPEED_LIMIT, 1L);
+    set(CURLOPT_LOW_SPEED_TIME, static_cast<long>(config_.stall_seconds_max));
     const CURLcode outcome = libcurl().easy_perform(handle_);
     if (!config_.proxy.url.empty() && response_.status == 407)
       return Error(ErrorCode::permission_denied, "the proxy requires a login, or has refused it (HTTP 407)");
@@ -203,6 +205,11 @@ class Transfer {
       return t.request_.on_piece({data, size}) ? size : 0;
     t.too_large_ = t.response_.body.size() + size > t.config_.body_bytes_max;
     if (t.too_large_) return 0;
+    if (t.response_.body.empty()) {
+      const auto length =
+          parse_integer<size_t>(find_field(t.response_.headers, "content-length").value_or(""));
+      t.response_.body.reserve(std::min(length.value_or(0), t.config_.body_bytes_max));
+    }
     t.response_.body.append(data, size);
     return size;
   }

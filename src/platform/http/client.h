@@ -30,6 +30,7 @@ struct ClientConfig {
   bool http2 = false;                // also without TLS ("prior knowledge")
   bool use_proxy = false;            // that of the variables http_proxy and https_proxy
   Proxy proxy{};                     // replaces that one
+  int64_t stall_seconds_max = 0;     // a request fails if no bytes move for this time; 0: no limit
 };
 
 struct ClientRequest {

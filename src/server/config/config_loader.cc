@@ -214,7 +214,8 @@ class ConfigLoader {
     const Result<std::string> resolved = resolve(key, trim(raw), source);
     if (!resolved.ok()) return fault(fmt::format("{}: {}: {}", origin, key, resolved.error().message));
     const std::string& value = *resolved;
-    if (take_service_key(key, value, source, origin)) return;
+    if (take_service_key(key, value, source, origin) || take_aiven_key(key, raw, value, source, origin))
+      return;
     if (const Status supported = meta::check_supported(key, value); !supported.ok())
       return fault(fmt::format("{}: {}", origin, supported.error().message));
     if (const meta::OptionDef* option = meta::find_broker_option(key)) {
@@ -324,6 +325,42 @@ class ConfigLoader {
 
   // -- fields derived from the values
 
+  // Aiven's plug-in is the usual store of Apache Kafka, so its keys for S3 are read, too.
+  bool take_aiven_key(std::string_view key, std::string_view raw, const std::string& value,
+                      ConfigSource source, const std::string& origin) {
+    constexpr std::pair<std::string_view, std::string_view> kSame[] = {
+        {"s3.endpoint.url", "endpoint"},
+        {"s3.region", "region"},
+        {"s3.path.style.access.enabled", "path.style"},
+        {"aws.access.key.id", "access.key.id"},
+        {"aws.secret.access.key", "secret.access.key"}};
+    if (key == "rsm.config.encryption.enabled" && lower_case(value) == "true")
+      fault(origin + ": Millrace does not encrypt objects itself; use remote.log.storage.sse instead of " +
+            std::string(key));
+    if (key == "rsm.config.key.prefix") aiven_prefix_ = value;
+    if (key == "rsm.config.storage.s3.bucket.name") aiven_bucket_ = value;
+    if (!take_prefix(key, "rsm.config.storage.")) return key == "rsm.config.key.prefix";
+    const auto* same = std::ranges::find(kSame, key, &std::pair<std::string_view, std::string_view>::first);
+    if (same == std::end(kSame)) return key == "s3.bucket.name";
+    take(fmt::format("remote.log.storage.{}", same->second), raw, source, origin);
+    return true;
+  }
+
+  void derive_tiering() {
+    constexpr std::string_view kUrl = "remote.log.storage.url", kEnable = "remote.log.storage.system.enable";
+    const ConfigValue enable = config_.value(kEnable);
+    const bool is_enabled = lower_case(*enable.text) == "true";
+    if (is_enabled && !config_.value(kUrl).text && !aiven_bucket_.empty())
+      take(kUrl, fmt::format("s3://{}/{}", aiven_bucket_, aiven_prefix_), enable.source, enable.origin);
+    const ConfigValue& url = config_.value(kUrl);
+    const bool has_url = !url.text.value_or("").empty();
+    if (has_url && enable.source == ConfigSource::default_value)
+      return take(kEnable, "true", url.source, url.origin);
+    if (has_url != is_enabled && config_.is_broker)
+      fault_at(kEnable, fmt::format("{}={} {} {}", kEnable, is_enabled,
+                                    is_enabled ? "needs an object store: set" : "contradicts", kUrl));
+  }
+
   void derive() {
     derive_node();
     derive_quorum();
@@ -339,6 +376,7 @@ class ConfigLoader {
     }
     derive_listeners();
     derive_directories();
+    derive_tiering();
     config_.loops = static_cast<uint32_t>(config_.number("loops"));
     config_.recovery_threads = static_cast<uint32_t>(config_.number("num.recovery.threads.per.data.dir"));
   }
@@ -607,6 +645,7 @@ class ConfigLoader {
   std::map<std::string, bool> named_for_peer_;  // by key of listeners: a variable of another image has set it
   std::vector<std::string> errors_;
   std::vector<std::string> ignored_;
+  std::string aiven_bucket_, aiven_prefix_;
   std::vector<std::pair<std::string, std::string>> listener_keys_;  // listener, origin
 };
 

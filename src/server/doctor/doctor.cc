@@ -19,6 +19,7 @@
 #include "net/tls_context.h"
 #include "server/config/config.h"
 #include "server/doctor/probes.h"
+#include "server/object_store.h"
 #include "server/process_exit.h"
 
 namespace millrace::server {
@@ -91,6 +92,7 @@ class Doctor {
     }
     running_ = std::ranges::any_of(config->log_dirs, is_in_use);
     for (const std::string& directory : config->log_dirs) check_directory(directory);
+    check_object_store(*config);
     for (const Listener& l : config->listeners) check_listener(l);
     for (const Listener& l : config->controller_listeners) check_listener(l);
     // If the default port is taken, the node uses another one.
@@ -269,6 +271,16 @@ class Doctor {
                     fmt::format("{} expires in {} day{}", name, days, days == 1 ? "" : "s"), renew);
       }
     }
+  }
+
+  void check_object_store(const ServerConfig& config) {
+    const auto store = open_object_store(config, Trace());
+    if (store && *store == nullptr) return;
+    const Status works = store ? probe_object_store(**store) : store.error();
+    if (works)
+      return ok("object store",
+                config.text("remote.log.storage.url") + ": an object was written, read, listed and deleted");
+    error("object store", works.error().message, "see docs/operating/tiered-storage.md");
   }
 
   void check_peer(const HostPort& at) {

@@ -81,7 +81,7 @@ void SimAdmin::create_next() {
   }
   const std::string topic = "t" + std::to_string(created_);
   const bool compacted = world_.knobs.workload.compacted && created_ + 1 == world_.knobs.topics;
-  meta::ConfigValues settings;
+  meta::ConfigValues settings = world_.knobs.tier.topic_settings();
   if (compacted) {
     settings = {{"cleanup.policy", "compact"},
                 {"min.cleanable.dirty.ratio", "0.01"},
@@ -152,16 +152,17 @@ void SimAdmin::create_scratch() {
   const std::string topic = "scratch" + std::to_string(scratch_made_++ % kScratchNames);
   if (contains(scratch_, topic)) return next();
   busy_ = true;
-  create(topic, static_cast<int32_t>(dice_.between(1, 4)), {}, [this, topic](ErrorCode code) {
-    busy_ = false;
-    // If it exists, it was created, or not deleted, by an attempt whose answer was lost.
-    if (code != ErrorCode::none && code != ErrorCode::topic_already_exists) return next();
-    scratch_.push_back(topic);
-    world_.count("scratch topic made");
-    world_.say(topic + " is there");
-    world_.doomed.erase(topic);
-    write_to(topic);
-  });
+  create(topic, static_cast<int32_t>(dice_.between(1, 4)), world_.knobs.tier.topic_settings(),
+         [this, topic](ErrorCode code) {
+           busy_ = false;
+           // If it exists, it was created, or not deleted, by an attempt whose answer was lost.
+           if (code != ErrorCode::none && code != ErrorCode::topic_already_exists) return next();
+           scratch_.push_back(topic);
+           world_.count("scratch topic made");
+           world_.say(topic + " is there");
+           world_.doomed.erase(topic);
+           write_to(topic);
+         });
 }
 
 void SimAdmin::write_to(const std::string& topic) {

@@ -14,6 +14,7 @@
 #include "sim/clients/rare_states.h"
 #include "sim/clients/recorder.h"
 #include "sim/world/network.h"
+#include "sim/world/object_store.h"
 #include "sim/world/scheduler.h"
 
 namespace millrace::sim {
@@ -61,6 +62,7 @@ struct World {
   const Knobs knobs;
   Scheduler scheduler;
   SimNetwork network;
+  SimObjectStore object_store{scheduler, Dice(seed, "object store")};
   Recorder recorder;
   Counts counts;
   std::vector<io::Endpoint> bootstrap;

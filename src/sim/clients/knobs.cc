@@ -149,6 +149,23 @@ void draw_coordinated(uint64_t seed, uint64_t chosen, Knobs& k) {
   if (c.consumer_group || c.share_group) k.workload.group_members /= 2;
 }
 
+void draw_tier(uint64_t seed, bool is_chosen, Knobs& k) {
+  Dice dice(seed, "tier knobs");
+  TierKnobs& t = k.tier;
+  t.enabled = dice.percent(25) || is_chosen;
+  if (!t.enabled) return;
+  t.sizes.block_bytes = static_cast<size_t>(dice.skewed(512, 16'384));
+  t.sizes.piece_bytes = t.sizes.block_bytes * (2 + dice.index(7));
+  t.sizes.page_extents = 2 + dice.index(10);
+  t.sizes.cache_bytes = static_cast<size_t>(dice.skewed(256 << 10, 4 << 20));
+  t.local_retention_ms = dice.skewed(0, 1'000);
+  t.local_retention_bytes = dice.between(0, 2'000);
+  t.upload_interval_ms = dice.skewed(100, 10'000);
+  t.collect_ms = dice.between(300, 2'500);
+  k.log.retention_check_ms = std::min(k.log.retention_check_ms, dice.between(1'000, 3'000));
+  k.log.segment_bytes = std::min(k.log.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
+}
+
 }  // namespace
 
 Knobs draw_knobs(uint64_t full_seed) {
@@ -209,7 +226,8 @@ Knobs draw_knobs(uint64_t full_seed) {
   draw_upkeep(seed, k);
   draw_guests(seed, k);
   draw_absence(seed, k);
-  draw_coordinated(seed, full_seed / kRandomSeeds, k);
+  draw_coordinated(seed, full_seed / kRandomSeeds % 10, k);
+  draw_tier(seed, full_seed / kRandomSeeds >= 10, k);
   draw_operator(seed, k);
   draw_wrong_node(seed, k);
   // The largest batch of a producer must fit.
@@ -261,6 +279,7 @@ std::string describe(const Knobs& k) {
   if (k.coordinated.transactions) guests += " transactions,";
   if (k.coordinated.consumer_group) guests += " a KIP-848 group,";
   if (k.coordinated.share_group) guests += " a share group,";
+  if (k.tier.enabled) guests += " tiered storage,";
   if (k.racks) guests += " two racks,";
   return fmt::format(
       "{} nodes ({} {}, {}) of {} loops and {} directories; {} topics of {} partitions, {} replicas, "
@@ -288,6 +307,14 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   set("log.flush.offset.checkpoint.interval.ms", k.log.checkpoint_ms);
   set("log.dirs.free.bytes.min", k.log.free_bytes_min);
   set("log.retention.check.interval.ms", k.log.retention_check_ms);
+  if (k.tier.enabled) {
+    set("remote.log.storage.system.enable", true);
+    set("remote.log.collect.ms", k.tier.collect_ms);
+    set("remote.log.upload.interval.ms", k.tier.upload_interval_ms);
+    set("remote.log.manager.task.interval.ms", 250);
+    set("log.local.retention.ms", k.tier.local_retention_ms);
+    set("log.local.retention.bytes", k.tier.local_retention_bytes);
+  }
   set("default.replication.factor", k.replication_factor);
   set("min.insync.replicas", k.min_insync);
   set("replica.lag.time.max.ms", k.replica.lag_ms);

@@ -9,6 +9,7 @@
 #include "meta/config_view.h"
 
 #include "sim/world/write_path_knobs.h"
+#include "tier/sizes.h"
 
 namespace millrace::sim {
 
@@ -93,6 +94,20 @@ struct CoordinatedKnobs {
   bool any() const { return transactions || consumer_group || share_group; }
 };
 
+/// Tiered storage, for all topics that are not compacted.
+struct TierKnobs {
+  bool enabled = false;
+  tier::Sizes sizes{};
+  int64_t local_retention_ms = 0;
+  int64_t local_retention_bytes = 0;
+  int64_t upload_interval_ms = 0;
+  int64_t collect_ms = 0;
+
+  meta::ConfigValues topic_settings() const {
+    return enabled ? meta::ConfigValues{{"remote.storage.enable", "true"}} : meta::ConfigValues();
+  }
+};
+
 /// How often faults occur and how long they last.
 struct FaultPace {
   int64_t safety_ms = 50'000;
@@ -123,6 +138,7 @@ struct Knobs {
   bool racks = false;  // the nodes are in two racks, and readers may read from followers (KIP-392)
 
   LogKnobs log;
+  TierKnobs tier;
   MetadataKnobs metadata;
   ReplicaKnobs replica;
   WorkloadKnobs workload;
@@ -148,7 +164,7 @@ inline std::string rack_name(size_t number) {
 
 /// The random numbers of a run come from the last ten digits of its seed. An eleventh digit chooses the clients
 /// of CoordinatedKnobs, which are drawn otherwise: the sum of 1 (transactions), 2 (consumer group) and 4 (share
-/// group), or 8 for none of them.
+/// group), or 8 for none of them. A twelfth digit makes sure that the run has tiered storage.
 inline constexpr uint64_t kRandomSeeds = 10'000'000'000;
 
 Knobs draw_knobs(uint64_t full_seed);

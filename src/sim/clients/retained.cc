@@ -57,6 +57,7 @@ void SimRetained::create() {
   set("retention.ms", retention_ms_);
   set("retention.bytes", retention_bytes_);
   set("file.delete.delay.ms", 1'000);
+  for (const auto& [key, value] : world_.knobs.tier.topic_settings()) t.configs.push_back({key, value});
   client().call<wire::CreateTopicsRequest>(
       client::Target::controller(), std::move(request), {}, nullptr, [this](const auto& r) {
         const ErrorCode code =

@@ -30,6 +30,7 @@
 #include "sim/cluster/node_lines.h"
 #include "sim/cluster/replica_values.h"
 #include "sim/cluster/state_watch.h"
+#include "sim/cluster/tiered_records.h"
 #include "sim/cluster/wrong_node.h"
 #include "sim/world/log_files.h"
 #include "sim/world/replica_files.h"
@@ -106,6 +107,8 @@ class ClusterRun {
       if (i >= k.first_broker) world_.bootstrap.push_back({SimNode::host_name(id), SimNode::kClientPort});
     }
     plan.segment_bytes = k.log.segment_bytes;
+    if (k.tier.enabled) plan.object_store = &world_.object_store;
+    plan.tier_sizes = k.tier.sizes;
     plan.write_path = k.log.write_path;
     plan.metadata_log.snapshot_every_bytes = static_cast<size_t>(k.metadata.snapshot_every_bytes);
     plan.metadata_log.trailing_entries = k.metadata.trailing_entries;
@@ -268,6 +271,7 @@ class ClusterRun {
     operator_->start();
     wrong_node_->begin();
     nemesis_->begin();
+    world_.object_store.is_faulty = true;
     accidents_->begin();
     pass(world_.knobs.pace.safety_ms * 1'000);
     return !failed();
@@ -445,6 +449,7 @@ class ClusterRun {
     wrong_node_->end();
     accidents_->end();
     nemesis_->heal();
+    world_.object_store.is_faulty = false;
     world_.healed = true;
     int64_t until = world_.scheduler.now_us() + kLivenessUs;
     std::string ill;
@@ -583,7 +588,7 @@ class ClusterRun {
       for (const auto& node : nodes_) {
         const meta::Topic* t = node->view().image->topic(place.first);
         if (const broker::PartitionRef* p = node->view().partition(t->id, place.second))
-          begin = std::max(begin, (*p)->usage().offsets.log_start.v);
+          begin = std::max(begin, (*p)->usage().offsets.local_start.v);
       }
       for (const auto& node : nodes_) {
         const meta::Topic* t = node->view().image->topic(place.first);
@@ -611,6 +616,7 @@ class ClusterRun {
 
   void disaster() {
     for (const auto& client : owned_) client->kill();
+    if (!await([this] { return tier_problem(world_.object_store, nodes_); })) return;
     Drill& drill = add_client<Drill>(false, nodes_);
     run_disaster(world_, nodes_, drill, [this] { return health_problem(); });
     ReplicaComparison values;
@@ -662,6 +668,8 @@ class ClusterRun {
 
   void count_network() {
     const NetworkCounters& n = world_.network.counters;
+    world_.count("object store: gets", world_.object_store.gets);
+    world_.count("object store: objects removed", world_.object_store.removals);
     world_.count("net: connections", n.connections);
     world_.count("net: refused", n.refused);
     world_.count("net: connect timed out", n.connects_timed_out);

@@ -8,6 +8,7 @@
 #include "broker/quorum/metadata_ledger.h"
 #include "ledger/metadata_check.h"
 #include "ledger/quorum_recovery.h"
+#include "sim/cluster/tiered_records.h"
 
 namespace millrace::sim {
 namespace {
@@ -49,6 +50,7 @@ class Disaster {
       restore_snapshots();
     }
     heal();
+    drill_.await([this] { return tier_problem(world_.object_store, nodes_); });
     if (!drill_.failed()) judge();
   }
 
@@ -92,7 +94,7 @@ class Disaster {
     }
     complete.kill();
     if (!is_voter(*behind[0]) && dice_.percent(50)) lose_disks(*behind[0]);
-    const std::set<int64_t> lost = drill_.allow_loss_except_on(behind);
+    const std::set<int64_t> lost = drill_.allow_loss_except_on(behind, /*keeps_metadata=*/true);
     for (SimNode* node : behind) node->start();
     drill_.await([&] { return not_serving(behind); });
     drill_.await([&] {
@@ -101,7 +103,9 @@ class Disaster {
     });
     if (dice_.percent(50)) write();
     heal();
-    if (!std::ranges::includes(Drill::records_on(complete, /*set_aside=*/true), lost))
+    std::set<int64_t> kept = Drill::records_on(complete, /*set_aside=*/true);
+    kept.merge(drill_.records_in_both_tiers(complete));  // a last upload may have been committed
+    if (!std::ranges::includes(kept, lost))
       world_.fail(
           fmt::format("lost-write: node {} has removed committed records without a copy", complete.id().v));
     world_.meet(rare("records-set-aside"));
@@ -329,7 +333,7 @@ class Disaster {
       if (node->view().image->topic(Drill::kTopic) == nullptr) return "a node does not know the topic";
     }
     for (SimNode* node : replicas_) {
-      if (Drill::records_on(*node) != Drill::records_on(*replicas_[0]))
+      if (drill_.records_in_both_tiers(*node) != drill_.records_in_both_tiers(*replicas_[0]))
         return "the replicas have different records";
     }
     return health_problem_();

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include "base/binary/endian.h"
+#include "log/segment/file_names.h"
 #include "record/batch_iterator.h"
 #include "record/builder.h"
 #include "sim/clients/sent_batch.h"
+#include "sim/cluster/tiered_records.h"
 #include "sim/world/replica_files.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/alter_partition_reassignments.h"
@@ -27,6 +29,27 @@ std::vector<int32_t> ids_of(const Drill::Nodes& nodes) {
   std::vector<int32_t> ids;
   for (const SimNode* node : nodes) ids.push_back(node->id().v);
   return ids;
+}
+
+std::set<int64_t> numbers_in(ByteView bytes) {
+  std::set<int64_t> found;
+  record::BatchIterator batches(bytes);
+  for (auto batch = batches.next(); batch.ok() && *batch; batch = batches.next()) {
+    record::RecordReader reader((*batch)->records(), (*batch)->record_count());
+    if (record::Record r; reader.next(r).ok()) found.insert(value_of(r));
+  }
+  return found;
+}
+
+Offset first_segment_of_drill(SimNode& node) {
+  for (const std::string& directory : node.plan().log_dirs) {
+    const auto entries = node.disk().list(fmt::format("{}/{}-0", directory, Drill::kTopic));
+    if (!entries) continue;
+    for (const io::DirectoryEntry& entry : *entries) {
+      if (entry.name.ends_with(".log")) return log::parse_file_name(entry.name)->offset;
+    }
+  }
+  return Offset(0);
 }
 
 }  // namespace
@@ -97,6 +120,7 @@ void Drill::create_topic(const Nodes& replicas) {
   topic.assignments.emplace_back().broker_ids = ids_of(replicas);
   topic.configs.push_back({"min.insync.replicas", "1"});
   topic.configs.push_back({"durability", "fsync"});
+  for (const auto& [key, value] : world_.knobs.tier.topic_settings()) topic.configs.push_back({key, value});
   await([&] {
     (void)call(client::Target::any(), request);
     return newest_image(nodes_)->topic(kTopic) == nullptr ? "the topic is not created" : "";
@@ -116,6 +140,10 @@ ErrorCode Drill::write() {
   const int64_t batches = dice_.between(1, 4);
   for (int32_t sequence = 0; sequence < batches && code == ErrorCode::none; ++sequence)
     code = produce(ProducerId(given->producer_id), sequence);
+  if (world_.knobs.tier.enabled) {
+    pass(dice_.between(0, 3'000));  // the records may be uploaded, and leave the disks
+    tier_ = committed_tier();
+  }
   return code;
 }
 
@@ -137,7 +165,8 @@ ErrorCode Drill::produce(ProducerId producer, int32_t sequence) {
     if (!response.ok()) return response.code();
     const ErrorCode code = error_from_wire(response->responses.at(0).partition_responses.at(0).error_code);
     world_.say(fmt::format("drill: record {}: {}", number, error_name(code)));
-    if (code == ErrorCode::none) acknowledged_.insert(number);
+    if (code == ErrorCode::none)
+      acknowledged_[number] = Offset(response->responses[0].partition_responses[0].base_offset);
     if (code == ErrorCode::none || attempt == kDrillAttempts) return code;
     pass(200);
   }
@@ -193,19 +222,32 @@ std::set<int64_t> Drill::records_on(SimNode& node, bool set_aside) {
     for (const io::DirectoryEntry& entry : entries.value()) {
       if (set_aside ? !entry.name.starts_with(name) || !entry.name.ends_with(".stray") : entry.name != name)
         continue;
-      const Bytes bytes = replica_bytes(node.disk(), io::join_path(directory, entry.name), 0, INT64_MAX);
-      record::BatchIterator batches(bytes);
-      for (auto batch = batches.next(); batch.ok() && *batch; batch = batches.next()) {
-        record::RecordReader reader((*batch)->records(), (*batch)->record_count());
-        if (record::Record r; reader.next(r).ok()) found.insert(value_of(r));
-      }
+      found.merge(numbers_in(replica_bytes(node.disk(), io::join_path(directory, entry.name), 0, INT64_MAX)));
     }
   }
   return found;
 }
 
-std::set<int64_t> Drill::allow_loss_except_on(const Nodes& survivors) {
-  std::set<int64_t> lost = acknowledged_;
+meta::TierState Drill::committed_tier() const {
+  const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
+  const meta::Topic* topic = image ? image->topic(kTopic) : nullptr;
+  const meta::TierRef state = topic == nullptr ? nullptr : image->tier(topic->id, PartitionId(0));
+  return state ? *state : meta::TierState();
+}
+
+std::set<int64_t> Drill::records_in_both_tiers(SimNode& node) const {
+  std::set<int64_t> found = records_on(node);
+  found.merge(numbers_in(TieredRecords(world_.object_store, committed_tier()).batches));
+  return found;
+}
+
+std::set<int64_t> Drill::allow_loss_except_on(const Nodes& survivors, bool keeps_metadata) {
+  Offset tiered_end = keeps_metadata ? tier_.end : Offset(0);
+  for (SimNode* node : survivors) tiered_end = std::max(tiered_end, first_segment_of_drill(*node));
+  std::set<int64_t> lost;
+  for (const auto& [number, offset] : acknowledged_) {
+    if (offset >= tiered_end) lost.insert(number);
+  }
   for (SimNode* node : survivors) {
     for (const int64_t number : records_on(*node)) lost.erase(number);
   }
@@ -216,8 +258,8 @@ std::set<int64_t> Drill::allow_loss_except_on(const Nodes& survivors) {
 }
 
 void Drill::check_records(SimNode& node) {
-  const std::set<int64_t> held = records_on(node);
-  for (const int64_t number : acknowledged_) {
+  const std::set<int64_t> held = records_in_both_tiers(node);
+  for (const auto& [number, offset] : acknowledged_) {
     if (!held.contains(number))
       return world_.fail(fmt::format(
           "lost-write: after a disaster node {} lacks the record {}, which was on a remaining disk",

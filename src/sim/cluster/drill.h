@@ -45,10 +45,12 @@ class Drill final : public ClientProcess {
 
   // --- the judge ---
   /// Says beforehand what may be lost: exactly the acknowledged records that no disk of `survivors` has now.
-  /// Returns these records.
-  std::set<int64_t> allow_loss_except_on(const Nodes& survivors);
+  /// Returns these records. A tiered record counts as on a disk whose log begins after it, or in any case with `keeps_metadata`.
+  std::set<int64_t> allow_loss_except_on(const Nodes& survivors, bool keeps_metadata = false);
   /// The records of the topic on the node's disks: in its log, or in the directories that it has set aside.
   static std::set<int64_t> records_on(SimNode& node, bool set_aside = false);
+  /// The records in the log of the node and in the object store.
+  std::set<int64_t> records_in_both_tiers(SimNode& node) const;
   /// A violation, unless the node's log has every acknowledged record that may not be lost.
   void check_records(SimNode& node);
 
@@ -61,11 +63,13 @@ class Drill final : public ClientProcess {
   template <class Request>
   ErrorCode change_voter(BrokerId node);
   ErrorCode produce(ProducerId producer, int32_t sequence);
+  meta::TierState committed_tier() const;
   void on_end(SimNode& node, const std::string& why);
 
   const std::vector<std::unique_ptr<SimNode>>& nodes_;
   std::set<int64_t> producer_ids_;
-  std::set<int64_t> acknowledged_;
+  std::map<int64_t, Offset> acknowledged_;
+  meta::TierState tier_;  // the newest state that was seen after a write
 };
 
 }  // namespace millrace::sim

@@ -79,6 +79,7 @@ broker::BrokerConfig SimNode::config() const {
   c.rack = plan_.rack;
   c.metadata_log = plan_.metadata_log;
   c.segment_bytes = plan_.segment_bytes;
+  c.tier_sizes = plan_.tier_sizes;
   c.write_path = plan_.write_path.options;
   return c;
 }
@@ -104,6 +105,7 @@ void SimNode::make_process() {
   for (const auto& loop : loops_) e.loops.push_back(loop.get());
   e.control_loop = &control_;
   e.disk = &disk_;
+  e.object_store = plan_.object_store;
   e.network = host_;
   e.clock = &clock_;
   e.random = &random_;

@@ -44,6 +44,8 @@ struct NodePlan {
   broker::MetadataLogSizes metadata_log;
   int32_t segment_bytes = 1 << 20;
   WritePathKnobs write_path{};
+  io::ObjectStore* object_store = nullptr;
+  tier::Sizes tier_sizes{};
   size_t request_bytes_max = size_t{64} << 10;  // small, so that runs reach it
 };
 

@@ -75,7 +75,7 @@ ReplicaComparison compare_values(const std::string& name,
                           expected.high_watermark.v, first_node),
               ""};
     }
-    begin = std::max(begin, o.log_start);
+    begin = std::max(begin, o.local_start);
   }
   ServedValues first_values;
   for (const auto& [node, replica] : replicas) {

@@ -3,6 +3,7 @@
 #include "record/builder.h"
 #include "record/control_batch.h"
 #include "sim/storage/storage_run.h"
+#include "sim/world/replica_files.h"
 
 namespace millrace::sim {
 

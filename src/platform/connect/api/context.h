@@ -6,6 +6,7 @@
 
 #include "base/monitoring/trace.h"
 #include "base/result.h"
+#include "platform/connect/api/request_context.h"
 #include "platform/connect/api/schemas.h"
 #include "platform/service/budget.h"
 
@@ -26,29 +27,21 @@ inline bool is_transient(const Error& error) {
   return error.code == ErrorCode::closed || error.code == ErrorCode::timed_out || is_retriable(error.code);
 }
 
-class Context {
+class Context : public RequestContext {
  public:
-  virtual ~Context() = default;
-
   virtual const std::string& connector() const = 0;
   /// From 0 to task_count() - 1. All tasks get the same settings and divide the work by this number.
   virtual int32_t task() const = 0;
   virtual int32_t task_count() const = 0;
   virtual Schemas& schemas() = 0;
-  /// The worker removes the connector's secrets from each line, as it does from errors and activities.
-  virtual const Trace& trace() const = 0;
-  virtual int64_t wall_ms() const = 0;
 
   /// Says in the status what the task is doing or waiting for: "reading table orders". Cheap.
   virtual void set_activity(std::string_view words) = 0;
   /// Whether a table, file or topic that the settings name is missing. The task then counts as waiting.
   virtual void set_lacks_input(bool /*lacks*/) {}
-  /// Becomes true when the task must end. Pass it to HTTP requests; check it in long loops.
-  virtual const std::atomic<bool>& stopping() const = 0;
   /// Returns early if the task must end.
   virtual void sleep(int64_t ms) = 0;
-  /// The pause of a task that repeats a request by itself. The status shows `words`, and the metrics show the waiting.
-  virtual void wait_to_retry(std::string_view words, int64_t ms) {
+  void wait_to_retry(std::string_view words, int64_t ms) override {
     set_activity(words);
     sleep(ms);
   }

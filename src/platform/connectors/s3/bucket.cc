@@ -34,7 +34,7 @@ Status status_of(const http::Response& response, std::string_view method, std::s
                                     bounded_text(element_of(response.body, "Message")));
   if (const auto region = http::find_field(response.headers, "x-amz-bucket-region");
       region && response.status != 403)
-    message += fmt::format(" (the bucket's s3.region is {})", bounded_text(*region));
+    message += fmt::format(" (the bucket's region is {})", bounded_text(*region));
   // NoSuchUpload may answer the repetition of a completion that has succeeded. The next task writes the object again.
   if (failed_late || is_transient_status(response.status) || response.status == 409 ||
       code == "NoSuchUpload" || code == "RequestTimeout" || code == "BadDigest")
@@ -122,6 +122,7 @@ Result<BucketConfig> BucketConfig::at(const Address& address) {
   if (address.grant || (!key.id.empty() && !key.secret.empty())) return config;
   if (!key.id.empty() || !key.secret.empty())
     return wrong_setting(key.id.empty() ? address.key_id.key : address.secret.key, "a value is required");
+  if (address.is_from_operator) return config;
   // Outside AWS, BUCKET.HOST is a host that the settings have chosen.
   if (!url.empty() && (url != own_url || !address.path_style))
     return wrong_setting(address.key_id.key,
@@ -168,7 +169,7 @@ Result<BucketConfig> BucketConfig::of(const service::Options& options, connect::
   return config;
 }
 
-Bucket::Bucket(BucketConfig config, connect::Context& context)
+Bucket::Bucket(BucketConfig config, connect::RequestContext& context)
     : config_(std::move(config)),
       context_(context),
       credentials_(config_.credentials, context),
@@ -182,12 +183,13 @@ Result<http::Response> Bucket::send_as_user(const http::Client& client, http::Cl
                                             std::string_view object, const http::Fields& query) {
   const http::Fields headers = request.headers;
   for (bool is_first = true;; is_first = false) {
-    if (tokens_) {
+    if (std::unique_lock lock(login_mutex_); tokens_) {
       TRY_ASSIGN(const std::string token, tokens_->token(client));
       request.url = url_of(config_.endpoint, object, query);
       request.headers.emplace_back("authorization", "Bearer " + token);
     } else {
       TRY_ASSIGN(const AccessKey key, credentials_.key());
+      lock.unlock();
       sign(request, config_.endpoint, object, query, key, context_.wall_ms());
     }
     Result<http::Response> response = client.send(request);
@@ -199,6 +201,7 @@ Result<http::Response> Bucket::send_as_user(const http::Client& client, http::Cl
         ((response->status == 400 || response->status == 403) &&
          RE2::PartialMatch(element_of(response->body, "Code"), "Token|InvalidAccessKeyId"));
     if (!is_first || !is_refused) return response;
+    const std::lock_guard lock(login_mutex_);
     tokens_ ? tokens_->forget() : credentials_.forget();
   }
 }
@@ -293,6 +296,27 @@ Result<std::string> Bucket::read(const std::string& object, uint64_t position, u
 Status Bucket::remove(const std::string& object) {
   TRY(send("DELETE", object, {}));
   return {};
+}
+
+Result<io::ObjectListing> Bucket::list(const std::string& folder, const std::string& after) {
+  http::Fields query{{"list-type", "2"}, {"prefix", folder}};
+  if (!after.empty()) query.emplace_back("start-after", after);
+  TRY_ASSIGN(const http::Response response, send("GET", "", query));
+  const auto wrong = [] {
+    return Error(ErrorCode::parse_error, "the store's answer is not the listing that was asked for");
+  };
+  const std::string truncated = element_of(response.body, "IsTruncated");
+  if (truncated.empty()) return wrong();
+  io::ObjectListing listing;
+  for (std::string_view xml = response.body; !xml.empty();) {
+    const std::string_view object = take_element(xml, "Contents");
+    const std::string key = element_of(object, "Key");
+    if (!key.starts_with(folder) || key <= after) continue;
+    listing.objects.push_back({key, parse_integer<uint64_t>(element_of(object, "Size")).value_or(0)});
+    if (truncated == "true") listing.next = std::max(listing.next, key);
+  }
+  if (truncated == "true" && listing.next.empty()) return wrong();
+  return listing;
 }
 
 void Bucket::abort(const Upload& upload) {

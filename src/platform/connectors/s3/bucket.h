@@ -1,7 +1,10 @@
-// The requests of the S3 API that the S3 sink and the Iceberg sink need. None is conditional, because Garage ignores conditions, and none
+// The requests of the S3 API that the S3 sink, the Iceberg sink and tiered storage need. None is conditional, because Garage ignores conditions, and none
 // depends on the order of a listing, because SeaweedFS has its own.
 #pragma once
 
+#include <mutex>
+
+#include "io/object_store.h"
 #include "platform/connectors/s3/credentials.h"
 #include "platform/connectors/s3/store.h"
 #include "platform/connectors/transport/oauth.h"
@@ -24,6 +27,7 @@ struct Address {
   http::Proxy proxy{};
   security::TlsConfig tls{};
   std::optional<OAuthGrant> grant{};  ///< instead of a key
+  bool is_from_operator = false;      ///< the process's own credentials may then go to any host
 };
 
 struct BucketConfig {
@@ -42,9 +46,10 @@ struct BucketConfig {
   static Result<BucketConfig> of(const service::Options& options, connect::Context& context);
 };
 
+/// Thread-safe, except for abort() and abort_others().
 class Bucket final : public Store {
  public:
-  Bucket(BucketConfig config, connect::Context& context);
+  Bucket(BucketConfig config, connect::RequestContext& context);
 
   Status probe() override;
   Result<bool> exists(const std::string& object) override;
@@ -54,6 +59,8 @@ class Bucket final : public Store {
   /// The whole object if `size` is 0, else at most that range. Errors also: not_found.
   Result<std::string> read(const std::string& object, uint64_t position = 0, uint64_t size = 0);
   Status remove(const std::string& object);
+  /// See io::ObjectStore::list(). Keys must need no escaping in XML.
+  Result<io::ObjectListing> list(const std::string& folder, const std::string& after);
 
   void abort(const Upload& upload) override;
   void abort_others(const std::string& object) override;
@@ -67,7 +74,8 @@ class Bucket final : public Store {
                                       std::string_view object, const http::Fields& query);
 
   const BucketConfig config_;
-  connect::Context& context_;
+  connect::RequestContext& context_;
+  std::mutex login_mutex_;  // for the next two
   Credentials credentials_;
   std::optional<OAuthTokens> tokens_;
   http::Client client_;

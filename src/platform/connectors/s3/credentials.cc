@@ -68,7 +68,7 @@ Result<ExpiringKey> key_in_answer(std::string_view server, const char* token_nam
 /// One search for credentials. No message quotes a successful answer.
 class KeySearch {
  public:
-  KeySearch(const CredentialsConfig& config, connect::Context& context)
+  KeySearch(const CredentialsConfig& config, connect::RequestContext& context)
       : config_(config), context_(context) {}
 
   Result<ExpiringKey> run() {
@@ -248,7 +248,7 @@ class KeySearch {
       "identity, profile, container or instance";
 
   const CredentialsConfig& config_;
-  connect::Context& context_;
+  connect::RequestContext& context_;
   const http::Client local_client_{
       {.connect_timeout_ms = 1000, .timeout_ms = 2000, .body_bytes_max = 1 << 20}};
 };

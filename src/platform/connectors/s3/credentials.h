@@ -43,7 +43,7 @@ struct CredentialsConfig {
 class Credentials {
  public:
   /// Does not connect.
-  Credentials(CredentialsConfig config, connect::Context& context)
+  Credentials(CredentialsConfig config, connect::RequestContext& context)
       : config_(std::move(config)), context_(context) {}
 
   /// While a renewal fails, the old key is used until it expires. Errors: unavailable(), invalid_config, and those of TLS.
@@ -54,7 +54,7 @@ class Credentials {
 
  private:
   const CredentialsConfig config_;
-  connect::Context& context_;
+  connect::RequestContext& context_;
   AccessKey key_;
   int64_t renew_at_ms_ = 0;
   int64_t expires_ms_ = 0;

@@ -35,7 +35,8 @@ struct OAuthGrant {
 class OAuthTokens {
  public:
   /// Does not connect.
-  OAuthTokens(OAuthGrant grant, connect::Context& context) : grant_(std::move(grant)), context_(context) {}
+  OAuthTokens(OAuthGrant grant, connect::RequestContext& context)
+      : grant_(std::move(grant)), context_(context) {}
 
   /// As `client.send()`, with the token as the header Authorization. After a 401 for an older token it sends the request
   /// once more, with a new one. Errors: those of token() and of the client; transport_error() takes both.
@@ -51,7 +52,7 @@ class OAuthTokens {
   bool has_token() const { return !token_.empty() && context_.wall_ms() < renew_at_ms_; }
 
   OAuthGrant grant_;
-  connect::Context& context_;
+  connect::RequestContext& context_;
   std::string token_;
   std::string answer_;
   int64_t renew_at_ms_ = 0;

@@ -29,7 +29,7 @@ class ObjectStore(OutsideServer):
     numbers = itertools.count()
     tls = None  # the ssl.SSLContext of call()
 
-    def call(self, method, path, query=None, body=b"", more=(), port=None):
+    def call(self, method, path, query=None, body=b"", more=(), port=None, unsigned=()):
         """(status, body). `more` are headers that sort after x-amz-date, in their order."""
         path, port = urllib.parse.quote(path), port or self.port
         query = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)
@@ -46,7 +46,9 @@ class ObjectStore(OutsideServer):
         if self.tls:
             connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=self.tls)
         try:
-            connection.request(method, f"{path}?{query}" if query else path, body, {**headers, "authorization": login})
+            connection.request(
+                method, f"{path}?{query}" if query else path, body, {**headers, **dict(unsigned), "authorization": login}
+            )
             response = connection.getresponse()
             return response.status, response.read()
         finally:

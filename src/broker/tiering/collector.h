@@ -1,0 +1,43 @@
+// Decides when the garbage of a partition is deleted from the object store (tier/collection.h). A leader does that for its
+// partitions that have changed, and the live broker with the lowest id for deleted topics. Runs on the control loop.
+#pragma once
+
+#include <map>
+
+#include "broker/request/broker_config.h"
+
+namespace millrace::broker {
+
+class ControllerChannel;
+class StorePeers;
+class ViewPublisher;
+
+class Collector {
+ public:
+  Collector(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
+            ControllerChannel& controller, StorePeers& peers)
+      : env_(env), config_(config), views_(views), controller_(controller), peers_(peers) {}
+
+  /// Starts a pass if remote.log.collect.ms have gone by.
+  void step();
+  void begin_stop() { stopping_ = true; }
+
+ private:
+  bool collects_deleted_topics();
+  void collect_next();
+
+  const BrokerEnvironment& env_;
+  const BrokerConfig& config_;
+  const ViewPublisher& views_;
+  ControllerChannel& controller_;
+  StorePeers& peers_;
+  std::map<meta::TierKey, int64_t> clean_at_;  // the sequence at which a pass found no garbage
+  std::vector<meta::TierKey> waiting_;
+  int64_t last_pass_ms_ = env_.clock->now().mono_ms;
+  uint64_t passes_ = 0;
+  bool is_running_ = false;
+  bool has_warned_ = false;  // in this pass
+  bool stopping_ = false;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,40 @@
+// Proves that brokers use the same object store: each writes a small object, and looks for those of the others. Without this,
+// a leader with a wrong bucket, or with a folder on its own disk, would make the other replicas delete records that they
+// could never read again. Runs on the control loop.
+#pragma once
+
+#include <set>
+
+#include "base/ids.h"
+#include "base/uuid.h"
+#include "io/object_store.h"
+
+namespace millrace::broker {
+
+class StorePeers {
+ public:
+  StorePeers(io::Loop& loop, io::ObjectStore& store, BrokerId self)
+      : loop_(loop), store_(store), self_(self) {}
+
+  /// Writes this broker's object and lists the others, if that is still needed. Call it regularly.
+  void step(const Uuid& cluster);
+  /// Fails unless the objects of all these brokers were seen. The next step() then looks again.
+  Status check(const std::vector<BrokerId>& brokers);
+  /// The outcome of the last request.
+  const Status& status() const { return status_; }
+
+ private:
+  void list(const std::string& after);
+  void finish(Status status);
+
+  io::Loop& loop_;
+  io::ObjectStore& store_;
+  const BrokerId self_;
+  std::string folder_;
+  std::set<std::string> seen_;
+  Status status_;
+  bool is_needed_ = true;
+  bool is_busy_ = false;
+};
+
+}  // namespace millrace::broker

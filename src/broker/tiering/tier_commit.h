@@ -1,0 +1,18 @@
+// Sends a change of a partition's tiered records to the controller.
+#pragma once
+
+#include "broker/cluster/controller_channel.h"
+
+namespace millrace::broker {
+
+/// From any loop; `done` runs on `home`. After timed_out or closed the change may still be committed.
+inline void commit_tier(ControllerChannel& controller, io::Loop& home, control::CommitTier request,
+                        std::function<void(Status)> done) {
+  controller.ask_from(
+      home, std::move(request), [done = std::move(done)](const Result<control::CommitTierReply>& reply) {
+        if (!reply) return done(reply.error());
+        done(reply->outcome.ok() ? Status() : Error(reply->outcome.error, reply->outcome.message));
+      });
+}
+
+}  // namespace millrace::broker

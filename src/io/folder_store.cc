@@ -1,0 +1,102 @@
+#include "io/folder_store.h"
+
+#include <unistd.h>
+
+#include "io/posix_disk.h"
+
+namespace millrace::io {
+namespace {
+
+class FolderStore final : public BlockingStore {
+ public:
+  explicit FolderStore(std::string_view root) : root_(without_trailing_slash(root)) {}
+
+  Status put(const std::string& key, const Payload& content) override {
+    TRY(check_root());
+    const std::string path = join_path(root_, key);
+    const std::string partial =
+        path + ".tmp";  // listed like an object, so the collector finds it after a crash
+    TRY(disk_.make_directories(parent_path(path)));
+    if (Status written = write(partial, content); !written.ok()) {
+      (void)disk_.remove(partial);  // the first error is the one to report
+      return written;
+    }
+    TRY(disk_.rename(partial, path));
+    for (std::string name = path; name.size() > root_.size();)
+      TRY(disk_.sync_directory(name = parent_path(name)));
+    return {};
+  }
+
+  Result<Slice> get(const std::string& key, uint64_t position, size_t size) override {
+    TRY(check_root());
+    TRY_ASSIGN(const auto file, disk_.open(join_path(root_, key), OpenMode::read));
+    const std::shared_ptr<uint8_t[]> bytes = std::make_unique_for_overwrite<uint8_t[]>(size);
+    TRY_ASSIGN(const size_t count, file->read_at(position, {bytes.get(), size}));
+    return Slice(bytes, {bytes.get(), count});
+  }
+
+  Result<ObjectListing> list(const std::string& folder, const std::string& after) override {
+    TRY(check_root());
+    ObjectListing listing;
+    const auto entries = disk_.list(join_path(root_, folder));
+    if (entries.code() == ErrorCode::not_found) return listing;
+    TRY(entries);
+    for (const DirectoryEntry& entry : *entries) {
+      const std::string key = folder + entry.name;
+      if (entry.is_directory || key <= after) continue;
+      const auto file = disk_.open(join_path(root_, key), OpenMode::read);
+      if (file.code() == ErrorCode::not_found) continue;
+      TRY(file);
+      TRY_ASSIGN(const uint64_t bytes, (*file)->size());
+      listing.objects.push_back({key, bytes});
+      if (listing.objects.size() < kListedMax) continue;
+      listing.next = key;
+      break;
+    }
+    return listing;
+  }
+
+  Status remove(const std::string& key) override {
+    TRY(check_root());
+    std::string path = join_path(root_, key);
+    TRY(disk_.remove_if_exists(path));
+    // A bucket has no empty folders either. A put that loses its folder in this way fails, and is repeated.
+    do {
+      path = parent_path(path);
+    } while (path.size() > root_.size() && ::rmdir(path.c_str()) == 0);
+    return {};
+  }
+
+ private:
+  static constexpr size_t kListedMax = 10'000;
+  static constexpr size_t kOpenFilesMax = 128;
+
+  Status check_root() {
+    if (disk_.exists(root_)) return {};
+    return Error(ErrorCode::io_error,
+                 "the directory " + root_ + " does not exist; create it, or mount its volume");
+  }
+
+  Status write(const std::string& path, const Payload& content) {
+    std::vector<ByteView> parts;
+    for (const Payload::Piece& part : content.pieces()) parts.push_back(std::get<Slice>(part).view());
+    TRY(disk_.remove_if_exists(path));
+    TRY_ASSIGN(const auto file, disk_.open(path, OpenMode::create_new));
+    TRY(file->write_at(0, parts));
+    TRY(file->sync());
+    file->forget_cached(0, content.size());
+    return {};
+  }
+
+  const std::string root_;
+  PosixDisk disk_{
+      PosixDiskOptions{kOpenFilesMax, 1}};  // its own, so that its errors take no data directory offline
+};
+
+}  // namespace
+
+std::unique_ptr<BlockingStore> make_folder_store(std::string_view root) {
+  return std::make_unique<FolderStore>(root);
+}
+
+}  // namespace millrace::io

@@ -1,0 +1,1 @@
+millrace_module(tier NO_EXCEPTIONS HOT block DEPS base io record log meta PRIVATE_LIBS millrace_proto)

@@ -1,0 +1,104 @@
+#include "tier/manifest_edit.h"
+
+#include "base/binary/crc32c.h"
+#include "record/batch_iterator.h"
+#include "tier/object_names.h"
+
+namespace millrace::tier {
+
+// Replaces a page by its blocks.
+Status ManifestEdit::unpack(size_t index, const RemoteStorage& storage, const WaiterRef& waiter) {
+  TRY_ASSIGN(const auto page, storage.page(extents_[index], waiter));
+  const auto place = extents_.erase(extents_.begin() + static_cast<ptrdiff_t>(index));
+  extents_.insert(place, page->extents.begin(), page->extents.end());
+  return {};
+}
+
+Status ManifestEdit::expire(const RetentionLimits& limits, const RemoteStorage& storage,
+                            const WaiterRef& waiter) {
+  while (!extents_.empty()) {
+    const Extent& first = extents_.front();
+    if (limits.expires(first, state_)) {
+      state_.start = std::max(state_.start, first.end);
+      state_.bytes -= std::min(state_.bytes, first.bytes);
+      extents_.erase(extents_.begin());
+    } else if (first.is_page) {
+      TRY(unpack(0, storage, waiter));
+    } else {
+      break;
+    }
+  }
+  if (extents_.empty()) state_.epochs.clear();
+  return {};
+}
+
+Status ManifestEdit::truncate(Offset end, const RemoteStorage& storage, const WaiterRef& waiter) {
+  while (!extents_.empty() && extents_.back().end > end) {
+    if (extents_.back().begin >= end) {
+      extents_.pop_back();
+    } else if (extents_.back().is_page) {
+      TRY(unpack(extents_.size() - 1, storage, waiter));
+    } else {
+      extents_.back().end = end;
+    }
+  }
+  state_.start = std::min(state_.start, end);
+  state_.end = std::min(state_.end, end);
+  state_.bytes = Extent::spanning(extents_).bytes;
+  std::erase_if(state_.epochs, [&](const auto& epoch) { return epoch.start >= end; });
+  return {};
+}
+
+void ManifestEdit::append(const Batches& batches, int64_t now_ms, NewObject& piece) {
+  Bytes trailer = Block::encode_trailer(batches.aborted);
+  Extent extent{
+      .range = {piece.key, piece.content.size(), static_cast<uint32_t>(batches.bytes.size() + trailer.size()),
+                crc32c(trailer, crc32c(batches.bytes.view()))},
+      .begin = state_.covered_end(),
+      .bytes = batches.bytes.size()};
+  record::BatchIterator all(batches.bytes.view());
+  for (auto batch = all.next(); batch && *batch; batch = all.next()) {
+    const auto header = log::BatchHeader::of(**batch);
+    const int64_t timestamp = header.indexed_timestamp();
+    extent.end = header.next_offset();
+    extent.max_timestamp = std::max(extent.max_timestamp, timestamp);
+    if (!header.is_control()) extent.max_data_timestamp = std::max(extent.max_data_timestamp, timestamp);
+    extent.retention_timestamp = std::max(extent.retention_timestamp, timestamp < 0 ? now_ms : timestamp);
+    if (state_.epochs.empty() || state_.epochs.back().epoch < header.leader_epoch)
+      state_.epochs.push_back({header.leader_epoch, header.base_offset});
+    if (state_.epochs.size() > meta::TierState::kEpochsMax) state_.epochs.erase(state_.epochs.begin());
+  }
+  state_.end = extent.end;
+  extents_.push_back(std::move(extent));
+  piece.content.append(batches.bytes);
+  piece.content.append(Slice(std::move(trailer)));
+}
+
+std::vector<NewObject> ManifestEdit::finish(const Uuid& topic_id, PartitionId partition, size_t page_extents,
+                                            const std::function<std::string(std::string_view)>& new_key) {
+  std::vector<NewObject> objects;
+  const auto add = [&](std::string_view suffix, const Manifest& list) {
+    const Slice bytes(list.encode());
+    objects.push_back({new_key(suffix), Payload(bytes)});
+    return meta::ObjectRange{objects.back().key, 0, static_cast<uint32_t>(bytes.size()),
+                             crc32c(bytes.view())};
+  };
+  const Extent all = Extent::spanning(extents_);
+  state_.bytes = all.bytes;
+  state_.max_timestamp = all.max_timestamp;
+  state_.manifest = {};
+  if (extents_.empty()) return objects;
+
+  // The first block stays in the manifest, where it shows when retention has work to do.
+  const auto loose =
+      std::find_if(extents_.rbegin(), extents_.rend() - 1, std::mem_fn(&Extent::is_page)).base();
+  if (static_cast<size_t>(extents_.end() - loose) >= page_extents) {
+    const Manifest page{{loose, extents_.end()}};
+    extents_.erase(loose, extents_.end());
+    extents_.emplace_back(Extent::spanning(page.extents)).range = add(kPageSuffix, page);
+  }
+  state_.manifest = add(kManifestSuffix, {extents_, meta::TierRecord{topic_id, partition, state_}});
+  return objects;
+}
+
+}  // namespace millrace::tier

@@ -1,0 +1,35 @@
+#include "tier/object_names.h"
+
+#include <fmt/format.h>
+
+#include "base/binary/byte_reader.h"
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
+
+namespace millrace::tier {
+
+std::string brokers_folder(const Uuid& cluster) {
+  return hex_of(cluster.bytes) + "/brokers/";
+}
+
+std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition) {
+  return fmt::format("{}/t/{}/{}/", hex_of(cluster.bytes), hex_of(topic.bytes), partition.v);
+}
+
+std::string sequence_prefix(std::string_view folder, int64_t sequence) {
+  return fmt::format("{}{:012x}-", folder, sequence);
+}
+
+std::string object_key(std::string_view folder, int64_t sequence, LeaderEpoch epoch, uint64_t random,
+                       std::string_view suffix) {
+  return fmt::format("{}{:08x}-{:016x}{}", sequence_prefix(folder, sequence), epoch.v, random, suffix);
+}
+
+std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key) {
+  uint8_t sequence[6], epoch[4], random[8];
+  const bool fits = take_prefix(key, folder) && decode_hex(take_until(key, '-'), sequence) &&
+                    decode_hex(take_until(key, '-'), epoch) && decode_hex(take_until(key, '.'), random);
+  return fits ? std::optional(static_cast<int64_t>(big_endian(sequence))) : std::nullopt;
+}
+
+}  // namespace millrace::tier

@@ -1,0 +1,28 @@
+// The keys of tiered storage. Ids and numbers in the name of an object are hexadecimal, so that names sort by sequence.
+//
+//   CLUSTER/brokers/ID                                        shows that this broker uses this store
+//   CLUSTER/t/TOPIC_ID/PARTITION/SEQUENCE-EPOCH-RANDOM.piece  or .page, or .manifest
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "base/ids.h"
+#include "base/uuid.h"
+
+namespace millrace::tier {
+
+inline constexpr std::string_view kPieceSuffix = ".piece";
+inline constexpr std::string_view kPageSuffix = ".page";
+inline constexpr std::string_view kManifestSuffix = ".manifest";
+
+std::string brokers_folder(const Uuid& cluster);
+std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition);
+/// All keys of this sequence begin with the result.
+std::string sequence_prefix(std::string_view folder, int64_t sequence);
+std::string object_key(std::string_view folder, int64_t sequence, LeaderEpoch epoch, uint64_t random,
+                       std::string_view suffix);
+/// nullopt if `key` is not a result of object_key() for this folder.
+std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key);
+
+}  // namespace millrace::tier

@@ -1,0 +1,232 @@
+#include "tier/upload.h"
+
+#include <fmt/format.h>
+
+#include <deque>
+#include <map>
+
+#include "tier/object_names.h"
+
+namespace millrace::tier {
+namespace {
+
+constexpr int64_t kManifestTimeoutMs = 60'000;
+constexpr size_t kCandidatesMax = 16;
+
+/// The steps that upload() and reconcile() share.
+class Change : public std::enable_shared_from_this<Change> {
+ public:
+  explicit Change(LeaderContext leader) : leader_(std::move(leader)) {}
+  virtual ~Change() = default;
+
+ protected:
+  virtual void finish(const Status& status) = 0;
+
+  /// A callback that ends the change after an error, and otherwise passes the value to `next`.
+  template <class Next>
+  auto then(Next next) {
+    return [self = shared_from_this(), next]<class T>(const Result<T>& result) {
+      if (!result) return self->finish(result.error());
+      if constexpr (std::is_void_v<T>) {
+        next();
+      } else {
+        next(*result);
+      }
+    };
+  }
+
+  /// `done` must keep this object alive.
+  void await(std::function<Status(const WaiterRef&)> attempt, std::function<void(Status)> done) {
+    retry_while_pending(leader_.loop, kManifestTimeoutMs, std::move(attempt), std::move(done));
+  }
+
+  /// Begins the edit with the committed manifest. One whose records are all deleted is not read, so that deleting them
+  /// is a way out if it is lost.
+  Status load(const WaiterRef& waiter) {
+    if (leader_.state.empty()) return {};
+    const auto manifest = leader_.storage.manifests->get(leader_.state.manifest, waiter);
+    if (!manifest)
+      return Error(manifest.code(), fmt::format("{} (it lists the records before offset {})",
+                                                manifest.error().message, leader_.state.end.v));
+    edit_ = ManifestEdit(leader_.state, (*manifest)->extents);
+    return {};
+  }
+
+  std::string new_key(std::string_view suffix) const {
+    return object_key(leader_.folder, sequence_, leader_.epoch, leader_.random.next_u64(), suffix);
+  }
+
+  void store_and_commit() {
+    edit_.state().sequence = sequence_;
+    const auto key = [this](std::string_view suffix) { return new_key(suffix); };
+    for (NewObject& object :
+         edit_.finish(leader_.topic_id, leader_.partition, leader_.sizes.page_extents, key))
+      objects_.push_back(std::move(object));
+    put_next();
+  }
+
+  const LeaderContext leader_;
+  int64_t sequence_ = leader_.state.sequence + 1;
+  ManifestEdit edit_{leader_.state, {}};
+  std::deque<NewObject> objects_;
+
+ private:
+  void put_next() {
+    if (objects_.empty()) return leader_.commit(edit_.state(), then([this] { finish({}); }));
+    NewObject object = std::move(objects_.front());
+    objects_.pop_front();
+    leader_.storage.store.put(object.key, std::move(object.content), leader_.loop,
+                              then([this] { put_next(); }));
+  }
+};
+
+class Upload final : public Change {
+ public:
+  Upload(LeaderContext leader, Offset upload_end, int64_t now_ms, std::function<void(Result<Uploaded>)> done)
+      : Change(std::move(leader)), upload_end_(upload_end), now_ms_(now_ms), done_(std::move(done)) {}
+
+  void start(RetentionLimits limits) {
+    if (!leader_.state.empty() && leader_.state.end < leader_.local_start) {
+      return finish(
+          Error(ErrorCode::corrupt,
+                fmt::format("the offsets {} to {} are neither on this broker nor in the object store; see "
+                            "\"Missing or damaged objects\" in docs/operating/tiered-storage.md",
+                            leader_.state.end.v, leader_.local_start.v - 1)));
+    }
+    await([this](const WaiterRef& waiter) { return load(waiter); }, then([this, limits] { expire(limits); }));
+  }
+
+ private:
+  void expire(RetentionLimits limits) {
+    if (leader_.state.empty()) edit_.state().start = std::max(leader_.state.start, leader_.local_start);
+    await([this, limits](const WaiterRef& waiter) { return edit_.expire(limits, leader_.storage, waiter); },
+          then([this] { read_block(); }));
+  }
+
+  void read_block() {
+    const Offset from = edit_.state().covered_end();
+    const Sizes& sizes = leader_.sizes;
+    if (from >= upload_end_ || bytes_ + sizes.block_bytes > sizes.piece_bytes) return write();
+    leader_.read(from, sizes.block_bytes, then([this](const Batches& batches) {
+                   if (batches.bytes.empty()) return write();
+                   bytes_ += batches.bytes.size();
+                   edit_.append(batches, now_ms_, piece_);
+                   read_block();
+                 }));
+  }
+
+  void write() {
+    const bool drops_blocks =
+        edit_.oldest() ? edit_.state() != leader_.state : !leader_.state.manifest.key.empty();
+    if (bytes_ == 0 && !drops_blocks) return finish({});
+    if (bytes_ > 0) objects_.push_back(std::move(piece_));
+    store_and_commit();
+  }
+
+  void finish(const Status& status) override {
+    if (!status) return done_(status.error());
+    done_(Uploaded{bytes_, edit_.oldest()});
+  }
+
+  const Offset upload_end_;
+  const int64_t now_ms_;
+  const std::function<void(Result<Uploaded>)> done_;
+  NewObject piece_{new_key(kPieceSuffix)};
+  uint64_t bytes_ = 0;
+};
+
+class Reconciliation final : public Change {
+ public:
+  Reconciliation(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done)
+      : Change(std::move(leader)), has_state_(has_state), log_end_(log_end), done_(std::move(done)) {}
+
+  void start() { list(sequence_prefix(leader_.folder, sequence_)); }
+
+ private:
+  void list(const std::string& after) {
+    leader_.storage.store.list(
+        leader_.folder, after, leader_.loop, then([this](const io::ObjectListing& listing) {
+          for (const auto& [key, bytes] : listing.objects) note(key, bytes);
+          if (!listing.next.empty()) return list(listing.next);
+          await([this](const WaiterRef& waiter) { return load(waiter); },
+                [this, self = shared_from_this()](const Status& loaded) { decide(loaded); });
+        }));
+  }
+
+  void note(const std::string& key, uint64_t bytes) {
+    const int64_t sequence = sequence_of(leader_.folder, key).value_or(0);
+    if (sequence <= leader_.state.sequence) return;
+    newest_ = std::max(newest_, sequence);
+    if (key.ends_with(kManifestSuffix) && bytes > 0 && bytes <= kRangeBytesMax) candidates_[key] = bytes;
+    if (candidates_.size() > kCandidatesMax) candidates_.erase(candidates_.begin());
+  }
+
+  // Objects of the next sequence alone prove nothing: every upload that was not committed leaves some.
+  void decide(const Status& loaded) {
+    if (!loaded && loaded.code() != ErrorCode::not_found) return finish(loaded);
+    loaded_ = loaded;
+    const bool lacks_records = !loaded || leader_.state.covered_end() < leader_.local_start;
+    // Committing the same state shows that it is not only this broker's copy of the metadata that is old.
+    if (!candidates_.empty() && (newest_ > sequence_ || lacks_records))
+      return leader_.commit(leader_.state, then([this] { try_candidate(); }));
+    if (has_state_) return finish(loaded);
+    leader_.commit(leader_.state, then([this] { finish({}); }));
+  }
+
+  void try_candidate() {
+    if (candidates_.empty()) return finish(loaded_);
+    const auto newest = candidates_.extract(std::prev(candidates_.end()));
+    const std::string& key = newest.key();
+    leader_.storage.store.get(
+        key, 0, newest.mapped(), leader_.loop, then([this, key](const Slice& bytes) {
+          const Result<Manifest> manifest = Manifest::decode(bytes);
+          if (!manifest || !manifest->record || !manifest->record->state)
+            return finish(Error(ErrorCode::corrupt, "the object " + key + " is damaged"));
+          adopt(key, *manifest);
+        }));
+  }
+
+  // Above `end`, the manifest may have other records than this log, so those are uploaded again.
+  void adopt(const std::string& key, const Manifest& manifest) {
+    const Offset end = std::max(leader_.state.covered_end(), leader_.local_start);
+    meta::TierState state = *manifest.record->state;
+    if (state.end < end) return try_candidate();
+    leader_.trace.warn(
+        "{}: the metadata are older than the object store; the records below offset {} are taken from {}",
+        leader_.name, end.v, key);
+    if (state.end > log_end_) {
+      leader_.trace.error(
+          "{}: the brokers have lost the offsets {} to {}. The objects of {} have them, and are kept",
+          leader_.name, log_end_.v, state.end.v - 1, key);
+      state.spared_after =
+          std::min(state.spared_to > 0 ? state.spared_after : INT64_MAX, leader_.state.sequence);
+      state.spared_to = newest_;
+    }
+    sequence_ = newest_ + 1;
+    edit_ = ManifestEdit(std::move(state), manifest.extents);
+    await([this, end](const WaiterRef& waiter) { return edit_.truncate(end, leader_.storage, waiter); },
+          then([this] { store_and_commit(); }));
+  }
+
+  void finish(const Status& status) override { done_(status); }
+
+  const bool has_state_;
+  const Offset log_end_;
+  const std::function<void(Status)> done_;
+  int64_t newest_ = 0;                          // the greatest sequence in the store
+  std::map<std::string, uint64_t> candidates_;  // the newest manifests and their sizes
+  Status loaded_;                               // of the committed manifest
+};
+
+}  // namespace
+
+void upload(LeaderContext leader, RetentionLimits limits, Offset upload_end, int64_t now_ms,
+            std::function<void(Result<Uploaded>)> done) {
+  std::make_shared<Upload>(std::move(leader), upload_end, now_ms, std::move(done))->start(limits);
+}
+
+void reconcile(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done) {
+  std::make_shared<Reconciliation>(std::move(leader), has_state, log_end, std::move(done))->start();
+}
+
+}  // namespace millrace::tier

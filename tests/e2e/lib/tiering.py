@@ -1,0 +1,80 @@
+"""Brokers and topics whose records move to the object store within a second."""
+
+import random
+
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+
+from lib.harness import assert_becomes
+from lib.protocol.messages import ask
+from lib.targets import object_stores
+
+LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING = range(-1, -7, -1)
+FAST = [
+    "remote.log.manager.task.interval.ms=100",
+    "remote.log.collect.ms=500",
+    "log.retention.check.interval.ms=500",
+    "log.initial.task.delay.ms=0",
+    "log.flush.offset.checkpoint.interval.ms=1000",
+    "log.segment.delete.delay.ms=0",
+    "offsets.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1",
+]
+TIERED = {"remote.storage.enable": "true", "local.retention.ms": "100", "retention.ms": "-1", "segment.bytes": "1048576"}
+
+
+def in_folder(path):
+    path.mkdir(exist_ok=True)
+    return [f"remote.log.storage.url=file://{path}", *FAST]
+
+
+def in_bucket(bucket):
+    return [
+        f"remote.log.storage.url=s3://{bucket.name}/some/prefix",
+        f"remote.log.storage.endpoint={bucket.store.url}",
+        f"remote.log.storage.region={object_stores.REGION}",
+        f"remote.log.storage.access.key.id={object_stores.KEY}",
+        f"remote.log.storage.secret.access.key={object_stores.SECRET}",
+        *FAST,
+    ]
+
+
+def listed(node, topic, timestamp, partition=0):
+    """The answer of ListOffsets."""
+    with node.connect(30) as c:
+        wanted = [{"Name": topic, "Partitions": [{"PartitionIndex": partition, "Timestamp": timestamp}]}]
+        return ask(c, "ListOffsets", 11, ReplicaId=-1, Topics=wanted)["Topics"][0]["Partitions"][0]
+
+
+def offset(node, topic, timestamp, partition=0):
+    return listed(node, topic, timestamp, partition)["Offset"]
+
+
+def await_local_start(node, topic, start, partition=0):
+    assert_becomes(lambda: offset(node, topic, EARLIEST_LOCAL, partition), start, f"the local start of {topic}", 60)
+
+
+def write(servers, topic, count, size=100):
+    """Writes random values to partition 0, and returns them."""
+    values, errors = [random.randbytes(size) for _ in range(count)], []
+    producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "log_level": 0})
+    for value in values:
+        producer.produce(topic, value, partition=0, on_delivery=lambda error, _: errors.append(error))
+    assert producer.flush(60) == 0 and not any(errors)
+    return values
+
+
+def read(servers, topic, partition=0, start=0, isolation="read_committed"):
+    """The values up to the end, by librdkafka. Fails if `start` is out of range."""
+    settings = {"group.id": "reader", "enable.auto.commit": False, "enable.partition.eof": True, "auto.offset.reset": "error"}
+    consumer = Consumer(
+        {"bootstrap.servers": servers, "isolation.level": isolation, "check.crcs": True, "log_level": 0, **settings}
+    )
+    consumer.assign([TopicPartition(topic, partition, start)])
+    values = []
+    try:
+        while (message := consumer.poll(30)) is not None and not message.error():
+            values.append(message.value())
+        assert message is not None and message.error().code() == KafkaError._PARTITION_EOF, f"after {len(values)} records"
+    finally:
+        consumer.close()
+    return values

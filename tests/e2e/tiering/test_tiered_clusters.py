@@ -1,0 +1,169 @@
+"""Tiered storage with three brokers, on real S3 servers and on folders."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import random
+import subprocess
+import threading
+import time
+
+import pytest
+from confluent_kafka import KafkaException, Producer
+from lib.clusters.cluster_under_test import Cluster, Loopback
+from lib.harness import BINARY, Broker, assert_becomes, batch, eventually, passed_on
+from lib.peers.apache_kafka import JAVA
+from lib.targets.object_stores import Garage, MinIO, SeaweedFS
+from lib.tiering import EARLIEST_LOCAL, LATEST, TIERED, await_local_start, in_bucket, in_folder, offset, read, write
+
+pytestmark = [pytest.mark.tiering, pytest.mark.timeout(400)]
+
+
+@contextlib.contextmanager
+def tiered_cluster(folder, settings, replicas=3, own=None):
+    cluster = Cluster(folder, Loopback(), 3, settings)
+    for number, node in cluster.nodes.items():
+        node.own = own(number) if own else []
+    try:
+        cluster.start()
+        assert cluster.create("t", 1, replicas=replicas, config=TIERED) is None
+        yield cluster
+    finally:
+        cluster.stop()
+
+
+def leader_of(cluster):
+    return eventually(lambda: cluster.nodes.get(cluster.leader("t")), 60)
+
+
+def run_transactions(servers, name, stop):
+    """Returns the committed values, in their order."""
+    producer = Producer({"bootstrap.servers": servers, "transactional.id": name, "log_level": 0})
+    producer.init_transactions(60)
+    committed = []
+    for number in itertools.takewhile(lambda _: not stop.wait(0.05), itertools.count()):
+        values = [f"{name} {number} {random.randbytes(2000).hex()}".encode() for _ in range(20)]
+        producer.begin_transaction()
+        for value in values:
+            producer.produce("t", value)
+        producer.flush()
+        try:
+            if number % 3:
+                producer.commit_transaction()
+                committed += values
+                continue
+        except KafkaException as e:
+            assert e.args[0].txn_requires_abort()
+        producer.abort_transaction()
+    return committed
+
+
+@pytest.mark.clients("object-stores", "java-tools")
+@pytest.mark.parametrize("server", [MinIO, SeaweedFS, Garage])
+def test_records_survive_kills_of_leaders_and_of_the_store(folder, server):
+    (folder / "s3").mkdir()
+    with server(folder / "s3") as store, tiered_cluster(folder, in_bucket(bucket := store.new_bucket())) as cluster:
+        stop = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            runs = {name: pool.submit(run_transactions, cluster.servers, name, stop) for name in "ab"}
+            try:
+                for round_number in range(5):
+                    time.sleep(random.uniform(1, 3))
+                    victim = store if round_number % 2 else leader_of(cluster)
+                    victim.kill()
+                    time.sleep(1)
+                    victim.start()
+                    assert cluster.wait_full("t")
+            finally:
+                stop.set()
+        eventually(
+            lambda: offset(leader_of(cluster), "t", EARLIEST_LOCAL) == offset(leader_of(cluster), "t", LATEST) > 0, 90, 0.5
+        )
+
+        values = read(cluster.servers, "t")
+        for name, run in runs.items():
+            assert [value for value in values if value.startswith(name.encode())] == run.result() != []
+        consumer = ["org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", cluster.servers, "--topic", "t"]
+        options = f"--partition 0 --offset 0 --isolation-level read_committed --max-messages {len(values)} --timeout-ms 30000"
+        assert subprocess.run([*JAVA, *consumer, *options.split()], capture_output=True).stdout.splitlines() == values
+        assert cluster.tool("tier", "verify")[0] == cluster.tool("topic", "delete", "t", "--yes")[0] == 0
+        assert_becomes(lambda: [name for name in bucket.names() if "/t/" in name], [], "the objects of the deleted topic")
+
+
+@pytest.mark.clients("object-stores")
+@pytest.mark.parametrize("server", [MinIO, SeaweedFS, Garage])
+def test_a_listing_of_several_pages_is_collected(folder, server):
+    (folder / "s3").mkdir()
+    with server(folder / "s3") as store, Broker(folder, settings=in_bucket(bucket := store.new_bucket())) as broker:
+        broker.start()
+        with broker.connect() as c:
+            assert c.create_topic("t", configs=TIERED) == 0 == c.produce("t", batch([b"a"]))[0]
+            await_local_start(broker, "t", 1)
+            prefix = max(bucket.names()).rsplit("/", 1)[0]
+            for n in range(1100):
+                bucket.call("PUT", f"{prefix}/{2:012x}-00000000-{n:016x}.piece")
+            bucket.call("PUT", f"{prefix}/notes.txt")
+            assert c.produce("t", batch([b"b"]))[0] == 0
+            kinds = ["manifest", "piece", "piece", "txt"]
+            assert_becomes(lambda: sorted(name.split(".")[1] for name in bucket.names() if "." in name), kinds, "the objects")
+
+
+@pytest.mark.clients("object-stores")
+def test_a_store_that_hangs_delays_no_local_work(folder):
+    (folder / "s3").mkdir()
+    with MinIO(folder / "s3") as store, Broker(folder, settings=in_bucket(store.new_bucket())) as broker:
+        arguments, environment = passed_on(broker.settings)
+        doctor = subprocess.run([BINARY, "doctor", *arguments], env=environment, capture_output=True, text=True)
+        assert "written, read, listed and deleted" in doctor.stdout
+        broker.start()
+        servers = f"127.0.0.1:{broker.port}"
+        with broker.connect() as c:
+            assert c.create_topic("t", configs=TIERED) == 0
+            values = write(servers, "t", 5)
+            await_local_start(broker, "t", 5)
+            with store.frozen():
+                values += write(servers, "t", 50, 100_000)
+                answer = c.fetch("t", 0)
+                assert answer["error"] == 0 and not answer["records"]
+                assert read(servers, "t", start=5) == values[5:]
+                assert broker.stop() == 0
+                broker.start()
+        assert read(servers, "t") == values
+
+
+def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(folder):
+    with tiered_cluster(folder, in_folder(folder / "store"), replicas=1) as cluster:
+        old = leader_of(cluster)
+        new = cluster.nodes[old.number % 3 + 1]
+        retried = batch([b"once"], producer=(7, 0, 0))
+        values = [*write(cluster.servers, "t", 30, 100_000), b"once"]
+        with old.connect() as c:
+            assert c.produce("t", retried)[:2] == (0, 30)
+        await_local_start(old, "t", 31)
+        assert cluster.reassign(old, "t", {0: [new.number]}) == 0
+        await_local_start(new, "t", 31)
+        new.kill()
+        new.start()
+        await_local_start(new, "t", 31)
+        with new.connect() as c:
+            assert c.produce("t", retried)[:2] == (0, 30)
+        assert read(cluster.servers, "t") == values and new.segment_bytes("t") == 0
+
+
+def test_a_partition_whose_only_disk_is_lost_keeps_its_tier(folder):
+    with tiered_cluster(folder, in_folder(folder / "store"), replicas=1) as cluster:
+        node = leader_of(cluster)
+        values = write(cluster.servers, "t", 20)
+        await_local_start(node, "t", 20)
+        node.lose_disk()
+        node.start()
+        eventually(lambda: cluster.tool("partition", "reset", "t:0", "--yes")[0] == 0, 60, 1)
+        values += write(cluster.servers, "t", 5)
+        assert read(cluster.servers, "t") == values
+
+
+def test_brokers_with_different_stores_upload_nothing(folder):
+    with tiered_cluster(folder, [], own=lambda number: in_folder(folder / f"store{number}")) as cluster:
+        write(cluster.servers, "t", 30, 100_000)
+        eventually(lambda: "names the same bucket or shared folder" in cluster.tool("tier", "status")[1], 30, 0.5)
+        assert offset(leader_of(cluster), "t", EARLIEST_LOCAL) == 0 and not list(folder.glob("store*/*/t"))

@@ -1,0 +1,220 @@
+"""Tiered storage on one broker with a folder as its store."""
+
+import json
+import shutil
+import subprocess
+import time
+
+import pytest
+from confluent_kafka import Producer
+from lib.harness import BINARY, Broker, assert_becomes, batch, eventually
+from lib.protocol.messages import ask, errors, found
+from lib.protocol.share_member import GROUP, Member
+from lib.tiering import (
+    EARLIEST,
+    EARLIEST_LOCAL,
+    EARLIEST_PENDING,
+    LATEST_TIERED,
+    MAX_TIMESTAMP,
+    TIERED,
+    await_local_start,
+    in_folder,
+    listed,
+    offset,
+    read,
+    write,
+)
+
+OFFSET_OUT_OF_RANGE, INVALID_CONFIG, KAFKA_STORAGE_ERROR = 1, 40, 56
+REJECT = 3
+
+
+class TieredBroker(Broker):
+    def __init__(self, folder):
+        self.store = folder / "store"
+        super().__init__(folder, settings=in_folder(self.store))
+        self.servers = f"127.0.0.1:{self.port}"
+
+    def objects(self, kind="*"):
+        return sorted(self.store.glob(f"*/t/*/*/*.{kind}"))
+
+    def fill(self, count, end, size=100):
+        values = write(self.servers, "t", count, size)
+        await_local_start(self, "t", end)
+        return values
+
+    def restart(self):
+        self.kill()
+        self.start()
+
+    def tool(self, *words):
+        return subprocess.run([BINARY, *words, "-b", self.servers], capture_output=True, text=True, stdin=subprocess.DEVNULL)
+
+    def delete_records(self, before, topic="t"):
+        with self.connect() as c:
+            partitions = [{"PartitionIndex": 0, "Offset": before}]
+            answer = ask(c, "DeleteRecords", 2, TimeoutMs=5000, Topics=[{"Name": topic, "Partitions": partitions}])
+        assert not any(errors(answer)) and list(found(answer, "LowWatermark")) == [before]
+
+
+@pytest.fixture
+def tiered(folder):
+    """Has the tiered topic `t`."""
+    with TieredBroker(folder) as broker:
+        broker.start()
+        with broker.connect() as c:
+            assert c.create_topic("t", configs=TIERED) == 0
+        yield broker
+
+
+def test_both_tiers_give_the_same_answers(tiered):
+    """The topic `local` gets the same records, in two leader epochs."""
+    with tiered.connect() as c:
+        assert c.create_topic("local", configs={"retention.ms": "-1"}) == 0
+    for times in [5000, 3000, 9000], [9000, 7000, 8000]:
+        with tiered.connect() as c:
+            for timestamp in times:
+                for topic in "t", "local":
+                    assert c.produce(topic, batch([b"a", b"b"], timestamp=timestamp))[0] == 0
+        tiered.restart()
+    await_local_start(tiered, "t", 12)
+
+    def answers(topic):
+        with tiered.connect() as c:
+            epochs = [{"Partition": 0, "LeaderEpoch": epoch} for epoch in (0, 1)]
+            ends = ask(c, "OffsetForLeaderEpoch", 4, Topics=[{"Topic": topic, "Partitions": epochs}])
+            fetches = [c.fetch(topic, at, size=1) for at in range(14)]
+        searches = [listed(tiered, topic, at) for at in (EARLIEST, MAX_TIMESTAMP, 0, 3000, 5001, 7500, 9000, 9500)]
+        return ends["Topics"][0]["Partitions"], fetches, searches
+
+    assert answers("t") == answers("local")
+    for topic in "t", "local":
+        tiered.delete_records(5, topic)  # within a batch
+    assert answers("t") == answers("local")
+    tiers = EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING
+    assert [[offset(tiered, topic, which) for which in tiers] for topic in ("t", "local")] == [[12, 11, 12], [5, -1, -1]]
+
+
+def test_transactions_keep_their_outcome(tiered):
+    first, second = (Producer({"bootstrap.servers": tiered.servers, "transactional.id": name}) for name in "ab")
+    for producer in first, second:
+        producer.init_transactions()
+        producer.begin_transaction()
+    for _ in range(5):
+        for producer, value in (first, b"a"), (second, b"b"):
+            producer.produce("t", value * 400_000)
+            producer.flush()
+    first.abort_transaction()
+    assert_becomes(lambda: offset(tiered, "t", LATEST_TIERED), 0, "the upload stops at the open transaction")
+    second.commit_transaction()
+    await_local_start(tiered, "t", 12)
+    for start, count in (0, 5), (4, 3):
+        assert read(tiered.servers, "t", start=start) == [b"b" * 400_000] * count
+    assert len(read(tiered.servers, "t", isolation="read_uncommitted")) == 10
+
+
+def test_settings_that_would_lose_records_are_rejected(tiered):
+    tiered.fill(3, 3)
+    with tiered.connect() as c:
+        for wrong in (
+            {"cleanup.policy": "compact,delete"},
+            {"retention.ms": "50"},
+            {"retention.bytes": "10", "local.retention.bytes": "-1"},
+            {"remote.log.copy.disable": "true"},
+        ):
+            assert (c.alter_config("t", wrong), c.create_topic("u", configs=TIERED | wrong)) == (INVALID_CONFIG,) * 2, wrong
+        assert c.alter_config("t", {"remote.storage.enable": "false"}) == INVALID_CONFIG
+    off = "config", "set", "--topic", "t", "remote.storage.enable=false", "remote.log.delete.on.disable=true"
+    assert "--yes" in tiered.tool(*off).stderr and offset(tiered, "t", EARLIEST) == 0
+    assert "--yes" in tiered.tool("config", "set", "--topic", "t", "retention.bytes=100").stderr
+    assert tiered.tool(*off, "--yes").returncode == 0 and offset(tiered, "t", EARLIEST) == 3
+    assert_becomes(tiered.objects, [], "the objects")
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("kind", ["piece", "manifest"])
+def test_a_damaged_or_missing_object_is_an_error(tiered, kind):
+    values = tiered.fill(10, 10)
+    path = tiered.objects(kind)[0 if kind == "piece" else -1]
+    content = path.read_bytes()
+    for harm in lambda: path.write_bytes(content[:7] + b"\xee" + content[8:]), path.unlink:
+        harm()
+        tiered.restart()
+        with tiered.connect() as c:
+            assert c.fetch("t", 0, wait=5000)["error"] == c.list_offset("t", 0)[0] == KAFKA_STORAGE_ERROR
+        assert path.name in tiered.get("/health")[1]
+        assert tiered.tool("tier", "verify", "--timeout", "2").returncode == 1
+    path.write_bytes(content)
+    assert read(tiered.servers, "t") == values
+    assert tiered.tool("tier", "verify").returncode == 0
+
+    # The way out if the object cannot be restored.
+    path.unlink()
+    tiered.restart()
+    tiered.delete_records(10)
+    assert tiered.fill(5, 15) == read(tiered.servers, "t", start=10)
+
+
+@pytest.mark.tiering
+def test_nothing_is_deleted_while_the_store_is_unreachable(tiered):
+    values = tiered.fill(10, 10)
+    away = tiered.store.rename(tiered.folder / "away")
+    values += write(tiered.servers, "t", 30, 100_000)
+    eventually(lambda: "tiering_failing" in tiered.get("/health")[1] and tiered.tool("tier", "status").returncode == 1, 30)
+    (status,) = json.loads(tiered.tool("tier", "status", "--json").stdout)
+    assert "does not exist" in status["problem"] and status["waiting_bytes"] > 3_000_000 and status["lag_ms"] > 0
+    assert read(tiered.servers, "t", start=10) == values[10:] and offset(tiered, "t", EARLIEST_LOCAL) == 10
+    away.rename(tiered.store)
+    await_local_start(tiered, "t", 40)
+    assert read(tiered.servers, "t") == values
+
+
+@pytest.mark.tiering
+def test_retention_and_topic_deletion_remove_the_objects(tiered):
+    values = [value for end in (10, 20, 30) for value in tiered.fill(10, end, 10_000)]
+    oldest = tiered.objects("piece")[0]
+    with tiered.connect() as c:
+        assert c.alter_config("t", {"retention.bytes": "200000"}) == 0
+        assert_becomes(lambda: (offset(tiered, "t", EARLIEST), oldest.exists()), (10, False), "the start, and its object")
+        assert c.fetch("t", 9)["error"] == OFFSET_OUT_OF_RANGE and read(tiered.servers, "t", start=10) == values[10:]
+        assert c.alter_config("t", {"retention.ms": "100"}) == 0
+        assert_becomes(lambda: (offset(tiered, "t", EARLIEST), tiered.objects()), (30, []), "the start and the objects")
+        assert c.alter_config("t", {"retention.ms": "-1"}) == 0
+        tiered.fill(1, 31)
+        old = tiered.objects()
+        assert tiered.tool("topic", "delete", "t", "--yes").returncode == 0 and c.create_topic("t", configs=TIERED) == 0
+    values = tiered.fill(2, 2)
+    eventually(lambda: not any(path.exists() for path in old))
+    assert read(tiered.servers, "t") == values
+
+
+@pytest.mark.tiering
+def test_a_restored_broker_finds_its_tier_and_spares_newer_objects(tiered):
+    values = tiered.fill(5, 5)
+    tiered.stop()
+    backup = shutil.copytree(tiered.directory, tiered.folder / "backup")
+    manifest = tiered.objects("manifest")[-1]
+    tiered.start()
+    tiered.fill(5, 10)
+    eventually(lambda: not manifest.exists())
+    tiered.stop()
+    newer = tiered.objects()
+    shutil.rmtree(tiered.directory)
+    backup.rename(tiered.directory)
+    tiered.start()
+    values += tiered.fill(7, 12) + tiered.fill(1, 13)
+    time.sleep(2)  # for the collector
+    assert read(tiered.servers, "t") == values and all(path.exists() for path in newer)
+    assert "have lost the offsets 5 to 9" in tiered.log()
+
+
+@pytest.mark.tiering
+def test_a_share_group_gets_tiered_records(tiered):
+    letters = {"errors.deadletterqueue.topic.name": "dlq.t", "errors.deadletterqueue.copy.record.enable": "true"}
+    values = tiered.fill(1, 1)
+    member = Member(tiered, "t")
+    assert member.create_topic("dlq.t", configs={"errors.deadletterqueue.group.enable": "true"}) == 0
+    assert member.alter_config("t", {"share.auto.offset.reset": "by_duration:PT1H", **letters}, kind=GROUP) == 0
+    assert eventually(member.join().take) == [(0, 0, 1)]
+    member.acknowledge((0, 0, REJECT))
+    assert_becomes(lambda: read(tiered.servers, "dlq.t"), values, "the dead letters")
