@@ -105,12 +105,14 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
     housekeeping_->on_applied(topics);
     membership_->on_applied(topics);
   };
+  events.on_restore = [this](const meta::TierKey& partition) { tiering_->restore(partition); };
   applier_ = std::make_unique<ImageApplier>(env_, config_, *views_, *host_, *peers_, *membership_,
                                             *replication_, *moves_, std::move(events));
-  housekeeping_ = std::make_unique<Housekeeping>(env_, config_, *views_, *host_, *applier_, *moves_,
-                                                 membership_->lease());
-  tiering_ = std::make_unique<Tiering>(env_, config_, *views_, *controller_, *membership_->lease());
+  tiering_ = std::make_unique<Tiering>(env_, config_, *views_, *controller_, *peers_, *applier_,
+                                       *membership_->lease());
   env_.remote = tiering_->remote();
+  housekeeping_ = std::make_unique<Housekeeping>(env_, config_, *views_, *host_, *applier_, *moves_,
+                                                 *tiering_, membership_->lease());
   context_ = std::make_unique<HandlerContext>(env_, config_, *views_, *host_, *quorum_, *controller_,
                                               *automatic_topics_, *producer_ids_, *replication_, *moves_,
                                               *housekeeping_, *tiering_, *membership_->lease());

@@ -70,6 +70,7 @@ class Broker {
   SafeStop& safe_stop() { return *safe_stop_; }
   ControllerChannel& controller() { return *controller_; }
   Forwarding& forwarding() { return *forwarding_; }
+  Tiering& tiering() { return *tiering_; }
 
   // Texts for the operator; on the control loop.
   /// What an unfinished start is waiting for; empty once the broker serves.
@@ -85,7 +86,7 @@ class Broker {
   std::string refused_writes() const;
   /// Why this node has suspended retention or expiry; empty if it has not.
   std::string suspended_deletion() const;
-  /// Why uploads to the object store or reads from it fail; empty if they do not.
+  /// Why uploads, reads from the object store or restore points fail; empty if they do not.
   std::string tiering_problem() const;
   struct NoController {
     std::string reason;
@@ -151,8 +152,8 @@ class Broker {
   std::unique_ptr<Replication> replication_;
   std::unique_ptr<ReplicaMoves> moves_;
   std::unique_ptr<ImageApplier> applier_;
-  std::unique_ptr<Housekeeping> housekeeping_;
   std::unique_ptr<Tiering> tiering_;
+  std::unique_ptr<Housekeeping> housekeeping_;
   std::unique_ptr<HandlerContext> context_;
   std::function<void(Status)> ready_;  // set while start() is not finished
   bool starting_job_ = false;          // a job of start() runs on the pool

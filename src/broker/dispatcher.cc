@@ -22,6 +22,7 @@
 #include "wire/messages/alter_share_group_offsets.h"
 #include "wire/messages/alter_user_scram_credentials.h"
 #include "wire/messages/api_versions.h"
+#include "wire/messages/backup.h"
 #include "wire/messages/consumer_group_describe.h"
 #include "wire/messages/consumer_group_heartbeat.h"
 #include "wire/messages/create_acls.h"
@@ -196,6 +197,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::UnregisterBrokerRequest>(),
     route<wire::AddRaftVoterRequest>(),
     route<wire::RemoveRaftVoterRequest>(),
+    route<wire::BackupRequest>(),
 });
 
 // Requests that only the active controller can answer: they are forwarded whole to its node.
@@ -224,7 +226,7 @@ constexpr auto kForController = std::to_array<wire::ApiKey>({
 
 constexpr std::array<bool, kApiSlots> make_for_controller() {
   std::array<bool, kApiSlots> table{};
-  for (const wire::ApiKey key : kForController) table[static_cast<size_t>(key)] = true;
+  for (const wire::ApiKey key : kForController) table[slot_of(key)] = true;
   return table;
 }
 
@@ -232,14 +234,15 @@ constexpr std::array<bool, kApiSlots> kIsForController = make_for_controller();
 
 constexpr std::array<Invoke, kApiSlots> make_table() {
   std::array<Invoke, kApiSlots> table{};
-  for (const Route& r : kRoutes) table[static_cast<size_t>(r.key)] = r.invoke;
+  for (const Route& r : kRoutes) table[slot_of(r.key)] = r.invoke;
   return table;
 }
 
 constexpr std::array<Invoke, kApiSlots> kTable = make_table();
 
 Invoke find_handler(int16_t key) {
-  return key >= 0 && static_cast<size_t>(key) < kTable.size() ? kTable[static_cast<size_t>(key)] : nullptr;
+  const auto api = static_cast<wire::ApiKey>(key);
+  return slot_of(api) < kKafkaApiSlots || api == wire::ApiKey::backup ? kTable[slot_of(api)] : nullptr;
 }
 
 // Runs the request on the active controller's node: on this one, if there are no others.
@@ -345,7 +348,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
     done = alter_loggers_first(call(), body, [this](Call&& rest, MutableByteView rest_body) {
       return run_at_controller(broker_.forwarding(), std::move(rest), rest_body);
     });
-  } else if (kIsForController[static_cast<size_t>(key)]) {
+  } else if (kIsForController[slot_of(api->key)]) {
     done = run_at_controller(broker_.forwarding(), call(), body);
   } else {
     done = handler(call(), body);
@@ -354,7 +357,8 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
 }
 
 void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink) {
-  if (!is_handled(request.api_key) || !kIsForController[static_cast<size_t>(request.api_key)]) return;
+  if (!is_handled(request.api_key) || !kIsForController[slot_of(static_cast<wire::ApiKey>(request.api_key))])
+    return;
   if (state.checks_acls ? request.principal.empty() : request.needs_authorizer) {
     uint64_t held_back = 0;
     if (state.complaints.admit(UINT64_MAX, state.broker.environment().clock->now().mono_ms, held_back))

@@ -26,7 +26,7 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
                                const ViewPublisher& views, PartitionHost& host, Quorum& quorum,
                                ControllerChannel& controller, AutomaticTopics& automatic_topics,
                                ProducerIds& producer_ids, Replication& replication, ReplicaMoves& moves,
-                               Housekeeping& housekeeping, const Tiering& tiering, partition::Lease& lease)
+                               Housekeeping& housekeeping, Tiering& tiering, partition::Lease& lease)
     : env_(env),
       config_(config),
       views_(views),

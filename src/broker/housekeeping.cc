@@ -8,6 +8,7 @@
 #include "broker/request/view_publisher.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
+#include "broker/tiering/tiering.h"
 #include "meta/retention_defaults.h"
 
 namespace millrace::broker {
@@ -22,13 +23,15 @@ constexpr size_t kCheckpointGroup = 32;  // open logs
 
 Housekeeping::Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config,
                            const ViewPublisher& views, PartitionHost& host, ImageApplier& applier,
-                           ReplicaMoves& moves, std::shared_ptr<const partition::Lease> lease)
+                           ReplicaMoves& moves, const Tiering& tiering,
+                           std::shared_ptr<const partition::Lease> lease)
     : env_(env),
       config_(config),
       views_(views),
       host_(host),
       applier_(applier),
       moves_(moves),
+      tiering_(tiering),
       lease_(std::move(lease)),
       cleaner_(cleaner_environment()),
       scrubber_(
@@ -52,7 +55,9 @@ Cleaner::Environment Housekeeping::cleaner_environment() {
   e.partitions = [this] {
     const meta::DisputedTopics disputed(views_.image(), meta::Deletion::compaction);
     std::vector<PartitionRef> all = views_.newest().hosted_partitions();
-    std::erase_if(all, [&](const PartitionRef& p) { return disputed.contains(p->name().topic); });
+    std::erase_if(all, [&](const PartitionRef& p) {
+      return disputed.contains(p->name().topic) || tiering_.delays_compaction(*p);
+    });
     return all;
   };
   e.may_begin = [clock = env_.cluster_clock, lease = lease_](Now now) {

@@ -20,12 +20,13 @@ namespace millrace::broker {
 class ImageApplier;
 class PartitionHost;
 class ReplicaMoves;
+class Tiering;
 class ViewPublisher;
 
 class Housekeeping {
  public:
   Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-               PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves,
+               PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves, const Tiering& tiering,
                std::shared_ptr<const partition::Lease> lease);
 
   /// Begins to watch the data directories and their free space. Call it when they are open.
@@ -70,6 +71,7 @@ class Housekeeping {
   PartitionHost& host_;
   ImageApplier& applier_;
   ReplicaMoves& moves_;
+  const Tiering& tiering_;
   // Without a session this broker may have missed a change of the settings, so it deletes and compacts nothing.
   const std::shared_ptr<const partition::Lease> lease_;
   Cleaner cleaner_;

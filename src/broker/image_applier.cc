@@ -75,6 +75,7 @@ struct ImageApplier::Change {
   std::vector<std::pair<PartitionRef, meta::Partition>> to_wake;  // at rest, and has other replicas now
   std::map<Uuid, std::vector<PartitionRef>> topics;               // new contents
   std::vector<Uuid> gone;
+  std::vector<meta::TierKey> to_restore;
   /// The replicas that were moved away come from a backup, and their new brokers may be restored next.
   bool keeps_moved = false;
   std::atomic<size_t> next_job{0};
@@ -215,8 +216,8 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
   row.resize(topic->partitions.size());
   for (const size_t i : numbers) {
     const meta::Partition& state = topic->partitions[i];
-    const std::shared_ptr<const partition::PartitionConfig> config =
-        configs.of(state, change.image->tier(id, PartitionId(static_cast<int32_t>(i))));
+    const meta::TierRef tier = change.image->tier(id, PartitionId(static_cast<int32_t>(i)));
+    const std::shared_ptr<const partition::PartitionConfig> config = configs.of(state, tier);
     if (!contains(state.replicas, config_.node_id)) {
       if (!row[i]) continue;
       // The replica was moved to another broker.
@@ -253,10 +254,12 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     partition::Partition::Leadership leadership = leadership_of(*change.image, state);
     if (membership_.is_registered(*change.image)) leadership.tier = config->tier;
     leadership.unclean_epoch = state.unclean_epoch;
+    if (row[i]) row[i]->configure(config, state.replicas.size());
+    const bool restores = leads && tier && tier->cut && (!row[i] || row[i]->restore().missing_from(*tier));
+    if (restores) change.to_restore.push_back({id, PartitionId(static_cast<int32_t>(i))});
     if (row[i]) {
-      row[i]->configure(config, state.replicas.size());
       row[i]->group_commit().sync_tail(*env_.control_loop);  // fsync may be on now: for earlier records, too
-      if (leads && !row[i]->as_leader().on_assignment(leadership))
+      if (leads && !restores && !row[i]->as_leader().on_assignment(leadership))
         change.to_lead.emplace_back(row[i], std::move(leadership));
       if (withheld) continue;
       if (row[i]->needs_opening() && state.replicas.size() > 1) {
@@ -271,7 +274,7 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
                        config,
                        std::move(leadership),
                        !membership_.is_registered(*change.image)};
-    spec.leads = leads;
+    spec.leads = leads && !restores;
     spec.directory = state.directory_of(config_.node_id);
     spec.has_peers = config_.has_peers();
     spec.expendable = !withheld && is_expendable(state);
@@ -524,6 +527,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
   std::vector<Uuid> changed = change->gone;
   for (const auto& [id, row] : change->topics) changed.push_back(id);
   events_.on_applied(changed);
+  for (const meta::TierKey& key : change->to_restore) events_.on_restore(key);
   if (change->published) change->published();
   // The trees of deleted topics are removed in the background.
   std::vector<std::string> trees = std::move(change->tombstones);

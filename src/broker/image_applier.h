@@ -31,6 +31,8 @@ class ImageApplier {
     std::function<void(const meta::Image&)> on_begin;
     /// Called when the image's view is published. `topics`: those that were deleted, or whose changes concern this broker.
     std::function<void(const std::vector<Uuid>& topics)> on_applied;
+    /// Called after that for a partition that this broker is to lead once its log is restored. plan_again() must then follow.
+    std::function<void(const meta::TierKey&)> on_restore;
   };
 
   ImageApplier(const BrokerEnvironment& env, const BrokerConfig& config, ViewPublisher& views,
@@ -43,6 +45,8 @@ class ImageApplier {
                     std::function<void()> published);
   /// Tries again to open partitions that lacked disk space, or whose damaged log is replaced by an empty one.
   void retry_unopened();
+  /// Queues a change of these topics without new metadata.
+  void plan_again(std::set<Uuid> topics);
   /// Call it when a replica has moved to another data directory.
   void on_moved(const partition::Partition& partition);
   /// No change begins while a moved replica switches to its new directory (ReplicaMoves::exchanging()). Call
@@ -65,8 +69,6 @@ class ImageApplier {
  private:
   struct Change;
 
-  /// Queues a change of these topics without new metadata.
-  void plan_again(std::set<Uuid> topics);
   void next_change();
   std::vector<size_t> partitions_to_plan(const Change& change, const meta::Topic& topic) const;
   void plan_topic(Change& change, const Uuid& id);

@@ -9,6 +9,7 @@
 #include "broker/forwarding.h"
 #include "broker/quorum/quorum.h"
 #include "broker/request/authorization.h"
+#include "broker/tiering/tiering.h"
 #include "ledger/quorum_messages.h"
 #include "ledger/raft_codec.h"
 #include "wire/headers.h"
@@ -75,6 +76,10 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     const ledger::JoinReply reply = api == ledger::kAutoJoinApi ? broker_.auto_join().on_request(*asked)
                                                                 : broker_.safe_stop().on_request(*asked);
     answer(request.responder, request.header, ledger::encode(reply));
+  } else if (api == ledger::kCutApi) {
+    const Result<tier::CutMessage> asked = tier::CutMessage::decode(request.body);
+    if (!asked.ok()) return refuse(asked.error().message);
+    answer(request.responder, request.header, broker_.tiering().on_cut_request(*asked).encode());
   } else if (api == ledger::kControllerApi) {
     Result<control::BrokerRequest> asked = control::decode_broker_request(request.body);
     if (!asked.ok()) return refuse(asked.error().message);

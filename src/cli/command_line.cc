@@ -95,6 +95,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_profile(*table);
   add_dump(*table);
   add_monitoring(*table);
+  add_store(*table);
   add_verify(*table);
   add_disk(*table);
   add_perf(*table);

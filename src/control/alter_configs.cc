@@ -334,7 +334,7 @@ Decision<AlterConfigsReply> Controller::alter_each(const Request& request, const
         if (!fine.ok()) return {fine.code(), fine.error().message};
       }
       record_changes(draft, r.resource, changes);
-      if (r.resource.type == ResourceType::topic) drop_disabled_tier(image_, draft, r.resource.name);
+      if (r.resource.type == ResourceType::topic) reset_switched_tier(image_, draft, r.resource.name);
       if (changes.contains(std::string(meta::kMinInsyncReplicas))) settle_min_isr(draft, r.resource);
       return {};
     };

@@ -11,6 +11,7 @@
 #include "base/uuid.h"
 #include "control/partitions/partition_index.h"
 #include "control/requests.h"
+#include "meta/image.h"
 #include "meta/records.h"
 
 namespace millrace::control {
@@ -183,7 +184,7 @@ struct UpdateFeaturesReply {
   std::vector<NamedOutcome> features;
 };
 
-/// A leader changes the state of a tiered partition; its start never goes back. A record without a state, which any broker may
+/// A leader changes the state of its partition in the object store. A tiered start never goes back. A record without a state, which any broker may
 /// send, says that the objects of a deleted topic are gone.
 struct CommitTier {
   BrokerId leader = kNoBroker;
@@ -194,8 +195,36 @@ struct CommitTier {
 };
 
 struct CommitTierReply {
-  Outcome
-      outcome;  // not_leader_or_follower, unknown_topic_or_partition, invalid_update_version, invalid_request
+  /// Errors: not_leader_or_follower, unknown_topic_or_partition, invalid_update_version, invalid_request.
+  Outcome outcome;
+};
+
+/// Begins, finishes or removes restore points. Beginning one removes an unfinished one, which then cannot be finished.
+/// Without records, the request only writes an entry, to which the broker's metadata can be compared.
+struct CommitPoints {
+  std::vector<meta::PointRecord> records{};
+};
+
+struct CommitPointsReply {
+  Outcome outcome;    // invalid_update_version, policy_violation
+  LogIndex index{0};  // metadata up to this entry have all changes from before the request
+};
+
+/// Creates topics whose first records are in the object store: a branch, one topic of a restore point, or a whole cluster.
+/// All of it is done, or nothing.
+struct RestoreTopics {
+  static constexpr size_t kBytesMax = size_t{48} << 20;  // as a snapshot
+
+  /// The topics with their ids, settings and cuts; of a partition, only the number of replicas and the leader epoch count. With
+  /// the id of another cluster, also its users, ACLs, quotas and other settings are taken, unless this cluster has its own.
+  meta::Image wanted;
+  Uuid source{};      ///< the topic of this cluster that has the objects; zero for another cluster
+  int64_t point = 0;  ///< the restore point that has the states; 0: those of `source` are taken now, and cut
+};
+
+struct RestoreTopicsReply {
+  /// Errors: those of CreateTopics; invalid_update_version (the source or the point has changed).
+  Outcome outcome;
 };
 
 }  // namespace millrace::control

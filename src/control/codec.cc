@@ -426,6 +426,58 @@ Result<BrokerReply> take(const pb::CommitTierAnswer& in) {
   return BrokerReply(std::move(m));
 }
 
+// --- backups ---
+
+void put(const CommitPoints& m, pb::BrokerRequest& request) {
+  const std::vector<meta::Record> records(m.records.begin(), m.records.end());
+  request.mutable_commit_points()->set_records(std::string(as_text(meta::encode_entry(records))));
+}
+
+Result<BrokerRequest> take(const pb::CommitPointsRequest& in) {
+  CommitPoints m;
+  TRY_ASSIGN(const std::vector<meta::Record> records, meta::decode_entry(as_bytes(in.records())));
+  for (const meta::Record& record : records) {
+    if (!std::holds_alternative<meta::PointRecord>(record)) return not_asked("not a restore point");
+    m.records.push_back(std::get<meta::PointRecord>(record));
+  }
+  return BrokerRequest(std::move(m));
+}
+
+void put(const CommitPointsReply& m, pb::BrokerReply& reply) {
+  put_outcome(m.outcome, *reply.mutable_commit_points()->mutable_outcome());
+  reply.mutable_commit_points()->set_index(m.index.v);
+}
+
+Result<BrokerReply> take(const pb::CommitPointsAnswer& in) {
+  CommitPointsReply m{{}, LogIndex(in.index())};
+  TRY(take_outcome(in.outcome(), m.outcome));
+  return BrokerReply(std::move(m));
+}
+
+void put(const RestoreTopics& m, pb::BrokerRequest& request) {
+  pb::RestoreTopicsRequest& out = *request.mutable_restore_topics();
+  out.set_wanted(std::string(as_text(meta::encode_snapshot(m.wanted))));
+  out.set_source(protobuf_uuid(m.source));
+  out.set_point(m.point);
+}
+
+Result<BrokerRequest> take(const pb::RestoreTopicsRequest& in) {
+  RestoreTopics m{{}, {}, in.point()};
+  TRY_ASSIGN(m.wanted, meta::decode_snapshot(as_bytes(in.wanted())));
+  TRY(take_uuid(in.source(), m.source));
+  return BrokerRequest(std::move(m));
+}
+
+void put(const RestoreTopicsReply& m, pb::BrokerReply& reply) {
+  put_outcome(m.outcome, *reply.mutable_restore_topics()->mutable_outcome());
+}
+
+Result<BrokerReply> take(const pb::RestoreTopicsAnswer& in) {
+  RestoreTopicsReply m;
+  TRY(take_outcome(in.outcome(), m.outcome));
+  return BrokerReply(std::move(m));
+}
+
 // --- alter partition ---
 
 void put(const AlterPartition& m, pb::BrokerRequest& request) {
@@ -591,6 +643,10 @@ Result<BrokerReply> take_reply(const pb::BrokerReply& in) {
       return take(in.new_topics());
     case pb::BrokerReply::kCommitTier:
       return take(in.commit_tier());
+    case pb::BrokerReply::kCommitPoints:
+      return take(in.commit_points());
+    case pb::BrokerReply::kRestoreTopics:
+      return take(in.restore_topics());
     case pb::BrokerReply::kRefused:
     case pb::BrokerReply::BODY_NOT_SET:
       break;
@@ -626,6 +682,10 @@ Result<BrokerRequest> decode_broker_request(ByteView bytes) {
       return take(in.new_topics());
     case pb::BrokerRequest::kCommitTier:
       return take(in.commit_tier());
+    case pb::BrokerRequest::kCommitPoints:
+      return take(in.commit_points());
+    case pb::BrokerRequest::kRestoreTopics:
+      return take(in.restore_topics());
     case pb::BrokerRequest::BODY_NOT_SET:
       break;
   }

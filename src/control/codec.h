@@ -13,11 +13,13 @@
 
 namespace millrace::control {
 
-using BrokerRequest = std::variant<RegisterBroker, BrokerHeartbeat, BrokerUnreachable, AssignDirectories,
-                                   AllocateProducerIds, AlterPartition, CreateTopics, CommitTier>;
-using BrokerReply = std::variant<RegisterBrokerReply, BrokerHeartbeatReply, BrokerUnreachableReply,
-                                 AssignDirectoriesReply, AllocateProducerIdsReply, AlterPartitionReply,
-                                 CreateTopicsReply, CommitTierReply>;  // in request order
+using BrokerRequest =
+    std::variant<RegisterBroker, BrokerHeartbeat, BrokerUnreachable, AssignDirectories, AllocateProducerIds,
+                 AlterPartition, CreateTopics, CommitTier, CommitPoints, RestoreTopics>;
+using BrokerReply =
+    std::variant<RegisterBrokerReply, BrokerHeartbeatReply, BrokerUnreachableReply, AssignDirectoriesReply,
+                 AllocateProducerIdsReply, AlterPartitionReply, CreateTopicsReply, CommitTierReply,
+                 CommitPointsReply, RestoreTopicsReply>;  // in request order
 
 namespace detail {
 template <class T, class Variant>

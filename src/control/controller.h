@@ -55,6 +55,7 @@ struct Limits {
   size_t users_total = 100'000;
   size_t quota_entities_total = 100'000;
   size_t name_bytes = 4'096;  // of a user or a quota entity, and of all principals of a token together
+  size_t restore_points = 100'000;
   size_t tokens_total = 50'000;
   size_t tokens_per_requester = 5'000;  // needed because every user may create tokens
 };
@@ -121,6 +122,8 @@ class Controller {
   /// Errors: broker_id_not_registered, stale_broker_epoch.
   Decision<AllocateProducerIdsReply> handle(const AllocateProducerIds& request, Now now);
   Decision<CommitTierReply> handle(const CommitTier& request, Now now);
+  Decision<CommitPointsReply> handle(const CommitPoints& request, Now now);
+  Decision<RestoreTopicsReply> handle(const RestoreTopics& request, Now now);
 
   // --- the cluster ---
 

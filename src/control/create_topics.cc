@@ -1,4 +1,6 @@
 // CreateTopics: each topic is created completely or not at all, independently of the others.
+#include "control/create_topics.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -27,23 +29,6 @@ int64_t default_replication_factor(const meta::ConfigView& own) {
   for (const meta::ConfigView& broker : own.of_brokers())
     factor = std::max(factor, broker.broker_number(kKey));
   return factor;
-}
-
-Status check_name(const meta::Image& image, const std::string& name) {
-  if (std::string fault = topic_name_fault(name); !fault.empty()) {
-    return cannot_create(ErrorCode::invalid_topic_exception, std::move(fault));
-  }
-  if (image.topic(name) != nullptr) {
-    return cannot_create(ErrorCode::topic_already_exists, fmt::format("Topic '{}' already exists.", name));
-  }
-  const std::vector<std::string> others = image.colliding_topics(name);
-  if (!others.empty()) {
-    return cannot_create(
-        ErrorCode::invalid_topic_exception,
-        fmt::format("Topic '{}' collides with existing topic: {} ('.' and '_' are the same in metric names)",
-                    name, others.front()));
-  }
-  return {};
 }
 
 Status check_topic_configs(const std::vector<NamedValue>& configs, size_t value_bytes_max) {
@@ -137,6 +122,23 @@ std::vector<DescribedConfig> describe(const meta::ConfigView& view, std::string_
 
 }  // namespace
 
+Status check_new_topic_name(const meta::Image& image, const std::string& name) {
+  if (std::string fault = topic_name_fault(name); !fault.empty()) {
+    return cannot_create(ErrorCode::invalid_topic_exception, std::move(fault));
+  }
+  if (image.topic(name) != nullptr) {
+    return cannot_create(ErrorCode::topic_already_exists, fmt::format("Topic '{}' already exists.", name));
+  }
+  const std::vector<std::string> others = image.colliding_topics(name);
+  if (!others.empty()) {
+    return cannot_create(
+        ErrorCode::invalid_topic_exception,
+        fmt::format("Topic '{}' collides with existing topic: {} ('.' and '_' are the same in metric names)",
+                    name, others.front()));
+  }
+  return {};
+}
+
 Decision<CreateTopicsReply> Controller::handle(const CreateTopics& request, const UuidSource& uuids, Now) {
   Decision<CreateTopicsReply> decision;
   std::map<std::string_view, size_t> named;
@@ -157,7 +159,7 @@ Decision<CreateTopicsReply> Controller::handle(const CreateTopics& request, cons
             fmt::format("A request may create at most {} topics", limits_.topics_per_request));
       }
       if (named[t.name] > 1) return cannot_create(ErrorCode::invalid_request, "Duplicate topic name.");
-      TRY(check_name(draft.image(), t.name));
+      TRY(check_new_topic_name(draft.image(), t.name));
       TRY(check_topic_configs(t.configs, limits_.config_value_bytes));
       const meta::ConfigView defaults = view(draft.image());
       const size_t left = std::min(

@@ -24,6 +24,15 @@ Status check_local_limit(std::string_view unit, int64_t local, int64_t total, bo
   return {};
 }
 
+bool is_being_restored(const meta::Image& image, const std::string& name) {
+  const meta::Topic* topic = image.topic(name);
+  for (size_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i) {
+    const meta::TierRef state = image.tier(topic->id, PartitionId(static_cast<int32_t>(i)));
+    if (state && state->cut) return true;
+  }
+  return false;
+}
+
 Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier& request) {
   meta::TierRecord record = request.record;
   const meta::Topic* topic = image.topic(record.topic_id);
@@ -40,7 +49,8 @@ Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier&
   const auto outdated = [] {
     return Error(ErrorCode::invalid_update_version, "the tiered records or their settings have changed");
   };
-  if (!meta::is_tiered(image, topic->name)) return outdated();
+  const bool is_tiered = meta::is_tiered(image, topic->name);
+  if (!is_tiered && !request.base_sequence) return outdated();
   const meta::TierRef known = image.tier(record.topic_id, record.partition);
   const meta::TierState current = known ? *known : meta::TierState();
   const Offset start = std::max(current.start, record.state->start);
@@ -48,11 +58,11 @@ Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier&
     record.state = current;
   } else if (*request.base_sequence != current.sequence) {
     return outdated();  // the collector may have deleted the objects of this request
-  } else if (current.empty() && !record.state->empty() &&
+  } else if (is_tiered && current.empty() && !current.cut && !record.state->empty() &&
              meta::topic_flag(image, topic->name, "remote.log.copy.disable")) {
     return outdated();  // the replicas no longer wait for uploads before they delete
   }
-  record.state->start = start;
+  if (is_tiered) record.state->start = start;
   return record;
 }
 
@@ -72,12 +82,13 @@ Decision<CommitTierReply> Controller::handle(const CommitTier& request, Now) {
 Status check_tiering(const meta::Image& before, const meta::Image& after, const meta::ConfigView& view,
                      const std::string& topic) {
   const bool was_tiered = meta::is_tiered(before, topic);
+  if (was_tiered != meta::is_tiered(after, topic) && is_being_restored(before, topic))
+    return wrong_tiering("remote.storage.enable cannot be changed while the topic is being restored");
   if (!meta::topic_flag(after, topic, "remote.storage.enable")) {
     if (!was_tiered || meta::topic_flag(after, topic, "remote.log.delete.on.disable")) return {};
     return wrong_tiering(
         "Switching off remote.storage.enable deletes the records that are only in the object store. To do "
-        "that, "
-        "also set remote.log.delete.on.disable=true. To keep them and stop uploading, set "
+        "that, also set remote.log.delete.on.disable=true. To keep them and stop uploading, set "
         "remote.log.copy.disable=true");
   }
   if (meta::is_coordinator_topic(topic)) return wrong_tiering(topic + " cannot use tiered storage");
@@ -98,8 +109,8 @@ Status check_tiering(const meta::Image& before, const meta::Image& after, const 
   return {};
 }
 
-void drop_disabled_tier(const meta::Image& before, Draft& draft, const std::string& topic) {
-  if (!meta::is_tiered(before, topic) || meta::is_tiered(draft.image(), topic)) return;
+void reset_switched_tier(const meta::Image& before, Draft& draft, const std::string& topic) {
+  if (meta::is_tiered(before, topic) == meta::is_tiered(draft.image(), topic)) return;
   const Uuid id = before.topic(topic)->id;
   before.tiers().scan(
       meta::TierKey{id, PartitionId(0)}, [&](const meta::TierKey& key, const meta::TierRef& state) {

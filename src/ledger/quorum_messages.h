@@ -32,6 +32,8 @@ inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPriv
 // These two take a MemberRequest, and are answered with a JoinReply.
 inline constexpr auto kAutoJoinApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 6);
 inline constexpr auto kSafeStopApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 7);
+/// Request and response are a tier::CutMessage.
+inline constexpr auto kCutApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 8);
 
 /// The file in the first data directory that says how the quorum of this node began (StoredIdentity).
 inline constexpr std::string_view kFoundingFile = "quorum-founding";

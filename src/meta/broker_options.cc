@@ -62,6 +62,36 @@ constexpr OptionDef kListedOptions[] = {
      .type = ConfigType::boolean,
      .default_value = "true",
      .doc = "Whether leadership moves back to the preferred replicas automatically."},
+    {.name = "backup.interval.ms",
+     .type = ConfigType::int64,
+     .default_value = "300000",
+     .doc = "Time between two restore points, if remote.log.storage.url is set. -1 switches backups off, so "
+            "that only tiered "
+            "topics are uploaded.",
+     .min = -1,
+     .mode = OptionMode::cluster_wide},
+    {.name = "backup.offset.topics",
+     .type = ConfigType::list,
+     .default_value = "offsets",
+     .doc = "Topics whose names contain one of these texts store positions in other data, as Connect's "
+            "offset topic does. A restore "
+            "point cuts them before other topics, so that no position is ahead of its records.",
+     .mode = OptionMode::cluster_wide},
+    {.name = "backup.retention.ms",
+     .type = ConfigType::int64,
+     .default_value = "86400000",
+     .doc = "How long restore points are kept, and with them the records that were deleted since. The newest "
+            "point is always kept, "
+            "unless backups are switched off.",
+     .min = 0,
+     .mode = OptionMode::cluster_wide},
+    {.name = "backup.schema.topics",
+     .type = ConfigType::list,
+     .default_value = "_schemas",
+     .doc = "Topics whose names contain one of these texts store schemas. A restore point cuts them after "
+            "other topics, so that no "
+            "record lacks its schema.",
+     .mode = OptionMode::cluster_wide},
     {.name = "bootstrap.users.file",
      .doc = "A file with the first SCRAM users of the cluster, one NAME=PASSWORD or NAME=CREDENTIAL (RFC "
             "5803) on each line. They are stored once, if the cluster has never had a user. Give all nodes "

@@ -164,6 +164,16 @@ struct Image::Applier {
     return {};
   }
 
+  Status operator()(const PointRecord& r) const {
+    if (r.point) {
+      image.points_.insert_or_assign(r.number, *r.point);
+    } else {
+      image.points_.erase(r.number);
+    }
+    image.last_point_number_ = std::max(image.last_point_number_, r.number);
+    return {};
+  }
+
   Status operator()(const ConfigRecord& r) const {
     if (r.key.empty()) return misfit("a configuration without a key");
     const std::shared_ptr<const ConfigValues>* at = image.configs_.find(r.resource);

@@ -80,9 +80,13 @@ class Image {
   /// collide.
   std::vector<std::string> colliding_topics(std::string_view name) const;
 
-  /// Null if the partition was never tiered. Deleted topics keep their states until their objects are gone.
+  /// Null if the partition was never uploaded. Deleted topics keep their states until their objects are gone.
   TierRef tier(const Uuid& topic_id, PartitionId partition) const;
   const PersistentMap<TierKey, TierRef, HashTierKey>& tiers() const { return tiers_; }
+  /// By number, the oldest first. Only the last one can be unfinished.
+  const PersistentMap<int64_t, RestorePoint>& points() const { return points_; }
+  /// The greatest number that a point has ever had; 0 if none was begun.
+  int64_t last_point_number() const { return last_point_number_; }
 
   const Broker* broker(BrokerId id) const;
   const PersistentMap<BrokerId, BrokerRef>& brokers() const { return brokers_; }
@@ -144,6 +148,8 @@ class Image {
   PersistentMap<Uuid, TopicRef> topics_by_id_;
   PersistentMap<std::string, std::vector<std::string>> collisions_;  // names with '.' as '_' -> real names
   PersistentMap<TierKey, TierRef, HashTierKey> tiers_;
+  PersistentMap<int64_t, RestorePoint> points_;
+  int64_t last_point_number_ = 0;
   PersistentMap<BrokerId, BrokerRef> brokers_;
   PersistentMap<ConfigResource, std::shared_ptr<const ConfigValues>, HashConfigResource> configs_;
   PersistentMap<std::string, int16_t> features_;

@@ -446,6 +446,17 @@ void put_record(const TierRecord& in, pb::Record& out) {
   }
   m.set_spared_after(in.state->spared_after);
   m.set_spared_to(in.state->spared_to);
+  m.set_compacted_end(in.state->compacted_end.v);
+  m.set_borrowed_end(in.state->borrowed.end.v);
+  m.set_copied_end(in.state->borrowed.copied_end.v);
+  for (const Uuid& lender : in.state->borrowed.topics) m.add_lenders(protobuf_uuid(lender));
+  if (!in.state->cut) return;
+  pb::Tier::Cut& cut = *m.mutable_cut();
+  cut.set_stable(in.state->cut->stable.v);
+  cut.set_end(in.state->cut->end.v);
+  cut.set_last_epoch(in.state->cut->last_epoch.v);
+  cut.set_leader_epoch(in.state->cut->leader_epoch.v);
+  cut.set_time_ms(in.state->cut->time_ms);
 }
 
 Result<Record> get_record(const pb::Tier& in) {
@@ -453,7 +464,10 @@ Result<Record> get_record(const pb::Tier& in) {
   TRY(uuid_from_pb(in.topic_id(), r.topic_id));
   if (!in.has_state()) return Record(std::move(r));
   const pb::Tier::State& m = in.state();
-  if (std::min({m.sequence(), m.start(), m.end()}) < 0 ||
+  const pb::Tier::Cut& cut = m.cut();
+  if (std::min({m.sequence(), m.start(), m.end(), cut.stable(), cut.time_ms()}) < 0 ||
+      cut.end() < cut.stable() || cut.leader_epoch() < 0 || cut.leader_epoch() > INT32_MAX - Cut::kEpochGap ||
+      static_cast<size_t>(m.lenders_size()) > Borrowed::kTopicsMax ||
       static_cast<size_t>(m.epochs_size()) > TierState::kEpochsMax)
     return corrupt_record("the state of a tiered partition is out of range");
   r.state = {m.sequence(),
@@ -464,9 +478,34 @@ Result<Record> get_record(const pb::Tier& in) {
              m.max_timestamp(),
              {},
              m.spared_after(),
-             m.spared_to()};
+             m.spared_to(),
+             Offset(m.compacted_end()),
+             {Offset(m.borrowed_end()), Offset(m.copied_end())}};
+  for (const std::string& lender : m.lenders())
+    TRY(uuid_from_pb(lender, r.state->borrowed.topics.emplace_back()));
+  if (m.has_cut())
+    r.state->cut = {Offset(cut.stable()), Offset(cut.end()), LeaderEpoch(cut.last_epoch()),
+                    LeaderEpoch(cut.leader_epoch()), cut.time_ms()};
   for (const pb::Tier::Epoch& e : m.epochs())
     r.state->epochs.push_back({LeaderEpoch(e.epoch()), Offset(e.start())});
+  return Record(std::move(r));
+}
+
+void put_record(const PointRecord& in, pb::Record& out) {
+  pb::Point& m = *out.mutable_point();
+  m.set_number(in.number);
+  m.set_removed(!in.point);
+  if (!in.point) return;
+  m.set_time_ms(in.point->time_ms);
+  m.set_key(in.point->object.key);
+  m.set_size(in.point->object.size);
+  m.set_crc(in.point->object.crc);
+  m.set_expires_with(in.point->expires_with);
+}
+
+Result<Record> get_record(const pb::Point& in) {
+  PointRecord r{in.number()};
+  if (!in.removed()) r.point = {in.time_ms(), {in.key(), 0, in.size(), in.crc()}, in.expires_with()};
   return Record(std::move(r));
 }
 
@@ -509,6 +548,8 @@ Result<Record> from_message(const pb::Record& in) {
       return get_record(in.quota());
     case pb::Record::kTier:
       return get_record(in.tier());
+    case pb::Record::kPoint:
+      return get_record(in.point());
     case pb::Record::KIND_NOT_SET:
       break;
   }

@@ -257,10 +257,19 @@ struct TierRecord {
   bool operator==(const TierRecord&) const = default;
 };
 
-using Record = std::variant<NoOpRecord, ClusterRecord, FeatureLevelRecord, TopicRecord, PartitionRecord,
-                            PartitionChangeRecord, RemoveTopicRecord, ConfigRecord, RegisterBrokerRecord,
-                            BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord, AclRecord,
-                            ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord, TierRecord>;
+/// Adds, replaces or removes a restore point. A number is never used again, and later points have greater ones.
+struct PointRecord {
+  static constexpr int16_t kLevel = kFormatTiering;
+  int64_t number = 0;
+  std::optional<RestorePoint> point = {};
+  bool operator==(const PointRecord&) const = default;
+};
+
+using Record =
+    std::variant<NoOpRecord, ClusterRecord, FeatureLevelRecord, TopicRecord, PartitionRecord,
+                 PartitionChangeRecord, RemoveTopicRecord, ConfigRecord, RegisterBrokerRecord,
+                 BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord, AclRecord,
+                 ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord, TierRecord, PointRecord>;
 
 /// Error: unsupported_version, with advice for the operator, if the format level `in_force` is below `needed`.
 Status check_format_level(int16_t in_force, int16_t needed);

@@ -38,6 +38,14 @@ std::optional<std::string> retention_value(const Image& image, BrokerId broker, 
   return one_spelling(option, config);
 }
 
+std::optional<std::string> cluster_retention_value(const Image& image, std::string_view key) {
+  std::optional<std::string> value;
+  image.brokers().for_each([&](BrokerId id, const BrokerRef& broker) {
+    if (!value || !broker->fenced) value = retention_value(image, id, broker->retention_defaults, key);
+  });
+  return value;
+}
+
 std::string describe_difference(const Image& image, std::string_view key) {
   BrokerId first = kNoBroker;
   std::string first_value, text;

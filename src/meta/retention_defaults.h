@@ -46,6 +46,9 @@ ConfigValues retention_defaults_of(const ConfigValues& settings);
 std::optional<std::string> retention_value(const Image& image, BrokerId broker, const ConfigValues& defaults,
                                            std::string_view key);
 
+/// The value of `key` on a broker that is not fenced, or else on any. nullopt if it is known for none.
+std::optional<std::string> cluster_retention_value(const Image& image, std::string_view key);
+
 /// For example "log.retention.ms is -1 on broker 1 and 5 on broker 2". Empty if the registered brokers agree.
 std::string describe_difference(const Image& image, std::string_view key);
 

@@ -93,6 +93,10 @@ void for_each_record(const Image& image, const std::function<void(Record)>& out)
   image.tiers().for_each([&](const TierKey& key, const TierRef& state) {
     out(TierRecord{key.topic_id, key.partition, *state});
   });
+  // This record removes nothing. Its only effect is to set last_point_number().
+  if (image.last_point_number() > 0) out(PointRecord{image.last_point_number()});
+  image.points().for_each(
+      [&](int64_t number, const RestorePoint& point) { out(PointRecord{number, point}); });
   for_each_security_record(image, out);
 }
 

@@ -1,13 +1,15 @@
-// What the metadata log knows about the records of one partition in the object store (tiered storage, KIP-405). An
-// object counts only if this state leads to it. The size of the state does not grow with the partition.
+// What the metadata log knows about the object store: the records of each partition (tiered storage, KIP-405, and backups), and
+// the restore points. An object counts only if these lead to it. The size of a state does not grow with its partition.
 #pragma once
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/uuid.h"
 
 namespace millrace::meta {
 
@@ -19,6 +21,35 @@ struct ObjectRange {
   uint32_t crc = 0;  ///< CRC-32C
 
   auto operator<=>(const ObjectRange&) const = default;
+};
+
+/// Where a copy of a partition ends: in a restore point, or in a branch.
+struct Cut {
+  /// The copy's first leader epoch is so far above `leader_epoch`, so that running clients accept it as the newer one.
+  static constexpr int32_t kEpochGap = 1'000;
+
+  Offset stable{
+      0};  ///< the last stable offset at that moment: all transactions that began below it ended below `end`
+  Offset end{0};                              ///< the high watermark
+  LeaderEpoch last_epoch = kNoLeaderEpoch;    ///< of the record before `end`; it identifies the history
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;  ///< of the leader that made the cut
+  int64_t time_ms = 0;
+
+  bool operator==(const Cut&) const = default;
+};
+
+/// The objects of other partitions that a branch or a restored partition uses. They hold its records below `end`.
+struct Borrowed {
+  static constexpr size_t kTopicsMax = 16;
+
+  Offset end{0};
+  /// The records in [copied_end, end) may still be in the folder of another cluster, from where they are being copied.
+  Offset copied_end{0};
+  std::vector<Uuid>
+      topics{};  ///< of this cluster; their partition of the same number must keep these objects
+
+  bool needs_copying() const { return copied_end < end; }
+  bool operator==(const Borrowed&) const = default;
 };
 
 struct TierState {
@@ -38,21 +69,40 @@ struct TierState {
   int64_t max_timestamp = -1;
   std::vector<Epoch> epochs{};  ///< the latest leader epochs of the records, ascending
   /// Objects whose sequence is in (spared_after, spared_to] have records that the brokers lost when they were restored
-  /// from a backup. They are kept until the topic is deleted or its tiering is switched off.
+  /// from a copy of their disks. They are kept until the topic is deleted or its tiering is switched off.
   int64_t spared_after = 0;
   int64_t spared_to = 0;
+  /// Compaction had removed records because of later ones below this offset, so a copy must not end before it.
+  Offset compacted_end{0};
+  Borrowed borrowed{};
+  /// In a restore point: the partition is restored up to here. In the metadata log: it is being restored, and its leader
+  /// has not uploaded anything yet. In both cases `end` is the cut's `stable`, and the manifest has the rest.
+  std::optional<Cut> cut{};
 
   bool empty() const { return start >= end; }
   /// No replica needs to keep the records below this offset.
   Offset covered_end() const { return std::max(start, end); }
   /// kNoLeaderEpoch if it is not known.
-  LeaderEpoch epoch_of(Offset offset) const {
-    const auto next = std::ranges::upper_bound(epochs, offset, {}, &Epoch::start);
-    return next == epochs.begin() ? kNoLeaderEpoch : std::prev(next)->epoch;
-  }
+  LeaderEpoch epoch_of(Offset offset) const;
+  /// Whether the manifest has all records below the cut that are not deleted, and of the same history.
+  bool reaches(const Cut& at) const;
+  /// The state of a copy that ends at the cut.
+  TierState cut_at(const Cut& at) const;
   bool operator==(const TierState&) const = default;
 };
 
 using TierRef = std::shared_ptr<const TierState>;
+
+/// The object of a restore point is a snapshot of the metadata, in which each partition that was backed up has a cut.
+struct RestorePoint {
+  int64_t time_ms = 0;
+  ObjectRange object{};  ///< without a key while the point is being written
+  /// A topic was restored from this point when that one was the newest. The points in between know neither the restored topic nor,
+  /// perhaps, its objects. So none of them may become the oldest, and they all expire together.
+  int64_t expires_with = 0;
+
+  bool is_finished() const { return !object.key.empty(); }
+  bool operator==(const RestorePoint&) const = default;
+};
 
 }  // namespace millrace::meta

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/contains.h"
+#include "meta/coordinator_topics.h"
 
 namespace millrace::meta {
 namespace {
@@ -116,11 +117,17 @@ TopicConfig topic_config(const ConfigView& view, std::string_view topic) {
   return c;
 }
 
-bool topic_flag(const Image& image, std::string_view topic, std::string_view key) {
+bool topic_flag(const Image& image, std::string_view topic, std::string_view key, bool otherwise) {
   const ConfigValues* values = image.topic_config(topic);
-  if (values == nullptr || !values->contains(key)) return false;
+  if (values == nullptr || !values->contains(key)) return otherwise;
   const Result<bool> flag = parse_config_bool(values->find(key)->second);
-  return flag && *flag;
+  return flag ? *flag : otherwise;
+}
+
+// A restore aborts all open transactions, so it has no use for their coordinators' state.
+bool is_backed_up(const Image& image, std::string_view topic) {
+  const bool uploads = !is_tiered(image, topic) || !topic_flag(image, topic, "remote.log.copy.disable");
+  return uploads && topic != kTransactionsTopic && topic_flag(image, topic, "backup.enable", true);
 }
 
 }  // namespace millrace::meta

@@ -80,11 +80,13 @@ struct TopicConfig {
 /// The configuration of `topic`, which need not exist, according to `view`.
 TopicConfig topic_config(const ConfigView& view, std::string_view topic);
 
-/// For a boolean key that is false unless the topic sets it.
-bool topic_flag(const Image& image, std::string_view topic, std::string_view key);
+/// For a boolean key that has the value `otherwise` unless the topic sets it.
+bool topic_flag(const Image& image, std::string_view topic, std::string_view key, bool otherwise = false);
 /// Below the format level of tiered storage, the key is left from a release in which it had no effect.
 inline bool is_tiered(const Image& image, std::string_view topic) {
   return topic_flag(image, topic, "remote.storage.enable") && image.format_level() >= kFormatTiering;
 }
+/// Whether restore points, if the cluster makes any, have the topic's records.
+bool is_backed_up(const Image& image, std::string_view topic);
 
 }  // namespace millrace::meta

@@ -70,6 +70,11 @@ std::string check_subject_strategy(std::string_view value) {
 }
 
 constexpr OptionDef kTopicOptions[] = {
+    {.name = "backup.enable",
+     .type = ConfigType::boolean,
+     .default_value = "true",
+     .doc = "Whether restore points include the topic's records. Otherwise it is restored empty.",
+     .millrace_only = true},
     {.name = "cleanup.policy",
      .type = ConfigType::list,
      .default_value = "delete",

@@ -20,8 +20,8 @@ Result<TimestampAnswer> LogLookup::search(EpochCheck check, const Search& find) 
     log_.mark_used();
     offsets = local_.offsets_locked();
     copy = log_->copy();
-    (void)copy->retention().advance_log_start(
-        offsets.log_start);  // the retention of the object store may be ahead
+    // The retention of the object store may be ahead.
+    (void)copy->retention().advance_log_start(offsets.log_start);
     log_.verified().begin_unverified_read();
     log_.forget_verified();
   }
@@ -119,11 +119,11 @@ Bytes LogLookup::tiered_producers() const {
   return below.size() == 0 ? Bytes() : below.encode_snapshot();
 }
 
-Backlog LogLookup::upload_backlog() const {
+Backlog LogLookup::upload_backlog(Offset uploaded_end) const {
   const std::lock_guard lock(local_.mutex());
   const Offsets offsets = local_.offsets_locked();
-  const meta::TierRef& tier = log_.config()->tier;
-  Backlog out{std::max(offsets.local_start, tier ? tier->covered_end() : Offset(0))};
+  Backlog out{std::max(offsets.local_start, uploaded_end)};
+  out.removals = log_.cuts();
   const auto add = [&](Offset begin, Offset end, uint64_t bytes) {
     out.local_bytes += bytes;
     if (end <= std::max(begin, out.from)) return;
@@ -135,6 +135,7 @@ Backlog LogLookup::upload_backlog() const {
   if (log_) {
     for (const auto& segment : log_->segment_list())
       add(segment->base_offset(), segment->next_offset(), segment->size_bytes());
+    out.horizon = log_->compactor().horizon();
     out.has_closed_segment = log_->segment_count() > 1 && out.from < log_->active_segment().base_offset;
   } else {
     add(offsets.local_start, offsets.log_end, log_.outline().bytes);

@@ -31,13 +31,15 @@ struct ActiveProducer {
   Offset last_offset = kNoOffset;
 };
 
-/// The records of a tiered partition that are not uploaded yet.
+/// The records of a partition that are not in the object store yet.
 struct Backlog {
   Offset from{0};
   uint64_t estimated_bytes = 0;
   uint64_t committed_bytes_min = 0;  ///< counts only whole segments below the high watermark
   bool has_closed_segment = false;
-  uint64_t local_bytes = 0;  ///< of the whole local log
+  uint64_t local_bytes = 0;          ///< of the whole local log
+  log::CompactionHorizon horizon{};  ///< of an open log
+  uint64_t removals = 0;             ///< see PartitionLog::cuts()
 };
 
 class LogLookup {
@@ -61,7 +63,7 @@ class LogLookup {
   /// A snapshot of the producers whose batches are only in the object store, for a replica that begins at the local start.
   /// Empty if there are none.
   Bytes tiered_producers() const;
-  Backlog upload_backlog() const;
+  Backlog upload_backlog(Offset uploaded_end) const;
 
  private:
   using Search =

@@ -21,6 +21,7 @@
 #include "partition/log_exchange.h"
 #include "partition/log_lookup.h"
 #include "partition/log_rest.h"
+#include "partition/log_restore.h"
 #include "partition/partition_compaction.h"
 #include "partition/partition_log.h"
 #include "partition/partition_retention.h"
@@ -83,6 +84,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   PartitionScrub scrub() { return {local_, log_, rest_}; }
   LogLookup lookup() { return {local_, log_, rest_}; }
   LogTruncation truncation() { return {local_, log_}; }
+  LogRestore restore() { return {local_, log_}; }
   LogExchange log_exchange() { return {local_, log_, commit_, rest_, compaction_}; }
 
   // --- role ---

@@ -17,6 +17,8 @@ enum class ControlType : int16_t {
   snapshot_footer = 4,
   kraft_version = 5,
   kraft_voters = 6,
+  seal =
+      10000,  // Millrace's own, without a producer: all earlier producers are forgotten (partition/log_restore.h)
 };
 
 struct EndTransactionMarker {

@@ -13,12 +13,15 @@ constexpr size_t kRemovalsAtOnce = 8;
 class Collection : public std::enable_shared_from_this<Collection> {
  public:
   Collection(io::Loop& loop, const RemoteStorage& storage, std::string folder, meta::TierState state,
-             std::function<void(Result<size_t>)> done)
+             std::vector<meta::ObjectRange> borrowers, std::function<void(Result<size_t>)> done)
       : loop_(loop),
         storage_(storage),
         folder_(std::move(folder)),
         state_(std::move(state)),
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        roots_(std::move(borrowers)) {
+    roots_.push_back(state_.manifest);
+  }
 
   void start() {
     retry_while_pending(
@@ -30,10 +33,18 @@ class Collection : public std::enable_shared_from_this<Collection> {
 
  private:
   Status mark(const WaiterRef& waiter) {
-    if (state_.manifest.key.empty()) return {};
+    for (; !roots_.empty(); roots_.pop_back()) {
+      if (!roots_.back().key.empty()) TRY(mark_from(roots_.back(), waiter));
+      manifest_.reset();
+      marked_ = 0;
+    }
+    return {};
+  }
+
+  Status mark_from(const meta::ObjectRange& root, const WaiterRef& waiter) {
     if (!manifest_) {
-      TRY_ASSIGN(manifest_, storage_.manifests->get(state_.manifest, waiter));
-      reached_.insert(state_.manifest.key);
+      TRY_ASSIGN(manifest_, storage_.manifests->get(root, waiter));
+      reached_.insert(root.key);
     }
     for (; marked_ < manifest_->extents.size(); ++marked_) {
       const Extent& extent = manifest_->extents[marked_];
@@ -93,6 +104,7 @@ class Collection : public std::enable_shared_from_this<Collection> {
   const meta::TierState state_;
   const std::function<void(Result<size_t>)> done_;
 
+  std::vector<meta::ObjectRange> roots_;  // the manifests that are not marked yet
   std::shared_ptr<const Manifest> manifest_;
   size_t marked_ = 0;  // extents of the manifest
   std::set<std::string> reached_;
@@ -109,9 +121,11 @@ class Collection : public std::enable_shared_from_this<Collection> {
 }  // namespace
 
 void collect(io::Loop& loop, const RemoteStorage& storage, std::string folder,
-             std::optional<meta::TierState> state, std::function<void(Result<size_t>)> done) {
+             std::optional<meta::TierState> state, std::vector<meta::ObjectRange> borrowers,
+             std::function<void(Result<size_t>)> done) {
   const meta::TierState deleted{.sequence = INT64_MAX};
-  std::make_shared<Collection>(loop, storage, std::move(folder), state.value_or(deleted), std::move(done))
+  std::make_shared<Collection>(loop, storage, std::move(folder), state.value_or(deleted),
+                               std::move(borrowers), std::move(done))
       ->start();
 }
 

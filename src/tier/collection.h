@@ -6,9 +6,11 @@
 
 namespace millrace::tier {
 
-/// `state` is any committed state of the partition, or nullopt if its topic was deleted. `done` gets the number of
-/// deleted objects. Nothing is deleted if the manifest or one of its pages cannot be read. Call it on `loop`.
+/// `state` is a committed state of the partition that no restore point precedes, or nullopt if its topic was deleted by then.
+/// `borrowers` are the manifests that its branches had at the same moment. `done` gets the number of deleted objects. Nothing is
+/// deleted if a manifest or a page cannot be read. Call it on `loop`.
 void collect(io::Loop& loop, const RemoteStorage& storage, std::string folder,
-             std::optional<meta::TierState> state, std::function<void(Result<size_t>)> done);
+             std::optional<meta::TierState> state, std::vector<meta::ObjectRange> borrowers,
+             std::function<void(Result<size_t>)> done);
 
 }  // namespace millrace::tier

@@ -16,6 +16,7 @@ Status ManifestEdit::unpack(size_t index, const RemoteStorage& storage, const Wa
 
 Status ManifestEdit::expire(const RetentionLimits& limits, const RemoteStorage& storage,
                             const WaiterRef& waiter) {
+  state_.start = std::max(state_.start, limits.start);
   while (!extents_.empty()) {
     const Extent& first = extents_.front();
     if (limits.expires(first, state_)) {
@@ -74,6 +75,27 @@ void ManifestEdit::append(const Batches& batches, int64_t now_ms, NewObject& pie
   piece.content.append(Slice(std::move(trailer)));
 }
 
+Result<std::vector<Extent*>> ManifestEdit::next_foreign_blocks(std::string_view own, size_t bytes_max,
+                                                               const RemoteStorage& storage,
+                                                               const WaiterRef& waiter) {
+  meta::Borrowed& borrowed = state_.borrowed;
+  auto next = std::ranges::upper_bound(extents_, borrowed.copied_end, {}, &Extent::end);
+  if (next != extents_.end() && next->is_page) {
+    TRY(unpack(static_cast<size_t>(next - extents_.begin()), storage, waiter));
+    next = std::ranges::upper_bound(extents_, borrowed.copied_end, {}, &Extent::end);
+  }
+  std::vector<Extent*> blocks;
+  for (size_t bytes = 0;
+       next != extents_.end() && !next->is_page && (bytes == 0 || bytes + next->range.size <= bytes_max);
+       ++next) {
+    if (next->range.key.starts_with(own)) continue;
+    blocks.push_back(&*next);
+    bytes += next->range.size;
+  }
+  borrowed.copied_end = next == extents_.end() ? borrowed.end : std::min(next->begin, borrowed.end);
+  return blocks;
+}
+
 std::vector<NewObject> ManifestEdit::finish(const Uuid& topic_id, PartitionId partition, size_t page_extents,
                                             const std::function<std::string(std::string_view)>& new_key) {
   std::vector<NewObject> objects;
@@ -87,16 +109,23 @@ std::vector<NewObject> ManifestEdit::finish(const Uuid& topic_id, PartitionId pa
   state_.bytes = all.bytes;
   state_.max_timestamp = all.max_timestamp;
   state_.manifest = {};
+  state_.cut.reset();
+  if (extents_.empty() || all.begin >= state_.borrowed.end) state_.borrowed = {};
   if (extents_.empty()) return objects;
 
   // The first block stays in the manifest, where it shows when retention has work to do.
-  const auto loose =
-      std::find_if(extents_.rbegin(), extents_.rend() - 1, std::mem_fn(&Extent::is_page)).base();
-  if (static_cast<size_t>(extents_.end() - loose) >= page_extents) {
-    const Manifest page{{loose, extents_.end()}};
-    extents_.erase(loose, extents_.end());
-    extents_.emplace_back(Extent::spanning(page.extents)).range = add(kPageSuffix, page);
+  std::vector<Extent> packed;
+  size_t loose = 0;
+  for (Extent& extent : extents_) {
+    loose = extent.is_page || packed.empty() ? 0 : loose + 1;
+    packed.push_back(std::move(extent));
+    if (loose < page_extents) continue;
+    const auto first = packed.end() - static_cast<ptrdiff_t>(std::exchange(loose, 0));
+    const Manifest page{{first, packed.end()}};
+    packed.erase(first, packed.end());
+    packed.emplace_back(Extent::spanning(page.extents)).range = add(kPageSuffix, page);
   }
+  extents_ = std::move(packed);
   state_.manifest = add(kManifestSuffix, {extents_, meta::TierRecord{topic_id, partition, state_}});
   return objects;
 }

@@ -9,10 +9,11 @@ namespace millrace::tier {
 struct RetentionLimits {
   int64_t timestamp_min = INT64_MIN;  ///< by retention.ms
   uint64_t bytes_min = UINT64_MAX;    ///< retention.bytes, less the bytes that are only on the brokers
+  Offset start{0};                    ///< the log start, if the topic is only backed up
 
   /// Whether `oldest`, the first extent of `state`, is no longer needed.
   bool expires(const Extent& oldest, const meta::TierState& state) const {
-    return oldest.end <= state.start || oldest.retention_timestamp < timestamp_min ||
+    return oldest.end <= std::max(start, state.start) || oldest.retention_timestamp < timestamp_min ||
            state.bytes - std::min(state.bytes, oldest.bytes) >= bytes_min;
   }
 };
@@ -38,6 +39,10 @@ class ManifestEdit {
   Status truncate(Offset end, const RemoteStorage& storage, const WaiterRef& waiter);
   /// Adds a block to `piece`. `batches` are verified, and were read at state().covered_end().
   void append(const Batches& batches, int64_t now_ms, NewObject& piece);
+  /// The next blocks, of about `bytes_max`, that state().borrowed has in another folder than `own`. The caller replaces their
+  /// ranges. Advances `copied_end` beyond them.
+  Result<std::vector<Extent*>> next_foreign_blocks(std::string_view own, size_t bytes_max,
+                                                   const RemoteStorage& storage, const WaiterRef& waiter);
   /// Sets state().manifest. Returns the new pages, and then the manifest; nothing if no block is left.
   std::vector<NewObject> finish(const Uuid& topic_id, PartitionId partition, size_t page_extents,
                                 const std::function<std::string(std::string_view suffix)>& new_key);

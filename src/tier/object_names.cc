@@ -8,12 +8,16 @@
 
 namespace millrace::tier {
 
+std::string cluster_folder(const Uuid& cluster) {
+  return hex_of(cluster.bytes) + "/";
+}
+
 std::string brokers_folder(const Uuid& cluster) {
-  return hex_of(cluster.bytes) + "/brokers/";
+  return cluster_folder(cluster) + "brokers/";
 }
 
 std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition) {
-  return fmt::format("{}/t/{}/{}/", hex_of(cluster.bytes), hex_of(topic.bytes), partition.v);
+  return fmt::format("{}t/{}/{}/", cluster_folder(cluster), hex_of(topic.bytes), partition.v);
 }
 
 std::string sequence_prefix(std::string_view folder, int64_t sequence) {
@@ -30,6 +34,22 @@ std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key
   const bool fits = take_prefix(key, folder) && decode_hex(take_until(key, '-'), sequence) &&
                     decode_hex(take_until(key, '-'), epoch) && decode_hex(take_until(key, '.'), random);
   return fits ? std::optional(static_cast<int64_t>(big_endian(sequence))) : std::nullopt;
+}
+
+std::string points_folder(const Uuid& cluster) {
+  return cluster_folder(cluster) + "points/";
+}
+
+std::string point_key(const Uuid& cluster, PointName name) {
+  return fmt::format("{}{:012x}-{:012x}.point", points_folder(cluster), name.number, name.time_ms);
+}
+
+std::optional<PointName> point_name_of(const Uuid& cluster, std::string_view key) {
+  uint8_t number[6], time[6];
+  const bool fits = take_prefix(key, points_folder(cluster)) && decode_hex(take_until(key, '-'), number) &&
+                    decode_hex(take_until(key, '.'), time) && key == "point";
+  if (!fits) return std::nullopt;
+  return PointName{static_cast<int64_t>(big_endian(number)), static_cast<int64_t>(big_endian(time))};
 }
 
 }  // namespace millrace::tier

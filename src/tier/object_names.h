@@ -1,6 +1,7 @@
 // The keys of tiered storage. Ids and numbers in the name of an object are hexadecimal, so that names sort by sequence.
 //
 //   CLUSTER/brokers/ID                                        shows that this broker uses this store
+//   CLUSTER/points/NUMBER-TIME.point                          a restore point
 //   CLUSTER/t/TOPIC_ID/PARTITION/SEQUENCE-EPOCH-RANDOM.piece  or .page, or .manifest
 #pragma once
 
@@ -16,6 +17,7 @@ inline constexpr std::string_view kPieceSuffix = ".piece";
 inline constexpr std::string_view kPageSuffix = ".page";
 inline constexpr std::string_view kManifestSuffix = ".manifest";
 
+std::string cluster_folder(const Uuid& cluster);
 std::string brokers_folder(const Uuid& cluster);
 std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition);
 /// All keys of this sequence begin with the result.
@@ -24,5 +26,14 @@ std::string object_key(std::string_view folder, int64_t sequence, LeaderEpoch ep
                        std::string_view suffix);
 /// nullopt if `key` is not a result of object_key() for this folder.
 std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key);
+
+struct PointName {
+  int64_t number = 0;
+  int64_t time_ms = 0;
+};
+std::string points_folder(const Uuid& cluster);
+std::string point_key(const Uuid& cluster, PointName name);
+/// nullopt if `key` is not a result of point_key() for this cluster.
+std::optional<PointName> point_name_of(const Uuid& cluster, std::string_view key);
 
 }  // namespace millrace::tier

@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 
+#include "base/binary/crc32c.h"
 #include "tier/object_names.h"
 
 namespace millrace::tier {
@@ -13,7 +14,7 @@ namespace {
 constexpr int64_t kManifestTimeoutMs = 60'000;
 constexpr size_t kCandidatesMax = 16;
 
-/// The steps that upload() and reconcile() share.
+/// The steps that all changes share.
 class Change : public std::enable_shared_from_this<Change> {
  public:
   explicit Change(LeaderContext leader) : leader_(std::move(leader)) {}
@@ -45,6 +46,12 @@ class Change : public std::enable_shared_from_this<Change> {
   Status load(const WaiterRef& waiter) {
     if (leader_.state.empty()) return {};
     const auto manifest = leader_.storage.manifests->get(leader_.state.manifest, waiter);
+    // The metadata come from an old copy of the disks, and the retention has removed everything since.
+    if (manifest.code() == ErrorCode::not_found && leader_.state.max_timestamp >= 0 &&
+        leader_.state.max_timestamp < leader_.limits.timestamp_min) {
+      edit_.state().start = leader_.state.end;
+      return {};
+    }
     if (!manifest)
       return Error(manifest.code(), fmt::format("{} (it lists the records before offset {})",
                                                 manifest.error().message, leader_.state.end.v));
@@ -82,44 +89,85 @@ class Change : public std::enable_shared_from_this<Change> {
 
 class Upload final : public Change {
  public:
-  Upload(LeaderContext leader, Offset upload_end, int64_t now_ms, std::function<void(Result<Uploaded>)> done)
-      : Change(std::move(leader)), upload_end_(upload_end), now_ms_(now_ms), done_(std::move(done)) {}
+  Upload(LeaderContext leader, UploadKind kind, int64_t now_ms, std::function<void(Result<Uploaded>)> done)
+      : Change(std::move(leader)), kind_(kind), now_ms_(now_ms), done_(std::move(done)) {}
 
-  void start(RetentionLimits limits) {
-    if (!leader_.state.empty() && leader_.state.end < leader_.local_start) {
+  void start() {
+    if (kind_ == UploadKind::replace) return replace();
+    if (leader_.is_tiered && !leader_.state.empty() && leader_.state.end < leader_.local_start) {
       return finish(
           Error(ErrorCode::corrupt,
                 fmt::format("the offsets {} to {} are neither on this broker nor in the object store; see "
                             "\"Missing or damaged objects\" in docs/operating/tiered-storage.md",
                             leader_.state.end.v, leader_.local_start.v - 1)));
     }
-    await([this](const WaiterRef& waiter) { return load(waiter); }, then([this, limits] { expire(limits); }));
+    await([this](const WaiterRef& waiter) { return load(waiter); }, after_reading([this] { trim(); }));
   }
 
  private:
-  void expire(RetentionLimits limits) {
+  /// As then(), but a backup whose manifest or page is lost is replaced.
+  std::function<void(Status)> after_reading(std::function<void()> next) {
+    return [this, next = then(std::move(next))](const Status& status) {
+      const bool is_lost = status.code() == ErrorCode::not_found || status.code() == ErrorCode::corrupt;
+      is_lost && !leader_.is_tiered ? replace() : next(status);
+    };
+  }
+
+  void replace() {
+    kind_ = UploadKind::replace;
+    edit_ = ManifestEdit({.start = leader_.local_start, .end = leader_.local_start}, {});
+    piece_.content = {};
+    read_block();
+  }
+
+  void trim() {
     if (leader_.state.empty()) edit_.state().start = std::max(leader_.state.start, leader_.local_start);
-    await([this, limits](const WaiterRef& waiter) { return edit_.expire(limits, leader_.storage, waiter); },
-          then([this] { read_block(); }));
+    await(
+        [this](const WaiterRef& waiter) -> Status {
+          if (leader_.state.cut && edit_.oldest())
+            TRY(edit_.truncate(leader_.state.end, leader_.storage, waiter));
+          return edit_.expire(leader_.limits, leader_.storage, waiter);
+        },
+        after_reading([this] { read_block(); }));
   }
 
   void read_block() {
     const Offset from = edit_.state().covered_end();
-    const Sizes& sizes = leader_.sizes;
-    if (from >= upload_end_ || bytes_ + sizes.block_bytes > sizes.piece_bytes) return write();
-    leader_.read(from, sizes.block_bytes, then([this](const Batches& batches) {
-                   if (batches.bytes.empty()) return write();
-                   bytes_ += batches.bytes.size();
-                   edit_.append(batches, now_ms_, piece_);
-                   read_block();
-                 }));
+    if (kind_ == UploadKind::none || from >= leader_.stable_end) return write();
+    if (piece_.content.size() + leader_.sizes.block_bytes > leader_.sizes.piece_bytes &&
+        piece_.content.size() > 0)
+      return takes_all_ ? put_piece() : write();
+    leader_.read(from, leader_.sizes.block_bytes,
+                 then([this, from](const LocalBatches& read) { add(from, read); }));
+  }
+
+  // Blocks that were uploaded before a tombstone or a marker was removed would bring back what it has deleted.
+  void add(Offset from, const LocalBatches& read) {
+    if (!leader_.is_tiered && read.horizon.removed_end > from) {
+      if (kind_ != UploadKind::replace) return replace();
+      if (read.removals != leader_.removals)
+        return finish(Error(ErrorCode::cancelled, "compaction has removed tombstones during the upload"));
+      takes_all_ = true;
+    }
+    if (read.batches.bytes.empty()) return takes_all_ ? finish(ErrorCode::offset_not_available) : write();
+    if (read.horizon.compacted_end > from)
+      edit_.state().compacted_end = std::max(edit_.state().compacted_end, read.horizon.compacted_end);
+    bytes_ += read.batches.bytes.size();
+    edit_.append(read.batches, now_ms_, piece_);
+    read_block();
+  }
+
+  void put_piece() {
+    NewObject full = std::exchange(piece_, {new_key(kPieceSuffix)});
+    leader_.storage.store.put(full.key, std::move(full.content), leader_.loop,
+                              then([this] { read_block(); }));
   }
 
   void write() {
     const bool drops_blocks =
         edit_.oldest() ? edit_.state() != leader_.state : !leader_.state.manifest.key.empty();
-    if (bytes_ == 0 && !drops_blocks) return finish({});
-    if (bytes_ > 0) objects_.push_back(std::move(piece_));
+    if (bytes_ == 0 && !drops_blocks && kind_ != UploadKind::replace && !leader_.state.cut) return finish({});
+    if (piece_.content.size() > 0) objects_.push_back(std::move(piece_));
     store_and_commit();
   }
 
@@ -128,9 +176,66 @@ class Upload final : public Change {
     done_(Uploaded{bytes_, edit_.oldest()});
   }
 
-  const Offset upload_end_;
+  UploadKind kind_;
   const int64_t now_ms_;
   const std::function<void(Result<Uploaded>)> done_;
+  // Until the seal is in the store, a new leader may need the records of the cut.
+  bool takes_all_ = leader_.state.cut.has_value();
+  NewObject piece_{new_key(kPieceSuffix)};
+  uint64_t bytes_ = 0;
+};
+
+class BorrowedCopy final : public Change {
+ public:
+  BorrowedCopy(LeaderContext leader, std::string own, std::function<void(Result<Uploaded>)> done)
+      : Change(std::move(leader)), own_(std::move(own)), done_(std::move(done)) {}
+
+  void start() {
+    await(
+        [this](const WaiterRef& waiter) -> Status {
+          TRY(load(waiter));
+          TRY_ASSIGN(blocks_,
+                     edit_.next_foreign_blocks(own_, leader_.sizes.piece_bytes, leader_.storage, waiter));
+          return {};
+        },
+        then([this] { copy(0); }));
+  }
+
+ private:
+  void copy(size_t index) {
+    if (index == blocks_.size()) {
+      bytes_ = piece_.content.size();
+      if (bytes_ > 0) objects_.push_back(std::move(piece_));
+      return store_and_commit();
+    }
+    meta::ObjectRange& range = blocks_[index]->range;
+    const auto fail = [this, &range](ErrorCode code, std::string_view why) {
+      finish(Error(
+          code, fmt::format("the object {} of the restored cluster cannot be copied: {}", range.key, why)));
+    };
+    if (range.size == 0 || range.size > kRangeBytesMax)
+      return fail(ErrorCode::corrupt, "its size is impossible");
+    leader_.storage.store.get(
+        range.key, range.position, range.size, leader_.loop,
+        [this, self = shared_from_this(), &range, index, fail](const Result<Slice>& bytes) {
+          if (!bytes) return fail(bytes.code(), bytes.error().message);
+          if (bytes->size() != range.size || crc32c(bytes->view()) != range.crc)
+            return fail(ErrorCode::corrupt, "the checksum does not match");
+          range.key = piece_.key;
+          range.position = piece_.content.size();
+          piece_.content.append(*bytes);
+          copy(index + 1);
+        });
+  }
+
+  void finish(const Status& status) override {
+    if (!status) return done_(status.error());
+    done_(Uploaded{bytes_, edit_.oldest()});
+  }
+
+  const std::string own_;
+  const std::function<void(Result<Uploaded>)> done_;
+  std::vector<Extent*> blocks_;
   NewObject piece_{new_key(kPieceSuffix)};
   uint64_t bytes_ = 0;
 };
@@ -220,12 +325,17 @@ class Reconciliation final : public Change {
 
 }  // namespace
 
-void upload(LeaderContext leader, RetentionLimits limits, Offset upload_end, int64_t now_ms,
+void upload(LeaderContext leader, UploadKind kind, int64_t now_ms,
             std::function<void(Result<Uploaded>)> done) {
-  std::make_shared<Upload>(std::move(leader), upload_end, now_ms, std::move(done))->start(limits);
+  std::make_shared<Upload>(std::move(leader), kind, now_ms, std::move(done))->start();
+}
+
+void copy_borrowed(LeaderContext leader, std::string own, std::function<void(Result<Uploaded>)> done) {
+  std::make_shared<BorrowedCopy>(std::move(leader), std::move(own), std::move(done))->start();
 }
 
 void reconcile(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done) {
+  if (!leader.is_tiered) return has_state ? done({}) : leader.commit(leader.state, std::move(done));
   std::make_shared<Reconciliation>(std::move(leader), has_state, log_end, std::move(done))->start();
 }
 

@@ -14,7 +14,7 @@ inline constexpr int8_t kReportResource = 77;
 // Resource names.
 inline constexpr std::string_view kMetricsReport = "metrics";  // the text of /metrics
 inline constexpr std::string_view kLogReport = "log";          // the latest lines of the program log
-/// One JSON object for each tiered topic: `topic` and the members of broker::TieredTopic.
+/// One line for each topic in the object store; client/admin/tier_status.cc reads it.
 inline constexpr std::string_view kTierReport = "tier";
 
 }  // namespace millrace

@@ -95,19 +95,26 @@ std::vector<std::shared_ptr<Runner>> local_runners(const View& view, Coordinator
   return runners;
 }
 
+/// Like ask_runner(), but called on the runner's loop.
+template <class Runner, class Request, class Context, class Done>
+void submit_to_runner(io::Loop& home, Runner& runner, const Request& request, const Context& context,
+                      Done done) {
+  runner.submit(request, context, [&home, done = std::move(done)](typename Runner::Answer answer) mutable {
+    if (home.is_here()) {
+      done(std::move(answer));
+      return;
+    }
+    home.post([done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
+  });
+}
+
 /// Sends a request to `runner`; `done` gets a Runner::Answer on the loop `home`.
 template <class Runner, class Request, class Context, class Done>
 void ask_runner(io::Loop& home, const std::shared_ptr<Runner>& runner, Request request, Context context,
                 Done done) {
   runner->loop().post([runner, &home, request = std::move(request), context = std::move(context),
                        done = std::move(done)]() mutable {
-    runner->submit(request, context, [&home, done = std::move(done)](typename Runner::Answer answer) mutable {
-      if (home.is_here()) {
-        done(std::move(answer));
-        return;
-      }
-      home.post([done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
-    });
+    submit_to_runner(home, *runner, request, context, std::move(done));
   });
 }
 

@@ -17,6 +17,7 @@ struct AlterShareGroupOffsetsRequest;
 struct AlterUserScramCredentialsRequest;
 struct ApiVersionsRequest;
 struct ApiVersionsResponse;
+struct BackupRequest;
 struct ConsumerGroupDescribeRequest;
 struct ConsumerGroupHeartbeatRequest;
 struct CreateAclsRequest;
@@ -165,6 +166,7 @@ void handle(Call call, wire::DescribeQuorumRequest& request);
 void handle(Call call, wire::ListPartitionReassignmentsRequest& request);
 void handle(Call call, wire::AlterPartitionReassignmentsRequest& request);
 void handle(Call call, wire::ElectLeadersRequest& request);
+void handle(Call call, wire::BackupRequest& request);
 
 /// The reply to an ApiVersions request of an unknown version; it is sent in the v0 layout.
 wire::ApiVersionsResponse unsupported_api_versions();

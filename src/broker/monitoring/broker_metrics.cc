@@ -104,7 +104,7 @@ LoopMetrics register_loop_metrics(MetricsRegistry& m) {
                  "Requests refused by closing the connection: unknown, unserved or unparsable.");
   for (const wire::ApiInfo& api : wire::all_apis()) {
     if (!api.served()) continue;
-    ApiMetrics& a = s.apis[static_cast<size_t>(api.key)];
+    ApiMetrics& a = s.apis[slot_of(api.key)];
     const Labels labels{{"api", std::string(api.name)}};
     a.requests = &m.counter("millrace_requests_total", "Requests answered.", labels);
     a.latency = &m.histogram("millrace_request_seconds",

@@ -35,21 +35,22 @@ void answer_report(Call call, const std::string& name) {
   const BrokerEnvironment& env = call.broker().environment();
   if (name == kLogReport && env.recent_log)
     return reply_with_report(call, name, ErrorCode::none, env.recent_log());
-  if (name == kTierReport)
-    return reply_with_report(call, name, ErrorCode::none, call.broker().tiering().report());
-  if (name != kMetricsReport) return reply_with_report(call, name, ErrorCode::invalid_request);
+  if (name != kMetricsReport && name != kTierReport)
+    return reply_with_report(call, name, ErrorCode::invalid_request);
 
-  // Metrics are computed on the control loop, which also sends heartbeats. Requests that arrive meanwhile share
+  // These reports are computed on the control loop, which also sends heartbeats. Requests that arrive meanwhile share
   // one computation, so that clients cannot fill the queue of that loop.
   LoopState& state = call.loop_state();
-  state.metrics_waits.push_back([name, shared = share(std::move(call))](std::string_view text) {
+  auto& waits = state.report_waits[name];
+  waits.push_back([name, shared = share(std::move(call))](std::string_view text) {
     reply_with_report(*shared, name, ErrorCode::none, text);
   });
-  if (state.metrics_waits.size() > 1) return;
-  env.control_loop->post([&env, &state] {
-    state.loop->post([&state, text = env.metrics->expose()] {
-      for (const auto& reply : std::exchange(state.metrics_waits, {})) reply(text);
-    });
+  if (waits.size() > 1) return;
+  env.control_loop->post([&env, &state, name] {
+    state.loop->post(
+        [&state, name, text = name == kTierReport ? state.broker.tiering().report() : env.metrics->expose()] {
+          for (const auto& reply : std::exchange(state.report_waits[name], {})) reply(text);
+        });
   });
 }
 

@@ -83,7 +83,7 @@ void Call::finish(Payload framed) {
 }
 
 void Call::record_latency() {
-  const ApiMetrics& m = loop_state_->metrics.apis[static_cast<size_t>(api_->key)];
+  const ApiMetrics& m = loop_state_->metrics.apis[slot_of(api_->key)];
   if (m.requests == nullptr) return;
   m.requests->add();
   m.latency->observe_ns(broker().environment().clock->mono_ns() - start_ns_);

@@ -43,8 +43,7 @@ class HandlerContext {
   HandlerContext(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                  PartitionHost& host, Quorum& quorum, ControllerChannel& controller,
                  AutomaticTopics& automatic_topics, ProducerIds& producer_ids, Replication& replication,
-                 ReplicaMoves& moves, Housekeeping& housekeeping, const Tiering& tiering,
-                 partition::Lease& lease);
+                 ReplicaMoves& moves, Housekeeping& housekeeping, Tiering& tiering, partition::Lease& lease);
 
   const BrokerEnvironment& environment() const { return env_; }
   const BrokerConfig& config() const { return config_; }
@@ -95,7 +94,8 @@ class HandlerContext {
   const PartitionHost& host() const { return host_; }
   /// On the control loop.
   const ReplicaMoves& moves() const { return moves_; }
-  const Tiering& tiering() const { return tiering_; }
+  /// On the control loop, except for its functions that are marked "any thread".
+  Tiering& tiering() { return tiering_; }
   /// Moves the replica on this broker to the data directory `path`, while it serves. Errors:
   /// log_dir_not_found, kafka_storage_error (one of the two directories is offline), invalid_topic_exception
   /// (the topic name is too long for the directory name of the copy), replica_not_available (this broker has
@@ -114,7 +114,7 @@ class HandlerContext {
   Replication& replication_;
   ReplicaMoves& moves_;
   Housekeeping& housekeeping_;
-  const Tiering& tiering_;
+  Tiering& tiering_;
   partition::Lease& lease_;
   const std::shared_ptr<ColdReadBudget> cold_reads_;
   const std::shared_ptr<ColdReadBudget> last_cold_reads_;

@@ -17,6 +17,7 @@
 #include "io/loop.h"
 #include "record/codec.h"
 #include "security/acls/audit_log.h"
+#include "wire/api_key.h"
 
 namespace millrace::broker {
 
@@ -29,7 +30,13 @@ class ShareSessions;
 class ShareStateChannel;
 class TxnProduces;
 
-inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
+inline constexpr size_t kKafkaApiSlots = 96;  // every Kafka api key is below this
+inline constexpr size_t kApiSlots = kKafkaApiSlots + 1;
+
+/// The place of an API in tables. Millrace's own one comes after Kafka's.
+constexpr size_t slot_of(wire::ApiKey key) {
+  return key == wire::ApiKey::backup ? kKafkaApiSlots : static_cast<size_t>(key);
+}
 
 struct ApiMetrics {
   Counter* requests = nullptr;
@@ -96,7 +103,8 @@ struct LoopState {
   /// Each follower's latest waiting fetch, by broker id.
   std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};
   ViewWaits view_waits{};
-  std::vector<std::function<void(std::string_view)>> metrics_waits{};  // see broker/monitoring/reports.cc
+  /// By the name of the report; see broker/monitoring/reports.cc.
+  std::map<std::string, std::vector<std::function<void(std::string_view)>>> report_waits{};
   std::shared_ptr<AppendQueue> appends{};
   RefusedBatches refused_batches{};
   std::shared_ptr<BrokerRequests> requests{};         // null until requests_of() is called

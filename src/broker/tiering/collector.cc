@@ -5,23 +5,15 @@
 #include "broker/tiering/tier_commit.h"
 #include "tier/collection.h"
 #include "tier/object_names.h"
+#include "tier/restore_points.h"
 
 namespace millrace::broker {
 namespace {
 
-constexpr uint64_t kPassesUntilFullPass =
-    24;  // which also finds the object of a put that has arrived very late
+// A full pass also finds the object of a put that has arrived very late.
+constexpr uint64_t kPassesUntilFullPass = 24;
 
 }  // namespace
-
-// In a wrong store it would find nothing, and have the topics forgotten.
-bool Collector::collects_deleted_topics() {
-  std::vector<BrokerId> live;
-  views_.image().brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
-    if (!broker->fenced) live.push_back(id);
-  });
-  return !live.empty() && live.front() == config_.node_id && peers_.check(live);
-}
 
 void Collector::step() {
   const meta::Image& image = views_.image();
@@ -29,19 +21,40 @@ void Collector::step() {
   const int64_t interval_ms = config_.setting_int(image, "remote.log.collect.ms");
   if (interval_ms < 0) waiting_.clear();
   if (is_running_ || interval_ms < 0 || now_ms - last_pass_ms_ < interval_ms) return;
+  const tier::RestorePoints points = tier::finished_points(image);
+  if (points.empty() && !image.points().empty()) return;  // the first point is being written
   last_pass_ms_ = now_ms;
   has_warned_ = false;
   if (++passes_ % kPassesUntilFullPass == 0) clean_at_.clear();
-  std::erase_if(clean_at_, [&](const auto& entry) {
-    const auto& [topic, partition] = entry.first;
-    const meta::TierRef state = image.tier(topic, partition);
-    return state == nullptr || state->sequence != entry.second || image.topic(topic) == nullptr;
+  if (points.empty()) return begin_pass(image);
+  is_running_ = true;
+  tier::load_point(*env_.control_loop, *env_.disk, env_.remote->store, points.begin()->second,
+                   [this](const Result<meta::Image>& root) {
+                     is_running_ = false;
+                     root ? begin_pass(*root) : warn(root.error());
+                   });
+}
+
+void Collector::begin_pass(const meta::Image& root) {
+  std::map<meta::TierKey, std::vector<meta::ObjectRange>> borrowers;
+  root.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
+    if (root.topic(key.topic_id) == nullptr) return;
+    for (const Uuid& lender : state->borrowed.topics)
+      borrowers[{lender, key.partition}].push_back(state->manifest);
   });
-  const bool takes_deleted = collects_deleted_topics();
-  image.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef&) {
+  const meta::Image& image = views_.image();
+  // In a wrong store this broker would find nothing, and have the topics forgotten.
+  const bool takes_deleted = peers_.is_first_of_live(image) && peers_.check_live(image);
+  const std::map<meta::TierKey, int64_t> was_clean = std::exchange(clean_at_, {});
+  root.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     const meta::Partition* partition = image.partition(key.topic_id, key.partition);
     const bool is_mine = partition == nullptr ? takes_deleted : partition->leader == config_.node_id;
-    if (is_mine && !clean_at_.contains(key)) waiting_.push_back(key);
+    if (!is_mine || image.tier(key.topic_id, key.partition) == nullptr) return;
+    const bool is_deleted = root.topic(key.topic_id) == nullptr;
+    if (const auto clean = was_clean.find(key);
+        !is_deleted && clean != was_clean.end() && clean->second == state->sequence)
+      return void(clean_at_.insert(*clean));
+    waiting_.push_back({key, is_deleted ? std::nullopt : std::optional(*state), std::move(borrowers[key])});
   });
   collect_next();
 }
@@ -50,25 +63,26 @@ void Collector::step() {
 void Collector::collect_next() {
   is_running_ = !waiting_.empty() && !stopping_;
   if (!is_running_) return;
-  const meta::TierKey key = waiting_.back();
+  const Job job = std::move(waiting_.back());
   waiting_.pop_back();
-  const meta::Image& image = views_.image();
   const auto next = [this] { env_.control_loop->post([this] { collect_next(); }); };
-  const meta::TierRef known = image.tier(key.topic_id, key.partition);
-  if (known == nullptr) return next();
-  const auto state = image.topic(key.topic_id) == nullptr ? std::nullopt : std::optional(*known);
-  const auto done = [this, key, state, next](const Result<size_t>& removed) {
-    if (!removed && !std::exchange(has_warned_, true))
-      env_.trace.named("tier").warn("unused objects were not deleted: {}", removed.error().message);
-    if (!removed || *removed > 0 || stopping_) return next();
-    if (!state)
-      return commit_tier(controller_, *env_.control_loop, {.record = {key.topic_id, key.partition}},
+  const auto done = [this, job, next](const Result<size_t>& removed) {
+    if (!removed) warn(removed.error());
+    if (!removed || *removed > 0 || !job.borrowers.empty() || stopping_) return next();
+    if (!job.state)
+      return commit_tier(controller_, *env_.control_loop, {.record = {job.key.topic_id, job.key.partition}},
                          [next](const Status&) { next(); });
-    clean_at_[key] = state->sequence;
+    clean_at_[job.key] = job.state->sequence;
     next();
   };
   tier::collect(*env_.control_loop, *env_.remote,
-                tier::partition_folder(image.cluster_id(), key.topic_id, key.partition), state, done);
+                tier::partition_folder(views_.image().cluster_id(), job.key.topic_id, job.key.partition),
+                job.state, job.borrowers, done);
+}
+
+void Collector::warn(const Error& error) {
+  if (!std::exchange(has_warned_, true))
+    env_.trace.named("tier").warn("unused objects were not deleted: {}", error.message);
 }
 
 }  // namespace millrace::broker

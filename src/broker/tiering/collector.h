@@ -1,5 +1,8 @@
 // Decides when the garbage of a partition is deleted from the object store (tier/collection.h). A leader does that for its
 // partitions that have changed, and the live broker with the lowest id for deleted topics. Runs on the control loop.
+//
+// A pass judges by one image of the metadata: that of the oldest restore point, or else the current one. Whatever a later state,
+// point or branch needs is either reached from that image, or was written after it.
 #pragma once
 
 #include <map>
@@ -23,8 +26,15 @@ class Collector {
   void begin_stop() { stopping_ = true; }
 
  private:
-  bool collects_deleted_topics();
+  struct Job {
+    meta::TierKey key;
+    std::optional<meta::TierState> state;  // nullopt: the topic was deleted
+    std::vector<meta::ObjectRange> borrowers;
+  };
+
+  void begin_pass(const meta::Image& root);
   void collect_next();
+  void warn(const Error& error);
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
@@ -32,7 +42,7 @@ class Collector {
   ControllerChannel& controller_;
   StorePeers& peers_;
   std::map<meta::TierKey, int64_t> clean_at_;  // the sequence at which a pass found no garbage
-  std::vector<meta::TierKey> waiting_;
+  std::vector<Job> waiting_;
   int64_t last_pass_ms_ = env_.clock->now().mono_ms;
   uint64_t passes_ = 0;
   bool is_running_ = false;

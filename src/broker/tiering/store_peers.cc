@@ -5,6 +5,17 @@
 #include "tier/object_names.h"
 
 namespace millrace::broker {
+namespace {
+
+std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
+  std::vector<BrokerId> live;
+  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
+    if (!broker->fenced) live.push_back(id);
+  });
+  return live;
+}
+
+}  // namespace
 
 void StorePeers::step(const Uuid& cluster) {
   if (is_busy_ || !std::exchange(is_needed_, false)) return;
@@ -36,6 +47,9 @@ Status StorePeers::check(const std::vector<BrokerId>& brokers) {
     if (seen_.contains(folder_ + std::to_string(id.v))) continue;
     is_needed_ = true;
     TRY(status_);
+    if (!seen_.contains(folder_ + std::to_string(self_.v)))
+      return Error(ErrorCode::timed_out,
+                   fmt::format("broker {} still waits for the first answer of the object store", self_.v));
     return Error(ErrorCode::invalid_config,
                  fmt::format("broker {} has not written to the object store of broker {}. Check that "
                              "remote.log.storage.url names the same bucket or shared folder on all brokers, "
@@ -43,6 +57,15 @@ Status StorePeers::check(const std::vector<BrokerId>& brokers) {
                              id.v, self_.v));
   }
   return {};
+}
+
+Status StorePeers::check_live(const meta::Image& image) {
+  return check(unfenced_brokers(image));
+}
+
+bool StorePeers::is_first_of_live(const meta::Image& image) const {
+  const std::vector<BrokerId> live = unfenced_brokers(image);
+  return !live.empty() && live.front() == self_;
 }
 
 }  // namespace millrace::broker

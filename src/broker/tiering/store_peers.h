@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "base/uuid.h"
 #include "io/object_store.h"
+#include "meta/image.h"
 
 namespace millrace::broker {
 
@@ -20,6 +21,10 @@ class StorePeers {
   void step(const Uuid& cluster);
   /// Fails unless the objects of all these brokers were seen. The next step() then looks again.
   Status check(const std::vector<BrokerId>& brokers);
+  /// The check for all brokers that are not fenced.
+  Status check_live(const meta::Image& image);
+  /// Whether this broker does the work that concerns no single partition: it has the lowest id of those that are not fenced.
+  bool is_first_of_live(const meta::Image& image) const;
   /// The outcome of the last request.
   const Status& status() const { return status_; }
 

@@ -1,6 +1,5 @@
 #include "broker/tiering/tiering.h"
 
-#include "base/strings/json_string.h"
 #include "broker/request/view_publisher.h"
 
 namespace millrace::broker {
@@ -11,7 +10,7 @@ constexpr int64_t kTierWarningMs = 30'000;
 
 }  // namespace
 
-Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller)
+Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Peers& nodes)
     : store(*owner.env_.object_store, *owner.env_.metrics),
       remote(store, *owner.env_.clock, owner.config_.tier_sizes.cache_bytes,
              [&owner](const Error& error) {
@@ -20,35 +19,49 @@ Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller)
                owner.read_problem_ms_ = owner.env_.clock->now().mono_ms;
              }),
       peers(*owner.env_.control_loop, store, owner.config_.node_id),
-      collector(owner.env_, owner.config_, owner.views_, controller, peers) {}
+      collector(owner.env_, owner.config_, owner.views_, controller, peers),
+      points({owner.env_, owner.config_, owner.views_, controller, nodes,
+              [&owner](const tier::CutMessage& request) { return owner.on_cut_request(request); }},
+             peers) {}
 
 Tiering::Tiering(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-                 ControllerChannel& controller, const partition::Lease& lease)
+                 ControllerChannel& controller, Peers& peers, ImageApplier& applier,
+                 const partition::Lease& lease)
     : env_(env),
       config_(config),
       views_(views),
-      with_store_(env.object_store == nullptr ? nullptr : std::make_unique<WithStore>(*this, controller)),
-      uploads_(env, config, views, controller, lease, with_store_ ? &with_store_->peers : nullptr) {
+      with_store_(env.object_store == nullptr ? nullptr
+                                              : std::make_unique<WithStore>(*this, controller, peers)),
+      uploads_(env, config, views, controller, lease, with_store_ ? &with_store_->peers : nullptr),
+      downloads_(env, config, views, applier) {
   register_metrics();
 }
 
 void Tiering::begin_stop() {
   stopping_ = true;
   uploads_.begin_stop();
-  if (with_store_) with_store_->collector.begin_stop();
+  downloads_.begin_stop();
+  if (!with_store_) return;
+  with_store_->collector.begin_stop();
+  with_store_->points.begin_stop();
+}
+
+void Tiering::refresh() {
+  refreshed_at_ = views_.image().applied_index();
+  if (!with_store_ && views_.image().tiers().empty() && views_.newest().tiered.empty())
+    return topics_.clear();
+  topics_ = uploads_.step();
+  downloads_.report(topics_);
 }
 
 void Tiering::step() {
   if (stopping_) return;
   const meta::Image& image = views_.image();
-  if (!views_.newest().tiered.empty() || !topics_.empty()) {
-    std::map<std::string, TieredTopic> topics = uploads_.step();
-    const std::lock_guard lock(mutex_);
-    topics_.swap(topics);
-  }
+  refresh();
   if (with_store_) {
     with_store_->peers.step(image.cluster_id());
     with_store_->collector.step();
+    with_store_->points.step();
     with_store_->remote.blocks->set_rate(
         config_.setting_int(image, "remote.log.manager.fetch.max.bytes.per.second"));
     with_store_->remote.blocks->expire();
@@ -69,19 +82,19 @@ std::string Tiering::problem() const {
   }
   if (with_store_ && !with_store_->peers.status())
     return "the object store cannot be used: " + with_store_->peers.status().error().message;
+  if (with_store_ && !with_store_->points.problem().empty()) return with_store_->points.problem();
   const std::lock_guard lock(mutex_);
   return env_.clock->now().mono_ms - read_problem_ms_ < kReadProblemShownMs ? read_problem_ : "";
 }
 
-std::string Tiering::report() const {
-  const std::lock_guard lock(mutex_);
+std::string Tiering::report() {
+  if (refreshed_at_ && *refreshed_at_ != views_.image().applied_index() && !stopping_) refresh();
   std::string text;
   for (const auto& [name, t] : topics_) {
-    text += fmt::format(
-        R"({{"topic":{},"partitions":{},"local_bytes":{},"remote_bytes":{},"waiting_bytes":{},"lag_ms":{},"problem":{}}})"
-        "\n",
-        json_quoted(name), t.partitions, t.local_bytes, t.remote_bytes, t.waiting_bytes, t.lag_ms,
-        json_quoted(t.problem));
+    std::string problem = t.problem;
+    std::ranges::replace(problem, '\n', ' ');
+    text += fmt::format("{} {} {} {} {} {} {} {} {}\n", name, t.partitions, t.local_bytes, t.remote_bytes,
+                        t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, problem);
   }
   return text;
 }
@@ -100,8 +113,14 @@ void Tiering::register_metrics() {
             "Estimated bytes of these partitions that are not yet uploaded.", &TieredTopic::waiting_bytes, 1);
   per_topic("millrace_tier_upload_lag_seconds", "The longest time for which an upload has been due.",
             &TieredTopic::lag_ms, 0.001);
+  env_.metrics->gauge("millrace_backup_age_seconds",
+                      "The age of the newest restore point, or else the time since this broker's start.",
+                      [this](MetricsRegistry::Samples& samples) {
+                        if (with_store_ && makes_backups(config_, views_.image()))
+                          samples.push_back({{}, static_cast<double>(with_store_->points.age_ms()) / 1'000});
+                      });
   env_.metrics->single_gauge("millrace_tier_failing",
-                             "1 while uploads to the object store or reads from it fail.",
+                             "1 while uploads, reads from the object store or restore points fail.",
                              [this] { return problem().empty() ? 0.0 : 1.0; });
 }
 

@@ -1,7 +1,10 @@
-// The background work of tiered storage on one broker, and what operators see of it. Runs on the control loop.
-// docs/internals/tiered-storage.md has the design.
+// The work of one broker with the object store, and what operators see of it: tiered storage here, and backups in ../backup. Runs
+// on the control loop. docs/internals/tiered-storage.md has the design.
 #pragma once
 
+#include "broker/backup/cut_participant.h"
+#include "broker/backup/downloads.h"
+#include "broker/backup/point_maker.h"
 #include "broker/tiering/collector.h"
 #include "broker/tiering/metered_store.h"
 #include "broker/tiering/store_peers.h"
@@ -12,29 +15,45 @@ namespace millrace::broker {
 class Tiering {
  public:
   Tiering(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-          ControllerChannel& controller, const partition::Lease& lease);
+          ControllerChannel& controller, Peers& peers, ImageApplier& applier, const partition::Lease& lease);
 
   /// Null if the broker has no object store.
   const tier::RemoteStorage* remote() const { return with_store_ ? &with_store_->remote : nullptr; }
+  /// The same. From any thread.
+  PointMaker* points() { return with_store_ ? &with_store_->points : nullptr; }
   /// Call it once the broker has registered, because its metadata may be old before that.
   void start() { step(); }
   void begin_stop();
-  /// Why uploads or reads fail; empty if they do not.
+
+  /// See ImageApplier::Events::on_restore.
+  void restore(const meta::TierKey& partition) { downloads_.add(partition); }
+  tier::CutMessage on_cut_request(const tier::CutMessage& request) {
+    return participant_.on_request(request);
+  }
+  /// Whether transaction coordinators must wait with new commits. From any thread.
+  bool holds_commits() const { return participant_.holds_commits(); }
+  bool delays_compaction(const partition::Partition& partition) const {
+    return uploads_.delays_compaction(partition);
+  }
+
+  /// Why uploads, reads or restore points fail; empty if they do not.
   std::string problem() const;
-  /// The text of kTierReport (base/monitoring/broker_report.h). From any thread.
-  std::string report() const;
+  /// The text of kTierReport (base/monitoring/broker_report.h), as of the current metadata.
+  std::string report();
 
  private:
   struct WithStore {
-    WithStore(Tiering& owner, ControllerChannel& controller);
+    WithStore(Tiering& owner, ControllerChannel& controller, Peers& nodes);
 
     MeteredStore store;
     tier::RemoteStorage remote;
     StorePeers peers;
     Collector collector;
+    PointMaker points;
   };
 
   void step();
+  void refresh();
   void register_metrics();
 
   const BrokerEnvironment& env_;
@@ -42,11 +61,14 @@ class Tiering {
   const ViewPublisher& views_;
   const std::unique_ptr<WithStore> with_store_;
   Uploads uploads_;
+  CutParticipant participant_{env_, views_, uploads_};
+  Downloads downloads_;
   int64_t next_warning_ms_ = 0;
   bool stopping_ = false;
+  std::map<std::string, TieredTopic> topics_;
+  std::optional<LogIndex> refreshed_at_;  // the metadata that `topics_` shows; nullopt before start()
 
   mutable std::mutex mutex_;
-  std::map<std::string, TieredTopic> topics_;  // changed only on the control loop
   std::string read_problem_;
   int64_t read_problem_ms_ = 0;
 };

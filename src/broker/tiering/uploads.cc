@@ -14,24 +14,34 @@ namespace {
 constexpr int64_t kUploadBackoffMsMax = 30'000;
 // Shorter failures are normal when leaders or the controller change.
 constexpr int64_t kUploadProblemAfterMs = 5'000;
+constexpr int64_t kCutWantedMs = 10'000;
+
+bool has_objects(const meta::TierRef& state) {
+  return state && (state->cut || !state->manifest.key.empty());
+}
 
 void read_stable(const BrokerEnvironment& env, const PartitionRef& partition, LeaderEpoch epoch, Offset from,
-                 size_t bytes_max, std::function<void(Result<tier::Batches>)> done) {
-  const auto read = std::make_shared<Result<partition::Fetched>>(ErrorCode::unknown_server_error);
+                 size_t bytes_max, std::function<void(Result<tier::LocalBatches>)> done) {
+  const auto read = std::make_shared<Result<tier::LocalBatches>>(ErrorCode::unknown_server_error);
+  const auto work = [=]() -> Result<tier::LocalBatches> {
+    partition::Offsets offsets;
+    TRY_ASSIGN(
+        partition::Fetched fetched,
+        partition->fetch_cold(from, bytes_max, true, partition::Isolation::read_committed, {epoch}, offsets));
+    const partition::Backlog after = partition->lookup().upload_backlog(from);
+    return tier::LocalBatches{
+        {Slice(std::move(fetched.verified)), std::move(fetched.aborted)}, after.horizon, after.removals};
+  };
   env.disk->run(
-      *env.control_loop,
-      [=] {
-        partition::Offsets offsets;
-        *read = partition->fetch_cold(from, bytes_max, true, partition::Isolation::read_committed, {epoch},
-                                      offsets);
-      },
-      [read, done = std::move(done)] {
-        if (!*read) return done(read->error());
-        done(tier::Batches{Slice(std::move((*read)->verified)), std::move((*read)->aborted)});
-      });
+      *env.control_loop, [read, work] { *read = work(); },
+      [read, done = std::move(done)] { done(std::move(*read)); });
 }
 
 }  // namespace
+
+bool makes_backups(const BrokerConfig& config, const meta::Image& image) {
+  return image.format_level() >= meta::kFormatTiering && config.setting_int(image, "backup.interval.ms") >= 0;
+}
 
 Uploads::Uploads(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                  ControllerChannel& controller, const partition::Lease& lease, StorePeers* peers)
@@ -41,29 +51,40 @@ int64_t Uploads::setting(std::string_view key) const {
   return config_.setting_int(views_.image(), key);
 }
 
+Uploads::Use Uploads::use_of(const std::string& topic) const {
+  if (meta::is_tiered(views_.image(), topic)) return Use::tier;
+  return makes_backups_ && meta::is_backed_up(views_.image(), topic) ? Use::backup : Use::none;
+}
+
 std::map<std::string, TieredTopic> Uploads::step() {
   const View& view = views_.newest();
   const meta::DisputedTopics disputed(*view.image, meta::Deletion::retention);
   disputed_.clear();
   upload_interval_ms_ = setting("remote.log.upload.interval.ms");
+  makes_backups_ = peers_ != nullptr && makes_backups(config_, *view.image);
   const int64_t rate = setting("remote.log.manager.copy.max.bytes.per.second");
   if (std::exchange(rate_, rate) != rate) throttled_until_ms_ = 0;
 
   std::map<std::string, TieredTopic> topics;
   std::map<meta::TierKey, LedRef> before = std::exchange(led_, {});
-  view.tiered.for_each([&](const Uuid& id, const std::string& name) {
-    TieredTopic& topic = topics[name];
-    if (disputed.contains(name)) disputed_.insert(name);
-    for (int32_t next = 0; const meta::Partition& state : view.image->topic(id)->partitions) {
-      const meta::TierKey key{id, PartitionId(next++)};
-      const PartitionRef* hosted = view.partition(id, key.partition.v);
-      if (state.leader != config_.node_id || hosted == nullptr) continue;
+  view.image->topics().for_each([&](const std::string& name, const meta::TopicRef& known) {
+    const Use use = use_of(name);
+    TieredTopic topic;
+    if (use == Use::tier && disputed.contains(name)) disputed_.insert(name);
+    for (int32_t next = 0; const meta::Partition& state : known->partitions) {
+      const meta::TierKey key{known->id, PartitionId(next++)};
+      if (state.leader != config_.node_id) continue;
+      const PartitionRef* hosted = view.partition(known->id, key.partition.v);
+      if (hosted == nullptr || (use == Use::none && (peers_ == nullptr || !has_objects(view.image->tier(
+                                                                              known->id, key.partition)))))
+        continue;
       LedRef& led = led_[key] = before[key];
-      if (!led || led->partition != *hosted || led->epoch != state.leader_epoch)
+      if (!led || led->partition != *hosted || led->epoch != state.leader_epoch || led->use != use)
         led = std::make_shared<Led>(
-            Led{*hosted, state.leader_epoch, (*hosted)->as_follower().start_of(state.leader_epoch)});
+            Led{*hosted, state.leader_epoch, (*hosted)->as_follower().start_of(state.leader_epoch), use});
       look(led, topic);
     }
+    if (use != Use::none) topics[name] = std::move(topic);
   });
   before.clear();
   std::erase_if(queue_, [](const auto& led) { return led.expired(); });
@@ -71,55 +92,107 @@ std::map<std::string, TieredTopic> Uploads::step() {
   return topics;
 }
 
+std::string Uploads::hurry(const tier::CutPositions& positions) {
+  TieredTopic all;
+  if (std::ranges::any_of(positions, [this](const auto& wanted) { return !led_.contains(wanted.first); }))
+    step();
+  for (const auto& [key, position] : positions) {
+    const auto found = led_.find(key);
+    if (found == led_.end()) continue;
+    found->second->cut_end = std::max(found->second->cut_end, position.cut.end);
+    found->second->cut_until_ms = env_.clock->now().mono_ms + kCutWantedMs;
+    look(found->second, all);
+  }
+  start_next();
+  return all.problem;
+}
+
+bool Uploads::delays_compaction(const partition::Partition& partition) const {
+  const auto found = led_.find({partition.topic_id(), partition.name().partition});
+  if (found == led_.end() || !found->second->problem.empty()) return false;
+  return found->second->is_queued || env_.clock->now().mono_ms < found->second->cut_until_ms;
+}
+
+Result<Uploads::Progress> Uploads::progress_of(const Led& led) const {
+  Progress now{views_.image().tier(led.key().topic_id, led.key().partition), {}, {}};
+  TRY_ASSIGN(now.offsets, led.partition->offsets({led.epoch}));
+  // The partition gets new settings a moment before the view has them.
+  if (led.partition->config()->tiering.has_value() != (led.use == Use::tier) ||
+      use_of(led.partition->name().topic) != led.use)
+    return Error(ErrorCode::invalid_update_version, "its settings have changed");
+  const meta::TierState* state = now.known.get();
+  now.backlog = led.partition->lookup().upload_backlog(state != nullptr ? state->covered_end() : Offset(0));
+  if (led.use == Use::tier || state == nullptr) return now;
+  const bool continues =
+      state->empty()
+          ? state->start <= now.offsets.local_start
+          : state->end > now.offsets.local_start && state->end <= now.offsets.log_end &&
+                led.partition->lookup().epoch_of(state->end - 1) == state->epoch_of(state->end - 1);
+  const bool is_bloated = now.backlog.horizon.compacted_end > Offset(0) &&
+                          state->bytes > 2 * now.backlog.local_bytes + config_.tier_sizes.block_bytes;
+  // A restored log is uploaded again, so that its backup does not depend on the source's.
+  now.must_replace = !continues || is_bloated || state->cut;
+  if (now.must_replace) now.backlog = led.partition->lookup().upload_backlog(Offset(0));
+  return now;
+}
+
 void Uploads::look(const LedRef& led, TieredTopic& topic) {
-  const Result<partition::Offsets> offsets = led->partition->offsets({led->epoch});
-  const auto config = led->partition->config();
-  if (!offsets || !config->tiering) return;
+  const Result<Progress> progress = progress_of(*led);
+  if (!progress) return;
+  const auto& [known, offsets, backlog, must_replace] = *progress;
   const int64_t now_ms = env_.clock->now().mono_ms;
-  const partition::Backlog backlog = led->partition->lookup().upload_backlog();
-  note_due_records(*led, *offsets, backlog);
+  note_due_records(*led, *progress);
   const bool must_upload = led->due_end > backlog.from;
+  const bool borrows = known && known->borrowed.needs_copying();
 
   ++topic.partitions;
+  topic.borrowing += borrows ? 1u : 0u;
   topic.local_bytes += backlog.local_bytes;
-  topic.remote_bytes += config->tier ? config->tier->bytes : 0;
+  topic.remote_bytes += known ? known->bytes : 0;
   topic.waiting_bytes += backlog.estimated_bytes;
   if (must_upload) topic.lag_ms = std::max(topic.lag_ms, now_ms - led->due_since_ms);
   if (!led->problem.empty() && now_ms - led->failing_since_ms >= kUploadProblemAfterMs)
     topic.problem = led->problem;
 
   if (led->is_queued || now_ms < led->retry_at_ms || lease_.session_over(now_ms)) return;
-  const bool must_expire = led->oldest && config->tier && now_ms >= led->retention_due_ms &&
-                           limits_of(*led, backlog).expires(*led->oldest, *config->tier);
-  led->is_queued = !led->knows_oldest || must_upload || must_expire;
+  // Until a new leader has committed in its epoch, the end of its log is not certain, and neither is a seal.
+  const bool is_restored = known && known->cut;
+  if ((is_restored || must_replace) && !offsets.end_known) return;
+  const bool is_unknown = !led->knows_oldest && (led->use == Use::tier || has_objects(known));
+  led->is_queued = is_unknown || must_upload || must_expire(*led, *progress) || must_replace || is_restored ||
+                   borrows || led->use == Use::none;
   if (led->is_queued) queue_.push_back(led);
 }
 
 // Each upload costs two requests, so few records wait unless they keep a segment on the disk.
-void Uploads::note_due_records(Led& led, const partition::Offsets& offsets,
-                               const partition::Backlog& backlog) const {
+void Uploads::note_due_records(Led& led, const Progress& progress) const {
   const int64_t now_ms = env_.clock->now().mono_ms;
   const auto config = led.partition->config();
-  if (std::exchange(led.stable_end, offsets.last_stable) != offsets.last_stable) led.stable_since_ms = now_ms;
-  if (backlog.from >= offsets.last_stable || !config->tiering || !config->tiering->uploads) {
+  const Offset stable_end = progress.offsets.last_stable;
+  const partition::Backlog& backlog = progress.backlog;
+  if (std::exchange(led.stable_end, stable_end) != stable_end) led.stable_since_ms = now_ms;
+  if (backlog.from >= led.cut_end) led.cut_until_ms = 0;
+  if (backlog.from >= stable_end || (config->tiering && !config->tiering->uploads)) {
     led.waiting_since_ms.reset();
     led.due_end = Offset(0);
     return;
   }
   if (led.due_end > backlog.from) return;
   if (!led.waiting_since_ms) led.waiting_since_ms = now_ms;
-  const bool is_idle =
-      config->log.retention_ms >= 0 && now_ms - led.stable_since_ms >= config->log.retention_ms;
+  const bool is_idle = config->tiering && config->log.retention_ms >= 0 &&
+                       now_ms - led.stable_since_ms >= config->log.retention_ms;
+  const bool is_awaited = now_ms < led.cut_until_ms && stable_end >= led.cut_end;
   if (backlog.has_closed_segment || backlog.estimated_bytes >= config_.tier_sizes.piece_bytes || is_idle ||
-      now_ms - *led.waiting_since_ms >= upload_interval_ms_) {
-    led.due_end = offsets.last_stable;
+      is_awaited || now_ms - *led.waiting_since_ms >= upload_interval_ms_) {
+    led.due_end = stable_end;
     led.due_since_ms = now_ms;
     led.waiting_since_ms.reset();
   }
 }
 
 // With the same precautions as the retention of local segments (housekeeping.cc).
-tier::RetentionLimits Uploads::limits_of(const Led& led, const partition::Backlog& backlog) const {
+tier::RetentionLimits Uploads::limits_of(const Led& led, const Progress& progress) const {
+  if (led.use != Use::tier) return {.start = progress.offsets.log_start};
   tier::RetentionLimits limits;
   const Now now = env_.clock->now();
   const auto tiering = led.partition->config()->tiering;
@@ -129,9 +202,14 @@ tier::RetentionLimits Uploads::limits_of(const Led& led, const partition::Backlo
     limits.timestamp_min = now.wall_ms - tiering->retention_ms;
   if (tiering->retention_bytes >= 0) {
     const auto total = static_cast<uint64_t>(tiering->retention_bytes);
-    limits.bytes_min = total - std::min(total, backlog.committed_bytes_min);
+    limits.bytes_min = total - std::min(total, progress.backlog.committed_bytes_min);
   }
   return limits;
+}
+
+bool Uploads::must_expire(const Led& led, const Progress& progress) const {
+  return led.oldest && progress.known && env_.clock->now().mono_ms >= led.retention_due_ms &&
+         limits_of(led, progress).expires(*led.oldest, *progress.known);
 }
 
 void Uploads::start_next() {
@@ -140,38 +218,35 @@ void Uploads::start_next() {
     const LedRef led = queue_.front().lock();
     queue_.pop_front();
     if (!led) continue;
-    if (Result<tier::LeaderContext> leader = context_of(*led)) {
-      run(led, std::move(*leader));
-    } else {
-      note_failure(*led, leader.error());
-    }
+    if (const Status started = run(led); !started) note_failure(*led, started.error());
   }
 }
 
-Result<tier::LeaderContext> Uploads::context_of(const Led& led) {
+Result<tier::LeaderContext> Uploads::context_of(const Led& led, const Progress& progress) {
   if (peers_ == nullptr) return Error(ErrorCode::invalid_config, "this broker has no remote.log.storage.url");
-  const PartitionRef& partition = led.partition;
-  const meta::TierKey key{partition->topic_id(), partition->name().partition};
+  const meta::TierKey key = led.key();
   const meta::Partition* assignment = views_.image().partition(key.topic_id, key.partition);
   if (assignment == nullptr) return ErrorCode::unknown_topic_or_partition;
   TRY(peers_->check(assignment->isr));
-  TRY_ASSIGN(const partition::Offsets offsets, partition->offsets({led.epoch}));
-  const meta::TierRef known = partition->config()->tier;
-  const meta::TierState state = known ? *known : meta::TierState();
+  const meta::TierState state = progress.known ? *progress.known : meta::TierState();
   return tier::LeaderContext{
       .loop = *env_.control_loop,
       .storage = *env_.remote,
       .random = *env_.random,
       .trace = env_.trace.named("tier"),
       .sizes = config_.tier_sizes,
-      .name = partition->name().text(),
+      .name = led.partition->name().text(),
       .folder = tier::partition_folder(views_.image().cluster_id(), key.topic_id, key.partition),
       .topic_id = key.topic_id,
       .partition = key.partition,
       .epoch = led.epoch,
       .state = state,
-      .local_start = offsets.local_start,
-      .read = std::bind_front(read_stable, std::cref(env_), partition, led.epoch),
+      .is_tiered = led.use == Use::tier,
+      .local_start = progress.offsets.local_start,
+      .stable_end = progress.offsets.last_stable,
+      .limits = limits_of(led, progress),
+      .removals = progress.backlog.removals,
+      .read = std::bind_front(read_stable, std::cref(env_), led.partition, led.epoch),
       .commit = [this, key, epoch = led.epoch, base = state.sequence](const meta::TierState& next,
                                                                       std::function<void(Status)> done) {
         if (stopping_) return done(ErrorCode::closed);
@@ -180,27 +255,39 @@ Result<tier::LeaderContext> Uploads::context_of(const Led& led) {
       }};
 }
 
-void Uploads::run(const LedRef& led, tier::LeaderContext leader) {
+Status Uploads::run(const LedRef& led) {
+  TRY_ASSIGN(const Progress progress, progress_of(*led));
+  TRY_ASSIGN(tier::LeaderContext leader, context_of(*led, progress));
   ++running_;
-  if (!led->is_reconciled) {
-    return tier::reconcile(std::move(leader), led->partition->config()->tier != nullptr, led->first_log_end,
-                           [this, led](const Status& status) { finish(led, status, true); });
-  }
   const Now now = env_.clock->now();
-  const partition::Backlog backlog = led->partition->lookup().upload_backlog();
-  led->retention_due_ms = now.mono_ms + setting("log.retention.check.interval.ms");
+  const auto on_uploaded = [this, led, now](const Result<tier::Uploaded>& done) {
+    if (!done) return finish(led, done.error(), false);
+    led->oldest = done->oldest;
+    led->knows_oldest = true;
+    led->problem.clear();
+    throttled_until_ms_ =
+        std::max(throttled_until_ms_, now.mono_ms) + static_cast<int64_t>(done->bytes) * 1'000 / rate_;
+    finish(led, {}, done->bytes > 0);
+  };
   // An upload that is due also takes the records that have come since.
-  const Offset end = led->due_end > backlog.from ? led->stable_end : Offset(0);
-  tier::upload(std::move(leader), limits_of(*led, backlog), end, now.wall_ms,
-               [this, led, now](const Result<tier::Uploaded>& done) {
-                 if (!done) return finish(led, done.error(), false);
-                 led->oldest = done->oldest;
-                 led->knows_oldest = true;
-                 led->problem.clear();
-                 throttled_until_ms_ = std::max(throttled_until_ms_, now.mono_ms) +
-                                       static_cast<int64_t>(done->bytes) * 1'000 / rate_;
-                 finish(led, {}, done->bytes > 0);
-               });
+  const bool is_due = led->due_end > progress.backlog.from || leader.state.cut;
+  if (led->use == Use::none) {
+    leader.commit({.sequence = leader.state.sequence + 1},
+                  [this, led](const Status& status) { finish(led, status, false); });
+  } else if (!led->is_reconciled) {
+    tier::reconcile(std::move(leader), progress.known != nullptr, led->first_log_end,
+                    [this, led](const Status& status) { finish(led, status, true); });
+  } else if (leader.state.borrowed.needs_copying() && led->knows_oldest && !is_due &&
+             !must_expire(*led, progress)) {
+    tier::copy_borrowed(std::move(leader), tier::cluster_folder(views_.image().cluster_id()), on_uploaded);
+  } else {
+    led->retention_due_ms = now.mono_ms + setting("log.retention.check.interval.ms");
+    const tier::UploadKind kind = progress.must_replace ? tier::UploadKind::replace
+                                  : is_due              ? tier::UploadKind::next
+                                                        : tier::UploadKind::none;
+    tier::upload(std::move(leader), kind, now.wall_ms, on_uploaded);
+  }
+  return {};
 }
 
 // Posts its work, because an upload with nothing to do ends within start_next().

@@ -1,5 +1,5 @@
-// Decides when the tiered partitions that this broker leads upload records and apply their retention (tier/upload.h). Runs
-// on the control loop.
+// Decides when the partitions that this broker leads upload records and apply their retention (tier/upload.h). That concerns
+// tiered topics, and all that are backed up. Runs on the control loop.
 #pragma once
 
 #include <deque>
@@ -7,6 +7,7 @@
 
 #include "broker/request/broker_config.h"
 #include "broker/request/view.h"
+#include "tier/cut_messages.h"
 #include "tier/upload.h"
 
 namespace millrace::broker {
@@ -15,14 +16,19 @@ class ControllerChannel;
 class StorePeers;
 class ViewPublisher;
 
-/// The sums over the partitions of a tiered topic that this broker leads.
+/// Whether the cluster makes restore points, provided that it has an object store.
+bool makes_backups(const BrokerConfig& config, const meta::Image& image);
+
+/// The sums over the partitions of an uploaded topic that this broker leads.
 struct TieredTopic {
   size_t partitions = 0;
   uint64_t local_bytes = 0;
   uint64_t remote_bytes = 0;
   uint64_t waiting_bytes = 0;  ///< not yet uploaded; an estimate
   int64_t lag_ms = 0;          ///< the longest time for which an upload has been due
-  std::string problem{};       ///< of one partition whose uploads keep failing
+  size_t restoring = 0;        ///< partitions that wait for their download
+  size_t borrowing = 0;   ///< partitions that still need objects of the cluster from which they were restored
+  std::string problem{};  ///< of one partition whose uploads keep failing
 };
 
 class Uploads {
@@ -33,14 +39,21 @@ class Uploads {
 
   /// Starts the uploads that are due. Returns the state of each topic, by name.
   std::map<std::string, TieredTopic> step();
+  /// Makes the records below these cuts due, for the next seconds. Returns the problem of one of the partitions, if any has one.
+  std::string hurry(const tier::CutPositions& positions);
+  /// True while a new compaction could remove records that a restore point waits for, or disturb an upload.
+  bool delays_compaction(const partition::Partition& partition) const;
   void begin_stop() { stopping_ = true; }
 
  private:
+  enum class Use : uint8_t { none, backup, tier };
+
   /// One partition in one leader epoch. Times are monotonic.
   struct Led {
     PartitionRef partition;
     LeaderEpoch epoch;
     Offset first_log_end{0};
+    Use use = Use::none;
     bool is_queued = false;  // or running
     bool is_reconciled = false;
     bool knows_oldest = false;
@@ -52,19 +65,34 @@ class Uploads {
     std::optional<int64_t> waiting_since_ms{};
     Offset due_end{0};  // the records below it are to be uploaded now
     int64_t due_since_ms = 0;
+    Offset cut_end{0};  // a restore point or a branch waits for the records below it
+    int64_t cut_until_ms = 0;
 
     int64_t failing_since_ms = 0;
     int64_t retry_at_ms = 0;
     std::string problem{};
+
+    meta::TierKey key() const { return {partition->topic_id(), partition->name().partition}; }
   };
   using LedRef = std::shared_ptr<Led>;
 
+  /// One partition at one moment.
+  struct Progress {
+    meta::TierRef known;  // null: the metadata have no state
+    partition::Offsets offsets;
+    partition::Backlog backlog;
+    bool must_replace = false;  // the backup cannot be continued, or is much larger than the compacted log
+  };
+
+  Use use_of(const std::string& topic) const;
+  Result<Progress> progress_of(const Led& led) const;
   void look(const LedRef& led, TieredTopic& topic);
-  void note_due_records(Led& led, const partition::Offsets& offsets, const partition::Backlog& backlog) const;
-  tier::RetentionLimits limits_of(const Led& led, const partition::Backlog& backlog) const;
+  void note_due_records(Led& led, const Progress& progress) const;
+  tier::RetentionLimits limits_of(const Led& led, const Progress& progress) const;
+  bool must_expire(const Led& led, const Progress& progress) const;
   void start_next();
-  Result<tier::LeaderContext> context_of(const Led& led);
-  void run(const LedRef& led, tier::LeaderContext leader);
+  Result<tier::LeaderContext> context_of(const Led& led, const Progress& progress);
+  Status run(const LedRef& led);
   void finish(const LedRef& led, const Status& status, bool may_continue);
   void note_failure(Led& led, const Error& error);
   int64_t setting(std::string_view key) const;
@@ -79,6 +107,7 @@ class Uploads {
   std::deque<std::weak_ptr<Led>> queue_;
   std::set<std::string> disputed_;  // topics whose retention differs between the brokers
   int64_t upload_interval_ms_ = 0;
+  bool makes_backups_ = false;
   int64_t running_ = 0;
   int64_t rate_ = 0;
   int64_t throttled_until_ms_ = 0;

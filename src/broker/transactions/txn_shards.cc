@@ -3,6 +3,7 @@
 #include "broker/cluster/cluster_clock.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
+#include "broker/tiering/tiering.h"
 #include "broker/transactions/marker_sender.h"
 #include "ledger/machine_runner.h"
 #include "txn/coordinator.h"
@@ -12,6 +13,19 @@ namespace {
 
 using TxnRunner =
     ledger::MachineRunner<txn::Coordinator, txn::Token, txn::Output, txn::RequestContext, txn::Response>;
+
+constexpr int64_t kHeldCommitStepMs = 1;
+
+// On the runner's loop, so that no commit can pass between the start of a hold and ask_for_prepared().
+void submit_commit(HandlerContext& broker, io::Loop& home, const std::shared_ptr<TxnRunner>& runner,
+                   txn::Request request, std::function<void(TxnRunner::Answer)> done) {
+  if (!broker.tiering().holds_commits())
+    return submit_to_runner(home, *runner, request, txn::RequestContext(), std::move(done));
+  runner->loop().call_after(kHeldCommitStepMs, [&broker, &home, runner, request = std::move(request),
+                                                done = std::move(done)]() mutable {
+    submit_commit(broker, home, runner, std::move(request), std::move(done));
+  });
+}
 
 }  // namespace
 
@@ -58,9 +72,15 @@ void ask_txn_coordinator(const SharedCall& call, txn::Request request, TxnDone d
       ask_txn_coordinator(call, {again.id, again.what, *id}, then);
     });
   };
+  const txn::End* end = std::get_if<txn::End>(&request.what);
+  if (end != nullptr && end->commit) {
+    return (*runner)->loop().post([&broker = call->broker(), &home = call->loop(), to = *runner,
+                                   request = std::move(request), on_answer = std::move(on_answer)]() mutable {
+      submit_commit(broker, home, to, std::move(request), std::move(on_answer));
+    });
+  }
   txn::RequestContext context;
-  // A transaction can always be ended.
-  if (!std::holds_alternative<txn::End>(request.what)) context.user = budget_user(*call);
+  if (end == nullptr) context.user = budget_user(*call);  // a transaction can always be ended
   ask_runner(call->loop(), *runner, std::move(request), std::move(context), std::move(on_answer));
 }
 
@@ -68,6 +88,14 @@ void list_transactions(const SharedCall& call, const RunnerRef& runner, txn::Lis
   ask_runner(call->loop(), std::static_pointer_cast<TxnRunner>(runner), std::move(request),
              txn::RequestContext(), [then = std::move(done)](TxnRunner::Answer answer) {
                then(answer.ok() ? std::move(*answer) : txn::Response{answer.code()});
+             });
+}
+
+void ask_for_prepared(io::Loop& home, const RunnerRef& runner, std::function<void(bool)> done) {
+  const txn::List prepared{[](const std::string&, const txn::Transaction& t) { return t.prepared(); }};
+  ask_runner(home, std::static_pointer_cast<TxnRunner>(runner), prepared, txn::RequestContext(),
+             [then = std::move(done)](const TxnRunner::Answer& answer) {
+               then(!answer.ok() || !answer->transactions.empty());
              });
 }
 

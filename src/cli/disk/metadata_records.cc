@@ -130,7 +130,15 @@ struct MetadataRecordJson {
     j["start"] = r.state->start.v;
     j["end"] = r.state->end.v;
     j["bytes"] = r.state->bytes;
+    if (r.state->cut) j["cut"] = r.state->cut->end.v;
     return j;
+  }
+  Json operator()(const meta::PointRecord& r) const {
+    if (!r.point) return {{"type", "remove_restore_point"}, {"number", r.number}};
+    return {{"type", "restore_point"},
+            {"number", r.number},
+            {"time_ms", r.point->time_ms},
+            {"key", r.point->object.key}};
   }
   Json operator()(const meta::QuotaRecord& r) const {
     Json j = {{"type", "quota"}};

@@ -1,8 +1,7 @@
-// The commands of docs/operating/monitoring.md: `millrace top`, `group explain`, `tier` and `debug-bundle`.
+// The commands of docs/operating/monitoring.md: `millrace top`, `group explain` and `debug-bundle`.
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "cli/context.h"
 
@@ -21,17 +20,9 @@ struct DebugBundle {
   std::string file;    // empty: a name with the current time
   double seconds = 5;  // between the two readings of the metrics
 };
-struct TierStatus {
-  std::vector<std::string> topics;  // empty: all tiered ones
-};
-struct TierVerify {
-  std::vector<std::string> topics;
-};
 
 Status execute(const Top& options, const CommandContext& context);
 Status execute(const GroupExplain& options, const CommandContext& context);
 Status execute(const DebugBundle& options, const CommandContext& context);
-Status execute(const TierStatus& options, const CommandContext& context);
-Status execute(const TierVerify& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -33,16 +33,6 @@ void add_monitoring(CommandTable& table) {
   c->add_option("file", bundle.file, "The .tar.gz file to create (default: named after the time)")
       ->type_name("FILE");
   add_pause(c, "--seconds", bundle.seconds, "Time between the two readings of the metrics");
-
-  CLI::App* tier = table.family("tier", "Inspect tiered storage");
-  auto& status = table.make_options<TierStatus>();
-  c = table.broker_command(*tier, "status",
-                           "Show the local and remote sizes and the upload lag of tiered topics", status);
-  c->add_option("topics", status.topics, "Only these topics")->type_name("TOPIC");
-  auto& verify = table.make_options<TierVerify>();
-  c = table.broker_command(*tier, "verify", "Read and check all records that are only in the object store",
-                           verify);
-  c->add_option("topics", verify.topics, "Only these topics")->type_name("TOPIC");
 }
 
 }  // namespace millrace::cli

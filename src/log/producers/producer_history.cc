@@ -19,6 +19,7 @@ constexpr uint64_t kRecallBytes = 1u << 20;  // searched before a snapshot, see 
 
 std::optional<AbortedTxn> apply_batch(ProducerState& state, const BatchHeader& header, ByteView batch,
                                       int64_t mono_ms) {
+  if (header.is_seal()) state.clear();
   if (!header.has_producer()) return std::nullopt;
   if (!header.is_control()) {
     state.apply_data(header, mono_ms);
@@ -194,6 +195,7 @@ void ProducerHistory::recall_in_flight(Offset end, int64_t mono_ms) {
       const Result<bool> more = scanner.next();
       if (!more || !*more || scanner.header().base_offset >= end) break;
       const BatchHeader& h = scanner.header();
+      if (h.is_seal()) recent.clear();
       if (!h.has_producer() || h.is_control() || h.base_sequence < 0) continue;
       const ProducerEntry* known = state_.find(h.producer_id);
       if (known == nullptr || known->in_transaction() || h.is_transactional()) continue;

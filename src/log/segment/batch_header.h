@@ -29,6 +29,8 @@ struct BatchHeader {
   Offset next_offset() const { return base_offset + last_offset_delta + 1; }
   bool is_transactional() const { return (attributes & 0x10) != 0; }
   bool is_control() const { return (attributes & 0x20) != 0; }
+  /// See record::ControlType::seal. No other control batch of a partition lacks a producer.
+  bool is_seal() const { return is_control() && !has_producer(); }
   /// False if compaction has removed all records of the batch. A batch that is longer than its header
   /// although its record count is 0 is damaged, and counts as having records.
   bool has_records() const { return record_count > 0 || size > record::kBatchHeaderSize; }

@@ -51,6 +51,20 @@ struct CompactedTopics {
   std::map<std::pair<std::string, int32_t>, std::map<int32_t, LastRecord>> last_records;
 };
 
+/// What the restore points are compared with. Only runs with an object store keep it.
+struct WrittenRecords {
+  using Place = std::pair<std::string, int32_t>;
+  struct Keyed {
+    int32_t key = 0;
+    bool tombstone = false;
+    bool is_certain = false;  // it is in the log once, at a known offset, and in no transaction
+    int64_t offset = -1;
+  };
+  std::map<Place, std::map<int64_t, int64_t>>
+      transactions;  // their numbers, by the offsets of acknowledged batches
+  std::map<Place, std::map<check::Value, Keyed>> keyed;  // all records that were sent to compacted topics
+};
+
 struct World {
   World(uint64_t seed_, Knobs knobs_)
       : seed(seed_),
@@ -76,6 +90,7 @@ struct World {
   // -- the run's own record of the cluster; no node has this information
   KnownOffsets offsets;
   CompactedTopics compacted;
+  WrittenRecords written;
   NodeLosses losses;
   int64_t votes_in_doubt_until_us = 0;  // a requested change of voters may take effect until this time
   std::set<int32_t> kept_down;          // nodes that must not be started

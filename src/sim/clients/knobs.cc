@@ -162,6 +162,9 @@ void draw_tier(uint64_t seed, bool is_chosen, Knobs& k) {
   t.local_retention_bytes = dice.between(0, 2'000);
   t.upload_interval_ms = dice.skewed(100, 10'000);
   t.collect_ms = dice.between(300, 2'500);
+  if (dice.percent(75)) t.backup_interval_ms = dice.skewed(500, 5'000);
+  t.backup_retention_ms = dice.skewed(0, 15'000);
+  t.tiers_topics = t.backup_interval_ms < 0 || dice.percent(60);
   k.log.retention_check_ms = std::min(k.log.retention_check_ms, dice.between(1'000, 3'000));
   k.log.segment_bytes = std::min(k.log.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
 }
@@ -279,7 +282,8 @@ std::string describe(const Knobs& k) {
   if (k.coordinated.transactions) guests += " transactions,";
   if (k.coordinated.consumer_group) guests += " a KIP-848 group,";
   if (k.coordinated.share_group) guests += " a share group,";
-  if (k.tier.enabled) guests += " tiered storage,";
+  if (k.tier.tiers_topics) guests += " tiered storage,";
+  if (k.tier.backup_interval_ms >= 0) guests += " restore points,";
   if (k.racks) guests += " two racks,";
   return fmt::format(
       "{} nodes ({} {}, {}) of {} loops and {} directories; {} topics of {} partitions, {} replicas, "
@@ -309,6 +313,8 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   set("log.retention.check.interval.ms", k.log.retention_check_ms);
   if (k.tier.enabled) {
     set("remote.log.storage.system.enable", true);
+    set("backup.interval.ms", k.tier.backup_interval_ms);
+    set("backup.retention.ms", k.tier.backup_retention_ms);
     set("remote.log.collect.ms", k.tier.collect_ms);
     set("remote.log.upload.interval.ms", k.tier.upload_interval_ms);
     set("remote.log.manager.task.interval.ms", 250);

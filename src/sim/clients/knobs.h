@@ -94,9 +94,12 @@ struct CoordinatedKnobs {
   bool any() const { return transactions || consumer_group || share_group; }
 };
 
-/// Tiered storage, for all topics that are not compacted.
+/// An object store: for tiered storage of all topics that are not compacted, for restore points, or for both.
 struct TierKnobs {
   bool enabled = false;
+  bool tiers_topics = false;
+  int64_t backup_interval_ms = -1;
+  int64_t backup_retention_ms = 0;
   tier::Sizes sizes{};
   int64_t local_retention_ms = 0;
   int64_t local_retention_bytes = 0;
@@ -104,7 +107,7 @@ struct TierKnobs {
   int64_t collect_ms = 0;
 
   meta::ConfigValues topic_settings() const {
-    return enabled ? meta::ConfigValues{{"remote.storage.enable", "true"}} : meta::ConfigValues();
+    return tiers_topics ? meta::ConfigValues{{"remote.storage.enable", "true"}} : meta::ConfigValues();
   }
 };
 
@@ -164,7 +167,7 @@ inline std::string rack_name(size_t number) {
 
 /// The random numbers of a run come from the last ten digits of its seed. An eleventh digit chooses the clients
 /// of CoordinatedKnobs, which are drawn otherwise: the sum of 1 (transactions), 2 (consumer group) and 4 (share
-/// group), or 8 for none of them. A twelfth digit makes sure that the run has tiered storage.
+/// group), or 8 for none of them. A twelfth digit makes sure that the run has an object store.
 inline constexpr uint64_t kRandomSeeds = 10'000'000'000;
 
 Knobs draw_knobs(uint64_t full_seed);

@@ -137,7 +137,9 @@ void SimPipeline::all_answered() {
             fmt::format("sequence: {} was told {} for a batch to {}, and the one behind it was taken", name_,
                         error_name((*b)->answer), place));
       }
-      if (all_kept && (*b)->answer == ErrorCode::out_of_order_sequence_number) {
+      // A snapshot has only a producer's last batch. The others are read from the local log, which tiering may have deleted.
+      if (all_kept && !world_.knobs.tier.tiers_topics &&
+          (*b)->answer == ErrorCode::out_of_order_sequence_number) {
         return world_.fail(fmt::format(
             "sequence: {} repeated one of its last five batches to {}, and the broker did not recognise it",
             name_, place));

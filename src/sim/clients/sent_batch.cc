@@ -37,6 +37,7 @@ check::Value value_of(const client::ConsumedRecord& record) {
 void invoke_send(World& world, Dice& dice, const std::string& producer, int64_t wall_ms,
                  const record::BatchOptions& options, SentBatch& batch) {
   record::BatchBuilder builder(options);
+  batch.transactional = options.transactional;
   const uint32_t place = world.recorder.partition(batch.topic, batch.partition);
   const bool keyed = world.compacted.names.contains(batch.topic);
   std::vector<check::Item> items;
@@ -59,6 +60,8 @@ void invoke_send(World& world, Dice& dice, const std::string& producer, int64_t 
       builder.append(wall_ms, std::nullopt, ByteView(value));
     }
     items.push_back(item);
+    if (keyed && world.knobs.tier.enabled)
+      world.written.keyed[{batch.topic, batch.partition}][item.value] = {item.key, item.tombstone};
   }
   batch.records = builder.count();
   batch.bytes = builder.build();
@@ -91,6 +94,9 @@ void finish_send(World& world, const SentBatch& batch, check::Outcome outcome, i
     CompactedTopics::LastRecord& last =
         world.compacted.last_records[{batch.topic, batch.partition}][item.key];
     if (item.offset > last.offset) last = {item.offset, item.tombstone};
+    if (world.knobs.tier.enabled && batch.sequence >= 0 && !batch.transactional)
+      world.written.keyed[{batch.topic, batch.partition}][item.value] = {item.key, item.tombstone, true,
+                                                                         item.offset};
   }
   world.recorder.finish(batch.operation, outcome);
   world.count("sends: " + std::string(check::word(outcome)));

@@ -24,6 +24,7 @@ struct SentBatch {
   int32_t records = 0;
   int32_t sequence = -1;  // of the first record; -1: the producer is not idempotent
   Recorder::Id operation = 0;
+  bool transactional = false;
   bool doubtful = false;  // an attempt may have been stored
   int attempts = 0;
   int64_t first_sent_us = 0;  // in virtual time

@@ -150,7 +150,9 @@ void SimTransactor::produce(const client::TopicPartition& where) {
   const int64_t version = version2_ ? 12 : dice_.between(9, 11);
   write(prepare(client::Target::transaction_coordinator(id_), add, 3, read_added),
         prepare(client::Target::leader(where.topic, where.partition), request, version, read),
-        [this, batch](const Answer& answer) {
+        [this, batch, number = txn_.number](const Answer& answer) {
+          if (world_.knobs.tier.enabled && answer.base_offset >= 0)
+            world_.written.transactions[{batch.topic, batch.partition}][answer.base_offset] = number;
           finish_send(world_, batch, answer.outcome(), answer.base_offset);
           written(answer);
         });

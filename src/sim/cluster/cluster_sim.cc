@@ -12,6 +12,7 @@
 #include "client/offsets.h"
 #include "ledger/raft_store.h"
 #include "sim/clients/admin.h"
+#include "sim/clients/brancher.h"
 #include "sim/clients/committer.h"
 #include "sim/clients/member.h"
 #include "sim/clients/observer.h"
@@ -23,6 +24,7 @@
 #include "sim/cluster/accidents.h"
 #include "sim/cluster/committed_ends.h"
 #include "sim/cluster/coordinated_clients.h"
+#include "sim/cluster/copy_rules.h"
 #include "sim/cluster/disasters.h"
 #include "sim/cluster/invariants.h"
 #include "sim/cluster/nemesis.h"
@@ -159,6 +161,7 @@ class ClusterRun {
     if (k.workload.retained) add_client<SimRetained>(true, "retained");
     for (size_t i = 0; k.workload.committers && i < 2; ++i)
       add_client<SimCommitter>(true, fmt::format("tool{}", i));
+    if (k.tier.enabled) producers_.push_back(&add_client<SimBrancher>(true, "brancher"));
     for (auto& client : coordinated_.make()) adopt(std::move(client), true);
   }
 
@@ -194,6 +197,7 @@ class ClusterRun {
     committed_ends_->look();
     watch_->look();
     wrong_node_->look();
+    copies_.look();
   }
 
   // Checks what the event changed in the quorum. A commit is checked at once, against the logs of that
@@ -616,6 +620,7 @@ class ClusterRun {
 
   void disaster() {
     for (const auto& client : owned_) client->kill();
+    if (!await([this] { return copies_.problem(); })) return;
     if (!await([this] { return tier_problem(world_.object_store, nodes_); })) return;
     Drill& drill = add_client<Drill>(false, nodes_);
     run_disaster(world_, nodes_, drill, [this] { return health_problem(); });
@@ -709,6 +714,7 @@ class ClusterRun {
   std::unique_ptr<Invariants> invariants_;
   std::unique_ptr<CommittedEnds> committed_ends_;
   std::unique_ptr<StateWatch> watch_;
+  CopyRules copies_{world_, nodes_};
   std::unique_ptr<Nemesis> nemesis_;
   std::unique_ptr<WrongNode> wrong_node_;
   std::unique_ptr<Accidents> accidents_;

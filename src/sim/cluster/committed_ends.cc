@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/quorum/metadata_ledger.h"
+#include "sim/cluster/tiered_records.h"
 
 namespace millrace::sim {
 
@@ -60,6 +61,7 @@ void CommittedEnds::learn(const partition::Partition& partition, const Place& pl
   } else if (usage.role == partition::Partition::Role::leader) {
     held_back_.erase(place);
   }
+  if (is_start_of_copy(*newest_, partition, usage.offsets.high_watermark)) return;
   if (usage.role != partition::Partition::Role::none) committed = std::max(committed, mark);
 }
 

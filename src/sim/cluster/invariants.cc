@@ -12,6 +12,7 @@
 #include "broker/storage/partition_host.h"
 #include "meta/coordinator_topics.h"
 #include "record/batch_iterator.h"
+#include "sim/cluster/tiered_records.h"
 #include "sim/world/log_files.h"
 
 namespace millrace::sim {
@@ -220,6 +221,7 @@ void Invariants::look_at_partitions(SimNode& node) {
 void Invariants::look_at_copies(const Leadership& leadership, const Uuid& topic, size_t number,
                                 const partition::Partition& led) {
   const int64_t committed = leadership.high_watermark;
+  if (is_start_of_copy(*newest_, led, Offset(committed))) return;
   const bool fsync = led.config()->fsync && committed > leadership.first_high_watermark;
   if (const int64_t held = led.usage().durable_end.v; fsync && held < committed) {
     return world_.fail(

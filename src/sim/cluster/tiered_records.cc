@@ -4,21 +4,38 @@
 
 #include <deque>
 
+#include "base/contains.h"
 #include "sim/world/log_files.h"
 #include "tier/block.h"
 #include "tier/manifest.h"
 #include "tier/object_names.h"
+#include "tier/restore_points.h"
 
 namespace millrace::sim {
 namespace {
 
-std::string garbage_in(const SimObjectStore& store, const std::string& folder, const meta::TierState& state,
-                       const TieredRecords& reached) {
+// `root`: the image of the oldest restore point, or the current one.
+std::string garbage_in(const SimObjectStore& store, const meta::Image& root, const meta::TierKey& key) {
+  const meta::TierRef known = root.tier(key.topic_id, key.partition);
+  if (!known) return {};
+  const bool is_deleted = root.topic(key.topic_id) == nullptr;
+  const meta::TierState state = is_deleted ? meta::TierState{.sequence = INT64_MAX} : *known;
+  std::set<std::string> reached = TieredRecords(store, state).keys;
+  bool is_lender = false;
+  root.tiers().for_each([&](const meta::TierKey& other, const meta::TierRef& borrower) {
+    if (other.partition != key.partition || root.topic(other.topic_id) == nullptr ||
+        !contains(borrower->borrowed.topics, key.topic_id))
+      return;
+    is_lender = true;
+    reached.merge(TieredRecords(store, *borrower).keys);
+  });
+  if (is_deleted && !is_lender) return "its deleted topic is never forgotten";
+  const std::string folder = tier::partition_folder(root.cluster_id(), key.topic_id, key.partition);
   for (auto at = store.objects().lower_bound(folder);
        at != store.objects().end() && at->first.starts_with(folder); ++at) {
     const int64_t sequence = tier::sequence_of(folder, at->first).value();
     const bool is_spared = sequence > state.spared_after && sequence <= state.spared_to;
-    if (sequence <= state.sequence && !is_spared && !reached.keys.contains(at->first))
+    if (sequence <= state.sequence && !is_spared && !reached.contains(at->first))
       return at->first + " is never collected";
   }
   return {};
@@ -27,7 +44,8 @@ std::string garbage_in(const SimObjectStore& store, const std::string& folder, c
 std::string difference(SimNode& node, const partition::Partition& replica, const meta::TierState& state,
                        ByteView tiered) {
   const Offset local_start = replica.usage().offsets.local_start;
-  if (local_start > state.covered_end())
+  if (replica.config()->log.compact_policy) return {};  // copy_rules.h judges its values
+  if (local_start > state.covered_end() && replica.config()->tiering)
     return fmt::format("node {} begins at {}, but the tier ends at {}", node.id().v, local_start.v,
                        state.end.v);
   const Offset from = std::max(local_start, state.start);
@@ -44,6 +62,7 @@ TieredRecords::TieredRecords(const SimObjectStore& store, const meta::TierState&
   std::deque<tier::Extent> left;
   if (!state.manifest.key.empty()) left.push_back({state.manifest, true});
   Offset next = state.start;
+  const Offset end = state.cut ? state.cut->end : state.end;
   while (!left.empty() && problem.empty()) {
     const tier::Extent extent = left.front();
     left.pop_front();
@@ -58,32 +77,48 @@ TieredRecords::TieredRecords(const SimObjectStore& store, const meta::TierState&
       const tier::Manifest list = tier::Manifest::decode(bytes).value();
       left.insert(left.begin(), list.extents.begin(), list.extents.end());
     } else if (extent.begin <= next) {
-      const Slice read = tier::Block::decode(bytes)->read(next, extent.end, SIZE_MAX, true, next).bytes;
+      const Slice read =
+          tier::Block::decode(bytes)->read(next, std::min(extent.end, end), SIZE_MAX, true, next).bytes;
       batches.insert(batches.end(), read.view().begin(), read.view().end());
     }
   }
-  if (next < state.end) problem = fmt::format("offset {} is missing", next.v);
+  if (next < end) problem = fmt::format("offset {} is missing", next.v);
+}
+
+bool is_start_of_copy(const meta::Image& image, const partition::Partition& replica, Offset high_watermark) {
+  const meta::TierRef state = image.tier(replica.topic_id(), replica.name().partition);
+  return state && state->cut &&
+         high_watermark <= (replica.config()->tiering ? state->covered_end() : state->start);
+}
+
+std::optional<meta::Image> image_of_point(const SimObjectStore& store, const meta::RestorePoint& point) {
+  const auto object = store.objects().find(point.object.key);
+  if (object == store.objects().end()) return std::nullopt;
+  return meta::decode_snapshot(object->second.bytes.view()).value();
 }
 
 std::string tier_problem(const SimObjectStore& store, const std::vector<std::unique_ptr<SimNode>>& nodes) {
   const std::shared_ptr<const meta::Image> image = newest_image(nodes);
+  const tier::RestorePoints points = tier::finished_points(*image);
+  const std::optional<meta::Image> root =
+      points.empty() ? *image : image_of_point(store, points.begin()->second);
+  if (!root) return "the oldest restore point is missing";
   std::string problem;
   image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     if (!problem.empty()) return;
     const meta::Topic* topic = image->topic(key.topic_id);
-    if (topic == nullptr) return void(problem = "the tier of a deleted topic is never forgotten");
-    const TieredRecords records(store, *state);
-    problem = records.problem;
+    const TieredRecords records(store, topic == nullptr ? meta::TierState() : *state);
+    problem = state->cut && topic != nullptr ? "it is still being restored" : records.problem;
     for (const auto& node : nodes) {
       const broker::PartitionRef* replica = node->view().partition(key.topic_id, key.partition.v);
       if (problem.empty() && replica != nullptr)
         problem = difference(*node, **replica, *state, records.batches);
     }
-    if (problem.empty())
-      problem = garbage_in(store, tier::partition_folder(image->cluster_id(), key.topic_id, key.partition),
-                           *state, records);
+    if (problem.empty()) problem = garbage_in(store, *root, key);
     if (!problem.empty())
-      problem = fmt::format("the tier of {}-{}: {}", topic->name, key.partition.v, problem);
+      problem =
+          fmt::format("the objects of {}-{}: {}", topic != nullptr ? topic->name : key.topic_id.to_string(),
+                      key.partition.v, problem);
   });
   return problem;
 }

@@ -8,7 +8,7 @@
 
 namespace millrace::sim {
 
-/// What the state of one partition reaches.
+/// What the state of one partition reaches; with a cut, up to that.
 struct TieredRecords {
   TieredRecords(const SimObjectStore& store, const meta::TierState& state);
 
@@ -17,7 +17,14 @@ struct TieredRecords {
   std::string problem;  ///< an object or an offset is missing
 };
 
-/// Empty if each tiered partition has all its objects and no garbage, and its batches lead to those of every replica. All nodes must run.
+/// Whether this high watermark only shows where the log of a new branch or restored partition begins. No replica needs a record
+/// for that, because every leader can begin its log there.
+bool is_start_of_copy(const meta::Image& image, const partition::Partition& replica, Offset high_watermark);
+
+/// nullopt if its object is missing.
+std::optional<meta::Image> image_of_point(const SimObjectStore& store, const meta::RestorePoint& point);
+
+/// Empty if each uploaded partition has all its objects and no garbage, and its batches lead to those of every replica. All nodes must run.
 std::string tier_problem(const SimObjectStore& store, const std::vector<std::unique_ptr<SimNode>>& nodes);
 
 }  // namespace millrace::sim

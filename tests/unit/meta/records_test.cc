@@ -61,6 +61,18 @@ std::vector<Record> one_of_each() {
   BrokerChangeRecord change{.id = BrokerId(1), .epoch = BrokerEpoch(5)};
   change.fenced = false;
   change.log_dirs = std::vector<Uuid>{};
+  const TierState tier{1,
+                       {"m", 0, 2, 3},
+                       Offset(4),
+                       Offset(5),
+                       6,
+                       7,
+                       {{LeaderEpoch(8), Offset(9)}},
+                       10,
+                       11,
+                       Offset(12),
+                       {Offset(14), Offset(13), {record_uuid(3)}},
+                       Cut{Offset(15), Offset(16), LeaderEpoch(17), LeaderEpoch(18), 19}};
   return {NoOpRecord{},
           ClusterRecord{record_uuid(2), BrokerEpoch(3)},
           FeatureLevelRecord{"f", 3},
@@ -75,7 +87,11 @@ std::vector<Record> one_of_each() {
           RegisterBrokerRecord{bare},
           change,
           UnregisterBrokerRecord{BrokerId(1), BrokerEpoch(5)},
-          ProducerIdsRecord{BrokerId(1), BrokerEpoch(5), ProducerId(1000)}};
+          ProducerIdsRecord{BrokerId(1), BrokerEpoch(5), ProducerId(1000)},
+          TierRecord{record_uuid(1), PartitionId(2), tier},
+          TierRecord{record_uuid(1), PartitionId(2)},
+          PointRecord{7, RestorePoint{8, {"p", 0, 9, 10}, 11}},
+          PointRecord{7}};
 }
 
 }  // namespace

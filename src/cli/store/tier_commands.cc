@@ -1,51 +1,27 @@
 // `millrace tier status` and `millrace tier verify`.
 #include "base/contains.h"
-#include "base/strings/text.h"
-#include "cli/monitoring/monitoring_commands.h"
-#include "cli/output/json.h"
 #include "cli/output/table.h"
+#include "cli/store/store_commands.h"
 #include "cli/units.h"
-#include "client/admin/cluster_state.h"
 #include "client/admin/records.h"
-#include "client/admin/reports.h"
-#include "platform/serde/json/document.h"
+#include "client/admin/tier_status.h"
 #include "record/batch_iterator.h"
 
 namespace millrace::cli {
 namespace {
 
-struct TierSums {
-  std::map<std::string, int64_t> numbers;
-  std::string problem;
-};
+constexpr std::string_view kNoUploads = "no topic is tiered or backed up";
 
-// Asks the leaders. With `names`, only about these topics.
-Result<std::map<std::string, TierSums>> read_tiered_topics(Session& session,
-                                                           const std::vector<std::string>& names) {
-  TRY(session.metadata(std::vector<std::string>{}));
-  TRY_ASSIGN(const auto brokers, read_brokers(session));
-  std::map<std::string, TierSums> topics;
-  for (const auto& [id, broker] : brokers) {
-    if (!broker.alive) continue;
-    TRY_ASSIGN(const std::string report, client::read_report(session, id, kTierReport));
-    for (std::string_view rest = report; !rest.empty();) {
-      const serde::Json line = serde::parse_json_or_null(take_until(rest, '\n'));
-      const std::string name = serde::text_member(line, "topic");
-      if (name.empty() || (!names.empty() && !contains(names, name))) continue;
-      TierSums& sums = topics[name];
-      for (const auto& [key, value] : line.items()) {
-        if (!value.is_number_integer()) continue;
-        int64_t& sum = sums.numbers[key];
-        sum = key == "lag_ms" ? std::max(sum, value.get<int64_t>()) : sum + value.get<int64_t>();
-      }
-      if (sums.problem.empty()) sums.problem = serde::text_member(line, "problem");
-    }
-  }
+// With `names`, only these topics.
+Result<std::map<std::string, client::TierSums>> read_tiered_topics(Session& session,
+                                                                   const std::vector<std::string>& names) {
+  TRY_ASSIGN(auto topics, client::read_tier_status(session));
   for (const std::string& name : names) {
     TRY(session.topic(name));
     if (!topics.contains(name))
-      return Error(ErrorCode::invalid_config, name + " does not have remote.storage.enable=true");
+      return Error(ErrorCode::invalid_config, name + " is neither tiered nor backed up");
   }
+  std::erase_if(topics, [&](const auto& topic) { return !names.empty() && !contains(names, topic.first); });
   return topics;
 }
 
@@ -86,22 +62,24 @@ Status execute(const TierStatus& options, const CommandContext& context) {
                {"remote_bytes", "REMOTE", Column::Unit::bytes},
                {"waiting_bytes", "NOT UPLOADED", Column::Unit::bytes},
                {"lag_ms", "UPLOAD LAG", Column::Unit::ms},
+               {"restoring_partitions", "RESTORING"},
+               {"borrowing_partitions", "BORROWING"},
                {"problem", "PROBLEM"}});
   size_t failing = 0;
   for (auto& [name, sums] : topics) {
-    auto& [numbers, problem] = sums;
     TRY_ASSIGN(const client::TopicInfo info, session->topic(name));
-    if (const int64_t missing = std::ssize(info.partitions) - numbers["partitions"];
-        missing > 0 && problem.empty())
-      problem = "no leader has reported on " + counted(missing, "partition");
-    failing += problem.empty() ? 0u : 1u;
-    table.add({name, numbers["local_bytes"], numbers["remote_bytes"], numbers["waiting_bytes"],
-               numbers["lag_ms"], problem.empty() ? Cell() : Cell(problem)});
+    if (const int64_t missing = std::ssize(info.partitions) - sums.partitions;
+        missing > 0 && sums.problem.empty())
+      sums.problem = "no leader has reported on " + counted(missing, "partition");
+    failing += sums.problem.empty() ? 0u : 1u;
+    table.add({name, sums.local_bytes, sums.remote_bytes, sums.waiting_bytes, sums.lag_ms, sums.restoring,
+               sums.partitions < std::ssize(info.partitions) ? Cell() : Cell(sums.borrowing),
+               sums.problem.empty() ? Cell() : Cell(sums.problem)});
   }
-  TRY(print_table(table, context.output, "no topic has remote.storage.enable=true"));
+  TRY(print_table(table, context.output, kNoUploads));
   return failing == 0
              ? Status()
-             : Error(ErrorCode::io_error, "tiered storage has a problem with " + counted(failing, "topic"));
+             : Error(ErrorCode::io_error, "the object store has a problem with " + counted(failing, "topic"));
 }
 
 Status execute(const TierVerify& options, const CommandContext& context) {
@@ -119,12 +97,13 @@ Status execute(const TierVerify& options, const CommandContext& context) {
     for (const client::PartitionInfo& partition : info.partitions) {
       VerifiedRange range;
       const Status verified = verify_tiered(*session, {name, partition.id}, range);
+      if (verified && range.next == range.begin && options.topics.empty()) continue;  // everything is local
       failed += verified ? 0u : 1u;
       table.add({name, int64_t{partition.id}, range.begin, range.next, range.bytes,
                  std::string(verified ? "ok" : error_name(verified.code()))});
     }
   }
-  TRY(print_table(table, context.output, "no topic has remote.storage.enable=true"));
+  TRY(print_table(table, context.output, "no records are only in the object store"));
   if (failed == 0) return {};
   return Error(
       ErrorCode::io_error,

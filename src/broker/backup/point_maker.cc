@@ -1,0 +1,186 @@
+#include "broker/backup/point_maker.h"
+
+#include "base/binary/crc32c.h"
+#include "broker/cluster/cluster_clock.h"
+#include "broker/request/view_publisher.h"
+#include "broker/tiering/store_peers.h"
+#include "broker/tiering/uploads.h"
+#include "tier/object_names.h"
+
+namespace millrace::broker {
+namespace {
+
+// Longer than the default of transaction.max.timeout.ms, because the uploads wait for open transactions.
+constexpr int64_t kPointTimeoutMs = 20 * 60'000;
+constexpr int64_t kPointRetryMsMax = 30'000;
+// Single failures are normal when leaders change.
+constexpr int kFailuresUntilProblem = 5;
+constexpr size_t kPointsRemovedAtOnce = 1'000;
+
+/// The image with the cuts, as a restore point has it.
+Result<meta::Image> image_at_cut(meta::Image image, const ClusterCut& cut) {
+  for (const auto& [key, position] : cut.positions) {
+    if (image.topic(key.topic_id) != nullptr) {
+      TRY_ASSIGN(meta::TierState state, state_at_cut(image, key, position));
+      TRY(image.apply(meta::TierRecord{key.topic_id, key.partition, std::move(state)}));
+    } else if (const std::string& name = cut.image->topic(key.topic_id)->name; image.topic(name) != nullptr) {
+      return Error(ErrorCode::cancelled,
+                   name + " was recreated");  // the offsets of groups would be those of the old topic
+    }
+  }
+  return image;
+}
+
+}  // namespace
+
+int64_t PointMaker::setting(std::string_view key) const {
+  return c_.config.setting_int(c_.views.image(), key);
+}
+
+int64_t PointMaker::age_ms() const {
+  return c_.env.clock->now().mono_ms - (newest_number_ == 0 ? started_ms_ : newest_ms_);
+}
+
+std::string PointMaker::problem() const {
+  return failures_ >= kFailuresUntilProblem ? "no restore point can be made: " + failure_ : "";
+}
+
+void PointMaker::note_newest(const tier::RestorePoints& points) {
+  if (points.empty() || points.rbegin()->first == newest_number_) return;
+  const Now now = c_.env.clock->now();
+  newest_number_ = points.rbegin()->first;
+  newest_ms_ = now.mono_ms - std::max<int64_t>(now.wall_ms - points.rbegin()->second.time_ms, 0);
+  failures_ = 0;
+}
+
+void PointMaker::step() {
+  const meta::Image& image = c_.views.image();
+  const tier::RestorePoints points = tier::finished_points(image);
+  note_newest(points);
+  const bool is_first = peers_.is_first_of_live(image);
+  if (is_first && !is_expiring_) expire(points);
+  if (!is_first || !makes_backups(c_.config, image)) return void(failures_ = 0);
+  const int64_t now_ms = c_.env.clock->now().mono_ms;
+  const int64_t interval_ms = setting("backup.interval.ms");
+  if (is_making_ || now_ms < retry_at_ms_ || (!points.empty() && age_ms() < interval_ms)) return;
+  is_making_ = true;
+  make(now_ms + kPointTimeoutMs, [this, interval_ms](const Result<int64_t>& made) {
+    is_making_ = false;
+    if (made) return;
+    failure_ = made.error().message;
+    failures_ = made.code() == ErrorCode::request_timed_out && age_ms() >= kPointTimeoutMs
+                    ? kFailuresUntilProblem
+                    : std::min(failures_ + 1, kFailuresUntilProblem);
+    if (failures_ > 1) c_.env.trace.named("backup").info("no restore point was made: {}", failure_);
+    retry_at_ms_ =
+        c_.env.clock->now().mono_ms + std::min({interval_ms, kPointRetryMsMax, int64_t{1'000} << failures_});
+  });
+}
+
+void PointMaker::make(int64_t deadline_ms, std::function<void(Result<int64_t>)> done) {
+  if (const Status shared = peers_.check_live(c_.views.image()); !shared)
+    return done(Error(ErrorCode::broker_not_available, shared.error().message));
+  check_store_is_new([this, deadline_ms, done](const Status& is_new) {
+    if (!is_new) return done(is_new.error());
+    make_cut(c_, {}, deadline_ms,
+             [this, done](const Result<ClusterCut>& cut) { cut ? write(*cut, done) : done(cut.error()); });
+  });
+}
+
+// An empty cluster that was given the id of a lost one must not hide that cluster's points behind its own, or let them expire.
+void PointMaker::check_store_is_new(std::function<void(Status)> done) {
+  if (c_.views.image().last_point_number() > 0) return done({});
+  const Uuid cluster = c_.views.image().cluster_id();
+  tier::list_points(
+      *c_.env.control_loop, c_.env.remote->store, cluster,
+      [this, cluster, done](const Result<tier::RestorePoints>& found) {
+        if (!found) return done(found.error());
+        if (found->empty() || c_.views.image().last_point_number() > 0) return done({});
+        done(Error(ErrorCode::inconsistent_cluster_id,
+                   fmt::format("{} in the object store has restore points of an earlier cluster with the "
+                               "same id. To restore them, start "
+                               "a cluster with another id. Otherwise move that folder elsewhere",
+                               tier::points_folder(cluster))));
+      });
+}
+
+// The time keeps the numbers apart from those of a history that the metadata have lost.
+void PointMaker::write(const ClusterCut& cut, std::function<void(Result<int64_t>)> done) {
+  const int64_t last_number = c_.views.image().last_point_number();
+  const meta::RestorePoint* last = c_.views.image().points().find(last_number);
+  if (last != nullptr && last_number != cut.image->last_point_number() && last->time_ms > cut.time_ms)
+    return done(Error(ErrorCode::invalid_update_version, "a later restore point was made meanwhile"));
+  const int64_t number = std::max(last_number + 1, cut.time_ms);
+  const auto on_stored = [this, number, done](const meta::RestorePoint& point, const Status& stored) {
+    if (!stored) return done(stored.error());
+    commit_points(c_, {{{number, point}}}, [number, done](const Status& finished) {
+      finished ? done(number) : done(finished.error());
+    });
+  };
+  commit_points(c_, {{{number, meta::RestorePoint{cut.time_ms}}}},
+                [this, cut, number, done, on_stored](const Status& begun) {
+                  if (!begun) return done(begun.error());
+                  const std::string key =
+                      tier::point_key(c_.views.image().cluster_id(), {number, cut.time_ms});
+                  const auto bytes = std::make_shared<Result<Bytes>>(ErrorCode::unknown_server_error);
+                  const auto encode = [image = c_.views.newest().image, cut]() -> Result<Bytes> {
+                    TRY_ASSIGN(const meta::Image point, image_at_cut(*image, cut));
+                    return meta::encode_snapshot(point);
+                  };
+                  c_.env.disk->run(
+                      *c_.env.control_loop, [bytes, encode] { *bytes = encode(); },
+                      [this, bytes, key, time_ms = cut.time_ms, done, on_stored] {
+                        if (!*bytes) return done(bytes->error());
+                        const meta::RestorePoint point{
+                            time_ms, {key, 0, static_cast<uint32_t>((*bytes)->size()), crc32c(**bytes)}};
+                        c_.env.remote->store.put(key, Payload(std::move(**bytes)), *c_.env.control_loop,
+                                                 std::bind_front(on_stored, point));
+                      });
+                });
+}
+
+void PointMaker::expire(const tier::RestorePoints& points) {
+  const Now now = c_.env.clock->now();
+  if (!c_.env.cluster_clock->trusted(now)) return;
+  const bool keeps_newest = makes_backups(c_.config, c_.views.image()) && !points.empty();
+  const int64_t expired_ms = now.wall_ms - setting("backup.retention.ms");
+  control::CommitPoints request;
+  bool is_over = false;  // points expire in their order, whatever their times say
+  int64_t must_go = 0;   // with the points so far
+  size_t removable = 0;
+  c_.views.image().points().for_each([&](int64_t number, const meta::RestorePoint& point) {
+    const bool may_be_written = !point.is_finished() && now.wall_ms - point.time_ms < 2 * kPointTimeoutMs;
+    if (!is_over && number > must_go) removable = request.records.size();
+    is_over = is_over || point.time_ms > expired_ms || may_be_written ||
+              (keeps_newest && number >= points.rbegin()->first);
+    if (!is_over) request.records.push_back({number});
+    must_go = std::max(must_go, point.expires_with);
+  });
+  if (is_over) request.records.resize(removable);
+  if (request.records.empty()) return;
+  is_expiring_ = true;
+  commit_points(c_, std::move(request), [this](const Status& removed) {
+    if (removed && setting("remote.log.collect.ms") >= 0) return remove_expired_objects();
+    is_expiring_ = false;
+  });
+}
+
+// What fails is found again when the next point expires.
+void PointMaker::remove_expired_objects() {
+  const meta::Image& image = c_.views.image();
+  int64_t first_number = image.last_point_number() + 1;
+  image.points().for_each(
+      [&](int64_t number, const auto&) { first_number = std::min(first_number, number); });
+  io::Loop& loop = *c_.env.control_loop;
+  tier::list_points(loop, c_.env.remote->store, image.cluster_id(),
+                    [this, &loop, first_number](const Result<tier::RestorePoints>& found) {
+                      is_expiring_ = false;
+                      if (!found) return;
+                      for (size_t count = 0; const auto& [number, point] : *found) {
+                        if (number >= first_number || count++ >= kPointsRemovedAtOnce) break;
+                        c_.env.remote->store.remove(point.object.key, loop, [](const Status&) {});
+                      }
+                    });
+}
+
+}  // namespace millrace::broker

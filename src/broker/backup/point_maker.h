@@ -1,0 +1,52 @@
+// Makes restore points and removes the expired ones. The live broker with the lowest id does that regularly, and any broker on
+// request. Runs on the control loop.
+#pragma once
+
+#include "broker/backup/cut_run.h"
+#include "tier/restore_points.h"
+
+namespace millrace::broker {
+
+class StorePeers;
+
+class PointMaker {
+ public:
+  PointMaker(BackupContext context, StorePeers& peers) : c_(std::move(context)), peers_(peers) {}
+
+  /// Starts the work that is due.
+  void step();
+  /// One attempt. `done` gets the number of the point. `deadline_ms` is monotonic.
+  void make(int64_t deadline_ms, std::function<void(Result<int64_t>)> done);
+  void begin_stop() { c_.stopping = true; }
+
+  const BackupContext& context() const { return c_; }
+  /// Of the newest point; without one, the time since this broker's start.
+  int64_t age_ms() const;
+  /// Why the regular attempts keep failing; empty if they do not.
+  std::string problem() const;
+
+  /// Limits the requests of clients that are being worked on. Only ../handlers/21000_backup.cc uses it.
+  size_t running_requests = 0;
+
+ private:
+  void check_store_is_new(std::function<void(Status)> done);
+  void write(const ClusterCut& cut, std::function<void(Result<int64_t>)> done);
+  void note_newest(const tier::RestorePoints& points);
+  void expire(const tier::RestorePoints& points);
+  void remove_expired_objects();
+  int64_t setting(std::string_view key) const;
+
+  BackupContext c_;
+  StorePeers& peers_;
+  // Times are monotonic, so that a point from a broker with a wrong clock does not delay the next one.
+  const int64_t started_ms_ = c_.env.clock->now().mono_ms;
+  int64_t newest_number_ = 0;
+  int64_t newest_ms_ = 0;
+  int64_t retry_at_ms_ = 0;
+  int failures_ = 0;  // since the newest point
+  std::string failure_;
+  bool is_making_ = false;
+  bool is_expiring_ = false;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,55 @@
+// Backup (21000), version 0: Millrace's own request for restore points and branches. Any broker answers it.
+#include "broker/backup/backup_job.h"
+#include "broker/handlers/security_change.h"
+#include "broker/request/authorization.h"
+#include "broker/tiering/tiering.h"
+#include "wire/backup_action.h"
+
+namespace millrace::broker {
+namespace {
+
+// A restore brings back records that were deleted, so the rights on a topic are not enough for it.
+Status authorize_backup(const Call& call, const wire::BackupRequest& request) {
+  const auto action = static_cast<BackupAction>(request.action);
+  if (request.action < 0 || action > BackupAction::branch)
+    return Error(ErrorCode::invalid_request, "This action is not known.");
+  if (action != BackupAction::branch)
+    return check_cluster_permission(call,
+                                    action == BackupAction::list ? Operation::describe : Operation::alter);
+  if (call.may(Operation::read, Resource::topic(request.topic)) && may_create_topic(call, request.new_topic))
+    return {};
+  return Error(ErrorCode::topic_authorization_failed,
+               "A branch needs the permissions READ on its source and CREATE on itself.");
+}
+
+}  // namespace
+
+void handle(Call call, wire::BackupRequest& request) {
+  PointMaker* points = call.broker().tiering().points();
+  Status admitted = authorize_backup(call, request);
+  if (admitted && points == nullptr)
+    admitted = Error(ErrorCode::invalid_config,
+                     "Backups and branches need an object store: set remote.log.storage.url on all brokers.");
+  if (!admitted) {
+    wire::BackupResponse response;
+    put_outcome(control::Outcome::of(admitted), response);
+    return call.reply(response);
+  }
+  const auto action = static_cast<BackupAction>(request.action);
+  const std::string changed =
+      action == BackupAction::restore_cluster  ? "the cluster, from " + request.cluster.to_string()
+      : action > BackupAction::restore_cluster ? "topic " + request.new_topic + ", from " + request.topic
+                                               : "";
+  // The call must end on its own loop, so the job gets only a pointer to this holder.
+  const auto held = std::make_shared<SharedCall>(share(std::move(call)));
+  const auto reply = [held, changed, &home = (*held)->loop()](wire::BackupResponse response) {
+    home.post([shared = std::move(*held), changed, response = std::move(response)] {
+      if (!changed.empty()) shared->audit(changed, static_cast<ErrorCode>(response.error_code));
+      shared->reply(response);
+    });
+  };
+  (*held)->broker().environment().control_loop->post(
+      [points, request = std::move(request), reply] { run_backup_job(*points, request, reply); });
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,213 @@
+// `millrace backup`, `millrace topic restore` and `millrace topic branch`.
+#include <fmt/format.h>
+
+#include "base/strings/hex.h"
+#include "base/strings/text.h"
+#include "cli/arguments.h"
+#include "cli/output/table.h"
+#include "cli/store/store_commands.h"
+#include "cli/units.h"
+#include "client/admin/backup.h"
+#include "client/admin/group_description.h"
+#include "client/admin/records.h"
+#include "client/admin/tier_status.h"
+
+namespace millrace::cli {
+namespace {
+
+constexpr int32_t kRestoreWaitMs = 600'000;
+constexpr int32_t kVerifyWaitMs = 7 * 86'400'000;
+
+// The id as the brokers show it, or its folder; also with the rest of the folder's URL.
+Result<Uuid> parse_backup_cluster(std::string_view text) {
+  if (text.ends_with('/')) text.remove_suffix(1);
+  text.remove_prefix(text.rfind('/') + 1);
+  if (Uuid id; decode_hex(text, id.bytes)) return id;
+  if (const Result<Uuid> id = Uuid::parse(text)) return *id;
+  return Error(
+      ErrorCode::invalid_argument,
+      "--from must be a cluster id, or the name of its folder in the object store (32 hexadecimal digits)");
+}
+
+Result<wire::BackupRequest> request_for(const PointChoice& choice, const Session& session) {
+  wire::BackupRequest request;
+  if (!choice.cluster.empty()) {
+    TRY_ASSIGN(request.cluster, parse_backup_cluster(choice.cluster));
+  }
+  if (!choice.at.empty()) {
+    TRY_ASSIGN(const int64_t at_ms, parse_time(choice.at, session.wall_ms()));
+    request.at_ms = std::max<int64_t>(at_ms, 0);
+  }
+  return request;
+}
+
+Status print_points(const wire::BackupResponse& response, const Session& session, Output output) {
+  Table table({{"time", "RESTORE POINT"}, {"age_ms", "AGE", Column::Unit::ms}});
+  for (const auto& point : response.points)
+    table.add({utc_time(point.time_ms), std::max<int64_t>(session.wall_ms() - point.time_ms, 0)});
+  return print_table(table, output, "there is no restore point");
+}
+
+Status print_copied_topics(const wire::BackupResponse& response, std::string_view fine, Output output) {
+  Table table({{"topic", "TOPIC"},
+               {"partitions", "PARTITIONS"},
+               {"end_offsets", "END OFFSETS"},
+               {"point", "RESTORE POINT"},
+               {"result", "RESULT"}});
+  for (const auto& topic : response.topics) {
+    constexpr size_t kEndsShown = 8;
+    const bool has_records = !topic.ends.empty() && topic.ends[0] >= 0;
+    const size_t shown = output == Output::json ? topic.ends.size() : std::min(topic.ends.size(), kEndsShown);
+    const std::string ends = fmt::format("{}{}", fmt::join(std::span(topic.ends).first(shown), ","),
+                                         shown < topic.ends.size() ? ",..." : "");
+    table.add({topic.name, std::ssize(topic.ends), has_records ? Cell(ends) : Cell(),
+               response.points.empty() ? Cell() : Cell(utc_time(response.points[0].time_ms)),
+               !topic.problem.empty() ? topic.problem
+                                      : std::string(has_records ? fine : "empty: it was not backed up")});
+  }
+  return print_table(table, output, "the restore point has no topics");
+}
+
+// A leader gives its end offset once its log is restored and committed.
+Status await_downloads(Session& session, const wire::BackupResponse& response) {
+  constexpr int64_t kLookMs = 50;
+  constexpr int64_t kProblemMs = 10'000;
+  for (const auto& topic : response.topics) {
+    std::vector<client::TopicPartition> partitions;
+    for (int32_t i = 0; i < std::ssize(topic.ends); ++i) partitions.push_back({topic.name, i});
+    int64_t fine_ms = session.mono_ms();
+    for (Result<std::map<client::TopicPartition, int64_t>> ends = ErrorCode::timed_out;
+         !(ends = client::log_offsets(session, partitions, client::kLatest, false, 1'000));) {
+      if (ends.code() == ErrorCode::cancelled || ends.code() == ErrorCode::topic_authorization_failed)
+        return ends.error();
+      progress("restoring " + topic.name);
+      const auto status = client::read_tier_status(session);
+      const client::TierSums sums =
+          status && status->contains(topic.name) ? status->at(topic.name) : client::TierSums();
+      if (sums.partitions == std::ssize(partitions) && sums.problem.empty()) fine_ms = session.mono_ms();
+      if (session.mono_ms() - fine_ms >= (sums.problem.empty() ? session.timeout_ms() : kProblemMs))
+        return Error(ErrorCode::io_error, fmt::format("{} was created, but does not serve yet; the brokers "
+                                                      "keep trying, and `millrace tier status` shows "
+                                                      "their progress. {}",
+                                                      topic.name, sums.problem));
+      TRY(session.pause(kLookMs));
+    }
+  }
+  progress("");
+  return {};
+}
+
+Status create_copies(Session& session, BackupAction action, wire::BackupRequest request, int32_t wait_ms,
+                     bool no_wait, Output output) {
+  const Result<wire::BackupResponse> created = client::ask_backup(session, action, request, wait_ms);
+  if (created.code() ==
+      ErrorCode::topic_already_exists) {  // the usual advice names an option of `topic create`
+    const char* advice = action == BackupAction::restore_cluster
+                             ? "Restore into an empty cluster, before its clients and services start."
+                         : action == BackupAction::restore_topic ? "Choose another name with --as."
+                                                                 : "Choose another name.";
+    return Error(ErrorCode::invalid_request, created.error().message + " " + advice);
+  }
+  TRY_ASSIGN(const wire::BackupResponse response, created);
+  if (!response.error_message.value_or("").empty()) complain(*response.error_message);
+  for (size_t i = 0;
+       !response.topics.empty() && i < std::min(request.offsets.size(), response.topics[0].ends.size());
+       ++i) {
+    if (const int64_t end = response.topics[0].ends[i]; end < request.offsets[i])
+      complain(
+          fmt::format("partition {} ends before offset {} instead of {}, because a branch has only whole "
+                      "batches of its source",
+                      i, end, request.offsets[i]));
+  }
+  if (!no_wait) TRY(await_downloads(session, response));
+  return print_copied_topics(response, no_wait ? "created" : "ready", output);
+}
+
+Result<std::vector<int64_t>> branch_offsets(const TopicBranch& options, Session& session) {
+  if (options.at.empty() && options.offsets.empty()) return std::vector<int64_t>();
+  TRY_ASSIGN(const client::TopicInfo source, session.topic(options.source));
+  std::vector<int64_t> offsets(source.partitions.size(), -1);
+  for (std::string_view pair : split_list(options.offsets)) {
+    const auto partition = parse_integer<int64_t>(take_until(pair, ':'), 0, INT32_MAX);
+    const auto offset = parse_integer<int64_t>(pair, 0, INT64_MAX);
+    if (!partition || !offset)
+      return Error(ErrorCode::invalid_argument,
+                   "--offsets needs partitions and offsets, such as 0:100,1:250");
+    if (*partition >= std::ssize(offsets))
+      return Error(ErrorCode::invalid_argument,
+                   fmt::format("{} has no partition {}", source.name, *partition));
+    offsets[static_cast<size_t>(*partition)] = *offset;
+  }
+  if (options.at.empty()) return offsets;
+  TRY_ASSIGN(const int64_t at_ms, parse_time(options.at, session.wall_ms()));
+  std::map<client::TopicPartition, int64_t> times;
+  for (const client::PartitionInfo& partition : source.partitions)
+    times[{source.name, partition.id}] = std::max<int64_t>(at_ms, 0);
+  TRY_ASSIGN(const client::PartitionOffsets found, client::offsets_at(session, times));
+  for (const auto& [where, first] : found) {
+    if (first.error != ErrorCode::none)
+      return Error(first.error, fmt::format("{}-{} cannot be searched", where.topic, where.partition));
+    offsets.at(static_cast<size_t>(where.partition)) = first.offset;
+  }
+  return offsets;
+}
+
+}  // namespace
+
+Status execute(const BackupNow& options, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(const auto made, client::ask_backup(*session, BackupAction::make_point, {},
+                                                 static_cast<int32_t>(options.wait_s * 1'000)));
+  if (!made.error_message.value_or("").empty()) complain(*made.error_message);
+  return print_points(made, *session, context.output);
+}
+
+Status execute(const BackupList& options, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(wire::BackupRequest request, request_for(options.from, *session));
+  TRY_ASSIGN(const auto listed, client::ask_backup(*session, BackupAction::list, std::move(request), 0));
+  TRY(print_points(listed, *session, context.output));
+  return listed.error_message.value_or("").empty() ? Status()
+                                                   : Error(ErrorCode::io_error, *listed.error_message);
+}
+
+Status execute(const BackupVerify& options, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(wire::BackupRequest request, request_for(options.from, *session));
+  TRY_ASSIGN(const auto verified,
+             client::ask_backup(*session, BackupAction::verify, std::move(request), kVerifyWaitMs));
+  if (!verified.error_message.value_or("").empty()) complain(*verified.error_message);
+  TRY(print_copied_topics(verified, "ok", context.output));
+  const auto damaged =
+      std::ranges::count_if(verified.topics, [](const auto& topic) { return !topic.problem.empty(); });
+  return damaged == 0 ? Status()
+                      : Error(ErrorCode::io_error, counted(damaged, "topic") + " could not be read");
+}
+
+Status execute(const BackupRestore& options, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(wire::BackupRequest request, request_for(options.from, *session));
+  return create_copies(*session, BackupAction::restore_cluster, std::move(request), kRestoreWaitMs,
+                       options.no_wait, context.output);
+}
+
+Status execute(const TopicRestore& options, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(wire::BackupRequest request, request_for(options.from, *session));
+  request.topic = options.name;
+  request.new_topic = options.as.empty() ? options.name : options.as;
+  return create_copies(*session, BackupAction::restore_topic, std::move(request), kRestoreWaitMs,
+                       options.no_wait, context.output);
+}
+
+Status execute(const TopicBranch& options, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  wire::BackupRequest request;
+  request.topic = options.source;
+  request.new_topic = options.name;
+  TRY_ASSIGN(request.offsets, branch_offsets(options, *session));
+  return create_copies(*session, BackupAction::branch, std::move(request),
+                       static_cast<int32_t>(options.wait_s * 1'000), options.no_wait, context.output);
+}
+
+}  // namespace millrace::cli

@@ -1,0 +1,21 @@
+#include "client/admin/backup.h"
+
+namespace millrace::client {
+
+Result<wire::BackupResponse> ask_backup(Session& session, BackupAction action, wire::BackupRequest request,
+                                        int32_t wait_ms) {
+  TRY_ASSIGN(const ClusterView view, session.metadata(std::vector<std::string>{}));
+  if (view.brokers().empty()) return ErrorCode::broker_not_available;
+  request.action = static_cast<int8_t>(action);
+  request.timeout_ms = wait_ms;
+  const int64_t timeout_ms = wait_ms + session.timeout_ms();
+  const CallOptions options{.timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms, .once = true};
+  TRY_ASSIGN(wire::BackupResponse response, session.wait<wire::BackupResponse>([&](auto done) {
+    session.client().call(Target::broker(view.brokers().begin()->first), request, options, nullptr,
+                          std::move(done));
+  }));
+  TRY(status_of_result(response));
+  return response;
+}
+
+}  // namespace millrace::client

@@ -1,0 +1,28 @@
+// Restore points and branches (docs/operating/backup.md). Only Millrace has them; other brokers give unsupported_version.
+// Errors carry the broker's message.
+#pragma once
+
+#include "client/session.h"
+#include "wire/backup_action.h"
+#include "wire/messages/backup.h"
+
+namespace millrace::client {
+
+/// Sends the request to the live broker with the lowest id, and waits up to `wait_ms` for its work. It is never repeated.
+///
+///   action           takes                         returns
+///   list             cluster                       points, oldest first; an error message if new points keep failing
+///   make_point                                     the point
+///   verify           cluster, at_ms                the point, and its topics with their problems
+///   restore_cluster  cluster, at_ms                the point and the new topics
+///   restore_topic    topic, new_topic, at_ms       the point and the new topic
+///   branch           topic, new_topic, offsets     the new topic
+///
+/// `make_point` and `verify` also return an error message without a code if the point needs the folder of another cluster.
+/// `cluster` is zero for the broker's own. `at_ms` chooses the newest point up to that time, and -1 the newest of all. `offsets` is
+/// empty, or has the end of the branch for each partition; -1 is the current end. A topic's `ends` are the offsets at which the
+/// copied records end; -1 if the partition was not backed up.
+Result<wire::BackupResponse> ask_backup(Session& session, BackupAction action, wire::BackupRequest request,
+                                        int32_t wait_ms);
+
+}  // namespace millrace::client

@@ -1,0 +1,36 @@
+// What a broker that makes a consistent cut (broker/backup/cut_run.h) and the leaders of the partitions send to each other.
+#pragma once
+
+#include <map>
+
+#include "meta/image.h"
+
+namespace millrace::tier {
+
+struct CutPosition {
+  Offset start{0};  ///< the log start at the time of the cut
+  meta::Cut cut{};
+};
+using CutPositions = std::map<meta::TierKey, CutPosition>;
+
+/// A request, and also its reply.
+struct CutMessage {
+  enum class Step : uint8_t {
+    refused,  ///< only in a reply
+    hold,  ///< no new commits of transactions. The reply lists the coordinators that have finished the earlier ones.
+    note,     ///< the reply has the positions of the led partitions of `topics`
+    release,  ///< refused if the hold has ended before
+    upload,   ///< the leader is to upload the records below `positions`
+  };
+  Step step = Step::refused;
+  uint64_t id = 0;  ///< of the hold
+  std::vector<Uuid> topics{};
+  CutPositions positions{};
+  std::string problem{};  ///< in the reply to `upload`: why one of these uploads keeps failing
+
+  Bytes encode() const;
+  /// Error: corrupt.
+  static Result<CutMessage> decode(ByteView bytes);
+};
+
+}  // namespace millrace::tier

@@ -1,0 +1,10 @@
+// The actions of Millrace's Backup request (proto/kafka/backup.schema). client/admin/backup.h says what each takes and returns.
+#pragma once
+
+#include <cstdint>
+
+namespace millrace {
+
+enum class BackupAction : int8_t { list, make_point, verify, restore_cluster, restore_topic, branch };
+
+}  // namespace millrace
