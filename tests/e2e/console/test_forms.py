@@ -13,8 +13,9 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 
 from lib.harness import OWN_ENVIRONMENT, assert_becomes, eventually, poll_until
 from lib.pipelines.connect import PLAIN_JSON, Connect, consume, produce
-from lib.platform.console import dev_cluster, secure_console
-from lib.services import Http, millrace
+from lib.platform.console import Console, dev_cluster, secure_console
+from lib.services import Http, command_environment, millrace, start_platform
+from lib.tiering import ON_REQUEST, in_folder, read, write
 
 pytestmark = [pytest.mark.console, pytest.mark.clients("console", "playwright"), pytest.mark.packages("browser")]
 CONFIRM = "Type the name to confirm"
@@ -496,3 +497,25 @@ def test_users_and_their_rights(open_tab, in_folder, way):
         tab.form("Add a producer or consumer", "Add", producer)
         entries = ["READ TOPIC LITERAL in", "READ GROUP LITERAL g", "WRITE TOPIC PREFIXED out-", "CREATE TOPIC PREFIXED out-"]
         assert_becomes(rights, {f"ALLOW {entry} *" for entry in [*entries, "WRITE TRANSACTIONAL_ID PREFIXED t-"]}, "the ACLs")
+
+
+def test_a_topic_is_branched_and_restored(open_tab, way, folder):
+    settings = [*in_folder(folder / "store"), ON_REQUEST, "console.mask.pii.topics=people", "console.mask.pii.fields=card"]
+    with start_platform(folder, ["console"], settings) as node:
+        servers = f"127.0.0.1:{node.port}"
+        console = Console(node.console.url)
+        for topic in "t", "people":
+            console.api("POST", f"topics/{topic}", {})
+        values = write(servers, "t", 3)
+        assert millrace(node, "backup", "now")[0] == 0
+        tab = open_tab(console.url, shell=command_environment(node) if way == "command" else None)
+        tab.refusals_expected = True
+        tab.go("/topics/t", "In the object store")
+        tab.form("Branch", "Branch", {"New topic": "b"})
+        assert read(servers, "b") == values
+        console.api("DELETE", "topics/t")
+        tab.go("/topics")
+        tab.form("Restore a topic", "Restore", {"Topic": "t"})
+        assert read(servers, "t") == values
+        for verb in "branch", "restore":
+            assert "a copy would show them" in console.api("POST", f"topics/people/{verb}", {"as": "bare"}, 403)["message"]

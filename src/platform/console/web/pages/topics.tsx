@@ -9,6 +9,7 @@ import { SettingButton, Settings } from "../parts/settings";
 import { Listing, RowLink, Table, phone, useListing } from "../parts/table";
 import { Chart } from "../parts/widgets";
 import { Acls } from "./access";
+import { Branch, RestoreAction, useStoreStatus } from "./backups";
 import { GroupTable } from "./groups";
 import { Import, Produce } from "./produce";
 import { Records } from "./records";
@@ -72,7 +73,12 @@ export function Topics() {
   return (
     <Page
       title="Topics"
-      actions={<Action label="Create a topic" kind="primary" form={(close) => <Create close={close} />} />}
+      actions={
+        <>
+          <RestoreAction />
+          <Action label="Create a topic" kind="primary" form={(close) => <Create close={close} />} />
+        </>
+      }
       figures={{
         Topics: count(data?.topics),
         Partitions: count(data?.partitions),
@@ -210,6 +216,8 @@ export function TopicPage({ name }: { name: string }) {
   const subjects = useSubjects();
   const { registry } = useSession();
   const topic = found.data;
+  const store = useStoreStatus(name);
+  const uploaded = store?.remote_bytes != null;
   const own = ["value", "key"].filter((part) => subjects.data?.includes(`${name}-${part}`));
   const partitions = topic?.partitions ?? [];
   const known = partitions.filter((p) => p.start !== null && p.end !== null);
@@ -263,6 +271,7 @@ export function TopicPage({ name }: { name: string }) {
           <>
             <a href={withQuery("flow", { around: `topic:${name}` })}>Show in the flow</a>
             <Action label="Import" form={(close) => <Import topic={topic} close={close} />} />
+            {uploaded && <Action label="Branch" form={(close) => <Branch name={name} close={close} />} />}
             <Action label="Delete" form={remove} />
             <Action label="Produce" kind="primary" form={(close) => <Produce topic={topic} close={close} />} />
           </>
@@ -274,6 +283,7 @@ export function TopicPage({ name }: { name: string }) {
           Replicas: count(partitions[0]?.replicas.length),
           Offsets: count(known.length === partitions.length ? offsetsIn(known) : null),
           Size: bytes(partitions.some((p) => p.bytes !== null) ? sum(partitions.map((p) => p.bytes)) : null),
+          ...(uploaded && { "In the object store": bytes(store.remote_bytes) }),
           Written: rate(topic.rate),
           Retention: (
             <SettingButton
@@ -286,6 +296,7 @@ export function TopicPage({ name }: { name: string }) {
       }
     >
       <Failure of={found} />
+      {store?.problem && <Notice tone="warn">{store.problem}</Notice>}
       {topic && (
         <Tabs
           tabs={{
