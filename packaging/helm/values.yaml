@@ -44,6 +44,16 @@ brokers:
   # The brokers, each service and the jobs also take nodeSelector, tolerations, priorityClassName, podAnnotations, env,
   # volumes and volumeMounts.
 
+# A bucket for backups and tiered storage (docs/operating/backup.md). Its other keys belong in brokers.config.
+objectStore:
+  # s3://BUCKET/PREFIX. Empty: no object store.
+  url: ""
+  region: ""
+  # The address of an S3 server other than AWS's.
+  endpoint: ""
+  # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty: the credentials of the pod or its node.
+  secretName: ""
+
 # Moves replicas when a broker is added, is lost or fills up (docs/operating/balancing.md).
 balancer:
   enabled: true

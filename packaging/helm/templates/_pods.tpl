@@ -54,6 +54,7 @@ A container that runs scripts/NAME.sh. It ends with the list of mounts. Takes a 
   env     variables with their values
   fields  variables with the fields of the pod that they show
   admin   true if the command line is to be logged in as admin
+  secret  a Secret whose keys become variables
   api     true if the script calls Kubernetes
 Kubernetes reads $$ as $ in a variable, so each $ is doubled.
 */}}
@@ -87,6 +88,9 @@ Kubernetes reads $$ as $ in a variable, so each $ is doubled.
     {{- range .values.env }}
     - {{ toJson . }}
     {{- end }}
+  {{- with .secret }}
+  envFrom: [{secretRef: {name: {{ quote . }}}}]
+  {{- end }}
   resources: {{ toJson .values.resources }}
   terminationMessagePolicy: FallbackToLogsOnError
   securityContext:

@@ -72,6 +72,9 @@ delegation.token.secret.key=${file:/etc/millrace/credentials/token}
 authorizer.class.name=standard
 super.users=User:admin;User:millrace-node;User:millrace-registry;User:millrace-connect;User:millrace-sql
 {{- with get .Values.brokers.config "super.users" }};{{ . }}{{ end }}
+{{- range $key, $value := omit .Values.objectStore "secretName" }}{{ with $value }}
+remote.log.storage.{{ $key }}={{ . }}
+{{- end }}{{ end }}
 {{- include "millrace.properties" (omit .Values.brokers.config "super.users") }}
 {{- end }}
 

@@ -42,7 +42,7 @@ spec:
         {{- $env := dict "PROPERTIES" (include "millrace.brokerProperties" .) "MILLRACE_CONFIG" "/tmp/millrace.properties" "EXTERNAL_PORT" .Values.external.port }}
         {{- $_ := set $env "MAINTENANCE" $brokers.maintenance }}
         {{- $fields := dict "POD_INDEX" "metadata.labels['apps.kubernetes.io/pod-index']" }}
-        {{- include "millrace.container" (dict "root" . "values" $brokers "name" "broker" "admin" true "env" $env "fields" $fields) | nindent 8 }}
+        {{- include "millrace.container" (dict "root" . "values" $brokers "name" "broker" "admin" true "secret" .Values.objectStore.secretName "env" $env "fields" $fields) | nindent 8 }}
             - {name: data, mountPath: /var/lib/kafka/data}
           ports:
             - {name: kafka, containerPort: 9092}
