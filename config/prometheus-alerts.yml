@@ -36,6 +36,14 @@ groups:
           summary: "The uploads of {{ $labels.topic }} on {{ $labels.instance }} are more than 15 minutes late."
           description: "Check the object store, remote.log.manager.copier.thread.pool.size and the rate limit for uploads."
 
+      - alert: MillraceBackupOld
+        expr: min by (job) (millrace_backup_age_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest restore point of {{ $labels.job }} is more than an hour old."
+          description: "`millrace backup now` says why no new one can be made."
+
       - alert: MillraceBrokerFenced
         expr: max by (job) (millrace_cluster_brokers{state="fenced"}) > 0
         for: 5m

@@ -1,5 +1,5 @@
 """Makes every rule of config/prometheus-alerts.yml fire in Prometheus, each by a real fault of a real broker. Only the rules'
-durations and the limit for retained WAL are lowered. Needs a network namespace, because one fault is a listener on all addresses."""
+durations and the limits for retained WAL, upload lag and the age of backups are lowered. Needs a network namespace, because one fault is a listener on all addresses."""
 
 import contextlib
 import os
@@ -28,6 +28,7 @@ from lib.pipelines.connect import Connect, produce
 from lib.platform.sql_client import SqlServer, start_sql_platform
 from lib.services import Service, millrace, with_services
 from lib.targets.databases import LogicalPostgres
+from lib.tiering import TieredBroker
 
 fired = set()
 
@@ -149,6 +150,18 @@ def storage(job, broker):
         )
 
 
+def object_store(job, broker):
+    with broker.connect() as c:
+        c.create_topic("t")
+        job.fires(
+            "TieringFailing",
+            "UploadLag",
+            "BackupOld",
+            once=lambda: broker.store.rename(broker.folder / "away"),
+            repeat=lambda: c.produce("t", batch([b"x"])),
+        )
+
+
 def security(job, broker):
     job.fires("LoginsFailing", repeat=lambda: broker.tool("stranger", "topic", "list"))
     job.fires("RequestsDenied", repeat=lambda: broker.tool("guest", "topic", "create", "forbidden"))
@@ -228,9 +241,11 @@ def test_every_rule_fires(downloaded, own_network, folder, shim):
     cluster, secured = monitored_cluster(folder), Secured(folder)
     faulty = Shimmed(folder, "faulty", shim, [folder / "disk1", folder / "disk2"])
     with_worker = with_services(Broker(folder, "worker"), ["registry", "connect"])
+    stored = TieredBroker(folder, "backup.interval.ms=500", name="stored")
     prometheus = Prometheus(
         folder,
         {
+            "millrace-stored": [stored],
             "millrace": cluster.nodes.values(),
             "millrace-secured": [secured],
             "millrace-faulty": [faulty],
@@ -238,13 +253,15 @@ def test_every_rule_fires(downloaded, own_network, folder, shim):
         },
     )
     secured.start()
+    stored.start()
     with_worker.start()
     faulty.start(more=[*FAST_SCRUB, "queued.max.request.bytes=2097152", "log.cleaner.backoff.ms=500"])
     cluster.start()
-    assert_becomes(lambda: len(prometheus.query("millrace_info offset 8s")), 6, "Prometheus scrapes six brokers")
+    assert_becomes(lambda: len(prometheus.query("millrace_info offset 8s")), 7, "Prometheus scrapes seven brokers")
     assert_becomes(lambda: sorted(prometheus.firing()), [], "no alert fires for healthy brokers")
     requests(Job(prometheus, "millrace-faulty"), faulty)
     storage(Job(prometheus, "millrace-faulty"), faulty)
+    object_store(Job(prometheus, "millrace-stored"), stored)
     security(Job(prometheus, "millrace-secured"), secured)
     connectors(Job(prometheus, "millrace-connect"), with_worker)
     capture(Job(prometheus, "millrace-connect"), with_worker, folder)

@@ -43,6 +43,9 @@ class Prometheus:
     def __init__(self, folder, jobs):
         rules = re.sub(r"\b(\d+)m\b", lambda m: f"{int(m[1]) * MINUTE_MS}ms", RULES.read_text())
         rules = rules.replace("retained_bytes) > 4e9", "retained_bytes) > 1e8")
+        rules = rules.replace("backup_age_seconds) > 3600", "backup_age_seconds) > 8").replace(
+            "lag_seconds > 900", "lag_seconds > 2"
+        )
         (folder / RULES.name).write_text(rules.replace("* 60\n", f"* {MINUTE_MS / 1000}\n"))
         config, job = (ROOT / "config/prometheus.yml").read_text().replace("15s", f"{MINUTE_MS}ms").split("scrape_configs:\n")
         config += "scrape_configs:\n"
