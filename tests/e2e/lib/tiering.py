@@ -1,17 +1,20 @@
 """Brokers and topics whose records move to the object store within a second."""
 
+import json
 import random
+import subprocess
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
-from lib.harness import assert_becomes
-from lib.protocol.messages import ask
+from lib.harness import BINARY, Broker, assert_becomes
+from lib.protocol.messages import ask, errors, found
 from lib.targets import object_stores
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING = range(-1, -7, -1)
 FAST = [
     "remote.log.manager.task.interval.ms=100",
     "remote.log.collect.ms=500",
+    "backup.interval.ms=-1",
     "log.retention.check.interval.ms=500",
     "log.initial.task.delay.ms=0",
     "log.flush.offset.checkpoint.interval.ms=1000",
@@ -19,6 +22,7 @@ FAST = [
     "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1",
 ]
+ON_REQUEST = "backup.interval.ms=3600000"  # after the first restore point
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": "100", "retention.ms": "-1", "segment.bytes": "1048576"}
 
 
@@ -55,11 +59,11 @@ def await_local_start(node, topic, start, partition=0):
 
 def write(servers, topic, count, size=100):
     """Writes random values to partition 0, and returns them."""
-    values, errors = [random.randbytes(size) for _ in range(count)], []
+    values, failures = [random.randbytes(size) for _ in range(count)], []
     producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "log_level": 0})
     for value in values:
-        producer.produce(topic, value, partition=0, on_delivery=lambda error, _: errors.append(error))
-    assert producer.flush(60) == 0 and not any(errors)
+        producer.produce(topic, value, partition=0, on_delivery=lambda error, _: failures.append(error))
+    assert producer.flush(60) == 0 and not any(failures)
     return values
 
 
@@ -78,3 +82,37 @@ def read(servers, topic, partition=0, start=0, isolation="read_committed"):
     finally:
         consumer.close()
     return values
+
+
+class TieredBroker(Broker):
+    def __init__(self, folder, *settings, name="broker"):
+        self.store = folder / "store"
+        super().__init__(folder, name, settings=[*in_folder(self.store), *settings])
+        self.servers = f"127.0.0.1:{self.port}"
+
+    def objects(self, kind="*"):
+        return sorted(self.store.glob(f"*/t/*/*/*.{kind}"))
+
+    def fill(self, count, end, size=100):
+        values = write(self.servers, "t", count, size)
+        await_local_start(self, "t", end)
+        return values
+
+    def restart(self):
+        self.kill()
+        self.start()
+
+    def tool(self, *words):
+        return subprocess.run([BINARY, *words, "-b", self.servers], capture_output=True, text=True, stdin=subprocess.DEVNULL)
+
+    def rows(self, *words):
+        """The table of a command that must succeed."""
+        done = self.tool(*words, "--json")
+        assert done.returncode == 0, done.stderr
+        return json.loads(done.stdout)
+
+    def delete_records(self, before, topic="t"):
+        with self.connect() as c:
+            partitions = [{"PartitionIndex": 0, "Offset": before}]
+            answer = ask(c, "DeleteRecords", 2, TimeoutMs=5000, Topics=[{"Name": topic, "Partitions": partitions}])
+        assert not any(errors(answer)) and list(found(answer, "LowWatermark")) == [before]

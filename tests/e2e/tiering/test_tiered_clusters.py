@@ -1,5 +1,6 @@
-"""Tiered storage with three brokers, on real S3 servers and on folders."""
+"""Tiered storage and backups with three brokers, on real S3 servers and on folders."""
 
+import collections
 import concurrent.futures
 import contextlib
 import itertools
@@ -10,9 +11,14 @@ import time
 
 import pytest
 from confluent_kafka import KafkaException, Producer
+
 from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import BINARY, Broker, assert_becomes, batch, eventually, passed_on
 from lib.peers.apache_kafka import JAVA
+from lib.pipelines.connect import STRINGS, Connect
+from lib.platform.sql_client import Sql, SqlError
+from lib.protocol.messages import ask
+from lib.services import Service
 from lib.targets.object_stores import Garage, MinIO, SeaweedFS
 from lib.tiering import EARLIEST_LOCAL, LATEST, TIERED, await_local_start, in_bucket, in_folder, offset, read, write
 
@@ -26,6 +32,7 @@ def tiered_cluster(folder, settings, replicas=3, own=None):
         node.own = own(number) if own else []
     try:
         cluster.start()
+        assert_becomes(lambda: len(cluster.brokers()), 3, "the brokers")
         assert cluster.create("t", 1, replicas=replicas, config=TIERED) is None
         yield cluster
     finally:
@@ -167,3 +174,74 @@ def test_brokers_with_different_stores_upload_nothing(folder):
         write(cluster.servers, "t", 30, 100_000)
         eventually(lambda: "names the same bucket or shared folder" in cluster.tool("tier", "status")[1], 30, 0.5)
         assert offset(leader_of(cluster), "t", EARLIEST_LOCAL) == 0 and not list(folder.glob("store*/*/t"))
+
+
+@contextlib.contextmanager
+def services_of(cluster, folder, generation):
+    """(registry, Connect, SQL), each in a process of its own."""
+    settings = {
+        "registry": [],
+        "connect": [f"allowed.paths={folder}", "offset.flush.interval.ms=100"],
+        "sql": ["ksql.streams.processing.guarantee=exactly_once_v2", "ksql.streams.auto.offset.reset=earliest"],
+    }
+    with contextlib.ExitStack() as stack:
+        started = [
+            stack.enter_context(Service(folder, role, cluster.servers, own, f"{role}{generation}")).start(120).http
+            for role, own in settings.items()
+        ]
+        yield started[0], Connect(started[1].url), Sql(started[2].url)
+
+
+@pytest.mark.clients("object-stores")
+@pytest.mark.parametrize(("server", "brokers"), [(MinIO, 1), (SeaweedFS, 3), (Garage, 4)])
+def test_a_destroyed_cluster_is_restored_and_its_pipeline_continues(folder, server, brokers):
+    """A file goes through a connector and a count in SQL, and the last restore point is made while both run."""
+    for name in "s3", "old", "new":
+        (folder / name).mkdir()
+    lines, stop = folder / "lines.txt", threading.Event()
+    lines.touch()
+
+    def append_lines():
+        for number in itertools.takewhile(lambda _: not stop.wait(0.002), itertools.count()):
+            with lines.open("a") as file:
+                print(f"{number % 7},{number}", file=file)
+
+    with server(folder / "s3") as store:
+        settings = [*in_bucket(store.new_bucket()), "backup.interval.ms=500"]
+        with tiered_cluster(folder / "old", settings) as old, services_of(old, folder, 1) as (registry, connect, sql):
+            assert registry.post("/subjects/s/versions", {"schema": '"string"'})[0] == 200
+            connect.create("lines", {"connector.class": "FileStreamSource", "file": str(lines), "topic": "t", **STRINGS})
+            sql.run("CREATE STREAM lines (k INT, n INT) WITH (kafka_topic='t', value_format='DELIMITED');")
+            sql.run("CREATE TABLE counts WITH (kafka_topic='counts') AS SELECT k, COUNT(*) AS c FROM lines GROUP BY k;")
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                pool.submit(append_lines)
+                try:
+                    eventually(lambda: offset(old.nodes[old.leader("counts")], "counts", LATEST) > 20, 90, 0.5)
+                    eventually(lambda: old.asked("backup", "list"), 60, 0.5)
+                    assert old.tool("backup", "now")[::2] == (0, "")
+                    old_id = ask(old.nodes[1].connect(), "Metadata", 12, Topics=[])["ClusterId"]
+                    for node in old.nodes.values():
+                        node.lose_disk()
+                finally:
+                    stop.set()
+
+        new = Cluster(folder / "new", Loopback(), brokers, [*settings, f"default.replication.factor={min(brokers, 3)}"])
+        try:
+            new.start()
+            assert new.ready()
+            code, _, complaint = new.tool("backup", "restore", "--from", old_id)
+            assert code == 0, complaint
+            with services_of(new, folder, 2) as (registry, connect, sql):
+                assert registry.get("/subjects")[1] == ["s"]
+                written = set(lines.read_bytes().split())
+                assert_becomes(lambda: set(read(new.servers, "t")) == written, True, "all lines are in the topic", 90)
+                # The connector delivers at least once, but the query counts each record exactly once.
+                counts = collections.Counter(int(line.split(b",")[0]) for line in read(new.servers, "t"))
+
+                def counted():
+                    with contextlib.suppress(SqlError):
+                        return dict(sql.rows("SELECT k, c FROM counts;"))
+
+                assert_becomes(counted, dict(counts), "the counts", 120)
+        finally:
+            new.stop()

@@ -2,13 +2,13 @@
 
 import json
 import shutil
-import subprocess
 import time
 
 import pytest
 from confluent_kafka import Producer
-from lib.harness import BINARY, Broker, assert_becomes, batch, eventually
-from lib.protocol.messages import ask, errors, found
+
+from lib.harness import assert_becomes, batch, eventually
+from lib.protocol.messages import ask
 from lib.protocol.share_member import GROUP, Member
 from lib.tiering import (
     EARLIEST,
@@ -17,8 +17,8 @@ from lib.tiering import (
     LATEST_TIERED,
     MAX_TIMESTAMP,
     TIERED,
+    TieredBroker,
     await_local_start,
-    in_folder,
     listed,
     offset,
     read,
@@ -27,34 +27,6 @@ from lib.tiering import (
 
 OFFSET_OUT_OF_RANGE, INVALID_CONFIG, KAFKA_STORAGE_ERROR = 1, 40, 56
 REJECT = 3
-
-
-class TieredBroker(Broker):
-    def __init__(self, folder):
-        self.store = folder / "store"
-        super().__init__(folder, settings=in_folder(self.store))
-        self.servers = f"127.0.0.1:{self.port}"
-
-    def objects(self, kind="*"):
-        return sorted(self.store.glob(f"*/t/*/*/*.{kind}"))
-
-    def fill(self, count, end, size=100):
-        values = write(self.servers, "t", count, size)
-        await_local_start(self, "t", end)
-        return values
-
-    def restart(self):
-        self.kill()
-        self.start()
-
-    def tool(self, *words):
-        return subprocess.run([BINARY, *words, "-b", self.servers], capture_output=True, text=True, stdin=subprocess.DEVNULL)
-
-    def delete_records(self, before, topic="t"):
-        with self.connect() as c:
-            partitions = [{"PartitionIndex": 0, "Offset": before}]
-            answer = ask(c, "DeleteRecords", 2, TimeoutMs=5000, Topics=[{"Name": topic, "Partitions": partitions}])
-        assert not any(errors(answer)) and list(found(answer, "LowWatermark")) == [before]
 
 
 @pytest.fixture
@@ -124,10 +96,10 @@ def test_settings_that_would_lose_records_are_rejected(tiered):
         ):
             assert (c.alter_config("t", wrong), c.create_topic("u", configs=TIERED | wrong)) == (INVALID_CONFIG,) * 2, wrong
         assert c.alter_config("t", {"remote.storage.enable": "false"}) == INVALID_CONFIG
-    off = "config", "set", "--topic", "t", "remote.storage.enable=false", "remote.log.delete.on.disable=true"
-    assert "--yes" in tiered.tool(*off).stderr and offset(tiered, "t", EARLIEST) == 0
-    assert "--yes" in tiered.tool("config", "set", "--topic", "t", "retention.bytes=100").stderr
-    assert tiered.tool(*off, "--yes").returncode == 0 and offset(tiered, "t", EARLIEST) == 3
+    off = "topic", "alter", "t", "--set", "remote.storage.enable=false", "--set", "remote.log.delete.on.disable=true"
+    for change in off, ("topic", "alter", "t", "--set", "retention.bytes=100"):
+        assert "deletes up to 3 records" in tiered.tool(*change, "--dry-run").stderr
+    assert offset(tiered, "t", EARLIEST) == 0 == tiered.tool(*off).returncode and offset(tiered, "t", EARLIEST) == 3
     assert_becomes(tiered.objects, [], "the objects")
 
 

@@ -1,0 +1,296 @@
+"""Restore points, restores and branches, on single brokers with a folder as their store."""
+
+import contextlib
+import random
+import shutil
+import subprocess
+import time
+
+import pytest
+from confluent_kafka import Producer
+
+from lib.harness import BINARY, assert_becomes, batch, eventually
+from lib.protocol import authorization_rows as rights
+from lib.protocol import users
+from lib.protocol.messages import ask, found, receive, send
+from lib.tiering import EARLIEST, EARLIEST_LOCAL, LATEST, ON_REQUEST, TIERED, TieredBroker, offset, read, write
+
+LIST, MAKE_POINT, VERIFY, RESTORE_CLUSTER, RESTORE_TOPIC, BRANCH = range(6)
+TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
+
+
+@contextlib.contextmanager
+def backed_up(folder, *settings, name="broker", **topics):
+    with TieredBroker(folder, ON_REQUEST, *settings, name=name) as broker:
+        broker.start()
+        with broker.connect() as c:
+            for topic, configs in topics.items():
+                assert c.create_topic(topic, configs=configs) == 0
+        yield broker
+
+
+def cluster_id(broker):
+    with broker.connect() as c:
+        return ask(c, "Metadata", 12, Topics=[])["ClusterId"]
+
+
+def open_transaction(broker, name, *values):
+    producer = Producer({"bootstrap.servers": broker.servers, "transactional.id": name})
+    producer.init_transactions()
+    producer.begin_transaction()
+    for value in values:
+        producer.produce("t", value)
+    producer.flush()
+    return producer
+
+
+def test_a_deleted_topic_comes_back(folder):
+    with backed_up(folder, t={"retention.ms": "-1"}) as broker:
+        values = write(broker.servers, "t", 20)
+        (first,) = broker.rows("backup", "now")
+        values += write(broker.servers, "t", 5)
+        broker.delete_records(3)
+        broker.rows("backup", "now")
+        assert "already exists" in broker.tool("topic", "restore", "t").stderr
+        assert broker.tool("topic", "delete", "t", "--yes").returncode == 0
+        broker.rows("backup", "now")
+        time.sleep(1.5)  # for the collector
+        broker.rows("topic", "restore", "t")
+        broker.rows("topic", "restore", "t", "--as", "earlier", "--at", first["time"])
+        assert read(broker.servers, "t", start=3) == values[3:] and offset(broker, "t", EARLIEST) == 3
+        assert read(broker.servers, "earlier") == values[:20]
+        assert "retention.ms" in broker.tool("config", "get", "--topic", "earlier").stdout
+
+
+def test_a_restored_topic_outlives_its_point(folder):
+    with backed_up(folder, t=TIERED) as broker:
+        values = write(broker.servers, "t", 20)
+        broker.rows("backup", "now")
+        assert broker.tool("topic", "delete", "t", "--yes").returncode == 0
+        time.sleep(3)
+        broker.rows("backup", "now")  # lacks the topic, and expires 3 s later than the first point
+        broker.rows("topic", "restore", "t")
+        assert broker.tool("config", "set", "--broker-default", "backup.retention.ms=2000").returncode == 0
+        for _ in range(3):
+            broker.rows("backup", "now")
+            time.sleep(0.7)
+        broker.restart()
+        assert read(broker.servers, "t") == values
+
+
+def test_a_restored_topic_keeps_the_defaults_of_its_time(folder):
+    with backed_up(folder, t={}) as broker:
+        values = write(broker.servers, "t", 5)
+        broker.rows("backup", "now")
+        assert broker.tool("topic", "delete", "t", "--yes").returncode == 0
+        assert broker.tool("config", "set", "--broker-default", "log.retention.ms=1").returncode == 0
+        broker.rows("topic", "restore", "t")
+        assert "604800000" in broker.tool("config", "get", "--topic", "t").stdout
+        assert read(broker.servers, "t") == values
+
+
+def test_a_topic_that_was_not_backed_up_is_restored_without_offsets(folder):
+    with backed_up(folder, t={}, left={"backup.enable": "false"}) as old:
+        with old.connect() as c:
+            for topic in "t", "left":
+                write(old.servers, topic, 5)
+                eventually(lambda: c.commit_offset("g", topic, 3) == 0)
+        old.rows("backup", "now")
+        old_id = cluster_id(old)
+    with backed_up(folder, name="new") as new:
+        new.rows("backup", "restore", "--from", old_id)
+        with new.connect() as c:
+            expected = [(0, 3, ""), (0, -1, "")]
+            assert_becomes(lambda: [c.committed_offset("g", topic) for topic in ("t", "left")], expected, "the offsets", 10)
+        assert "backup.enable" in new.tool("config", "get", "--topic", "left").stdout
+
+
+@pytest.mark.parametrize("configs", [{}, TIERED], ids=["local", "tiered"])
+def test_a_branch_forgets_the_producers_and_outlives_its_source(folder, configs):
+    with backed_up(folder, "backup.retention.ms=0", t=configs) as broker:
+        batches = [batch([b"%d" % n], producer=(7, 0, n)) for n in range(3)]
+        with broker.connect() as c:
+            assert [c.produce("t", sent)[0] for sent in batches] == [0, 0, 0]
+        broker.rows("topic", "branch", "t", "b")
+        broker.rows("topic", "branch", "t", "short", "--offsets", "0:2")
+        for sent in batches:  # these would be retries in the source
+            with broker.connect() as c:
+                assert c.produce("b", sent)[0] == 0
+            broker.stop()
+            broker.start()
+        only_in_source = write(broker.servers, "t", 1)
+        assert read(broker.servers, "t") == [b"0", b"1", b"2", *only_in_source]
+        broker.rows("topic", "branch", "b", "grandchild")
+
+        def folders():
+            broker.rows("backup", "now")
+            return len({path.parent for path in broker.objects()})
+
+        for topic in "t", "b":
+            assert broker.tool("topic", "delete", topic, "--yes").returncode == 0
+        for _ in range(3):
+            folders()
+            time.sleep(0.6)
+        broker.restart()
+        assert read(broker.servers, "grandchild") == [b"0", b"1", b"2"] * 2 and read(broker.servers, "short") == [b"0", b"1"]
+        for topic in "grandchild", "short":
+            assert broker.tool("topic", "delete", topic, "--yes").returncode == 0
+        assert_becomes(folders, 0, "the folders with objects")
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("configs", [{}, TIERED], ids=["local", "tiered"])
+def test_a_transaction_that_is_open_at_the_cut_is_aborted_in_the_copy(folder, configs):
+    with backed_up(folder, t=configs) as broker:
+        before = open_transaction(broker, "before", b"begun first")
+        late = open_transaction(broker, "late", b"committed too late")
+        before.produce("t", b"ended in time")
+        before.commit_transaction()
+        assert "an open transaction" in broker.tool("backup", "now", "--wait", "1").stderr
+        with broker.connect(60) as c:
+            send(c, "Backup", 0, Action=BRANCH, Topic="t", NewTopic="b", TimeoutMs=30_000)
+            time.sleep(1)
+            late.commit_transaction()
+            assert receive(c, "Backup", 0)["ErrorCode"] == 0
+        assert read(broker.servers, "b") == [b"begun first", b"ended in time"]
+        assert len(read(broker.servers, "t")) == len(read(broker.servers, "b", isolation="read_uncommitted")) == 3
+
+
+@pytest.mark.tiering
+def test_a_compacted_topic_keeps_its_values_and_deletions(folder):
+    compacted = {"cleanup.policy": "compact", "segment.ms": "100", "delete.retention.ms": "200", "min.cleanable.dirty.ratio": "0"}
+    with backed_up(folder, "log.cleaner.backoff.ms=100", t=compacted) as broker:
+        producer, table, points = Producer({"bootstrap.servers": broker.servers}), {}, {}
+
+        def values_in(topic):
+            lines = broker.tool("consume", topic, "--from", "beginning", "--exit-at-end", "-f", r"%k=%s\n").stdout.split()
+            return {key: value for key, value in dict(line.split("=") for line in lines).items() if value.startswith("v")}
+
+        for number in range(24):
+            if number in (8, 16):  # compaction then removes tombstones that no upload has seen
+                broker.store.rename(folder / "away") if number == 8 else (folder / "away").rename(broker.store)
+            for _ in range(50):
+                key, value = f"k{random.randrange(200)}", random.choice([None, f"v{number}"])
+                producer.produce("t", value, key)
+                table[key] = value
+            assert producer.flush(30) == 0
+            time.sleep(0.25)
+            if number in (3, 7, 20, 23):
+                points[broker.rows("backup", "now")[0]["time"]] = {key: value for key, value in table.items() if value}
+        assert list(broker.directory.glob("t-0/compacted-*-[1-9]*")), "no tombstone was removed"
+        for number, (at, expected) in enumerate(points.items()):
+            broker.rows("topic", "restore", "t", "--as", f"r{number}", "--at", at)
+            assert values_in(f"r{number}") == expected
+        assert "only as it is now" in broker.tool("topic", "branch", "t", "b", "--offsets", "0:5").stderr
+        assert broker.stop() == 0
+        assert subprocess.run([BINARY, "verify", "disk", broker.directory]).returncode == 0
+
+
+@pytest.mark.tiering
+def test_a_drill_does_not_touch_the_living_cluster_and_becomes_independent(folder):
+    with backed_up(folder, "log.retention.ms=-1", t=TIERED, left_out={"backup.enable": "false"}) as living:
+        values = living.fill(40, 40, 100_000)
+        write(living.servers, "left_out", 1)
+        with living.connect() as c:
+            assert c.commit_offset("readers", "t", 17) == 0
+        living.rows("backup", "now")
+        old_id = cluster_id(living)
+        assert "into itself" in living.tool("backup", "restore", "--from", old_id).stderr
+        (old_folder,) = living.store.iterdir()
+        before = {path: path.stat().st_mtime_ns for path in old_folder.rglob("*.piece")}
+
+        with backed_up(folder, "backup.retention.ms=0", name="drill") as drill:
+            assert "has no restore point" in drill.tool("backup", "list", "--from", "1" * 32).stderr
+            assert "log.retention.ms" in drill.tool("backup", "restore", "--from", old_id).stderr
+            assert drill.tool("config", "set", "--broker-default", "log.retention.ms=-1").returncode == 0
+            results = {row["topic"]: row["result"] for row in drill.rows("backup", "restore", "--from", f"file://{old_folder}")}
+            assert results == {"__consumer_offsets": "ready", "left_out": "empty: it was not backed up", "t": "ready"}
+            assert {row["topic"] for row in drill.rows("tier", "status")} == {"__consumer_offsets", "t"}
+            assert "already exists" in drill.tool("backup", "restore", "--from", old_id).stderr
+            with drill.connect() as c:
+                assert c.committed_offset("readers", "t")[1] == 17
+            assert offset(drill, "t", EARLIEST_LOCAL) >= 40 and read(drill.servers, "t") == values
+            added = write(drill.servers, "t", 3)
+            eventually(lambda: not any(row["borrowing_partitions"] for row in drill.rows("tier", "status")), 30, 0.2)
+            drill.rows("backup", "now")
+            time.sleep(1.5)  # for the collector
+            assert {path: path.stat().st_mtime_ns for path in old_folder.rglob("*.piece")} == before
+            assert read(living.servers, "t") == values
+
+            living.kill()
+            shutil.rmtree(old_folder)
+            drill.restart()
+            assert read(drill.servers, "t") == values + added
+            drill.rows("backup", "verify")
+
+
+@pytest.mark.tiering
+def test_a_missing_object_stops_a_restore_until_it_is_back(folder):
+    with backed_up(folder, t={}) as broker:
+        values = write(broker.servers, "t", 10)
+        broker.rows("backup", "now")
+        (piece,) = broker.objects("piece")
+        piece.rename(folder / "piece")
+        verified = broker.tool("backup", "verify")
+        assert verified.returncode == 1 and piece.name in verified.stdout
+        broker.rows("topic", "restore", "t", "--as", "r", "--no-wait")
+        eventually(lambda: piece.name in broker.tool("tier", "status").stdout, 20, 0.2)
+        broker.restart()
+        with broker.connect() as c:
+            assert c.fetch("r", 0)["error"] != 0 and c.produce("r", batch([b"early"]))[0] != 0
+        (folder / "piece").rename(piece)
+        assert read(broker.servers, "r") == values and offset(broker, "r", LATEST) == 11
+
+
+@pytest.mark.tiering
+def test_a_point_that_the_store_prevents_fails_with_the_reason(folder):
+    with backed_up(folder, "backup.interval.ms=200", t={}) as broker:
+        broker.rows("backup", "now")
+        away = broker.store.rename(folder / "away")
+        write(broker.servers, "t", 1)
+        assert "does not exist" in broker.tool("backup", "now").stderr
+        eventually(lambda: "no restore point can be made" in broker.tool("backup", "list").stderr, 30, 0.2)
+        away.rename(broker.store)
+        eventually(lambda: broker.tool("backup", "list").returncode == 0, 30, 0.2)
+
+
+@pytest.mark.tiering
+def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(folder):
+    with backed_up(folder, t={}) as lost:
+        write(lost.servers, "t", 1)
+        lost.rows("backup", "now")
+        same_id = f"cluster.id={cluster_id(lost)}"
+    kept = set(lost.store.glob("*/points/*"))
+    with backed_up(folder, same_id, "backup.interval.ms=100", "backup.retention.ms=0", name="empty") as empty:
+        assert "an earlier cluster with the same id" in empty.tool("backup", "now").stderr
+        eventually(lambda: "an earlier cluster" in empty.get("/health")[1])
+        assert set(lost.store.glob("*/points/*")) == kept and lost.objects("piece")
+
+
+@pytest.mark.tiering
+def test_users_and_rights_are_restored_and_checked(folder):
+    def backup(c, action, **fields):
+        return ask(c, "Backup", 0, Action=action, TimeoutMs=20_000, **{"Topic": "t", "NewTopic": "b", **fields})["ErrorCode"]
+
+    first_users = users.secured(folder, "admin=admin-password\nann=ann-password\n")
+    with TieredBroker(folder, ON_REQUEST, *first_users) as old:
+        old.start()
+        admin, ann = users.session(old, "admin"), users.session(old, "ann")
+        assert admin.create_topic("t") == 0 == admin.produce("t", batch([b"a"]))[0]
+        assert [backup(ann, action) for action in range(6)] == [CLUSTER_AUTHORIZATION_FAILED] * 5 + [TOPIC_AUTHORIZATION_FAILED]
+        for need, answer in (
+            ((rights.TOPIC, "b", rights.CREATE), TOPIC_AUTHORIZATION_FAILED),
+            ((rights.TOPIC, "t", rights.READ), 0),
+        ):
+            ask(admin, "CreateAcls", 3, Creations=[rights.acl(rights.Need(*need))])
+            assert backup(ann, BRANCH) == answer
+        assert backup(ann, BRANCH, NewTopic="c") == TOPIC_AUTHORIZATION_FAILED and backup(admin, MAKE_POINT) == 0
+        (old_folder,) = old.store.iterdir()
+    with TieredBroker(folder, ON_REQUEST, *users.secured(folder, "admin=new-password\n"), name="new") as new:
+        new.start()
+        admin = users.session(new, "admin", "new-password")
+        assert backup(admin, RESTORE_CLUSTER, Cluster=bytes.fromhex(old_folder.name)) == 0
+        assert users.session(new, "admin") is None and len(found(ask(admin, "DescribeAcls", 3, **users.ALL_ACLS), "Host")) == 2
+        ann = users.session(new, "ann")
+        eventually(lambda: ann.fetch("t", 0)["records"])
+        assert ann.fetch("b", 0)["error"] == TOPIC_AUTHORIZATION_FAILED
