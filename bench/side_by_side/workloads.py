@@ -13,7 +13,6 @@ import pathlib
 import statistics
 import struct
 import subprocess
-import sys
 import threading
 import time
 from collections.abc import Callable

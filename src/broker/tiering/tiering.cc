@@ -14,9 +14,10 @@ Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Pee
     : store(*owner.env_.object_store, *owner.env_.metrics),
       remote(store, *owner.env_.clock, owner.config_.tier_sizes.cache_bytes,
              [&owner](const Error& error) {
-               const std::lock_guard lock(owner.mutex_);
-               owner.read_problem_ = error.message;
-               owner.read_problem_ms_ = owner.env_.clock->now().mono_ms;
+               owner.env_.control_loop->post([&owner, message = error.message] {
+                 owner.read_problem_ = message;
+                 owner.read_problem_ms_ = owner.env_.clock->now().mono_ms;
+               });
              }),
       peers(*owner.env_.control_loop, store, owner.config_.node_id),
       collector(owner.env_, owner.config_, owner.views_, controller, peers),
@@ -83,7 +84,6 @@ std::string Tiering::problem() const {
   if (with_store_ && !with_store_->peers.status())
     return "the object store cannot be used: " + with_store_->peers.status().error().message;
   if (with_store_ && !with_store_->points.problem().empty()) return with_store_->points.problem();
-  const std::lock_guard lock(mutex_);
   return env_.clock->now().mono_ms - read_problem_ms_ < kReadProblemShownMs ? read_problem_ : "";
 }
 

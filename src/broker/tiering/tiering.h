@@ -67,8 +67,6 @@ class Tiering {
   bool stopping_ = false;
   std::map<std::string, TieredTopic> topics_;
   std::optional<LogIndex> refreshed_at_;  // the metadata that `topics_` shows; nullopt before start()
-
-  mutable std::mutex mutex_;
   std::string read_problem_;
   int64_t read_problem_ms_ = 0;
 };
