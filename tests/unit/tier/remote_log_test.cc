@@ -1,7 +1,7 @@
 #include "tier/remote_log.h"
 
 #include "base/binary/endian.h"
-#include "record/batch_builder.h"
+#include "record/builder.h"
 #include "sim/world/object_store.h"
 #include "support/catch.h"
 #include "tier/manifest_edit.h"
@@ -19,7 +19,7 @@ struct Tier {
       return object_key("p/", 1, LeaderEpoch(0), ++names, suffix);
     };
     for (const int64_t timestamp : timestamps) {
-      record::BatchBuilder builder({});
+      record::BatchBuilder builder;
       builder.append(timestamp, std::nullopt, as_bytes("value"));
       Bytes& batch = batches.emplace_back(builder.build());
       store_be(batch.data(), edit.state().end.v);
