@@ -40,7 +40,7 @@ struct ListJob {
   int64_t deadline_ms = kNoDeadline;                  // monotonic
   std::vector<std::vector<PartitionRef>> partitions;  // as in the request; null where there is none
   std::vector<std::vector<ErrorCode>> absences;       // the errors for those
-  std::map<meta::TierKey, TimeSearch> searches;
+  std::map<std::pair<std::string, int32_t>, TimeSearch> searches;  // by topic and partition
 };
 
 int16_t version_of_special(int64_t timestamp) {
@@ -85,8 +85,8 @@ Offset tier_boundary(int64_t timestamp, const partition::Offsets& offsets,
   return has_uploaded ? config.tier->end : offsets.log_start;
 }
 
-ListAnswer answer_one(const ListJob& job, const ListRequest::ListOffsetsPartition& asked,
-                      const PartitionRef& partition) {
+ListAnswer answer_one(const ListJob& job, std::string_view topic,
+                      const ListRequest::ListOffsetsPartition& asked, const PartitionRef& partition) {
   const ListRequest& request = job.request;
   const int16_t version = job.call->version();
   if (asked.timestamp < kEarliestPendingUpload || version < version_of_special(asked.timestamp)) {
@@ -119,7 +119,7 @@ ListAnswer answer_one(const ListJob& job, const ListRequest::ListOffsetsPartitio
     return a;
   }
   const Result<partition::TimestampAnswer> found =
-      job.searches.at({partition->topic_id(), partition->name().partition}).finish();
+      job.searches.at({std::string(topic), asked.partition_index}).finish();
   if (!found.ok()) return list_refused(asked.partition_index, found.code());
   // The record may be one that an earlier leader committed, above the high watermark that this leader knows.
   if (!offsets->end_known && (found->offset < Offset(0) || asked.timestamp == kMaxTimestamp))
@@ -148,7 +148,7 @@ void run_list(ListJob& job) {
       } else if (reads_disk(p.timestamp) && job.call->now().mono_ms > job.deadline_ms) {
         out.partitions.push_back(list_refused(p.partition_index, ErrorCode::request_timed_out));
       } else {
-        out.partitions.push_back(answer_one(job, p, job.partitions[t][i]));
+        out.partitions.push_back(answer_one(job, topic.name, p, job.partitions[t][i]));
       }
     }
   }
@@ -192,7 +192,7 @@ void handle(Call call, ListRequest& request) {
       absences.push_back(allowed ? absence(known, p.partition_index, call.broker().config().node_id)
                                  : ErrorCode::topic_authorization_failed);
       if (found != nullptr && reads_disk(p.timestamp)) {
-        job->searches[{known->id, PartitionId(p.partition_index)}] = {
+        job->searches[{known->name, p.partition_index}] = {
             *found,
             p.timestamp < 0 ? std::nullopt : std::optional(p.timestamp),
             isolation_of(request),
