@@ -244,9 +244,9 @@ class ClusterRun {
   }
 
   /// Runs until `missing` returns an empty text. If that takes too long, the text is the violation.
-  bool await(const std::function<std::string()>& missing) {
+  bool await(const std::function<std::string()>& missing, int64_t limit_us = kLivenessUs) {
     if (failed() || missing().empty()) return !failed();
-    if (!run_until(world_.scheduler.now_us() + kLivenessUs, [&] { return missing().empty(); }) && !failed())
+    if (!run_until(world_.scheduler.now_us() + limit_us, [&] { return missing().empty(); }) && !failed())
       world_.fail("liveness: " + missing());
     return !failed();
   }
@@ -495,7 +495,9 @@ class ClusterRun {
     if (!await([this] { return coordinated_.open_transaction(); })) return false;
     if (!run_until(until, [this] { return is_quiet(); }) && !failed())
       world_.fail("liveness: the replicas do not come to the same end: " + unequal_);
-    if (!await([this, since_us = world_.scheduler.now_us()] { return coordinated_.undrained(since_us); }))
+    // A share fetch ends with its block in the object store, which can have as few as 512 bytes here.
+    if (!await([this, since_us = world_.scheduler.now_us()] { return coordinated_.undrained(since_us); },
+               world_.knobs.tier.tiers_topics ? 4 * kLivenessUs : kLivenessUs))
       return false;
     coordinated_.record_drained();
     return true;
