@@ -256,7 +256,8 @@ def test_metrics_dashboard_alerts_and_commands(folder):
     cluster, secured = monitored_cluster(folder), Secured(folder)
     prometheus = Prometheus(folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured]})
     cluster.start()
-    secured.start(more=cluster.settings + ["offsets.topic.num.partitions=1"]).get("/metrics")
+    store = [f"remote.log.storage.url=file://{folder}/store", "backup.interval.ms=-1"]
+    secured.start(more=cluster.settings + store + ["offsets.topic.num.partitions=1"]).get("/metrics")
     unusual_groups(secured)
     assert cluster.ready()
     total(cluster.nodes.values(), "millrace_info")  # the first export starts the surveys of groups
