@@ -49,5 +49,7 @@ function Restore({ points, close }: Close & { points: number[] }) {
 
 export function RestoreAction() {
   const points = usePoll<{ points: number[] }>("restore-points", 30_000).data?.points ?? [];
-  return points.length > 0 ? <Action label="Restore a topic" form={(close) => <Restore points={points} close={close} />} /> : null;
+  return points.length > 0 ? (
+    <Action label="Restore a topic" form={(close) => <Restore points={points} close={close} />} />
+  ) : null;
 }
