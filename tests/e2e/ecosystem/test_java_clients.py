@@ -34,7 +34,7 @@ MEANT = [
     ),
     (r"createTopics validateOnly/id", "no id", "id", "Kafka invents an id for the topic that it does not create"),
     (
-        rf"{TOPIC_KEY}(confluent\..*|durability|validation|errors\.deadletterqueue\..*)/.*",
+        rf"{TOPIC_KEY}(backup\.enable|confluent\..*|durability|validation|errors\.deadletterqueue\..*)/.*",
         ".*",
         "-",
         "keys that Kafka 4.3.1 lacks",
