@@ -53,10 +53,15 @@ def kill_children(spared=()):
 
 @pytest.fixture(autouse=True)
 def nothing_stays():
-    """A test ends at its first failed assertion. Its processes and clients must not disturb the next test."""
+    """A test ends at its first failed assertion. Its processes must not disturb the next test."""
     before = psutil.Process().children(recursive=True)
     yield
     kill_children(spared=before)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_logfinish():
+    """Only now has pytest let go of the fixtures. Their clients would connect to the next test's brokers, and end in its middle."""
     gc.collect()
 
 
@@ -128,7 +133,8 @@ def cluster(folder, network, settings):
     try:
         started.start()
         assert started.ready(60), "the brokers find each other"
-        yield started
+        with started.admin:  # librdkafka can hang when it ends a client while that is losing its brokers
+            yield started
     finally:
         started.stop()
 
