@@ -28,12 +28,16 @@ class ObjectStore {
  public:
   template <class T>
   using Done = std::function<void(Result<T>)>;
+  /// Verifies or decodes the bytes of a get on any thread, because work on several MiB would delay a loop. May be empty.
+  using Check = std::function<Status(const Slice&)>;
 
   virtual ~ObjectStore() = default;
   /// The object appears as a whole, and is durable when the call succeeds. `content` must be in memory.
   virtual void put(std::string key, Payload content, Loop& home, Done<void> done) = 0;
-  /// Reads `size` > 0 bytes. The caller must verify their number and content. Error not_found: there is no such object.
-  virtual void get(std::string key, uint64_t position, size_t size, Loop& home, Done<Slice> done) = 0;
+  /// Reads `size` > 0 bytes. The caller must verify their number and content. Errors: not_found (there is no such
+  /// object), and that of `check`.
+  virtual void get(std::string key, uint64_t position, size_t size, Check check, Loop& home,
+                   Done<Slice> done) = 0;
   /// Lists some of the objects in `folder` whose keys are greater than `after`. The folder's name ends with a slash,
   /// and it must not have subfolders.
   virtual void list(std::string folder, std::string after, Loop& home, Done<ObjectListing> done) = 0;

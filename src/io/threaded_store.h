@@ -1,5 +1,5 @@
 // Makes an ObjectStore of a store whose calls block. It has threads of its own, so a store that hangs delays no work
-// of the local disks.
+// of the local disks. Its readers have a low priority, so that a consumer of old records leaves the processor to the loops.
 #pragma once
 
 #include <atomic>
@@ -28,7 +28,8 @@ class ThreadedStore final : public ObjectStore {
   ~ThreadedStore() override { stop(); }
 
   void put(std::string key, Payload content, Loop& home, Done<void> done) override;
-  void get(std::string key, uint64_t position, size_t size, Loop& home, Done<Slice> done) override;
+  void get(std::string key, uint64_t position, size_t size, Check check, Loop& home,
+           Done<Slice> done) override;
   void list(std::string folder, std::string after, Loop& home, Done<ObjectListing> done) override;
   void remove(std::string key, Loop& home, Done<void> done) override;
   /// Drops the requests that wait, and joins the threads. Call it after the loops have stopped.

@@ -1,8 +1,11 @@
 #include "io/worker_pool.h"
 
 #include <pthread.h>
+#include <sched.h>
+#include <unistd.h>
 
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -12,10 +15,18 @@ namespace {
 
 constexpr size_t kThreadNameMax = 15;  // the kernel's limit
 
+// On Linux both calls concern only the calling thread. A thread of the class "batch" interrupts no other one when it wakes up.
+void lower_own_priority() {
+  constexpr int kNiceness = 10;
+  const sched_param unused{};
+  (void)::sched_setscheduler(0, SCHED_BATCH, &unused);
+  std::ignore = ::nice(kNiceness);
+}
+
 }  // namespace
 
-WorkerPool::WorkerPool(size_t threads_max, std::string name)
-    : threads_max_(threads_max), name_(std::move(name)) {
+WorkerPool::WorkerPool(size_t threads_max, std::string name, Priority priority)
+    : threads_max_(threads_max), name_(std::move(name)), priority_(priority) {
   const std::lock_guard lock(mutex_);
   add_thread_locked();
 }
@@ -80,6 +91,7 @@ size_t WorkerPool::queued() const {
 }
 
 void WorkerPool::work(Sleeper& own) {
+  if (priority_ == Priority::low) lower_own_priority();
   std::unique_lock lock(mutex_);
   for (;;) {
     while (queue_.empty()) {

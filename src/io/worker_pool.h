@@ -16,7 +16,10 @@ namespace millrace::io {
 
 class WorkerPool {
  public:
-  WorkerPool(size_t threads_max, std::string name);
+  /// A thread of low priority gets about a tenth of a core that another one wants, too.
+  enum class Priority : bool { normal, low };
+
+  WorkerPool(size_t threads_max, std::string name, Priority priority = Priority::normal);
   ~WorkerPool() { stop(); }
 
   /// Queues `work`. Thread-safe. Must not be called after stop().
@@ -42,6 +45,7 @@ class WorkerPool {
 
   const size_t threads_max_;
   const std::string name_;
+  const Priority priority_;
   mutable std::mutex mutex_;
   std::deque<Sleeper> sleepers_;  // one for each thread
   std::vector<Sleeper*> idle_;

@@ -57,7 +57,7 @@ Batches Block::read(Offset from, Offset to, size_t bytes_max, bool at_least_one,
     size = batch->position - begin;
     next = batch->offset;
   }
-  Batches out{all_.bytes.sub(begin, size)};
+  Batches out{.bytes = all_.bytes.sub(begin, size), .block_bytes = all_.bytes.size()};
   std::ranges::copy_if(all_.aborted, std::back_inserter(out.aborted), [&](const log::AbortedTxn& txn) {
     return txn.first_offset < next && txn.last_offset >= from;
   });

@@ -15,6 +15,7 @@ namespace millrace::tier {
 struct Batches {
   Slice bytes{};
   std::vector<log::AbortedTxn> aborted{};
+  size_t block_bytes = 0;  ///< from a Block: so much memory stays in use while `bytes` exist
 };
 
 class Block {

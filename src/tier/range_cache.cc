@@ -28,6 +28,12 @@ void wake_later(const WaiterRef& waiter) {
 
 }  // namespace
 
+Status verify_range(const meta::ObjectRange& range, const Slice& bytes) {
+  if (bytes.size() == range.size && crc32c(bytes.view()) == range.crc) return {};
+  return Error(ErrorCode::corrupt,
+               "the checksum does not match at position " + std::to_string(range.position));
+}
+
 void retry_while_pending(io::Loop& loop, int64_t timeout_ms, std::function<Status(const WaiterRef&)> attempt,
                          std::function<void(Status)> done) {
   const auto waiter = std::make_shared<Waiter>(Waiter{loop});
@@ -138,23 +144,22 @@ auto RangeCache<Content>::download_locked(const meta::ObjectRange& range, io::Lo
       std::max(next_download_us_, now_ms * 1'000 - kSecondUs) + range.size * kSecondUs / bytes_per_second_;
   bytes_ += weight_of(range);
   places_[range] = entries_.insert(entries_.end(), Entry{range});
-  store_.get(range.key, range.position, range.size, loop,
-             [self = this->shared_from_this(), range](const Result<Slice>& bytes) {
-               self->on_downloaded(range, bytes);
+  const auto decoded = std::make_shared<Ref>();
+  const auto decode = [range, decoded](const Slice& bytes) -> Status {
+    TRY(verify_range(range, bytes));
+    TRY_ASSIGN(Content content, Content::decode(bytes));
+    *decoded = std::make_shared<const Content>(std::move(content));
+    return {};
+  };
+  store_.get(range.key, range.position, range.size, decode, loop,
+             [self = this->shared_from_this(), range, decoded](const Result<Slice>& bytes) {
+               self->on_downloaded(range, bytes ? Result<Ref>(std::move(*decoded)) : bytes.error());
              });
   return &entries_.back();
 }
 
 template <class Content>
-void RangeCache<Content>::on_downloaded(const meta::ObjectRange& range, const Result<Slice>& bytes) {
-  Result<Ref> result = [&]() -> Result<Ref> {
-    TRY(bytes);
-    if (bytes->size() != range.size || crc32c(bytes->view()) != range.crc)
-      return Error(ErrorCode::corrupt,
-                   "the checksum does not match at position " + std::to_string(range.position));
-    TRY_ASSIGN(Content content, Content::decode(*bytes));
-    return std::make_shared<const Content>(std::move(content));
-  }();
+void RangeCache<Content>::on_downloaded(const meta::ObjectRange& range, Result<Ref> result) {
   if (!result) {
     result = Error(result.code(), "the object " + range.key + " cannot be read: " + result.error().message);
     if (options_.on_error) options_.on_error(result.error());

@@ -20,6 +20,9 @@ namespace millrace::tier {
 
 inline constexpr ErrorCode kPending = ErrorCode::operation_not_attempted;
 
+/// Whether `bytes` are those that `range` refers to. Error: corrupt.
+Status verify_range(const meta::ObjectRange& range, const Slice& bytes);
+
 /// The caller of a lookup. The cache keeps only weak references to it.
 struct Waiter {
   io::Loop& loop;
@@ -71,7 +74,7 @@ class RangeCache : public std::enable_shared_from_this<RangeCache<Content>> {
   using Place = typename std::list<Entry>::iterator;
 
   Entry* download_locked(const meta::ObjectRange& range, io::Loop& loop);
-  void on_downloaded(const meta::ObjectRange& range, const Result<Slice>& bytes);
+  void on_downloaded(const meta::ObjectRange& range, Result<Ref> result);
   Place evict_locked(Place entry);
 
   io::ObjectStore& store_;

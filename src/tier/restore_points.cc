@@ -47,7 +47,7 @@ void load_point(io::Loop& loop, io::Disk& disk, io::ObjectStore& store, const me
   const auto fail = [done, key = point.object.key](const Error& error) {
     done(Error(error.code, "the restore point " + key + " cannot be read: " + error.message));
   };
-  store.get(point.object.key, 0, std::max<size_t>(point.object.size, 1), loop,
+  store.get(point.object.key, 0, std::max<size_t>(point.object.size, 1), {}, loop,
             [&loop, &disk, done, fail](const Result<Slice>& bytes) {
               if (!bytes) return fail(bytes.error());
               const auto image = std::make_shared<Result<meta::Image>>(ErrorCode::unknown_server_error);

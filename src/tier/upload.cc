@@ -216,11 +216,9 @@ class BorrowedCopy final : public Change {
     if (range.size == 0 || range.size > kRangeBytesMax)
       return fail(ErrorCode::corrupt, "its size is impossible");
     leader_.storage.store.get(
-        range.key, range.position, range.size, leader_.loop,
+        range.key, range.position, range.size, std::bind_front(verify_range, range), leader_.loop,
         [this, self = shared_from_this(), &range, index, fail](const Result<Slice>& bytes) {
           if (!bytes) return fail(bytes.code(), bytes.error().message);
-          if (bytes->size() != range.size || crc32c(bytes->view()) != range.crc)
-            return fail(ErrorCode::corrupt, "the checksum does not match");
           range.key = piece_.key;
           range.position = piece_.content.size();
           piece_.content.append(*bytes);
@@ -283,7 +281,7 @@ class Reconciliation final : public Change {
     const auto newest = candidates_.extract(std::prev(candidates_.end()));
     const std::string& key = newest.key();
     leader_.storage.store.get(
-        key, 0, newest.mapped(), leader_.loop, then([this, key](const Slice& bytes) {
+        key, 0, newest.mapped(), {}, leader_.loop, then([this, key](const Slice& bytes) {
           const Result<Manifest> manifest = Manifest::decode(bytes);
           if (!manifest || !manifest->record || !manifest->record->state)
             return finish(Error(ErrorCode::corrupt, "the object " + key + " is damaged"));

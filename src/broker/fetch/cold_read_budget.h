@@ -37,15 +37,15 @@ class ColdReadBudget {
       bytes_ = bytes;
     }
     /// Returns the bytes as a slice, which keeps the share as long as it exists.
-    Slice keep(Bytes bytes) {
+    Slice keep(Slice bytes) {
       struct Held {
-        Bytes content;
+        Slice content;
         Share share;
       };
       auto held = std::make_shared<Held>();
       held->content = std::move(bytes);
       held->share = std::move(*this);
-      const ByteView view(held->content);
+      const ByteView view = held->content.view();
       return Slice(std::move(held), view);
     }
 

@@ -13,16 +13,35 @@ constexpr size_t kColdAnswerLeast = 64 * 1024;
 
 }  // namespace
 
-ColdReads::ColdReads(const FetchState& fetch, bool would_answer) : ColdReads(fetch, would_answer, nullptr) {}
+ColdReads ColdReads::plan_on_disk(const FetchState& fetch, bool would_answer) {
+  return ColdReads(fetch, would_answer, false, [](const Read& read) { return read.what.bytes_max; });
+}
 
-ColdReads::ColdReads(const FetchState& fetch, bool would_answer, const tier::WaiterRef& waiter) {
+ColdReads ColdReads::take_from_store(const FetchState& fetch, bool would_answer,
+                                     const tier::WaiterRef& waiter) {
+  return ColdReads(fetch, would_answer, true, [&](Read& read) -> std::optional<size_t> {
+    read.offsets = fetch.entries[read.entry].offsets;
+    read.result = read_remote(fetch.call.broker().environment(), read.what, waiter, read.offsets);
+    if (read.result.code() == tier::kPending) return std::nullopt;
+    if (!read.result) return 0;
+    // Without a copy, a slow consumer holds the whole block. So that is done only while the budget has plenty of room.
+    tier::Batches& batches = *read.result;
+    const size_t used = fetch.call.broker().cold_reads(false)->used();
+    if (batches.bytes.empty() || used + batches.block_bytes > kColdReadBytesMax / 2)
+      batches = {Slice::copy_of(batches.bytes.view()), std::move(batches.aborted)};
+    read.share.resize(std::max(batches.bytes.size(), batches.block_bytes));
+    return batches.bytes.size();
+  });
+}
+
+ColdReads::ColdReads(const FetchState& fetch, bool would_answer, bool is_remote, const Begin& begin) {
   size_t room = fetch.bytes_max > fetch.found_bytes ? fetch.bytes_max - fetch.found_bytes : 0;
   if (fetch.replica < 0) room = std::min(room, kColdAnswerMax);
   bool has_first = false;
   for (size_t i = 0; i < fetch.entries.size(); ++i) {
     const FetchEntry& e = fetch.entries[i];
     const bool first = e.cold_exceeds && !has_first;
-    if (e.cold_limit == 0 || e.is_remote != (waiter != nullptr) || (room == 0 && !first)) continue;
+    if (e.cold_limit == 0 || e.is_remote != is_remote || (room == 0 && !first)) continue;
     size_t limit = std::max<size_t>(std::min(e.cold_limit, room), first ? 1 : 0);
     if (!first && limit <= e.cold_in_vain) continue;
     ColdReadBudget::Share share =
@@ -36,20 +55,24 @@ ColdReads::ColdReads(const FetchState& fetch, bool would_answer, const tier::Wai
       room = limit;
     }
     Read read{i, {e.partition, e.from, limit, first, fetch.isolation, e.check}, std::move(share)};
-    if (e.is_remote) {
-      read.offsets = e.offsets;
-      read.result = read_remote(fetch.call.broker().environment(), read.what, waiter);
-      if (read.result.code() == tier::kPending) continue;
-      limit = read.result ? read.result->bytes : 0;
-    }
-    room -= std::min(room, limit);
-    has_first = has_first || limit > 0;
+    const std::optional<size_t> taken = begin(read);
+    if (!taken) continue;
+    room -= std::min(room, *taken);
+    has_first = has_first || *taken > 0;
     reads_.push_back(std::move(read));
   }
 }
 
 void ColdReads::run() {
-  for (Read& r : reads_) r.result = r.what.from_disk(r.offsets);
+  for (Read& r : reads_) {
+    Result<partition::Fetched> fetched = r.what.from_disk(r.offsets);
+    if (!fetched) {
+      r.result = fetched.error();
+      continue;
+    }
+    r.share.resize(fetched->bytes);
+    r.result = tier::Batches{Slice(std::move(fetched->verified)), std::move(fetched->aborted)};
+  }
 }
 
 size_t ColdReads::deliver(FetchState& fetch) {
@@ -63,11 +86,10 @@ size_t ColdReads::deliver(FetchState& fetch) {
     e.error = r.result.code();
     e.found = {};
     if (!r.result.ok()) continue;
-    e.found.bytes = r.result->bytes;
-    bytes += r.result->bytes;
+    e.found.bytes = r.result->bytes.size();
+    bytes += e.found.bytes;
     e.found.aborted = std::move(r.result->aborted);
-    r.share.resize(r.result->bytes);
-    e.verified = r.share.keep(std::move(r.result->verified));
+    e.verified = r.share.keep(std::move(r.result->bytes));
     // Nothing was read. Either there is nothing, and the partition is watched like any other; or the next
     // batch is larger than what was left of the answer.
     e.settled = e.found.bytes > 0;

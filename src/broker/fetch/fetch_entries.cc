@@ -101,11 +101,11 @@ FetchEntry& add_entry(FetchState& fetch, const std::string& name, const Uuid& id
   e.bytes_max = static_cast<size_t>(std::max(p.partition_max_bytes, 0));
   e.check.current = LeaderEpoch(p.current_leader_epoch);
   // Followers serve only consumers whose version can read from followers.
-  // A leader that is still restoring its log would show a wrong end.
-  const meta::Partition* state =
-      topic == nullptr ? nullptr : topic->partitions.find(PartitionId(p.partition));
-  e.check.from_follower = fetch.replica < 0 && fetch.call.version() >= 11 &&
-                          (state == nullptr || state->leader != fetch.call.broker().config().node_id);
+  if (fetch.replica < 0 && fetch.call.version() >= 11 && topic != nullptr) {
+    // A leader that is still restoring its log would show a wrong end.
+    const meta::Partition* state = topic->partitions.find(PartitionId(p.partition));
+    e.check.from_follower = state == nullptr || state->leader != fetch.call.broker().config().node_id;
+  }
   if (fetch.replica < 0) e.last_fetched_epoch = LeaderEpoch(p.last_fetched_epoch);
   if (fetch.topics.back().denied) {
     e.error = ErrorCode::topic_authorization_failed;

@@ -175,7 +175,7 @@ class FetchRun final : public partition::DataWaiter,
           fetch_.call.broker().config().setting_int(*fetch_.image, "remote.fetch.max.wait.ms");
       deadline_ms_ = std::max(deadline_ms_, fetch_.call.now().mono_ms + wait_ms);
     }
-    ColdReads reads(fetch_, is_due(), store_waiter_);
+    ColdReads reads = ColdReads::take_from_store(fetch_, is_due(), store_waiter_);
     if (!reads.empty()) {
       cold_bytes_ += reads.deliver(fetch_);
       look_at_all(fetch_);
@@ -188,7 +188,7 @@ class FetchRun final : public partition::DataWaiter,
     if (cold_bytes_ > 0 && fetch_.replica < 0) return false;
     const bool remote_lacks_budget = std::ranges::any_of(fetch_.entries, awaits_store) && !read_remote();
     const bool would_answer = is_due();
-    ColdReads planned(fetch_, would_answer);
+    ColdReads planned = ColdReads::plan_on_disk(fetch_, would_answer);
     if (planned.empty()) {
       if (!(planned.lacks_budget() || remote_lacks_budget) || would_answer) return false;
       if (timer_ != 0) loop().cancel(timer_);

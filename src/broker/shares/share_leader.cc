@@ -219,7 +219,7 @@ bool ShareLeader::read_cold(size_t bytes_max, std::function<void(Result<ShareRea
           fetched = partition::Fetched();  // the next fetch tries again
         if (!fetched) return then(fetched.error());
         budget->resize(fetched->bytes);
-        then(ShareRead::of_cold(from, *fetched, budget->keep(std::move(fetched->verified))));
+        then(ShareRead::of_cold(from, *fetched, budget->keep(Slice(std::move(fetched->verified)))));
       });
   return true;
 }

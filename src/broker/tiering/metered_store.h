@@ -19,8 +19,9 @@ class MeteredStore final : public io::ObjectStore {
     done = puts_.count(content.size(), std::move(done));
     store_.put(std::move(key), std::move(content), home, std::move(done));
   }
-  void get(std::string key, uint64_t position, size_t size, io::Loop& home, Done<Slice> done) override {
-    store_.get(std::move(key), position, size, home, gets_.count(size, std::move(done)));
+  void get(std::string key, uint64_t position, size_t size, Check check, io::Loop& home,
+           Done<Slice> done) override {
+    store_.get(std::move(key), position, size, std::move(check), home, gets_.count(size, std::move(done)));
   }
   void list(std::string folder, std::string after, io::Loop& home, Done<io::ObjectListing> done) override {
     store_.list(std::move(folder), std::move(after), home, lists_.count(0, std::move(done)));

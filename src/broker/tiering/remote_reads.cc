@@ -19,21 +19,18 @@ Status with_remote_log(const BrokerEnvironment& env, const partition::Partition&
 
 }  // namespace
 
-Result<partition::Fetched> read_remote(const BrokerEnvironment& env, const ColdRead& read,
-                                       const tier::WaiterRef& waiter) {
-  partition::Fetched out;
-  TRY_ASSIGN(out.offsets, read.partition->offsets({read.check.current}));
-  if (read.from < out.offsets.log_start) return ErrorCode::offset_out_of_range;
-  TRY(with_remote_log(
-      env, *read.partition, out.offsets.local_start, waiter, [&](const tier::RemoteLog& log) -> Status {
-        TRY_ASSIGN(tier::Batches batches, log.read(read.from, read.bytes_max, read.at_least_one));
-        out.verified =
-            to_bytes(batches.bytes.view());  // a copy, so that a slow consumer holds no whole block
-        out.bytes = out.verified.size();
-        if (read.isolation == partition::Isolation::read_committed) out.aborted = std::move(batches.aborted);
-        return {};
-      }));
-  return out;
+Result<tier::Batches> read_remote(const BrokerEnvironment& env, const ColdRead& read,
+                                  const tier::WaiterRef& waiter, partition::Offsets& offsets) {
+  TRY_ASSIGN(offsets, read.partition->offsets({read.check.current}));
+  if (read.from < offsets.log_start) return ErrorCode::offset_out_of_range;
+  tier::Batches batches;
+  TRY(with_remote_log(env, *read.partition, offsets.local_start, waiter,
+                      [&](const tier::RemoteLog& log) -> Status {
+                        TRY_ASSIGN(batches, log.read(read.from, read.bytes_max, read.at_least_one));
+                        return {};
+                      }));
+  if (read.isolation != partition::Isolation::read_committed) batches.aborted.clear();
+  return batches;
 }
 
 void read_either_tier(const BrokerEnvironment& env, io::Loop& loop, const ColdRead& read,
@@ -45,10 +42,15 @@ void read_either_tier(const BrokerEnvironment& env, io::Loop& loop, const ColdRe
   const auto job = std::make_shared<Job>();
   const auto from_disk = [job, read] { job->fetched = read.from_disk(job->offsets); };
   const auto from_store = [&env, job, read](const tier::WaiterRef& waiter) -> Status {
-    job->fetched = read_remote(env, read, waiter);
-    const bool is_unavailable =
-        job->fetched.code() == tier::kPending || job->fetched.code() == ErrorCode::kafka_storage_error;
-    return is_unavailable ? tier::kPending : Status();
+    Result<tier::Batches> batches = read_remote(env, read, waiter, job->offsets);
+    if (batches.code() == ErrorCode::kafka_storage_error) return tier::kPending;
+    TRY(batches);
+    job->fetched = partition::Fetched();
+    job->fetched->offsets = job->offsets;
+    job->fetched->aborted = std::move(batches->aborted);
+    job->fetched->bytes = batches->bytes.size();
+    job->fetched->verified = to_bytes(batches->bytes.view());
+    return {};
   };
   const auto finish = [job, done = std::move(done)](const Status& status) {
     if (!status) job->fetched = status.error();

@@ -4,6 +4,7 @@
 
 #include "broker/request/broker_config.h"
 #include "broker/request/view.h"
+#include "tier/block.h"
 #include "tier/range_cache.h"
 
 namespace millrace::broker {
@@ -22,9 +23,9 @@ struct ColdRead {
   }
 };
 
-/// Like Partition::fetch_cold(), from the cache of the object store. Never blocks. Errors also: tier::kPending.
-Result<partition::Fetched> read_remote(const BrokerEnvironment& env, const ColdRead& read,
-                                       const tier::WaiterRef& waiter);
+/// Like ColdRead::from_disk(), from the cache of the object store. Never blocks. Errors also: tier::kPending.
+Result<tier::Batches> read_remote(const BrokerEnvironment& env, const ColdRead& read,
+                                  const tier::WaiterRef& waiter, partition::Offsets& offsets);
 
 /// Reads from the disk or from the object store. Call it on `loop`, where `done` runs later. While the object store is
 /// slow or fails, the error is request_timed_out.

@@ -32,7 +32,8 @@ void SimObjectStore::put(std::string key, Payload content, io::Loop& home, Done<
   });
 }
 
-void SimObjectStore::get(std::string key, uint64_t position, size_t size, io::Loop& home, Done<Slice> done) {
+void SimObjectStore::get(std::string key, uint64_t position, size_t size, Check check, io::Loop& home,
+                         Done<Slice> done) {
   ++gets;
   serve<Slice>(home, std::move(done), [=, this]() -> Result<Slice> {
     const auto found = objects_.find(key);
@@ -40,7 +41,9 @@ void SimObjectStore::get(std::string key, uint64_t position, size_t size, io::Lo
     Bytes bytes = to_bytes(found->second.bytes.sub(position, size).view());
     if (fault(2)) bytes[dice_.index(size)] ^= 1;
     if (fault(1)) bytes.resize(dice_.index(size));
-    return Slice(std::move(bytes));
+    const Slice read(std::move(bytes));
+    if (check) TRY(check(read));
+    return read;
   });
 }
 

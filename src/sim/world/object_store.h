@@ -16,7 +16,8 @@ class SimObjectStore final : public io::ObjectStore {
 
   /// Asserts that no key is written twice with different bytes.
   void put(std::string key, Payload content, io::Loop& home, Done<void> done) override;
-  void get(std::string key, uint64_t position, size_t size, io::Loop& home, Done<Slice> done) override;
+  void get(std::string key, uint64_t position, size_t size, Check check, io::Loop& home,
+           Done<Slice> done) override;
   void list(std::string folder, std::string after, io::Loop& home, Done<io::ObjectListing> done) override;
   void remove(std::string key, io::Loop& home, Done<void> done) override;
 
@@ -24,7 +25,9 @@ class SimObjectStore final : public io::ObjectStore {
     Slice bytes;
     int64_t listed_from_us = 0;
   };
-  const std::map<std::string, Object>& objects() const { return objects_; }
+  using Objects = std::map<std::string, Object>;
+  const Objects& objects() const { return objects_; }
+  void go_back_to(const Objects& earlier) { objects_ = earlier; }
 
   bool is_faulty = false;
   uint64_t gets = 0;
@@ -38,7 +41,7 @@ class SimObjectStore final : public io::ObjectStore {
 
   Scheduler& scheduler_;
   Dice dice_;
-  std::map<std::string, Object> objects_;
+  Objects objects_;
   std::map<std::string, uint32_t> written_;  // the checksum of every put
   int64_t outage_until_us_ = 0;
 };
