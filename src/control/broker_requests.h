@@ -184,14 +184,19 @@ struct UpdateFeaturesReply {
   std::vector<NamedOutcome> features;
 };
 
-/// A leader changes the state of its partition in the object store. A tiered start never goes back. A record without a state, which any broker may
-/// send, says that the objects of a deleted topic are gone.
+/// Changes the state of a partition in the object store. A tiered start never goes back.
 struct CommitTier {
+  enum class Change : uint8_t {
+    replace,     ///< the leader has uploaded or expired records
+    move_start,  ///< the leader serves DeleteRecords; only the start is taken from the record
+    forget,      ///< any broker has removed the objects of a deleted topic; the record has no state
+  };
+
+  Change change = Change::replace;
+  meta::TierRecord record;
   BrokerId leader = kNoBroker;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
-  /// The sequence of the state that is replaced. nullopt: only the start is taken from the record (DeleteRecords).
-  std::optional<int64_t> base_sequence{};
-  meta::TierRecord record;
+  int64_t base_sequence = 0;  ///< of the state that is replaced
 };
 
 struct CommitTierReply {

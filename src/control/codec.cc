@@ -404,16 +404,17 @@ void put(const CommitTier& m, pb::BrokerRequest& request) {
   pb::CommitTierRequest& out = *request.mutable_commit_tier();
   out.set_leader(m.leader.v);
   out.set_leader_epoch(m.leader_epoch.v);
-  if (m.base_sequence) out.set_base_sequence(*m.base_sequence);
+  out.set_base_sequence(m.base_sequence);
+  out.set_change(static_cast<pb::CommitTierRequest::Change>(m.change));
   out.set_record(meta::encode_tier_record(m.record));
 }
 
 Result<BrokerRequest> take(const pb::CommitTierRequest& in) {
   Result<meta::TierRecord> record = meta::decode_tier_record(in.record());
   if (!record) return not_asked("not a tier record");
-  return BrokerRequest(CommitTier{BrokerId(in.leader()), LeaderEpoch(in.leader_epoch()),
-                                  in.has_base_sequence() ? std::optional(in.base_sequence()) : std::nullopt,
-                                  std::move(*record)});
+  if (!pb::CommitTierRequest::Change_IsValid(in.change())) return not_asked("an unknown change of a tier");
+  return BrokerRequest(CommitTier{static_cast<CommitTier::Change>(in.change()), std::move(*record),
+                                  BrokerId(in.leader()), LeaderEpoch(in.leader_epoch()), in.base_sequence()});
 }
 
 void put(const CommitTierReply& m, pb::BrokerReply& reply) {

@@ -36,7 +36,9 @@ bool is_being_restored(const meta::Image& image, const std::string& name) {
 Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier& request) {
   meta::TierRecord record = request.record;
   const meta::Topic* topic = image.topic(record.topic_id);
-  if (!record.state) {
+  if ((request.change == CommitTier::Change::forget) == record.state.has_value())
+    return Error(ErrorCode::invalid_request, "the record does not fit the kind of change");
+  if (request.change == CommitTier::Change::forget) {
     if (topic != nullptr) return Error(ErrorCode::invalid_request, "the topic still exists");
     return record;
   }
@@ -50,13 +52,13 @@ Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier&
     return Error(ErrorCode::invalid_update_version, "the tiered records or their settings have changed");
   };
   const bool is_tiered = meta::is_tiered(image, topic->name);
-  if (!is_tiered && !request.base_sequence) return outdated();
   const meta::TierRef known = image.tier(record.topic_id, record.partition);
   const meta::TierState current = known ? *known : meta::TierState();
   const Offset start = std::max(current.start, record.state->start);
-  if (!request.base_sequence) {
+  if (request.change == CommitTier::Change::move_start) {
+    if (!is_tiered) return outdated();
     record.state = current;
-  } else if (*request.base_sequence != current.sequence) {
+  } else if (request.base_sequence != current.sequence) {
     return outdated();  // the collector may have deleted the objects of this request
   } else if (is_tiered && current.empty() && !current.cut && !record.state->empty() &&
              meta::topic_flag(image, topic->name, "remote.log.copy.disable")) {

@@ -135,8 +135,10 @@ void move_tiered_starts(const std::shared_ptr<DeleteRecordsJob>& job) {
       ++*left;
       const meta::TierRecord record{known->id, PartitionId(p.partition_index),
                                     meta::TierState{.start = Offset(p.offset)}};
-      commit_tier(job->call->broker().controller(), job->call->loop(),
-                  {job->call->broker().config().node_id, epoch, std::nullopt, record}, on_moved);
+      commit_tier(
+          job->call->broker().controller(), job->call->loop(),
+          {control::CommitTier::Change::move_start, record, job->call->broker().config().node_id, epoch},
+          on_moved);
     }
   }
   on_moved({});

@@ -70,7 +70,8 @@ void Collector::collect_next() {
     if (!removed) warn(removed.error());
     if (!removed || *removed > 0 || !job.borrowers.empty() || stopping_) return next();
     if (!job.state)
-      return commit_tier(controller_, *env_.control_loop, {.record = {job.key.topic_id, job.key.partition}},
+      return commit_tier(controller_, *env_.control_loop,
+                         {control::CommitTier::Change::forget, {job.key.topic_id, job.key.partition}},
                          [next](const Status&) { next(); });
     clean_at_[job.key] = job.state->sequence;
     next();

@@ -251,7 +251,12 @@ Result<tier::LeaderContext> Uploads::context_of(const Led& led, const Progress& 
                                                                       std::function<void(Status)> done) {
         if (stopping_) return done(ErrorCode::closed);
         commit_tier(controller_, *env_.control_loop,
-                    {config_.node_id, epoch, base, {key.topic_id, key.partition, next}}, std::move(done));
+                    {control::CommitTier::Change::replace,
+                     {key.topic_id, key.partition, next},
+                     config_.node_id,
+                     epoch,
+                     base},
+                    std::move(done));
       }};
 }
 

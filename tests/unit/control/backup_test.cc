@@ -15,10 +15,11 @@ struct BackedUpCluster : Cluster {
     const int64_t base = known ? known->sequence : 0;
     state.sequence = base + 1;
     state.manifest.key = "manifest " + std::to_string(state.sequence);
-    REQUIRE(run(CommitTier{partition("t").leader,
+    REQUIRE(run(CommitTier{CommitTier::Change::replace,
+                           {key("t").topic, PartitionId(0), state},
+                           partition("t").leader,
                            partition("t").leader_epoch,
-                           base,
-                           {key("t").topic, PartitionId(0), state}})
+                           base})
                 .outcome.ok());
   }
   ErrorCode point(int64_t number, const char* object) {

@@ -17,8 +17,11 @@ TEST_CASE("tiering: only the current leader changes the current state") {
   const auto upload = [&](int64_t base) {
     const meta::TierState next{
         .sequence = base + 1, .end = Offset(10 * (base + 1)), .epochs = {{LeaderEpoch(0), Offset(0)}}};
-    return CommitTier{
-        c.partition("t").leader, c.partition("t").leader_epoch, base, {key.topic, key.partition, next}};
+    return CommitTier{CommitTier::Change::replace,
+                      {key.topic, key.partition, next},
+                      c.partition("t").leader,
+                      c.partition("t").leader_epoch,
+                      base};
   };
   const auto state = [&] { return *c.image().tier(key.topic, key.partition); };
   REQUIRE(c.run(upload(0)).outcome.ok());
@@ -33,7 +36,7 @@ TEST_CASE("tiering: only the current leader changes the current state") {
   }
   SECTION("an upload does not bring deleted records back") {
     CommitTier deletion = late;
-    deletion.base_sequence.reset();
+    deletion.change = CommitTier::Change::move_start;
     deletion.record.state = {.start = Offset(5)};
     REQUIRE((c.run(deletion).outcome.ok() && c.run(late).outcome.ok()));
     CHECK((state().start == Offset(5) && state().end == Offset(20)));
@@ -46,7 +49,7 @@ TEST_CASE("tiering: only the current leader changes the current state") {
     }
   }
   SECTION("the state of an existing topic is not forgotten") {
-    CHECK(c.run(CommitTier{.record = {key.topic, key.partition}}).outcome.error ==
+    CHECK(c.run(CommitTier{CommitTier::Change::forget, {key.topic, key.partition}}).outcome.error ==
           ErrorCode::invalid_request);
   }
 }
