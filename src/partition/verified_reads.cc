@@ -30,6 +30,27 @@ bool is_late(const log::Log& log, const log::ReadResult& read) {
          kLateBytes + (read.base_offset < active.base_offset ? 0 : last.position + last.length);
 }
 
+// A reader of records that had left the page cache would push newer ones out of it. So each chunk that it finishes is dropped
+// again. The system has read ahead of the reader, and only a byte far beyond shows whether the records came from the disk.
+constexpr uint64_t kDroppedChunkBytes = 4u << 20;  // a multiple of the largest pages
+constexpr uint64_t kBeyondReadAheadBytes = 32u << 20;
+
+uint64_t chunk_start(uint64_t position) {
+  return position - position % kDroppedChunkBytes;
+}
+
+bool finishes_evicted_chunk(log::Log& log, const log::ReadResult& read) {
+  const io::FileRegion& region = read.regions.front();
+  const uint64_t end = region.position + region.length;
+  const log::SegmentList& segments = log.segment_list();
+  if (chunk_start(end) == chunk_start(region.position) ||
+      end + kBeyondReadAheadBytes >= segments[segments.index_of(read.base_offset)].size_bytes())
+    return false;
+  uint8_t byte = 0;
+  const auto probe = region.file->read_at_cached(end + kBeyondReadAheadBytes, MutableByteView(&byte, 1));
+  return probe.ok() && !probe->has_value();
+}
+
 // A replica also needs the batches without records: they carry the last sequence numbers of producers.
 Result<log::ReadResult> read_for(Isolation isolation, log::Log& log, Offset from, size_t bytes_max,
                                  Offset bound, bool at_least_one, log::ReadMode mode) {
@@ -262,17 +283,24 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
   } else {
     damage = bytes.error().message;
   }
+  bool drops = false;
   {
     const std::lock_guard lock(local_.mutex());
     // The log was truncated during the read: the data may no longer belong to it, and an error is no sign of
     // damage.
     if (!log_ || log_->version() != version) return ErrorCode::not_leader_or_follower;
     if (healthy > 0 && !from_copy) log_.verified().add(read.base_offset, expected);
+    drops = finishes_evicted_chunk(*log_, read);
+    if (drops) log_.forget_verified();  // the probe loads a page from the disk
     if (!damage.empty()) {
       const Error error = damaged_locked(region.file->path() + ": " + damage + " at position " +
                                          std::to_string(region.position + healthy));
       if (healthy == 0 || (scans && scan.end() != expected)) return error;
     }
+  }
+  if (drops) {
+    const uint64_t begin = chunk_start(region.position);
+    region.file->forget_cached(begin, chunk_start(region.position + region.length) - begin);
   }
   if (scans) {
     TRY_ASSIGN(aborted, finish_scan(scan, *copy, cuts));
