@@ -46,6 +46,7 @@ void SimPipeline::make_batches() {
     Batch& b = *batches_.emplace_back(std::make_unique<Batch>());
     b.topic = topic;
     b.partition = partition;
+    b.lowest_offset = world_.offsets.read_to[{topic, partition}];
     record::BatchOptions options;
     options.producer_id = ProducerId(identity_.id);
     options.producer_epoch = ProducerEpoch(identity_.epoch);
@@ -106,6 +107,7 @@ void SimPipeline::answered(Batch& batch, const Result<wire::ProduceResponse>& re
   }
   const auto& p = response->responses[0].partition_responses[0];
   batch.base_offset = p.base_offset;
+  batch.lowest_offset = std::max(batch.lowest_offset, p.base_offset);
   settle(batch, error_from_wire(p.error_code));
   if (!batch.acknowledged() && !check::says_nothing_stored(batch.answer)) batch.doubtful = true;
 }
@@ -138,8 +140,9 @@ void SimPipeline::all_answered() {
                         error_name((*b)->answer), place));
       }
       // A snapshot has only a producer's last batch. The others are read from the local log, which tiering may have deleted.
-      if (all_kept && !world_.knobs.tier.tiers_topics &&
-          (*b)->answer == ErrorCode::out_of_order_sequence_number) {
+      const bool is_local =
+          (*b)->lowest_offset >= world_.offsets.local_starts[{(*b)->topic, (*b)->partition}];
+      if (all_kept && is_local && (*b)->answer == ErrorCode::out_of_order_sequence_number) {
         return world_.fail(fmt::format(
             "sequence: {} repeated one of its last five batches to {}, and the broker did not recognise it",
             name_, place));

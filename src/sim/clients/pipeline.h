@@ -28,6 +28,7 @@ class SimPipeline final : public ClientProcess {
   struct Batch : SentBatch {
     ErrorCode answer = ErrorCode::none;  // result of the last attempt
     int64_t base_offset = -1;
+    int64_t lowest_offset = 0;  // at which an attempt can have been stored
     bool acknowledged() const {
       return answer == ErrorCode::none || answer == ErrorCode::duplicate_sequence_number;
     }

@@ -22,6 +22,7 @@
 #include "sim/clients/reader.h"
 #include "sim/clients/retained.h"
 #include "sim/cluster/accidents.h"
+#include "sim/cluster/cluster_loss.h"
 #include "sim/cluster/committed_ends.h"
 #include "sim/cluster/coordinated_clients.h"
 #include "sim/cluster/copy_rules.h"
@@ -44,6 +45,7 @@ namespace {
 constexpr int64_t kLookUs = 50'000;
 constexpr int64_t kFoundingUs = 60'000'000;
 constexpr int64_t kLivenessUs = 120'000'000;
+constexpr int64_t kBlockDrainUs = 250'000;
 constexpr int64_t kCalmUs = 3'000'000;
 constexpr int64_t kFinalReadUs = 60'000'000;
 constexpr int64_t kOneAwayUs = 30'000'000;
@@ -277,6 +279,7 @@ class ClusterRun {
     nemesis_->begin();
     world_.object_store.is_faulty = true;
     accidents_->begin();
+    loss_.choose_moment();
     pass(world_.knobs.pace.safety_ms * 1'000);
     return !failed();
   }
@@ -495,12 +498,24 @@ class ClusterRun {
     if (!await([this] { return coordinated_.open_transaction(); })) return false;
     if (!run_until(until, [this] { return is_quiet(); }) && !failed())
       world_.fail("liveness: the replicas do not come to the same end: " + unequal_);
-    // A share fetch ends with its block in the object store, which can have as few as 512 bytes here.
     if (!await([this, since_us = world_.scheduler.now_us()] { return coordinated_.undrained(since_us); },
-               world_.knobs.tier.tiers_topics ? 4 * kLivenessUs : kLivenessUs))
+               kLivenessUs + kBlockDrainUs * share_blocks()))
       return false;
     coordinated_.record_drained();
     return true;
+  }
+
+  /// A share fetch ends with its block in the object store, which can have as few as 512 bytes here.
+  int64_t share_blocks() {
+    if (!world_.knobs.tier.tiers_topics || !world_.knobs.coordinated.share_group) return 0;
+    const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
+    const meta::Topic* topic = image->topic(SimShareConsumer::kTopic);
+    int64_t blocks = 0;
+    image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
+      if (key.topic_id == topic->id) blocks += TieredRecords(world_.object_store, *state).blocks;
+    });
+    world_.say(fmt::format("the share group's topic has {} blocks in the object store", blocks));
+    return blocks;
   }
 
   /// Whether all written records are committed on every replica. Also stores the end offsets of the
@@ -629,6 +644,7 @@ class ClusterRun {
     ReplicaComparison values;
     drill.await([&] { return (values = compare_replica_values(nodes_)).unsettled; });
     if (!values.difference.empty()) world_.fail("values: after a disaster: " + values.difference);
+    loss_.restore(drill, [this] { return health_problem(); });
   }
 
   ClusterSimOutcome outcome() {
@@ -716,6 +732,7 @@ class ClusterRun {
   std::unique_ptr<Invariants> invariants_;
   std::unique_ptr<CommittedEnds> committed_ends_;
   std::unique_ptr<StateWatch> watch_;
+  ClusterLoss loss_{world_, nodes_};
   CopyRules copies_{world_, nodes_};
   std::unique_ptr<Nemesis> nemesis_;
   std::unique_ptr<WrongNode> wrong_node_;

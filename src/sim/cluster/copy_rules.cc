@@ -93,6 +93,21 @@ void CopyRules::look() {
   }
 }
 
+std::vector<Uuid> CopyRules::expect_restore_of(const meta::RestorePoint& point) {
+  if (const std::string problem = problem_of_point(point); !problem.empty())
+    world_.fail(fmt::format("backup: the last point of a lost cluster, {}: {}", point.object.key, problem));
+  judged_point_ = INT64_MAX;  // the new cluster's points lack what the clients wrote later
+  const meta::Image image = image_of_point(world_.object_store, point).value();
+  std::vector<Uuid> topics;
+  image.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
+    if (!state->cut || image.topic(key.topic_id) == nullptr) return;
+    topics.push_back(key.topic_id);
+    if (state->cut->end > Offset(0))
+      originals_[key] = {*state->cut, TieredRecords(world_.object_store, *state).batches};
+  });
+  return topics;
+}
+
 std::string CopyRules::problem_of_point(const meta::RestorePoint& point) {
   const std::optional<meta::Image> image = image_of_point(world_.object_store, point);
   if (!image) return "it is missing";

@@ -19,6 +19,8 @@ class CopyRules {
       : world_(world), nodes_(nodes) {}
 
   void look();
+  /// Judges the point of a lost cluster, and takes it as the source of the copies in a new one. Returns the topics that must appear.
+  std::vector<Uuid> expect_restore_of(const meta::RestorePoint& point);
   /// What is wrong with the copies, or unfinished; empty if nothing is. All nodes must run.
   std::string problem();
 

@@ -9,8 +9,10 @@
 #include "sim/clients/sent_batch.h"
 #include "sim/cluster/tiered_records.h"
 #include "sim/world/replica_files.h"
+#include "wire/backup_action.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/alter_partition_reassignments.h"
+#include "wire/messages/backup.h"
 #include "wire/messages/create_topics.h"
 #include "wire/messages/elect_leaders.h"
 #include "wire/messages/init_producer_id.h"
@@ -210,6 +212,17 @@ ErrorCode Drill::add_voter(BrokerId node) {
 
 ErrorCode Drill::remove_voter(BrokerId node) {
   return change_voter<wire::RemoveRaftVoterRequest>(node);
+}
+
+ErrorCode Drill::restore_cluster(const Uuid& from) {
+  wire::BackupRequest request;
+  request.action = static_cast<int8_t>(BackupAction::restore_cluster);
+  request.cluster = from;
+  request.timeout_ms = kDrillCallMs;
+  const auto response = call(client::Target::any(), request);
+  if (!response.ok()) return response.code();
+  world_.say("drill: restore of the cluster: " + response->error_message.value_or("done"));
+  return error_from_wire(response->error_code);
 }
 
 // --- the judge ---

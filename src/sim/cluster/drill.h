@@ -42,6 +42,7 @@ class Drill final : public ClientProcess {
   ErrorCode reassign(const Nodes& replicas);
   ErrorCode add_voter(BrokerId node);
   ErrorCode remove_voter(BrokerId node);
+  ErrorCode restore_cluster(const Uuid& from);
 
   // --- the judge ---
   /// Says beforehand what may be lost: exactly the acknowledged records that no disk of `survivors` has now.

@@ -256,6 +256,10 @@ void StateWatch::look_at_partitions(SimNode& node) {
         int64_t& start = world_.offsets.starts[{partition->name().topic, static_cast<int32_t>(i)}];
         start = std::max(start, usage.offsets.log_start.v);
       }
+      if (partition->config()->tiering) {
+        int64_t& start = world_.offsets.local_starts[{partition->name().topic, static_cast<int32_t>(i)}];
+        start = std::max(start, usage.offsets.local_start.v);
+      }
       if (usage.role == partition::Partition::Role::follower) following_.insert(place);
       if (usage.role != partition::Partition::Role::leader) continue;
       if (usage.under_min_isr && usage.offsets.high_watermark < usage.offsets.log_end) held.insert(place);

@@ -77,6 +77,7 @@ TieredRecords::TieredRecords(const SimObjectStore& store, const meta::TierState&
       const tier::Manifest list = tier::Manifest::decode(bytes).value();
       left.insert(left.begin(), list.extents.begin(), list.extents.end());
     } else if (extent.begin <= next) {
+      ++blocks;
       const Slice read =
           tier::Block::decode(bytes)->read(next, std::min(extent.end, end), SIZE_MAX, true, next).bytes;
       batches.insert(batches.end(), read.view().begin(), read.view().end());

@@ -13,6 +13,7 @@ struct TieredRecords {
   TieredRecords(const SimObjectStore& store, const meta::TierState& state);
 
   std::set<std::string> keys;
+  int64_t blocks = 0;
   Bytes batches;
   std::string problem;  ///< an object or an offset is missing
 };
