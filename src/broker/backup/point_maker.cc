@@ -19,6 +19,16 @@ constexpr size_t kPointsRemovedAtOnce = 1'000;
 
 /// The image with the cuts, as a restore point has it.
 Result<meta::Image> image_at_cut(meta::Image image, const ClusterCut& cut) {
+  // A copy that was created after the cut is not in the point. Its unfinished partitions have cuts of their own, and a restore would
+  // take only those.
+  std::vector<meta::Record> later_copies;
+  image.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
+    if (!state->cut || cut.positions.contains(key) || image.topic(key.topic_id) == nullptr) return;
+    meta::TierState plain = *state;
+    plain.cut.reset();
+    later_copies.push_back(meta::TierRecord{key.topic_id, key.partition, std::move(plain)});
+  });
+  TRY(image.apply(later_copies));
   for (const auto& [key, position] : cut.positions) {
     if (image.topic(key.topic_id) != nullptr) {
       TRY_ASSIGN(meta::TierState state, state_at_cut(image, key, position));

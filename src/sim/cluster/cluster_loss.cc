@@ -21,7 +21,7 @@ void ClusterLoss::choose_moment() {
 std::optional<meta::RestorePoint> ClusterLoss::newest_point() const {
   std::optional<meta::RestorePoint> newest;
   for (const auto& [key, object] : left_) {
-    if (key.starts_with(tier::points_folder(lost_id_))) newest = {.object = {key}};
+    if (const auto name = tier::point_name_of(lost_id_, key)) newest = {name->time_ms, {key}};
   }
   return newest;
 }
@@ -84,9 +84,8 @@ void ClusterLoss::disturb(Drill& drill) {
 std::string ClusterLoss::dependence() const {
   const std::string lost = tier::cluster_folder(lost_id_);
   const auto is_of_lost = [&](const std::string& key) { return key.starts_with(lost); };
-  const SimObjectStore::Objects& objects = world_.object_store.objects();
-  if (!std::ranges::equal(objects | std::views::keys | std::views::filter(is_of_lost),
-                          left_ | std::views::keys))
+  const auto keys_of_lost = std::views::keys | std::views::filter(is_of_lost);
+  if (!std::ranges::equal(world_.object_store.objects() | keys_of_lost, left_ | keys_of_lost))
     return "the folder of the lost cluster has changed";
   const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
   std::string problem;

@@ -45,7 +45,7 @@ namespace {
 constexpr int64_t kLookUs = 50'000;
 constexpr int64_t kFoundingUs = 60'000'000;
 constexpr int64_t kLivenessUs = 120'000'000;
-constexpr int64_t kBlockDrainUs = 250'000;
+constexpr int64_t kBlockDrainUs = 160'000;  // twice what seed 821050010 needs
 constexpr int64_t kCalmUs = 3'000'000;
 constexpr int64_t kFinalReadUs = 60'000'000;
 constexpr int64_t kOneAwayUs = 30'000'000;

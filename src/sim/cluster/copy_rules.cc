@@ -118,7 +118,7 @@ std::string CopyRules::problem_of_point(const meta::RestorePoint& point) {
     if (!state->cut || topic == nullptr || !problem.empty()) return;
     const Place place{topic->name, key.partition.v};
     const TieredRecords records(world_.object_store, *state);
-    problem = records.problem;
+    problem = state->cut->time_ms == point.time_ms ? records.problem : "it has the cut of another moment";
     if (problem.empty() && topic->name == meta::kOffsetsTopic) problem = group_ahead(*image, records.batches);
     if (problem.empty() && world_.compacted.names.contains(topic->name))
       problem = problem_of_keys(place, *state, records.batches);
@@ -206,6 +206,11 @@ std::string CopyRules::problem_of_copy(const meta::Image& image, const meta::Tie
     };
     if (below_cut(copied) != below_cut(original.batches))
       return fmt::format("differs from its source on node {}", id.v);
+    for (const auto& [view, fate] : data_batches(copied)) {
+      if (fate == TxnEnd::open && view.base_offset() >= original.cut.stable)
+        return fmt::format("has no marker for the transaction at offset {} on node {}", view.base_offset().v,
+                           id.v);
+    }
   }
   return {};
 }

@@ -1,6 +1,7 @@
 // Judges each restore point when it is finished, and the branches and restored topics at the end. A point must
 //
 //   - have all its objects, as long as it is listed,
+//   - have one cut, in all of its partitions,
 //   - have each transaction wholly or not at all,
 //   - have no offset of the members' group beyond its records, and
 //   - have the latest value of each key of a compacted topic.

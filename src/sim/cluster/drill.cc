@@ -241,7 +241,9 @@ std::set<int64_t> Drill::records_on(SimNode& node, bool set_aside) {
   return found;
 }
 
+// A backup is no tier: its partition never reads it.
 meta::TierState Drill::committed_tier() const {
+  if (!world_.knobs.tier.tiers_topics) return {};
   const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
   const meta::Topic* topic = image ? image->topic(kTopic) : nullptr;
   const meta::TierRef state = topic == nullptr ? nullptr : image->tier(topic->id, PartitionId(0));

@@ -75,7 +75,7 @@ ReplicaComparison compare_values(const std::string& name,
                           expected.high_watermark.v, first_node),
               ""};
     }
-    begin = std::max(begin, o.local_start);
+    begin = std::max({begin, o.local_start, o.log_start});
   }
   ServedValues first_values;
   for (const auto& [node, replica] : replicas) {

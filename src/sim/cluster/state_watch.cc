@@ -11,6 +11,7 @@
 #include "broker/storage/partition_host.h"
 #include "group/partition_for.h"
 #include "sim/clients/retained.h"
+#include "sim/cluster/tiered_records.h"
 
 namespace millrace::sim {
 
@@ -254,7 +255,7 @@ void StateWatch::look_at_partitions(SimNode& node) {
       const Place place{id, partition->name().topic, static_cast<int32_t>(i)};
       if (partition->name().topic == SimRetained::kTopic) {
         int64_t& start = world_.offsets.starts[{partition->name().topic, static_cast<int32_t>(i)}];
-        start = std::max(start, usage.offsets.log_start.v);
+        start = std::max(start, deleted_end(*partition, nodes_).v);
       }
       if (partition->config()->tiering) {
         int64_t& start = world_.offsets.local_starts[{partition->name().topic, static_cast<int32_t>(i)}];

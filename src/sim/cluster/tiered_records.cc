@@ -92,6 +92,17 @@ bool is_start_of_copy(const meta::Image& image, const partition::Partition& repl
          high_watermark <= (replica.config()->tiering ? state->covered_end() : state->start);
 }
 
+Offset deleted_end(const partition::Partition& replica, const std::vector<std::unique_ptr<SimNode>>& nodes) {
+  const auto config = replica.config();
+  const partition::Partition::Usage usage = replica.usage();
+  const Offset shown = usage.offsets.log_start;
+  if (!config->tiering || (config->tier && !config->tier->empty()) ||
+      usage.role == partition::Partition::Role::leader)
+    return shown;
+  const meta::TierRef newest = newest_image(nodes)->tier(replica.topic_id(), replica.name().partition);
+  return newest && shown <= newest->end ? std::min(shown, newest->start) : shown;
+}
+
 std::optional<meta::Image> image_of_point(const SimObjectStore& store, const meta::RestorePoint& point) {
   const auto object = store.objects().find(point.object.key);
   if (object == store.objects().end()) return std::nullopt;

@@ -4,24 +4,14 @@
 
 #include <utility>
 
+#include "sim/cluster/tiered_records.h"
+
 namespace millrace::sim {
 namespace {
 
 constexpr uint32_t kWrongNodeEvent = 25;
 constexpr int64_t kSkewMsMin = 30'000;  // well above clock.skew.max.ms
 constexpr int64_t kSkewMsMax = int64_t{3'650} * 86'400'000;
-
-// A follower takes its leader's local start, and regards it as the log start until its metadata show the first upload. It
-// sends consumers of earlier offsets to the leader.
-bool follows_unseen_upload(const partition::Partition& replica,
-                           const std::vector<std::unique_ptr<SimNode>>& nodes) {
-  const auto config = replica.config();
-  if (!config->tiering || (config->tier && !config->tier->empty()) ||
-      replica.role() == partition::Partition::Role::leader)
-    return false;
-  const meta::TierRef newest = newest_image(nodes)->tier(replica.topic_id(), replica.name().partition);
-  return newest && newest != config->tier && replica.usage().offsets.local_start <= newest->end;
-}
 
 }  // namespace
 
@@ -84,8 +74,8 @@ void WrongNode::look() {
       if (!world_.topics.contains(topic) || world_.compacted.names.contains(topic) || p->offline()) continue;
       const auto deleted = world_.offsets.deleted_to.find({topic, p->name().partition.v});
       const int64_t allowed = deleted == world_.offsets.deleted_to.end() ? 0 : deleted->second;
-      const int64_t start = p->usage().offsets.log_start.v;
-      if (start <= allowed || follows_unseen_upload(*p, nodes_)) continue;
+      const int64_t start = deleted_end(*p, nodes_).v;
+      if (start <= allowed) continue;
       return world_.fail(
           fmt::format("retention: {} begins at {} on node {}, but only the records below {} may be deleted",
                       p->name().text(), start, node->id().v, allowed));
