@@ -61,7 +61,8 @@ class TopicFollower {
   bool restart_ = false;
   ErrorCode reported_ = ErrorCode::none;
 
-  std::mutex mutex_;  // for the next two, which only the follower's thread writes
+  std::mutex mutex_;        // for the next three, which only the follower's thread writes
+  std::string cluster_id_;  // a restored cluster has the same topic with other records
   Uuid topic_id_;
   Offsets applied_;
   std::condition_variable changed_;

@@ -5,6 +5,7 @@
 
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/producer.h"
+#include "platform/blocking/same_cluster.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
 #include "platform/serde/json/document.h"
@@ -85,6 +86,7 @@ class SourceRun final : public Run {
  private:
   Status start() {
     if (transactional_) TRY(become_only_writer());
+    TRY(cluster_.ask(session_));
     TRY_ASSIGN(context_.offsets, offsets_.read());
     const auto& recovers = config_.connector.plugin->recovers_from_refusal;
     const auto refusal = context_.offsets.find(kRefusalPartition);
@@ -245,6 +247,7 @@ class SourceRun final : public Run {
     } else {
       // The connector has chosen where its transaction ends, so only a replacement by new settings can be noticed.
       if (transactional_) TRY(current_connector());
+      TRY(cluster_.ask(session_));
       TRY(offsets_.write(changes));
     }
     for (const auto& [partition, offset] : changes) {
@@ -289,6 +292,7 @@ class SourceRun final : public Run {
     ASSERT(!transactional_);
     (void)writer_.check();  // move_batch() reports a failure
     collect(writer_.last_done());
+    if (!unstored_.empty()) TRY(cluster_.ask(session_));
     TRY(offsets_.write(unstored_));
     return report_stored();
   }
@@ -336,6 +340,7 @@ class SourceRun final : public Run {
   int64_t interval_ms_ = worker_.config.flush_interval_ms;
   ConnectorOffsets offsets_;
   LogWriter writer_;
+  blocking::SameCluster cluster_;
   std::optional<blocking::Consumer> consumer_;  // for read_topic()
   std::unique_ptr<SourceTask> task_;
   SourceBatch batch_;
