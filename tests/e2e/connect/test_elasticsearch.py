@@ -288,6 +288,22 @@ def test_a_recreated_topic_loses_no_document_and_no_change(sink, server, index, 
     assert_becomes(lambda: sorted(d["n"] for d in server.documents(index).values()), expected, "the documents", 30)
 
 
+@pytest.mark.parametrize("ignores_keys", [True, False])
+def test_a_restored_cluster_loses_no_document_and_no_change(sink, server, index, ignores_keys):
+    sink.produce([{"n": 0}], keys=["a"])
+    sink.create(server.settings, {"key.ignore": ignores_keys})
+    sink.await_committed(1)
+    sink.make_restore_point()
+    sink.kill_and_start()
+    sink.produce([{"n": n} for n in (1, 2, 3)], keys=["a"] * 3)
+    sink.await_committed(4)
+    sink.restore_cluster()
+    sink.kill_and_start()
+    sink.produce([{"n": 4}], keys=["a"])
+    expected = [0, 1, 2, 3, 4] if ignores_keys else [4]
+    assert_becomes(lambda: sorted(d["n"] for d in server.documents(index).values()), expected, "the documents", 30)
+
+
 def test_avro_keeps_its_microseconds_behind_a_proxy(sink, server, index):
     with Proxy("me:secret") as proxy:
         login = {"proxy.host": "127.0.0.1", "proxy.port": proxy.server_port, "proxy.username": "me", "proxy.password": "secret"}

@@ -176,3 +176,30 @@ def test_restored_brokers_replace_no_object(sink, bucket):
     produce(sink.bootstrap, "t", [b'{"n": 100}'] * 3)
     assert "already exists" in sink.await_failure()
     assert numbers(bucket.objects()) == list(range(6))
+
+
+def test_a_restored_cluster_replaces_no_object_also_after_its_offsets_were_set(sink, bucket):
+    def confirm(offset):
+        sink.connect.set_state("sink", "stop")
+        position = {"partition": {"kafka_topic": "t", "kafka_partition": 0}, "offset": {"kafka_offset": offset}}
+        assert eventually(
+            lambda: sink.connect.call("PATCH", sink.connect.path("sink", "/offsets"), {"offsets": [position]})[0] == 200
+        )
+        sink.connect.set_state("sink", "resume")
+
+    sink.produce(values(0, 3))
+    sink.create(bucket.settings, {"format.class": "json", "flush.size": 3})
+    sink.await_committed(3)
+    confirm(3)
+    sink.produce(values(3, 5))
+    sink.make_restore_point()
+    sink.kill_and_start()
+    sink.produce(values(5, 9))
+    sink.await_committed(9)
+    sink.restore_cluster()
+    sink.kill_and_start()
+    sink.produce(values(100, 101))
+    assert "the cluster was restored" in sink.await_failure()
+    confirm(5)
+    sink.produce(values(101, 103))
+    assert_becomes(lambda: numbers(bucket.objects()), [*range(9), 100, 101, 102], "the stored records", 30)

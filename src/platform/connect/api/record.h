@@ -36,19 +36,34 @@ struct Header {
   Datum datum;
 };
 
-/// Tells a topic from earlier ones of the same name, whose records had the same offsets.
+/// Tells a topic from earlier ones of the same name, whose records had the same offsets. It was either created again, or
+/// restored from a backup into another cluster, where it has kept its id.
 struct TopicHistory {
-  Uuid id{};                      ///< zero if the brokers have no topic ids
-  int32_t generation = 0;         ///< how many earlier topics of this name the connector has read; below 2^15
-  bool offsets_were_set = false;  ///< a user has altered or reset the connector's offsets in this topic
+  Uuid id{};               ///< zero if the brokers have no topic ids
+  Uuid cluster{};          ///< zero if it is not known
+  int32_t generation = 0;  ///< how many earlier topics of this name the connector has read; below 2^15
+  Uuid label{};            ///< zero in generation 0; then the id of the new topic, or of the new cluster
+  Uuid confirmed_label{};  ///< after a restore, this stays the earlier label until a user sets the offsets
+  bool offsets_were_set = false;  ///< a user has altered or reset the connector's offsets in this generation
+  bool offsets_were_removed = false;  ///< ... and has left partitions without an offset
 
   /// What follows the topic's name wherever that name and an offset identify a record: nothing in generation 0, and
-  /// otherwise `delimiter` and the id.
-  std::string suffix(std::string_view delimiter) const {
-    return generation == 0 ? "" : std::string(delimiter) + id.to_string();
+  /// otherwise `delimiter` and the label.
+  std::string suffix(std::string_view delimiter) const { return suffix_of(label, delimiter); }
+  /// For a sink that would rather stop at a name that is taken than store the records before a restore twice.
+  std::string confirmed_suffix(std::string_view delimiter) const {
+    return suffix_of(confirmed_label, delimiter);
+  }
+
+ private:
+  static std::string suffix_of(Uuid name, std::string_view delimiter) {
+    return name.is_zero() ? "" : std::string(delimiter) + name.to_string();
   }
 };
 inline constexpr TopicHistory kUnknownHistory{};
+
+/// The note (SinkContext::note()) of a partition whose offset a user has set or removed. At a first start the note is empty.
+inline constexpr std::string_view kChosenByUserNote = "chosen-by-user";
 
 /// Where a sink's record was read. Transforms do not change it.
 struct Origin {

@@ -106,7 +106,7 @@ Status alter_sink_offsets(const Call& call, const OffsetAccess& access, const Of
   if (altered.code() != ErrorCode::group_id_not_found) TRY(altered);
   client::Partitions all = deleted;
   for (const auto& [where, offset] : changed) all.push_back(where);
-  return checkpoints_of(call, access).forget(all);
+  return checkpoints_of(call, access).forget(all, !deleted.empty());
 }
 
 Status reset_sink_offsets(const Call& call, const OffsetAccess& access) {

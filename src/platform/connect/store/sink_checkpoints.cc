@@ -16,7 +16,7 @@ Uuid uuid_or_zero(std::string_view text) {
   return id.ok() ? *id : Uuid();
 }
 
-bool are_different_topics(Uuid a, Uuid b) {
+bool are_different(Uuid a, Uuid b) {
   return !a.is_zero() && !b.is_zero() && a != b;
 }
 
@@ -26,25 +26,45 @@ std::string history_key(const std::string& topic) {
 
 TopicHistory history_of(const serde::Json& json) {
   constexpr int64_t kGenerationMax = INT16_MAX - 1;
-  return {uuid_or_zero(serde::text_member(json, "topic_id")),
-          static_cast<int32_t>(
-              std::clamp<int64_t>(serde::integer_member(json, "generation").value_or(0), 0, kGenerationMax)),
-          serde::boolean_member(json, "offsets_were_set").value_or(false)};
+  const auto uuid = [&](std::string_view key) { return uuid_or_zero(serde::text_member(json, key)); };
+  const auto generation = static_cast<int32_t>(
+      std::clamp<int64_t>(serde::integer_member(json, "generation").value_or(0), 0, kGenerationMax));
+  // Earlier releases stored no labels, and used the topic's id.
+  const bool lacks_labels = generation > 0 && uuid("label").is_zero();
+  return {.id = uuid("topic_id"),
+          .cluster = uuid("cluster_id"),
+          .generation = generation,
+          .label = uuid(lacks_labels ? "topic_id" : "label"),
+          .confirmed_label = uuid(lacks_labels ? "topic_id" : "confirmed_label"),
+          .offsets_were_set = serde::boolean_member(json, "offsets_were_set").value_or(false),
+          .offsets_were_removed = serde::boolean_member(json, "offsets_were_removed").value_or(false)};
 }
 
 std::string history_text(const TopicHistory& history) {
   return serde::dump_json({{"topic_id", history.id.to_string()},
+                           {"cluster_id", history.cluster.to_string()},
                            {"generation", history.generation},
-                           {"offsets_were_set", history.offsets_were_set}});
+                           {"label", history.label.to_string()},
+                           {"confirmed_label", history.confirmed_label.to_string()},
+                           {"offsets_were_set", history.offsets_were_set},
+                           {"offsets_were_removed", history.offsets_were_removed}});
 }
 
 }  // namespace
 
-Result<TopicHistory> SinkCheckpoints::history(const std::string& topic, Uuid id) {
+Result<TopicHistory> SinkCheckpoints::history(const std::string& topic, Uuid id,
+                                              std::string_view cluster_id) {
+  const Uuid cluster = uuid_or_zero(cluster_id);
   TopicHistory history = known_history(topic);
-  if (history.id == id) return history;
-  if (are_different_topics(history.id, id)) history = {.generation = history.generation + 1};
+  if (history.id == id && history.cluster == cluster) return history;
+  if (are_different(history.id, id)) {
+    history = {.generation = history.generation + 1, .label = id, .confirmed_label = id};
+  } else if (are_different(history.cluster, cluster)) {
+    history = {
+        .generation = history.generation + 1, .label = cluster, .confirmed_label = history.confirmed_label};
+  }
   history.id = id;
+  history.cluster = cluster;
   TRY(write({{history_key(topic), history_text(history)}}));
   return history;
 }
@@ -61,7 +81,7 @@ Status SinkCheckpoints::store(const ByPartition& checkpoints) {
   return write(kCheckpointKind, checkpoints);
 }
 
-Status SinkCheckpoints::forget(const std::optional<client::Partitions>& partitions) {
+Status SinkCheckpoints::forget(const std::optional<client::Partitions>& partitions, bool removes) {
   TRY_ASSIGN(const SourceOffsets stored, store_.read(owner_));
   ConnectorOffsets::Changes changes;
   std::set<std::string> topics;
@@ -80,6 +100,8 @@ Status SinkCheckpoints::forget(const std::optional<client::Partitions>& partitio
   for (const std::string& topic : topics) {
     TopicHistory history = known_history(topic);
     history.offsets_were_set = true;
+    history.offsets_were_removed |= removes;
+    history.confirmed_label = history.label;
     changes[history_key(topic)] = history_text(history);
   }
   return write(changes);
@@ -144,15 +166,17 @@ Result<SinkStart> choose_start(const client::TopicPartition& where, const TopicH
                                const std::optional<SinkCheckpoint>& checkpoint, bool accepts_loss) {
   std::string_view note = committed.metadata;
   const Uuid committed_id = take_prefix(note, kTopicIdPrefix) ? uuid_or_zero(take_until(note, ' ')) : Uuid();
-  const bool is_stale = are_different_topics(committed_id, history.id);
+  const bool is_stale = are_different(committed_id, history.id);
   const bool has_commit = committed.offset >= 0 && !is_stale;
-  const bool has_checkpoint = checkpoint && !are_different_topics(checkpoint->topic_id, history.id);
+  const bool has_checkpoint = checkpoint && !are_different(checkpoint->topic_id, history.id);
 
   // An offset that differs from the refused one was set by a user.
   if (has_checkpoint && !checkpoint->refusal.empty() &&
       (!has_commit || committed.offset == checkpoint->offset))
     return Error(ErrorCode::offset_out_of_range, checkpoint->refusal);
-  if (has_commit) return SinkStart{committed.offset, std::string(note), true};
+  if (has_commit)
+    return SinkStart{committed.offset, std::string(committed.metadata.empty() ? kChosenByUserNote : note),
+                     true};
   if (has_checkpoint && checkpoint->paused) return SinkStart{checkpoint->offset, checkpoint->note};
   if (has_checkpoint) {
     const std::string loss = fmt::format(
@@ -162,7 +186,9 @@ Result<SinkStart> choose_start(const client::TopicPartition& where, const TopicH
     if (checkpoint->offset > 0 && !accepts_loss) return Error(ErrorCode::offset_out_of_range, loss);
     return SinkStart{.offset = checkpoint->offset, .warning = checkpoint->offset > 0 ? loss : ""};
   }
-  if (!is_stale && (history.generation == 0 || history.offsets_were_set)) return SinkStart();
+  const bool was_recreated = history.generation > 0 && history.label == history.id;
+  if (!is_stale && (!was_recreated || history.offsets_were_set))
+    return SinkStart{.note = std::string(history.offsets_were_removed ? kChosenByUserNote : "")};
   return SinkStart{.offset = 0,
                    .warning = fmt::format("the topic of {} was created again; reading it from the start",
                                           to_string(where))};

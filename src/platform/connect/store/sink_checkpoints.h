@@ -3,7 +3,7 @@
 //
 // The entries are in the store for source offsets, under the connector name "millrace-sink/NAME":
 //
-//   {"topic"}                             {"topic_id", "generation", "offsets_were_set"}
+//   {"topic"}                             {"topic_id", "cluster_id", "generation", "label", "confirmed_label", "offsets_were_set", "offsets_were_removed"}
 //   {"group", "partition", "topic"}       {"topic_id", "offset", "note", "paused", "refusal"}
 //   {"redeliver", "partition", "topic"}   {"topic_id", "offset"}
 #pragma once
@@ -36,13 +36,13 @@ class SinkCheckpoints {
   /// Waits until the other functions see all that any worker has stored.
   Status sync() { return store_.journal().sync(); }
 
-  /// Begins a new generation if the topic had another id before.
-  Result<TopicHistory> history(const std::string& topic, Uuid id);
+  /// Begins a new generation if the topic or its cluster had another id before.
+  Result<TopicHistory> history(const std::string& topic, Uuid id, std::string_view cluster_id);
   TopicHistory known_history(const std::string& topic) const;
   std::optional<SinkCheckpoint> find(const client::TopicPartition& where) const;
   Status store(const ByPartition& checkpoints);
-  /// For a user who sets the offsets of these partitions, or with nullopt of all.
-  Status forget(const std::optional<client::Partitions>& partitions);
+  /// For a user who sets the offsets of these partitions, or with nullopt of all. `removes`: some of them get no new offset.
+  Status forget(const std::optional<client::Partitions>& partitions, bool removes = true);
 
   /// Asks the present owners of these partitions to deliver the records from these offsets again.
   Status request_redelivery(const ByPartition& from);

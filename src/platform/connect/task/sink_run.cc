@@ -205,16 +205,16 @@ class SinkRun final : public Run {
         broken_ = true;  // the next run gets a new assignment
         return unavailable(fmt::format("the partition {} does not exist", to_string(where)));
       }
-      TRY(place(where, topic->id, committed[where]));
+      TRY_ASSIGN(histories_[where], checkpoints_.history(where.topic, topic->id, view.cluster_id()));
+      TRY(place(where, committed[where]));
     }
     TRY(commit());
     return store_checkpoints(false);
   }
 
-  Status place(const client::TopicPartition& where, Uuid topic_id, const client::CommittedOffset& committed) {
+  Status place(const client::TopicPartition& where, const client::CommittedOffset& committed) {
     if (committed.error != ErrorCode::none)
       return Error(committed.error, "cannot read the committed offset of " + to_string(where));
-    TRY_ASSIGN(histories_[where], checkpoints_.history(where.topic, topic_id));
     Result<SinkStart> start =
         choose_start(where, histories_[where], committed, checkpoints_.find(where), accepts_loss_);
     if (!start.ok()) return refusal(start.error().message);

@@ -32,7 +32,7 @@ Error invalid(std::string message) {
   return {ErrorCode::invalid_record, std::move(message)};
 }
 
-/// The records of a recreated topic get higher versions than all of the earlier one.
+/// The records of a recreated or restored topic get higher versions than all of the earlier one.
 int64_t offset_version(const connect::Origin& origin) {
   constexpr int kOffsetBits = 48;
   return (int64_t{origin.history->generation} << kOffsetBits) + origin.fetched->offset;

@@ -106,6 +106,14 @@ Status OffsetTable::claim(const connect::Origin& origin) {
     // Some ODBC drivers count only the rows that an update has changed.
     claim.last.bits = crc32c(as_bytes(token_));
     TRY_ASSIGN(const Claim earlier, read_row(claim.id));
+    if (note.empty() && earlier.next > origin.fetched->offset)
+      return Error(
+          ErrorCode::offset_out_of_range,
+          fmt::format(
+              "the database has the records of {0} before offset {1}, but the sink has no offset for "
+              "them; the brokers were probably restored. Set the offset to {1} if the topic still has "
+              "those records, or confirm it to store the present ones. {2}",
+              to_string(where), earlier.next, connect::how_to_set_offsets(context_.connector())));
     TRY(connection_.begin());
     TRY(write_next(where, claim, earlier.next));
     TRY(connection_.commit());

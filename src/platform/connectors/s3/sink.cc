@@ -22,7 +22,8 @@
 //
 // Offsets start again in a recreated topic, so its objects have the topic's id in their names. A connector cannot know
 // the topics from before its own time, nor that the brokers were restored. So unless a user has set its offsets, the
-// first round of a task that is no repetition replaces no object.
+// first round of a task that is no repetition replaces no object. Once a user has set the offsets in a restored cluster,
+// the names have that cluster's id.
 //
 // The argument needs the same folder for a record that is read twice: the settings must not change between a kill and
 // the repetition, and no transform may put the present time into the folder.
@@ -84,8 +85,9 @@ struct Round {
 
 struct Partition {
   client::TopicPartition where;
-  std::string topic_suffix;  // see TopicHistory::suffix()
+  std::string topic_suffix;  // see TopicHistory::confirmed_suffix()
   bool may_replace = false;  // a user has set the offsets, or a new round has had free names
+  bool is_restored = false;  // setting the offsets would change `topic_suffix`
   Round round{};
   std::optional<Plan> repeated{};  // while the round is a repetition
   int64_t rounds_stored = 0;
@@ -160,10 +162,12 @@ class Sink final : public connect::SinkTask {
     const client::TopicPartition& where = *origin.where;
     if (const auto found = partitions_.find(where); found != partitions_.end()) return found->second;
     const std::optional<Plan> plan = Plan::parse(context_.note(where));
-    return partitions_[where] = {.where = where,
-                                 .topic_suffix = origin.history->suffix(config_.partitioner.file_delimiter()),
-                                 .may_replace = origin.history->offsets_were_set,
-                                 .repeated = plan};
+    return partitions_[where] = {
+               .where = where,
+               .topic_suffix = origin.history->confirmed_suffix(config_.partitioner.file_delimiter()),
+               .may_replace = origin.history->offsets_were_set,
+               .is_restored = origin.history->label != origin.history->confirmed_label,
+               .repeated = plan};
   }
 
   /// Why the clock ends the partition's round; empty if it does not.
@@ -404,6 +408,14 @@ class Sink final : public connect::SinkTask {
         // This fails if the task has been replaced, and its successor has written the object.
         TRY(context_.commit_note(partition.where, partition.round.first_offset,
                                  context_.note(partition.where)));
+        if (partition.is_restored)
+          return Error(ErrorCode::already_exists,
+                       fmt::format("{} already exists: the cluster was restored, and the sink had stored "
+                                   "more than the restore "
+                                   "point has. To store the records from offset {} on under new names, "
+                                   "confirm the offsets. {}",
+                                   object.upload.object, partition.round.first_offset,
+                                   connect::how_to_set_offsets(context_.connector())));
         return Error(
             ErrorCode::already_exists,
             fmt::format(

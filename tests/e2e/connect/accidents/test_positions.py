@@ -266,6 +266,22 @@ def test_a_sink_notices_that_the_brokers_were_restored(platform, admin, db, fold
 
 
 @pytest.mark.databases
+@on_both
+def test_a_sink_notices_a_restore_to_a_time_before_its_first_offset(platform, admin, db, folder):
+    db.run("CREATE TABLE t (n int)")
+    send_numbers(platform, range(3))
+    back_up(platform, folder)
+    platform.worker.create("out", jdbc_sink(db))
+    platform.worker.await_committed("out", 3)
+    restore(platform, folder)
+    platform.worker.create("out", jdbc_sink(db))
+    fails_also_after_a_restart(platform, "out", "the sink has no offset for them")
+    set_offset(platform, 3)
+    send_numbers(platform, [3])
+    assert_becomes(lambda: numbers_in(db), list(range(4)), "the rows", 30)
+
+
+@pytest.mark.databases
 @pytest.mark.settings("group.min.session.timeout.ms=1000", "log.cleaner.backoff.ms=100")
 @pytest.mark.parametrize("server", ["postgres"], indirect=True)
 def test_a_sink_does_not_guess_after_compaction_has_removed_the_last_stored_offset(platform, db, folder):

@@ -4,6 +4,7 @@ import io
 import json
 import pathlib
 import shutil
+import subprocess
 
 import confluent_kafka
 import fastavro
@@ -11,6 +12,7 @@ import fastavro
 from lib.harness import assert_becomes
 from lib.pipelines.connect import PLAIN_JSON, Worker, consume
 from lib.services import Service
+from lib.tiering import ON_REQUEST, in_folder
 
 
 class Sink:
@@ -75,6 +77,21 @@ class Sink:
             (self.files / "backup").rename(self.broker.directory)
 
         self._while_stopped(restore)
+
+    def make_restore_point(self):
+        self.broker.settings += [*in_folder(self.files / "store"), ON_REQUEST]
+        self._while_stopped(lambda: None)
+        self._backup("now")
+
+    def restore_cluster(self):
+        """Replaces the broker by one of a new cluster, which is restored from that point."""
+        (lost,) = (self.files / "store").iterdir()
+        self._while_stopped(lambda: shutil.rmtree(self.broker.directory))
+        self._backup("restore", "--from", lost.name)
+        self.producer = confluent_kafka.Producer({"bootstrap.servers": self.bootstrap})
+
+    def _backup(self, *words):
+        subprocess.run([self.broker.binary, "backup", *words, "-b", self.bootstrap], check=True, stdin=subprocess.DEVNULL)
 
     def _while_stopped(self, action):
         self.connect.remove("sink")
