@@ -59,6 +59,10 @@ class RangeCache : public std::enable_shared_from_this<RangeCache<Content>> {
   void release(const meta::ObjectRange& range);
   /// Frees the entries that were not used for a minute.
   void expire();
+  /// Passes an error to Options::on_error, to which a reader has added what it knows.
+  void report(const Error& error) const {
+    if (options_.on_error) options_.on_error(error);
+  }
   void set_rate(int64_t bytes_per_second);
 
  private:

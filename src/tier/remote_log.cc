@@ -54,7 +54,14 @@ Result<Extent> RemoteLog::block_at(Offset offset) const {
 
 Result<Batches> RemoteLog::read(Offset from, size_t bytes_max, bool at_least_one) const {
   TRY_ASSIGN(const Extent extent, block_at(from));
-  TRY_ASSIGN(const auto block, storage_.blocks->get(extent.range, waiter_));
+  const auto cached = storage_.blocks->get(extent.range, waiter_);
+  if (cached.code() == ErrorCode::not_found || cached.code() == ErrorCode::corrupt) {
+    const Error lost(cached.code(), fmt::format("{} (that part of it has the records before offset {})",
+                                                cached.error().message, extent.end.v));
+    storage_.blocks->report(lost);
+    return lost;
+  }
+  TRY_ASSIGN(const auto block, cached);
   const Offset to = std::min(extent.end, end_);
   Offset next;
   Batches batches = block->read(from, to, bytes_max, at_least_one, next);

@@ -316,7 +316,12 @@ def test_templates():
     assert "millrace-secrets" not in render("tls.existingSecret=a,credentials.existingSecret=b")
     optional = render("tls.issuerRef.name=ca,podMonitor.enabled=true,external.type=LoadBalancer,external.host=k-{id}.example.com")
     assert "kind: PodMonitor" in optional and '"k-2.example.com"]' in optional
+    with_store = render("objectStore.url=s3://b/p,objectStore.endpoint=http://s3:9000,objectStore.secretName=keys")
+    assert "remote.log.storage.url=s3://b/p" in with_store and "remote.log.storage.endpoint=http://s3:9000" in with_store
+    assert with_store.count('secretRef: {name: "keys"}') == 1, "only the brokers get the keys"
+    assert "remote.log.storage.region" not in with_store and "remote.log.storage" not in render()
     for settings, message in {
+        "objectStore.url=file:///data": "url",
         "brokers.replica=5": "replica",
         "brokers.voters=1": "a second cluster",
         "brokers.replicas=2": "at least brokers.voters",

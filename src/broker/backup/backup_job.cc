@@ -109,8 +109,8 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
       return Error(ErrorCode::invalid_config, "Backups are switched off by backup.interval.ms=-1.");
     if (action() == BackupAction::restore_cluster && is_own_cluster())
       return wrong_request(
-          "A cluster cannot be restored into itself. Start an empty cluster with another id, and restore "
-          "into that.");
+          "A cluster cannot be restored into itself. --from must name the lost cluster, and the brokers must "
+          "be those of an empty cluster with another id.");
     if (action() != BackupAction::branch && action() != BackupAction::restore_topic) return {};
     if (!is_own_cluster()) return wrong_request("Single topics can be taken only from this cluster.");
     if (request_.new_topic.empty()) return wrong_request("The new topic needs a name.");
@@ -191,6 +191,11 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
                    : give_new_id(wanted, *topic, c_.env.random->uuid());
     });
     if (!status) return finish(status);
+    if (action() == BackupAction::restore_cluster && wanted.topics().empty())
+      return finish(Error(
+          ErrorCode::resource_not_found,
+          "That restore point has no topics. Each new cluster makes such a point; `millrace backup verify "
+          "--from CLUSTER_ID` shows the topics of a cluster's newest one."));
     if (action() == BackupAction::restore_cluster) return create({std::move(wanted)});
     describe(wanted);
     warn_of_borrowing(wanted);

@@ -115,10 +115,13 @@ Status create_copies(Session& session, BackupAction action, wire::BackupRequest 
        ++i) {
     if (const int64_t end = response.topics[0].ends[i]; end < request.offsets[i])
       complain(
-          fmt::format("partition {} ends before offset {} instead of {}, because a branch has only whole "
-                      "batches of its source",
+          fmt::format("partition {} ends before offset {} instead of {}, because its source ends there, or a "
+                      "branch has only whole "
+                      "batches",
                       i, end, request.offsets[i]));
   }
+  if (!request.offsets.empty() && !response.topics.empty() && std::ranges::max(response.topics[0].ends) == 0)
+    complain("the branch is empty, because its source has no records before that position");
   if (!no_wait) TRY(await_downloads(session, response));
   return print_copied_topics(response, no_wait ? "created" : "ready", output);
 }
@@ -167,6 +170,11 @@ Status execute(const BackupList& options, const CommandContext& context) {
   TRY_ASSIGN(wire::BackupRequest request, request_for(options.from, *session));
   TRY_ASSIGN(const auto listed, client::ask_backup(*session, BackupAction::list, std::move(request), 0));
   TRY(print_points(listed, *session, context.output));
+  if (options.from.cluster.empty() && context.output != Output::json) {
+    TRY_ASSIGN(const client::ClusterView view, session->metadata(std::vector<std::string>()));
+    if (const Result<Uuid> id = Uuid::parse(view.cluster_id()))
+      complain("this cluster's folder in the object store is " + hex_of(id->bytes));
+  }
   return listed.error_message.value_or("").empty() ? Status()
                                                    : Error(ErrorCode::io_error, *listed.error_message);
 }

@@ -62,6 +62,15 @@ def test_a_deleted_topic_comes_back(folder):
         assert "retention.ms" in broker.tool("config", "get", "--topic", "earlier").stdout
 
 
+def test_a_cluster_without_topics_is_not_restored(folder):
+    with backed_up(folder, name="wrong") as wrong, backed_up(folder, name="new") as new:
+        wrong.rows("backup", "now")
+        name = wrong.tool("backup", "list").stderr.split()[-1]
+        assert (wrong.store / name).is_dir()
+        restored = new.tool("backup", "restore", "--from", name)
+        assert restored.returncode != 0 and "has no topics" in restored.stderr
+
+
 def test_a_restored_topic_outlives_its_point(folder):
     with backed_up(folder, t=TIERED) as broker:
         values = write(broker.servers, "t", 20)
