@@ -38,7 +38,11 @@ class ConnectService final : public service::Service {
                  fmt::format("{}", fmt::join(config_.access.folders(), ", ")));
     return {};
   }
-  service::Health health() const override { return worker_->health(); }
+  service::Health health() const override {
+    // The server listens before the worker has its id, and serve() rejects all requests until then.
+    if (!started_) return {service::Health::State::starting, "the worker is starting"};
+    return worker_->health();
+  }
   std::vector<http::ListenerUrl> bound() const override { return server_->bound(); }
 
  private:
