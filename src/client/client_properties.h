@@ -2,6 +2,7 @@
 // client and of librdkafka, and ignores keys about other subjects, so that an application's file can be used.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -13,6 +14,9 @@
 
 namespace millrace::client {
 
+/// Decides whether a client with these bootstrap servers may use a broker of the cluster `cluster_id`. Thread-safe.
+using ClusterCheck = std::function<Status(const std::string& bootstrap, const std::string& cluster_id)>;
+
 struct ClientProperties {
   std::string bootstrap;                       // empty if not set
   std::string client_id;                       // empty if not set
@@ -20,6 +24,7 @@ struct ClientProperties {
   std::optional<security::LoginConfig> login;  // set for SASL_PLAINTEXT and SASL_SSL
   std::string registry_urls{};                 // schema.registry.url
   std::string registry_user_info{};            // basic.auth.user.info: "user:password"
+  ClusterCheck check_cluster{};                // optional, and not from the file
 };
 
 /// `sources` resolves references such as ${env:NAME}, and reads the token that a `file:` URL in

@@ -83,7 +83,7 @@ Link Connections::link_to(Peer& peer, Purpose purpose) {
     o.connect_timeout_ms = options_.connect_timeout_ms;
     o.frame_bytes_max = options_.frame_bytes_max;
     o.login = options_.login;
-    o.negotiation = {options_.software_version, options_.request_timeout_ms};
+    o.negotiation = {options_.software_version, options_.request_timeout_ms, options_.check_cluster};
     link = std::make_shared<link::BrokerLink>(loop_, network_, clock_, peer.endpoint, std::move(o));
   }
   return link;
@@ -132,8 +132,7 @@ Status Connections::check_admitted(ErrorCode outcome, const std::string& peer) {
     if (!life.expired()) closed_unanswered_ = count;
   });
   if (closed_unanswered_ < kClosedUnansweredMax) return {};
-  return Error(outcome,
-               peer + " closes the connection at the first request; it probably requires a login (SASL)");
+  return Error(outcome, peer + std::string(link::kClosedWithoutLogin));
 }
 
 bool Connections::worth_retrying() const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "link/client_session.h"
+#include "wire/messages/metadata.h"
 
 namespace millrace::link {
 namespace {
@@ -100,7 +101,7 @@ void BrokerLink::negotiate(int16_t version) {
 }
 
 void BrokerLink::log_in() {
-  if (!options_.login) return finish({});
+  if (!options_.login) return identify_cluster();
   ClientSession::Options session{.login = options_.login,
                                  .timeout_ms = kLoginRequestTimeoutMs,
                                  .exclusive = options_.negotiation.has_value()};
@@ -112,10 +113,31 @@ void BrokerLink::log_in() {
   ClientSession::start(connection_, std::move(session), [weak = weak_from_this()](const Status& outcome) {
     const auto self = weak.lock();
     if (!self) return;
-    if (outcome.ok()) return self->finish({});
+    if (outcome.ok()) return self->identify_cluster();
     self->close();  // so that this counts as a failed attempt, which is followed by a pause
     self->finish(Error(outcome.code(), "cannot log in to " + self->name() + ": " + outcome.error().message));
   });
+}
+
+void BrokerLink::identify_cluster() {
+  if (!options_.negotiation || !options_.negotiation->check_cluster) return finish({});
+  constexpr int16_t kFirstVersionWithClusterId = 2;
+  const Result<int16_t> version = ranges_.choose(wire::ApiKey::metadata, kFirstVersionWithClusterId,
+                                                 wire::MetadataRequest::kMaxVersion, name());
+  if (!version.ok()) return finish(version.error());
+  wire::MetadataRequest request;
+  request.topics.emplace();
+  const auto answered = [weak = weak_from_this()](const Result<wire::MetadataResponse>& response) {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (response.ok())
+      return self->finish(self->options_.negotiation->check_cluster(response->cluster_id.value_or("")));
+    const bool may_need_login = response.code() == ErrorCode::closed && !self->options_.login;
+    self->finish(
+        Error(response.code(), self->name() + (may_need_login ? std::string(kClosedWithoutLogin)
+                                                              : ", Metadata: " + response.error().message)));
+  };
+  connection_->send(*version, request, options_.negotiation->timeout_ms, answered);
 }
 
 void BrokerLink::finish(const Status& outcome, bool refused) {

@@ -28,11 +28,18 @@ namespace millrace::link {
 /// running.
 enum class PeerNews : uint8_t { reached, lost, refused };
 
+/// Follows the address of a broker that has answered ApiVersions, and nothing else, to a client without a login.
+inline constexpr std::string_view kClosedWithoutLogin =
+    " closes the connection at the first request; it probably requires a login (SASL)";
+
 class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
  public:
   struct Negotiation {
     std::string software_version;
     int64_t timeout_ms = 30'000;
+    /// If set, it gets the cluster id of each new connection before any request of the owner is sent. Its error fails the
+    /// attempt. This costs a Metadata request, because few brokers can compare the id in ApiVersions (KIP-1242).
+    std::function<Status(const std::string& cluster_id)> check_cluster{};
   };
   struct Options {
     std::string client_id;
@@ -89,6 +96,7 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
   void connected(Result<std::unique_ptr<io::Stream>> stream);
   void negotiate(int16_t version);
   void log_in();
+  void identify_cluster();
   void finish(const Status& outcome, bool refused = false);
   void end_connection(bool refused);
   void watch();

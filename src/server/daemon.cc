@@ -27,17 +27,25 @@ Status reload_node(Node& node, const DaemonOptions& options) {
   return node.reload_tls(config);
 }
 
-void serve_until_signal(Node& node, const DaemonOptions& options, const EndSignals& signals,
-                        ServiceNotifier& service, const Trace& trace) {
+void wake_main_thread() {
+  (void)::kill(::getpid(), EndSignals::kWake);
+}
+
+/// Errors: those of `on_wake`.
+Status serve_until_signal(Node& node, const DaemonOptions& options, const EndSignals& signals,
+                          ServiceNotifier& service, const Trace& trace,
+                          const std::function<Status()>& on_wake) {
   for (;;) {
     const int number = signals.wait(service.interval());
-    if (number == SIGINT) return;
+    if (number == SIGINT) return {};
     if (number == SIGTERM) {
-      return node.await_safe_stop([&] {
+      node.await_safe_stop([&] {
         service.poll();
         return signals.wait(std::chrono::milliseconds(0)) == SIGINT;
       });
+      return {};
     }
+    if (number == EndSignals::kWake) TRY(on_wake());
     if (number == SIGHUP) {
       service.reloading();
       const Status reloaded = reload_node(node, options);
@@ -56,9 +64,15 @@ int run_service_alone(const ServerConfig& config, TraceSink* sink, const Trace& 
                       const EndSignals& signals) {
   for (const ConfigNote& note : config.notes()) trace.warn("{}", note.message);
   Services services;
-  if (const Status s = services.start(config, {.sink = sink}); !s.ok()) return complain(s.error());
-  while (signals.wait() == SIGHUP) trace.info("SIGHUP is ignored: changed keys need a restart");
-  return 0;
+  const ServiceHost host{.sink = sink, .on_cluster_replaced = wake_main_thread};
+  Status serving = services.start(config, host);
+  while (serving.ok()) {
+    const int number = signals.wait();
+    if (number == SIGINT || number == SIGTERM) return 0;
+    if (number == SIGHUP) trace.info("SIGHUP is ignored: changed keys need a restart");
+    serving = services.restart_if_cluster_replaced(config, host);
+  }
+  return complain(serving.error());
 }
 
 /// Whether this user may neither write to the directory nor create it.
@@ -132,10 +146,12 @@ int run_daemon(const DaemonOptions& options) {
     return complain(with_advice(started.error(), first_directory));
   }
   Services services;
-  const Status serving = services.start(for_services, {.sink = sink.get(), .node = &node});
+  const ServiceHost host{.sink = sink.get(), .node = &node, .on_cluster_replaced = wake_main_thread};
+  Status serving = services.start(for_services, host);
   if (serving.ok()) {
     service.ready();
-    serve_until_signal(node, options, signals, service, trace);
+    serving = serve_until_signal(node, options, signals, service, trace,
+                                 [&] { return services.restart_if_cluster_replaced(for_services, host); });
   }
   service.stopping();
   services.stop();

@@ -12,7 +12,9 @@ namespace millrace::server {
 
 class EndSignals {
  public:
-  /// With `reloads`, came() leaves SIGHUP pending and only wait() returns it.
+  /// The process sends this to itself to interrupt wait(). It is ignored by default, and no socket of ours causes it.
+  static constexpr int kWake = SIGURG;
+  /// With `reloads`, came() leaves SIGHUP and kWake pending, and only wait() returns them.
   enum class Hangup { ends, reloads };
 
   explicit EndSignals(Hangup meaning = Hangup::ends) {
@@ -23,7 +25,10 @@ class EndSignals {
     if (meaning == Hangup::ends && sigaction(SIGHUP, nullptr, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
       sigaddset(&signals_, SIGHUP);
     awaited_ = signals_;
-    if (meaning == Hangup::reloads) sigaddset(&awaited_, SIGHUP);
+    if (meaning == Hangup::reloads) {
+      sigaddset(&awaited_, SIGHUP);
+      sigaddset(&awaited_, kWake);
+    }
     pthread_sigmask(SIG_BLOCK, &awaited_, nullptr);
     std::signal(SIGPIPE, SIG_IGN);
   }

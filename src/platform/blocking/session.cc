@@ -94,6 +94,8 @@ Result<SessionSetup> SessionSetup::load(const client::ClientProperties& properti
   TRY_ASSIGN(c.bootstrap, client::parse_bootstrap(properties.bootstrap));
   if (properties.login) c.login = login_of(*properties.login);
   if (!properties.client_id.empty()) c.client_id = properties.client_id;
+  if (properties.check_cluster)
+    c.check_cluster = std::bind_front(properties.check_cluster, properties.bootstrap);
   c.software_version = kVersion;
   c.call_timeout_ms = timeout_ms;
   c.request_timeout_ms = timeout_ms;

@@ -5,7 +5,6 @@
 
 #include "client/admin/records.h"
 #include "platform/blocking/consumer.h"
-#include "platform/blocking/same_cluster.h"
 #include "platform/blocking/without_exceptions.h"
 
 namespace millrace::blocking {
@@ -68,8 +67,7 @@ void TopicFollower::reset() {
 
 Status TopicFollower::follow() {
   TRY_ASSIGN(const client::TopicInfo topic, current_topic(0));
-  const std::string cluster_id = known_cluster_id(*session_);
-  if (topic.id != topic_id_ || cluster_id != cluster_id_) reset();
+  if (topic.id != topic_id_) reset();
   TRY_ASSIGN(Offsets positions, offsets_of(topic, client::kEarliest, 0));
   TRY_ASSIGN(const Offsets ends, offsets_of(topic, client::kLatest, 0));
   for (const auto& [where, offset] : applied_) positions[where] = offset;
@@ -79,7 +77,6 @@ Status TopicFollower::follow() {
   for (int64_t checked_ms = session_->mono_ms();;) {
     std::unique_lock lock(mutex_);
     topic_id_ = topic.id;
-    cluster_id_ = cluster_id;
     applied_ = positions;
     const bool catches_up = reached(ends) && !caught_up_.exchange(true);
     lock.unlock();
@@ -92,8 +89,6 @@ Status TopicFollower::follow() {
     if (now.id != topic.id || !same_leaders(now, topic)) return {};
 
     TRY_ASSIGN(const auto batches, consumer.poll(kFollowPollMs));
-    if (std::ranges::any_of(batches, &client::FetchedBatch::after_reconnect)) TRY(current_topic(0));
-    if (known_cluster_id(*session_) != cluster_id) return {};
     reported_ = ErrorCode::none;
     for (const client::FetchedBatch& batch : batches) {
       events_.on_batch(batch);
@@ -146,9 +141,7 @@ Status TopicFollower::sync(int64_t timeout_ms) {
   const auto left_ms = [&] { return std::max<int64_t>(1, deadline_ms - session_->mono_ms()); };
   TRY_ASSIGN(const client::TopicInfo topic, current_topic(left_ms()));
   TRY_ASSIGN(const Offsets ends, offsets_of(topic, client::kLatest, left_ms()));
-  const std::string cluster_id = known_cluster_id(*session_);
-  return wait_until([&] { return topic_id_ == topic.id && cluster_id_ == cluster_id && reached(ends); },
-                    left_ms());
+  return wait_until([&] { return topic_id_ == topic.id && reached(ends); }, left_ms());
 }
 
 }  // namespace millrace::blocking

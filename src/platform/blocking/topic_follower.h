@@ -61,8 +61,7 @@ class TopicFollower {
   bool restart_ = false;
   ErrorCode reported_ = ErrorCode::none;
 
-  std::mutex mutex_;        // for the next three, which only the follower's thread writes
-  std::string cluster_id_;  // a restored cluster has the same topic with other records
+  std::mutex mutex_;  // for the next two, which only the follower's thread writes
   Uuid topic_id_;
   Offsets applied_;
   std::condition_variable changed_;

@@ -131,7 +131,7 @@ Result<ConsoleConfig> config_of_further_cluster(const service::Settings& setting
     if (key == "oidc.client.secret" && has_client) continue;
     if (!is_among(key, kOfOneCluster) && !key.starts_with("clusters.")) keys.emplace(key, value);
   }
-  const service::Settings own(std::move(keys));
+  const service::Settings own(std::move(keys), settings.cluster_check());
   Result<ConsoleConfig> config = config_of_cluster(own);
   if (!config.ok() && !own.values().contains("client.security.protocol") &&
       settings.find("client.security.protocol"))

@@ -60,8 +60,10 @@ Result<client::ClientProperties> Settings::read_brokers(std::string_view prefix,
   if (keys.contains("security.protocol")) keys.merge(sasl_defaults);
   Result<client::ClientProperties> parsed = client::client_properties_of(
       std::move(keys), {io::read_local_file, [](const std::string&) { return std::nullopt; }});
-  if (parsed.ok()) return parsed;
-  return Error(ErrorCode::invalid_config, fmt::format("{}*: {}", prefix, parsed.error().message));
+  if (!parsed.ok())
+    return Error(ErrorCode::invalid_config, fmt::format("{}*: {}", prefix, parsed.error().message));
+  parsed->check_cluster = check_cluster_;
+  return parsed;
 }
 
 Result<http::ClientConfig> Settings::http_client(std::string_view prefix) const {

@@ -24,8 +24,11 @@ class Settings {
  public:
   using Values = std::map<std::string, std::string, std::less<>>;
 
-  explicit Settings(Values values = {}) : values_(std::move(values)) {}
+  /// The results of brokers() and brokers_for_callers() get `check_cluster`.
+  explicit Settings(Values values = {}, client::ClusterCheck check_cluster = nullptr)
+      : values_(std::move(values)), check_cluster_(std::move(check_cluster)) {}
 
+  const client::ClusterCheck& cluster_check() const { return check_cluster_; }
   /// Does not count as reading them.
   const Values& values() const { return values_; }
   std::optional<std::string> find(std::string_view key) const;
@@ -52,6 +55,7 @@ class Settings {
   Result<client::ClientProperties> read_brokers(std::string_view prefix, Values sasl_defaults) const;
 
   Values values_;
+  client::ClusterCheck check_cluster_;
   mutable std::set<std::string, std::less<>> read_;
 };
 

@@ -14,6 +14,7 @@
 #include "platform/service/service.h"
 #include "platform/sql/service/service.h"
 #include "server/node.h"
+#include "server/services/known_clusters.h"
 
 namespace millrace::server {
 namespace {
@@ -92,6 +93,7 @@ http::ListenerUrl reachable_url(http::ListenerUrl url, const service::Settings& 
 }  // namespace
 
 Status Services::start(const ServerConfig& config, const ServiceHost& host) {
+  if (host.on_cluster_replaced) clusters_ = std::make_shared<KnownClusters>(host.on_cluster_replaced);
   for (const ServiceRole* role : config.service_roles) {
     Status started = start_one(*role, config, host, std::max(role->port + host.port_offset, 0));
     if (started.code() == ErrorCode::already_exists && host.any_port_if_taken)
@@ -99,6 +101,18 @@ Status Services::start(const ServerConfig& config, const ServiceHost& host) {
     if (!started.ok()) return service_error(*role, started.error());
   }
   return {};
+}
+
+Status Services::restart_if_cluster_replaced(const ServerConfig& config, const ServiceHost& host) {
+  const std::string replacement = clusters_ ? clusters_->replacement() : "";
+  if (replacement.empty()) return {};
+  Trace(host.sink, "server", config.log_level)
+      .warn(
+          "{}, probably after a restore. The services restart, and continue with the state that the new "
+          "cluster has",
+          replacement);
+  stop();
+  return start(config, host);
 }
 
 Status Services::start_one(const ServiceRole& role, const ServerConfig& config, const ServiceHost& host,
@@ -110,7 +124,9 @@ Status Services::start_one(const ServiceRole& role, const ServerConfig& config, 
         keys.emplace(option.name, earlier.url);
     }
   }
-  const service::Settings settings(std::move(keys));
+  client::ClusterCheck check_cluster;
+  if (clusters_) check_cluster = std::bind_front(&KnownClusters::check, clusters_);
+  const service::Settings settings(std::move(keys), std::move(check_cluster));
   TRY_ASSIGN(std::unique_ptr<service::Service> instance, create_service(role, settings));
   TRY_ASSIGN(http::ServerConfig listening, settings.http_server());
 

@@ -16,6 +16,7 @@ struct Faults;
 
 namespace millrace::server {
 
+class KnownClusters;
 class Node;
 
 /// What the process adds to the configuration of its services.
@@ -28,6 +29,9 @@ struct ServiceHost {
   int port_offset = 0;
   bool any_port_if_taken = false;
   const service::Faults* faults = nullptr;  // of `millrace dev`
+  /// If set, the services reject the brokers of a cluster that has replaced theirs. This function is then called on any
+  /// thread, and the owner must call Services::restart_if_cluster_replaced().
+  std::function<void()> on_cluster_replaced{};
 };
 
 class Services {
@@ -45,6 +49,8 @@ class Services {
 
   /// Starts config.service_roles. Errors: invalid_config, already_exists (a port is taken).
   Status start(const ServerConfig& config, const ServiceHost& host);
+  /// Discards all that the services have in memory. Takes the arguments of start(), and has its errors.
+  Status restart_if_cluster_replaced(const ServerConfig& config, const ServiceHost& host);
   /// Stops the services in the reverse order.
   void stop();
   bool ready() const;
@@ -53,6 +59,7 @@ class Services {
  private:
   Status start_one(const ServiceRole& role, const ServerConfig& config, const ServiceHost& host, int port);
 
+  std::shared_ptr<KnownClusters> clusters_;  // null without ServiceHost::on_cluster_replaced
   std::vector<Running> running_;
 };
 

@@ -244,7 +244,7 @@ class ConnectorReader {
     for (const auto& [key, value] : inherited) {
       if (!own_login || !key.starts_with("sasl.") || key == "sasl.mechanism") keys.emplace(key, value);
     }
-    out_.client = service::Settings(std::move(keys));
+    out_.client = service::Settings(std::move(keys), worker_.brokers.check_cluster);
     if (const auto brokers = out_.client.brokers(""); !brokers.ok())
       problem(prefix + "*", brokers.error().message);
   }

@@ -8,6 +8,8 @@
 namespace millrace::connect {
 namespace {
 
+constexpr char kSourcePrefix[] = "millrace-source/";
+
 std::string with_sorted_members(const serde::Json& json) {
   if (!json.is_object()) return serde::dump_json(json);
   std::map<std::string, serde::Json> members;
@@ -85,6 +87,17 @@ Status ConnectorOffsets::write(const Changes& changes) {
   if (deletes) TRY(copy_to_shared(changes));
   TRY(write_to(primary(), changes));
   return deletes ? Status() : copy_to_shared(changes);
+}
+
+std::string ConnectorOffsets::cluster_id() const {
+  const auto json = serde::parse_json(shared_.find(kSourcePrefix + connector_, "{}").value_or("{}"));
+  return json.ok() ? serde::text_member(*json, "cluster_id") : "";
+}
+
+Status ConnectorOffsets::set_cluster_id(const std::string& id) {
+  if (id == cluster_id()) return {};
+  const auto value = id.empty() ? std::nullopt : std::optional(serde::dump_json({{"cluster_id", id}}));
+  return shared_.journal().append(std::array{shared_.entry(kSourcePrefix + connector_, "{}", value)});
 }
 
 Status ConnectorOffsets::write_to(OffsetStore& store, const Changes& changes) {

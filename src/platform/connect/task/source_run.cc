@@ -5,7 +5,6 @@
 
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/producer.h"
-#include "platform/blocking/same_cluster.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
 #include "platform/serde/json/document.h"
@@ -86,8 +85,8 @@ class SourceRun final : public Run {
  private:
   Status start() {
     if (transactional_) TRY(become_only_writer());
-    TRY(cluster_.ask(session_));
     TRY_ASSIGN(context_.offsets, offsets_.read());
+    if (worker_.config.standalone()) TRY(check_cluster_of_offsets());
     const auto& recovers = config_.connector.plugin->recovers_from_refusal;
     const auto refusal = context_.offsets.find(kRefusalPartition);
     if (refusal != context_.offsets.end() && !(recovers && recovers(config_.connector.options()))) {
@@ -97,6 +96,20 @@ class SourceRun final : public Run {
     TRY_ASSIGN(task_, config_.connector.plugin->make_source(config_.connector.options(), context_));
     stored_ms_ = context_.mono_ms();
     return move_batch();
+  }
+
+  /// An offset file is in no restore point, so it can be ahead of the topics of a restored cluster.
+  Status check_cluster_of_offsets() {
+    TRY_ASSIGN(const client::ClusterView view, session_.metadata(std::vector<std::string>()));
+    const std::string earlier = offsets_.cluster_id();
+    if (context_.offsets.empty() || earlier.empty() || earlier == view.cluster_id())
+      return offsets_.set_cluster_id(view.cluster_id());
+    return Error(ErrorCode::inconsistent_cluster_id,
+                 fmt::format("the offsets in {} describe what was written to the cluster {}, but the brokers "
+                             "now belong to {}, which may lack some of those records. Set the offsets back, "
+                             "or confirm them by setting the same ones.\n{}",
+                             worker_.config.offset_file, earlier, view.cluster_id(),
+                             how_to_set_offsets(config_.name)));
   }
 
   /// Stores the reason, so that a restart fails as well.
@@ -247,7 +260,6 @@ class SourceRun final : public Run {
     } else {
       // The connector has chosen where its transaction ends, so only a replacement by new settings can be noticed.
       if (transactional_) TRY(current_connector());
-      TRY(cluster_.ask(session_));
       TRY(offsets_.write(changes));
     }
     for (const auto& [partition, offset] : changes) {
@@ -292,7 +304,6 @@ class SourceRun final : public Run {
     ASSERT(!transactional_);
     (void)writer_.check();  // move_batch() reports a failure
     collect(writer_.last_done());
-    if (!unstored_.empty()) TRY(cluster_.ask(session_));
     TRY(offsets_.write(unstored_));
     return report_stored();
   }
@@ -340,7 +351,6 @@ class SourceRun final : public Run {
   int64_t interval_ms_ = worker_.config.flush_interval_ms;
   ConnectorOffsets offsets_;
   LogWriter writer_;
-  blocking::SameCluster cluster_;
   std::optional<blocking::Consumer> consumer_;  // for read_topic()
   std::unique_ptr<SourceTask> task_;
   SourceBatch batch_;

@@ -262,8 +262,6 @@ Status TaskSet::take_fetched() {
   }
   if (partitions.empty()) return {};
   const auto take = [&](const auto& done) {
-    if (const Status same = cluster_.check(session_.client().view().cluster_id()); !same)
-      return done(same.error());
     for (const auto& [task, feed] : feeds) {  // the consumer would continue at the old topic's offset
       const client::TopicInfo* topic = session_.client().view().topic(feed->where.topic);
       if (topic != nullptr && topic->id != feed->topic_id)
@@ -391,8 +389,6 @@ Status TaskSet::commit(Checkpoint when) {
   if (options_.transient) {
     TRY(outbox_.flush());
   } else if (!offsets.empty()) {
-    // The restored group may still know this member. A transaction would be rejected there.
-    if (!options_.exactly_once) TRY(cluster_.ask(session_));
     TRY(outbox_.commit(member_, offsets, metadata));
     instance_.count(&ApplicationStatus::commits);
   }

@@ -2,7 +2,6 @@
 // After any error it can only be destroyed, which drops all that is not committed.
 #pragma once
 
-#include "platform/blocking/same_cluster.h"
 #include "platform/streams/runtime/open_task.h"
 
 namespace millrace::streams {
@@ -60,7 +59,6 @@ class TaskSet {
   const TopicLayout& layout_;
   Wakeup& wakeup_;
   Outbox outbox_;
-  blocking::SameCluster cluster_;
   std::unique_ptr<client::Consumer> consumer_;  // used on the loop only
   client::Partitions closed_feeds_;             // still assigned to the consumer
   client::GroupIdentity member_;
