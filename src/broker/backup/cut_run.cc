@@ -136,11 +136,12 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
       if (now_ms() - began_ms_ >= CutParticipant::kHoldMs * 3 / 4)
         return release(Error(ErrorCode::request_timed_out,
                              "the transaction coordinators have not finished their markers in time"));
-      held_.size() == coordinators_.size() ? note(0) : after(kHoldPollMs, &CutRun::hold);
+      held_.size() == coordinators_.size() ? note() : after(kHoldPollMs, &CutRun::hold);
     });
   }
 
-  void note(size_t number) {
+  void note() {
+    const size_t number = next_stage_++;
     if (number == kStages) return release({});
     ask_all(
         stages_[number].leaders, {CutStep::note, id_, stages_[number].topics}, cut_.positions,
@@ -151,7 +152,8 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
               return release(Error(ErrorCode::leader_not_available,
                                    "the leader of " + partition_text(before(), key) + " does not serve yet"));
           }
-          note(number + 1);
+          const int64_t pause_ms = c_.config.tier_sizes.cut_pause_ms;
+          pause_ms > 0 ? after(pause_ms, &CutRun::note) : note();
         });
   }
 
@@ -239,6 +241,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   ClusterCut cut_{c_.views.newest().image};
   bool is_whole_cluster_ = false;
   std::array<Stage, kStages> stages_;
+  size_t next_stage_ = 0;
   Leaders coordinators_;
   tier::CutPositions held_;     // the coordinators that are ready
   tier::CutPositions waiting_;  // for their uploads

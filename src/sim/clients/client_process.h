@@ -26,11 +26,12 @@ using Counts = std::map<std::string, uint64_t, std::less<>>;
 struct KnownOffsets {
   using Offsets = std::map<std::pair<std::string, int32_t>, int64_t>;  // by topic and partition
   Offsets ends;                                                        // log end offsets
-  Offsets read_to;       // every offset below it was read by some reader
-  Offsets deleted_to;    // DeleteRecords was requested up to this offset
-  Offsets gone_to;       // DeleteRecords was acknowledged up to this offset
-  Offsets starts;        // for topics with retention: the greatest log start offset of any replica
-  Offsets local_starts;  // for tiered topics: the greatest local start of any replica
+  Offsets read_to;     // every offset below it was read by some reader
+  Offsets deleted_to;  // DeleteRecords was requested up to this offset
+  Offsets gone_to;     // DeleteRecords was acknowledged up to this offset
+  Offsets starts;      // for topics with retention: the greatest log start offset of any replica
+  std::map<std::string, Offsets>
+      local_starts;  // for tiered topics: the greatest one so far, by the node's host
 };
 
 /// Nodes that lost stored data, by id.

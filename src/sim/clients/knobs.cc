@@ -167,6 +167,7 @@ void draw_tier(uint64_t seed, bool is_chosen, Knobs& k) {
   t.tiers_topics = t.backup_interval_ms < 0 || dice.percent(60);
   k.log.retention_check_ms = std::min(k.log.retention_check_ms, dice.between(1'000, 3'000));
   k.log.segment_bytes = std::min(k.log.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
+  if (dice.percent(50)) t.sizes.cut_pause_ms = dice.between(20, 150);
 }
 
 }  // namespace

@@ -82,6 +82,7 @@ void SimPipeline::send(link::BrokerLink& link, Batch& batch, int32_t timeout_ms)
       wire::ApiKey::produce, wire::ProduceRequest::kMinVersion, kLastProduceByName, link.name());
   if (!version.ok()) return settle(batch, version.code());
   note_attempt(world_, batch);
+  leader_host_ = link.endpoint().host;
   wire::ProduceRequest request;
   request.acks = -1;
   request.timeout_ms = timeout_ms;
@@ -141,7 +142,7 @@ void SimPipeline::all_answered() {
       }
       // A snapshot has only a producer's last batch. The others are read from the local log, which tiering may have deleted.
       const bool is_local =
-          (*b)->lowest_offset >= world_.offsets.local_starts[{(*b)->topic, (*b)->partition}];
+          (*b)->lowest_offset >= world_.offsets.local_starts[leader_host_][{(*b)->topic, (*b)->partition}];
       if (all_kept && is_local && (*b)->answer == ErrorCode::out_of_order_sequence_number) {
         return world_.fail(fmt::format(
             "sequence: {} repeated one of its last five batches to {}, and the broker did not recognise it",

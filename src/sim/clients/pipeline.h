@@ -48,6 +48,7 @@ class SimPipeline final : public ClientProcess {
   std::map<std::pair<std::string, int32_t>, int32_t> sequences_;  // the next sequence number
   int32_t first_sequence_ = 0;                                    // where each partition's numbers begin
   std::vector<std::unique_ptr<Batch>> batches_;                   // all for one partition, in order
+  std::string leader_host_;                                       // of the last attempt
   size_t unanswered_ = 0;
   int64_t deadline_ms_ = 0;
 };

@@ -96,7 +96,7 @@ void CopyRules::look() {
 std::vector<Uuid> CopyRules::expect_restore_of(const meta::RestorePoint& point) {
   if (const std::string problem = problem_of_point(point); !problem.empty())
     world_.fail(fmt::format("backup: the last point of a lost cluster, {}: {}", point.object.key, problem));
-  judged_point_ = INT64_MAX;  // the new cluster's points lack what the clients wrote later
+  has_writes_of_clients_ = false;
   const meta::Image image = image_of_point(world_.object_store, point).value();
   std::vector<Uuid> topics;
   image.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
@@ -120,9 +120,10 @@ std::string CopyRules::problem_of_point(const meta::RestorePoint& point) {
     const TieredRecords records(world_.object_store, *state);
     problem = state->cut->time_ms == point.time_ms ? records.problem : "it has the cut of another moment";
     if (problem.empty() && topic->name == meta::kOffsetsTopic) problem = group_ahead(*image, records.batches);
-    if (problem.empty() && world_.compacted.names.contains(topic->name))
+    if (problem.empty() && has_writes_of_clients_ && world_.compacted.names.contains(topic->name))
       problem = problem_of_keys(place, *state, records.batches);
     if (!problem.empty()) problem = fmt::format("{}-{}: {}", place.first, place.second, problem);
+    if (!has_writes_of_clients_) return;
 
     const std::map<int64_t, int64_t>& numbers = world_.written.transactions[place];
     for (const auto& [view, fate] : data_batches(records.batches)) {

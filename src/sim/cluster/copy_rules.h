@@ -40,6 +40,7 @@ class CopyRules {
   const std::vector<std::unique_ptr<SimNode>>& nodes_;
   LogIndex seen_{0};
   int64_t judged_point_ = 0;
+  bool has_writes_of_clients_ = true;  // a restored cluster lacks the later ones
   std::map<meta::TierKey, Original> originals_;
 };
 

@@ -258,7 +258,8 @@ void StateWatch::look_at_partitions(SimNode& node) {
         start = std::max(start, deleted_end(*partition, nodes_).v);
       }
       if (partition->config()->tiering) {
-        int64_t& start = world_.offsets.local_starts[{partition->name().topic, static_cast<int32_t>(i)}];
+        int64_t& start =
+            world_.offsets.local_starts[node.plan().host][{partition->name().topic, static_cast<int32_t>(i)}];
         start = std::max(start, usage.offsets.local_start.v);
       }
       if (usage.role == partition::Partition::Role::follower) following_.insert(place);
