@@ -43,7 +43,8 @@ class FolderStore final : public BlockingStore {
     TRY(entries);
     for (const DirectoryEntry& entry : *entries) {
       const std::string key = folder + entry.name;
-      if (entry.is_directory || key <= after) continue;
+      if (folder.empty() && entry.is_directory) listing.objects.push_back({key + "/"});
+      if (folder.empty() || entry.is_directory || key <= after) continue;
       const auto file = disk_.open(join_path(root_, key), OpenMode::read);
       if (file.code() == ErrorCode::not_found) continue;
       TRY(file);

@@ -39,7 +39,7 @@ class ObjectStore {
   virtual void get(std::string key, uint64_t position, size_t size, Check check, Loop& home,
                    Done<Slice> done) = 0;
   /// Lists some of the objects in `folder` whose keys are greater than `after`. The folder's name ends with a slash,
-  /// and it must not have subfolders.
+  /// and it must not have subfolders. An empty name lists the folders at the top instead, each with its slash.
   virtual void list(std::string folder, std::string after, Loop& home, Done<ObjectListing> done) = 0;
   /// A missing object is no error.
   virtual void remove(std::string key, Loop& home, Done<void> done) = 0;

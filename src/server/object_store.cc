@@ -39,7 +39,7 @@ class S3Store final : public io::BlockingStore, private connect::RequestContext 
   }
   Result<io::ObjectListing> list(const std::string& folder, const std::string& after) override {
     TRY_ASSIGN(io::ObjectListing listing,
-               bucket_.list(prefix_ + folder, after.empty() ? "" : prefix_ + after));
+               bucket_.list(prefix_ + folder, after.empty() ? "" : prefix_ + after, folder.empty()));
     for (auto& object : listing.objects) object.key.erase(0, prefix_.size());
     listing.next.erase(0, prefix_.size());
     return listing;

@@ -12,6 +12,11 @@ std::string cluster_folder(const Uuid& cluster) {
   return hex_of(cluster.bytes) + "/";
 }
 
+std::optional<Uuid> cluster_of(std::string_view folder) {
+  Uuid id;
+  return decode_hex(take_until(folder, '/'), id.bytes) ? std::optional(id) : std::nullopt;
+}
+
 std::string brokers_folder(const Uuid& cluster) {
   return cluster_folder(cluster) + "brokers/";
 }

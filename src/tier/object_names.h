@@ -18,6 +18,8 @@ inline constexpr std::string_view kPageSuffix = ".page";
 inline constexpr std::string_view kManifestSuffix = ".manifest";
 
 std::string cluster_folder(const Uuid& cluster);
+/// nullopt if `folder` is not a result of cluster_folder().
+std::optional<Uuid> cluster_of(std::string_view folder);
 std::string brokers_folder(const Uuid& cluster);
 std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition);
 /// All keys of this sequence begin with the result.

@@ -5,6 +5,14 @@
 
 namespace millrace {
 
-enum class BackupAction : int8_t { list, make_point, verify, restore_cluster, restore_topic, branch };
+enum class BackupAction : int8_t {
+  list,
+  make_point,
+  verify,
+  restore_cluster,
+  restore_topic,
+  branch,
+  list_clusters
+};
 
 }  // namespace millrace

@@ -82,6 +82,8 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     if (const Status valid = check(); !valid) return finish(valid);
     if (action() == BackupAction::make_point) return make_point();
     if (action() == BackupAction::branch) return cut_source();
+    if (action() == BackupAction::list_clusters)
+      return store().list("", "", loop(), then(&BackupJob::add_clusters));
     if (is_own_cluster()) return choose(tier::finished_points(c_.views.image()));
     tier::list_points(loop(), store(), request_.cluster, then(&BackupJob::choose));
   }
@@ -134,13 +136,40 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     loop().call_after(pause_ms, [self = shared_from_this(), attempt] { (self.get()->*attempt)(); });
   }
 
+  // --- the clusters in the store ---
+
+  void add_clusters(const io::ObjectListing& folders) {
+    constexpr size_t kClustersMax = 10'000;
+    for (const auto& folder : folders.objects) {
+      if (const std::optional<Uuid> id = tier::cluster_of(folder.key)) clusters_.push_back(*id);
+    }
+    if (clusters_.size() > kClustersMax)
+      return finish(
+          Error(ErrorCode::policy_violation, "The object store has too many clusters to list them."));
+    if (folders.next.empty()) return list_next_cluster();
+    store().list("", folders.next, loop(), then(&BackupJob::add_clusters));
+  }
+
+  void list_next_cluster() {
+    if (clusters_.empty()) return finish({});
+    tier::list_points(loop(), store(), clusters_.back(), then(&BackupJob::add_newest_point));
+  }
+
+  void add_newest_point(const tier::RestorePoints& points) {
+    auto& newest = response_.points.emplace_back();
+    newest.cluster = clusters_.back();
+    newest.time_ms = points.empty() ? -1 : points.rbegin()->second.time_ms;
+    clusters_.pop_back();
+    list_next_cluster();
+  }
+
   // --- restore points ---
 
   void make_point() {
     points_.make(deadline_ms_, [this, self = shared_from_this()](const Result<int64_t>& number) {
       if (!number) return retry_or_finish(number.error(), &BackupJob::make_point);
       if (const meta::RestorePoint* point = c_.views.image().points().find(*number))
-        response_.points.push_back({*number, point->time_ms});
+        response_.points.push_back({*number, point->time_ms, {}});
       warn_of_borrowing(c_.views.image());
       finish({});
     });
@@ -157,7 +186,7 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
 
   void choose(const tier::RestorePoints& points) {
     if (action() == BackupAction::list && (is_own_cluster() || !points.empty())) {
-      for (const auto& [number, point] : points) response_.points.push_back({number, point.time_ms});
+      for (const auto& [number, point] : points) response_.points.push_back({number, point.time_ms, {}});
       if (is_own_cluster() && !points_.problem().empty()) response_.error_message = points_.problem();
       return finish({});
     }
@@ -175,7 +204,7 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
 
   void load_newest() {
     const auto newest = candidates_.extract(std::prev(candidates_.end()));
-    response_.points = {{newest.key(), newest.mapped().time_ms}};
+    response_.points = {{newest.key(), newest.mapped().time_ms, {}}};
     tier::load_point(loop(), *c_.env.disk, store(), newest.mapped(), then(&BackupJob::use_point));
   }
 
@@ -382,6 +411,7 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
   wire::BackupResponse response_;
   int attempts_ = 0;
   tier::RestorePoints candidates_;
+  std::vector<Uuid> clusters_;  // whose points are still to be listed
 
   meta::Image verified_;
   size_t topic_ = 0;  // these three are the position of the check

@@ -11,11 +11,11 @@ namespace {
 // A restore brings back records that were deleted, so the rights on a topic are not enough for it.
 Status authorize_backup(const Call& call, const wire::BackupRequest& request) {
   const auto action = static_cast<BackupAction>(request.action);
-  if (request.action < 0 || action > BackupAction::branch)
+  if (request.action < 0 || action > BackupAction::list_clusters)
     return Error(ErrorCode::invalid_request, "This action is not known.");
+  const bool only_lists = action == BackupAction::list || action == BackupAction::list_clusters;
   if (action != BackupAction::branch)
-    return check_cluster_permission(call,
-                                    action == BackupAction::list ? Operation::describe : Operation::alter);
+    return check_cluster_permission(call, only_lists ? Operation::describe : Operation::alter);
   if (call.may(Operation::read, Resource::topic(request.topic)) && may_create_topic(call, request.new_topic))
     return {};
   return Error(ErrorCode::topic_authorization_failed,
@@ -36,10 +36,11 @@ void handle(Call call, wire::BackupRequest& request) {
     return call.reply(response);
   }
   const auto action = static_cast<BackupAction>(request.action);
-  const std::string changed =
-      action == BackupAction::restore_cluster  ? "the cluster, from " + request.cluster.to_string()
-      : action > BackupAction::restore_cluster ? "topic " + request.new_topic + ", from " + request.topic
-                                               : "";
+  const bool creates_topic = action == BackupAction::restore_topic || action == BackupAction::branch;
+  const std::string changed = action == BackupAction::restore_cluster
+                                  ? "the cluster, from " + request.cluster.to_string()
+                              : creates_topic ? "topic " + request.new_topic + ", from " + request.topic
+                                              : "";
   // The call must end on its own loop, so the job gets only a pointer to this holder.
   const auto held = std::make_shared<SharedCall>(share(std::move(call)));
   const auto reply = [held, changed, &home = (*held)->loop()](wire::BackupResponse response) {

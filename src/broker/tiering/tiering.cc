@@ -1,5 +1,6 @@
 #include "broker/tiering/tiering.h"
 
+#include "base/strings/hex.h"
 #include "broker/request/view_publisher.h"
 
 namespace millrace::broker {
@@ -7,6 +8,18 @@ namespace {
 
 constexpr int64_t kReadProblemShownMs = 30'000;
 constexpr int64_t kTierWarningMs = 30'000;
+
+// The key of an object has the id of the topic that wrote it, which for a branch may be one of its sources.
+bool names_object_of(std::string_view message, const meta::Image& image, const std::string& name) {
+  const meta::Topic* topic = image.topic(name);
+  if (topic == nullptr || message.empty()) return false;
+  const auto is_named = [&](const Uuid& id) { return message.find(hex_of(id.bytes)) != message.npos; };
+  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+    const meta::TierRef state = image.tier(topic->id, PartitionId(static_cast<int32_t>(i)));
+    if (state && std::ranges::any_of(state->borrowed.topics, is_named)) return true;
+  }
+  return is_named(topic->id);
+}
 
 }  // namespace
 
@@ -84,14 +97,20 @@ std::string Tiering::problem() const {
   if (with_store_ && !with_store_->peers.status())
     return "the object store cannot be used: " + with_store_->peers.status().error().message;
   if (with_store_ && !with_store_->points.problem().empty()) return with_store_->points.problem();
+  return recent_read_problem();
+}
+
+std::string Tiering::recent_read_problem() const {
   return env_.clock->now().mono_ms - read_problem_ms_ < kReadProblemShownMs ? read_problem_ : "";
 }
 
 std::string Tiering::report() {
   if (refreshed_at_ && *refreshed_at_ != views_.image().applied_index() && !stopping_) refresh();
+  const std::string read_problem = recent_read_problem();
   std::string text;
   for (const auto& [name, t] : topics_) {
     std::string problem = t.problem;
+    if (problem.empty() && names_object_of(read_problem, views_.image(), name)) problem = read_problem;
     std::ranges::replace(problem, '\n', ' ');
     text += fmt::format("{} {} {} {} {} {} {} {} {}\n", name, t.partitions, t.local_bytes, t.remote_bytes,
                         t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, problem);

@@ -54,6 +54,7 @@ class Tiering {
 
   void step();
   void refresh();
+  std::string recent_read_problem() const;
   void register_metrics();
 
   const BrokerEnvironment& env_;

@@ -170,13 +170,25 @@ Status execute(const BackupList& options, const CommandContext& context) {
   TRY_ASSIGN(wire::BackupRequest request, request_for(options.from, *session));
   TRY_ASSIGN(const auto listed, client::ask_backup(*session, BackupAction::list, std::move(request), 0));
   TRY(print_points(listed, *session, context.output));
-  if (options.from.cluster.empty() && context.output != Output::json) {
-    TRY_ASSIGN(const client::ClusterView view, session->metadata(std::vector<std::string>()));
-    if (const Result<Uuid> id = Uuid::parse(view.cluster_id()))
-      complain("this cluster's folder in the object store is " + hex_of(id->bytes));
-  }
   return listed.error_message.value_or("").empty() ? Status()
                                                    : Error(ErrorCode::io_error, *listed.error_message);
+}
+
+Status execute(const BackupClusters&, const CommandContext& context) {
+  TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
+  TRY_ASSIGN(const client::ClusterView view, session->metadata(std::vector<std::string>()));
+  TRY_ASSIGN(auto listed, client::ask_backup(*session, BackupAction::list_clusters, {}, 0));
+  std::ranges::sort(listed.points, {}, &wire::BackupResponse::RestorePoint::time_ms);
+  Table table({{"folder", "FOLDER"},
+               {"cluster_id", "CLUSTER ID"},
+               {"newest_point", "NEWEST RESTORE POINT"},
+               {"note", "NOTE"}});
+  for (const auto& point : listed.points) {
+    const std::string id = point.cluster.to_string();
+    table.add({hex_of(point.cluster.bytes), id, point.time_ms < 0 ? Cell() : Cell(utc_time(point.time_ms)),
+               id == view.cluster_id() ? Cell(std::string("this cluster")) : Cell()});
+  }
+  return print_table(table, context.output, "the object store is empty");
 }
 
 Status execute(const BackupVerify& options, const CommandContext& context) {

@@ -52,6 +52,9 @@ void add_backup(CommandTable& table) {
   auto& list = table.make_options<BackupList>();
   add_backup_cluster(table.broker_command(*backup, "list", "Show the restore points", list), list.from);
 
+  table.broker_command(*backup, "clusters", "Show the clusters that have a folder in the object store",
+                       table.make_options<BackupClusters>());
+
   auto& verify = table.make_options<BackupVerify>();
   CLI::App* c =
       table.broker_command(*backup, "verify", "Read and check all records of a restore point", verify);

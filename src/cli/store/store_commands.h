@@ -25,6 +25,7 @@ struct BackupNow {
 struct BackupList {
   PointChoice from;
 };
+struct BackupClusters {};
 struct BackupVerify {
   PointChoice from;
 };
@@ -51,6 +52,7 @@ Status execute(const TierStatus& options, const CommandContext& context);
 Status execute(const TierVerify& options, const CommandContext& context);
 Status execute(const BackupNow& options, const CommandContext& context);
 Status execute(const BackupList& options, const CommandContext& context);
+Status execute(const BackupClusters& options, const CommandContext& context);
 Status execute(const BackupVerify& options, const CommandContext& context);
 Status execute(const BackupRestore& options, const CommandContext& context);
 Status execute(const TopicRestore& options, const CommandContext& context);

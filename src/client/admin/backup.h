@@ -17,6 +17,7 @@ namespace millrace::client {
 ///   restore_cluster  cluster, at_ms                the point and the new topics
 ///   restore_topic    topic, new_topic, at_ms       the point and the new topic
 ///   branch           topic, new_topic, offsets     the new topic
+///   list_clusters                                  the newest point of each cluster in the store; its time is -1 if there is none
 ///
 /// `make_point` and `verify` also return an error message without a code if the point needs the folder of another cluster.
 /// `cluster` is zero for the broker's own. `at_ms` chooses the newest point up to that time, and -1 the newest of all. `offsets` is

@@ -1,14 +1,16 @@
 """A service that was cut off while its cluster was lost and restored wakes up with positions in the lost history."""
 
 import contextlib
+import json
 import shutil
 import signal
+import subprocess
 import time
 
 import pytest
 
-from lib.harness import assert_becomes, eventually, pause
-from lib.pipelines.connect import STRINGS, Worker
+from lib.harness import BINARY, assert_becomes, eventually, pause
+from lib.pipelines.connect import STRINGS, Worker, produce
 from lib.platform.sql_deployment import COUNT, PATIENCE, QUICK, Deployment
 from lib.services import Service
 from lib.tiering import ON_REQUEST, TieredBroker, read
@@ -25,13 +27,15 @@ def broker(folder):
 @contextlib.contextmanager
 def restored_meanwhile(broker, service):
     pause(service.process)
-    (lost,) = broker.store.iterdir()
     broker.kill()
     shutil.rmtree(broker.directory)
     broker.start()
-    broker.rows("backup", "restore", "--from", lost.name)
+    (lost,) = (row["folder"] for row in broker.rows("backup", "clusters") if not row["note"])
+    broker.rows("backup", "restore", "--from", lost)
     yield
     service.process.send_signal(signal.SIGCONT)
+    eventually(lambda: service.answers() and service.log().count(f" on {service.http.url}") == 2, 60)
+    eventually(service.answers, 60)
 
 
 def test_a_query_skips_no_record(folder, broker):
@@ -51,7 +55,8 @@ def test_a_query_skips_no_record(folder, broker):
         assert_becomes(lambda: sql.counts("n"), {"a": 3, "b": 10}, "the counts", PATIENCE)
 
 
-def test_a_source_leaves_no_gap(folder, broker):
+@pytest.mark.parametrize("is_standalone", [False, True])
+def test_a_source_leaves_no_gap(folder, broker, is_standalone):
     lines = folder / "lines"
     lines.write_text("0\n")
 
@@ -59,22 +64,25 @@ def test_a_source_leaves_no_gap(folder, broker):
         with lines.open("a") as file:
             print(line, file=file)
 
-    with Worker(folder, broker.servers, ["offset.flush.interval.ms=100"]) as worker:
+    source = {"connector.class": "FileStreamSource", "file": str(lines), "topic": "t", **STRINGS}
+    settings = [f"offset.storage.file.filename={folder}/offsets"] if is_standalone else []
+    with Worker(folder, broker.servers, ["offset.flush.interval.ms=100", *settings]) as worker:
         connect = worker.start().http
-        connect.create("in", {"connector.class": "FileStreamSource", "file": str(lines), "topic": "t", **STRINGS})
-        first = eventually(lambda: connect.offsets("in"), 30)
+        connect.create("in", source)
+        eventually(lambda: connect.offsets("in"), 30)
+        first = connect.get(connect.path("in", "/offsets"))[1]
         broker.rows("backup", "now")
         append(1)
-        eventually(lambda: connect.offsets("in") != first, 30)
+        eventually(lambda: connect.get(connect.path("in", "/offsets"))[1] != first, 30)
         with restored_meanwhile(broker, worker):
             append(2)
-
-        def values():
-            if connect.get(connect.path("in", "/status"))[0] == 200 and "probably after a restore" in str(connect.tasks("in")):
-                connect.post(connect.path("in", "/restart?includeTasks=true&onlyFailed=true"), None)
-            return read(broker.servers, "t")[-2:]
-
-        assert_becomes(values, [b"1", b"2"], "the last lines", 90)
+        if is_standalone:
+            connect.create("in", source)  # it has kept its connectors only in memory
+            connect.await_task("in", "FAILED", "may lack some of those records")
+            connect.set_state("in", "stop")
+            connect.expect((200,), "PATCH", connect.path("in", "/offsets"), first)
+            connect.set_state("in", "resume")
+        assert_becomes(lambda: read(broker.servers, "t"), [b"0", b"1", b"2"], "the lines", 90)
 
 
 def test_a_registry_does_not_mix_the_two_histories(folder, broker):
@@ -92,3 +100,25 @@ def test_a_registry_does_not_mix_the_two_histories(folder, broker):
         with restored_meanwhile(broker, survivor):
             register(successor.start(), "new")
         assert_becomes(lambda: survivor.http.get("/subjects")[1], ["kept", "new"], "the subjects", 20)
+
+
+def test_a_table_with_offsets_as_keys_is_not_repaired(folder, broker):
+    """A repair would store the records before the restore point a second time, under the keys of the new cluster."""
+    schema = {"type": "struct", "fields": [{"field": "n", "type": "int32"}]}
+    record = json.dumps({"schema": schema, "payload": {"n": 1}})
+    table = {"connection.url": f"jdbc:sqlite:{folder}/db", "auto.create": True, "pk.mode": "kafka", "insert.mode": "upsert"}
+    with Worker(folder, broker.servers) as worker:
+
+        def repair():
+            command = [BINARY, "connect", "verify", "out", "--repair", "--url", worker.http.url]
+            return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+        produce(broker.servers, "t", [record])
+        worker.start().http.create("out", {"connector.class": "JdbcSink", "topics": "t", **table})
+        worker.http.await_committed("out", 1)
+        assert repair().returncode == 0
+        broker.rows("backup", "now")
+        with restored_meanwhile(broker, worker):
+            produce(broker.servers, "t", [record])
+        worker.http.await_committed("out", 3)
+        assert "cannot be verified after a restore" in repair().stdout

@@ -229,6 +229,7 @@ def test_a_destroyed_cluster_is_restored_and_its_pipeline_continues(folder, serv
         try:
             new.start()
             assert new.ready()
+            assert [row["cluster_id"] for row in new.asked("backup", "clusters") if not row["note"]] == [old_id]
             code, _, complaint = new.tool("backup", "restore", "--from", old_id)
             assert code == 0, complaint
             with services_of(new, folder, 2) as (registry, connect, sql):

@@ -115,6 +115,7 @@ def test_a_damaged_or_missing_object_is_an_error(tiered, kind):
         with tiered.connect() as c:
             assert c.fetch("t", 0, wait=5000)["error"] == c.list_offset("t", 0)[0] == KAFKA_STORAGE_ERROR
         assert path.name in tiered.get("/health")[1]
+        assert path.name in tiered.tool("tier", "status", "--json").stdout
         assert tiered.tool("tier", "verify", "--timeout", "2").returncode == 1
         assert kind != "piece" or "the records before offset" in tiered.get("/health")[1]
     path.write_bytes(content)

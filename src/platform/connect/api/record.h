@@ -47,6 +47,8 @@ struct TopicHistory {
   bool offsets_were_set = false;  ///< a user has altered or reset the connector's offsets in this generation
   bool offsets_were_removed = false;  ///< ... and has left partitions without an offset
 
+  /// Whether the records before the restore point have had another suffix().
+  bool was_restored() const { return generation > 0 && label != id; }
   /// What follows the topic's name wherever that name and an offset identify a record: nothing in generation 0, and
   /// otherwise `delimiter` and the label.
   std::string suffix(std::string_view delimiter) const { return suffix_of(label, delimiter); }

@@ -24,6 +24,10 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
 
   Status describe(const connect::Record& record, const connect::VisitRow& visit) override {
     using Kind = connect::ComparableRow::Kind;
+    if (settings_.key_mode == KeyMode::kafka && record.origin.history->was_restored())
+      return Error(ErrorCode::invalid_config,
+                   "a table with pk.mode=kafka cannot be verified after a restore of the cluster, because "
+                   "its earlier rows have other keys than its later ones");
     TRY(change_.read(record, settings_));
     if (change_.kind == Change::Kind::none) {
       if ((!settings_.deletes || !record.value.value.is_null()) && !std::exchange(has_skipped_, true))

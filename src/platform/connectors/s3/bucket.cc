@@ -298,8 +298,9 @@ Status Bucket::remove(const std::string& object) {
   return {};
 }
 
-Result<io::ObjectListing> Bucket::list(const std::string& folder, const std::string& after) {
+Result<io::ObjectListing> Bucket::list(const std::string& folder, const std::string& after, bool subfolders) {
   http::Fields query{{"list-type", "2"}, {"prefix", folder}};
+  if (subfolders) query.emplace_back("delimiter", "/");
   if (!after.empty()) query.emplace_back("start-after", after);
   TRY_ASSIGN(const http::Response response, send("GET", "", query));
   const auto wrong = [] {
@@ -309,8 +310,8 @@ Result<io::ObjectListing> Bucket::list(const std::string& folder, const std::str
   if (truncated.empty()) return wrong();
   io::ObjectListing listing;
   for (std::string_view xml = response.body; !xml.empty();) {
-    const std::string_view object = take_element(xml, "Contents");
-    const std::string key = element_of(object, "Key");
+    const std::string_view object = take_element(xml, subfolders ? "CommonPrefixes" : "Contents");
+    const std::string key = element_of(object, subfolders ? "Prefix" : "Key");
     if (!key.starts_with(folder) || key <= after) continue;
     listing.objects.push_back({key, parse_integer<uint64_t>(element_of(object, "Size")).value_or(0)});
     if (truncated == "true") listing.next = std::max(listing.next, key);

@@ -60,7 +60,7 @@ class Bucket final : public Store {
   Result<std::string> read(const std::string& object, uint64_t position = 0, uint64_t size = 0);
   Status remove(const std::string& object);
   /// See io::ObjectStore::list(). Keys must need no escaping in XML.
-  Result<io::ObjectListing> list(const std::string& folder, const std::string& after);
+  Result<io::ObjectListing> list(const std::string& folder, const std::string& after, bool subfolders);
 
   void abort(const Upload& upload) override;
   void abort_others(const std::string& object) override;
