@@ -59,6 +59,24 @@ Result<log::ReadResult> read_for(Isolation isolation, log::Log& log, Offset from
              : log.reader().read_records(from, bytes_max, bound, at_least_one, mode);
 }
 
+struct EpochEdge {
+  Offset offset;
+  LeaderEpoch epoch;
+};
+
+/// The first and the last batch of each run of equal leader epochs. Batches without records may span epochs, and are left out.
+std::vector<EpochEdge> epoch_edges(ByteView bytes) {
+  std::vector<EpochEdge> edges;
+  record::BatchIterator batches(bytes);
+  for (auto batch = batches.next(); batch && *batch; batch = batches.next()) {
+    const EpochEdge edge{(*batch)->base_offset(), (*batch)->leader_epoch()};
+    if ((*batch)->record_count() == 0 || edge.epoch == kNoLeaderEpoch) continue;
+    if (edges.empty() || edges.back().epoch != edge.epoch) edges.insert(edges.end(), 2, edge);
+    edges.back() = edge;
+  }
+  return edges;
+}
+
 }  // namespace
 
 // Reads records below the visible end. The result is empty if there are none.
@@ -283,13 +301,23 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
   } else {
     damage = bytes.error().message;
   }
+  const std::vector<EpochEdge> edges =
+      bytes.ok() ? epoch_edges(ByteView(*bytes).first(healthy)) : std::vector<EpochEdge>();
   bool drops = false;
   {
     const std::lock_guard lock(local_.mutex());
     // The log was truncated during the read: the data may no longer belong to it, and an error is no sign of
     // damage.
     if (!log_ || log_->version() != version) return ErrorCode::not_leader_or_follower;
-    if (healthy > 0 && !from_copy) log_.verified().add(read.base_offset, expected);
+    // No checksum covers the leader epoch. A consumer can use the records all the same, but a follower would reject them forever.
+    const auto wrong = std::ranges::find_if(edges, [this](const EpochEdge& edge) {
+      const LeaderEpoch known = log_->epochs().epoch_of(edge.offset);
+      return known != kNoLeaderEpoch && known != edge.epoch;
+    });
+    if (wrong != edges.end() && isolation == Isolation::replica)
+      return damaged_locked(region.file->path() + ": wrong leader epoch at offset " +
+                            std::to_string(wrong->offset.v));
+    if (healthy > 0 && !from_copy && wrong == edges.end()) log_.verified().add(read.base_offset, expected);
     drops = finishes_evicted_chunk(*log_, read);
     if (drops) log_.forget_verified();  // the probe loads a page from the disk
     if (!damage.empty()) {

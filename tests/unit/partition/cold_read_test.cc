@@ -111,6 +111,21 @@ TEST_CASE("fetch_cold minds its limits and bounds", "[cold]") {
   CHECK(r.fetch_cold(Offset(0)).code() == ErrorCode::not_leader_or_follower);
 }
 
+TEST_CASE("a wrong leader epoch is damage for a follower, but not for a consumer", "[cold]") {
+  constexpr size_t kLastByteOfEpoch = 15;
+  ColdRig r;
+  r.lead();
+  for (int i = 0; i < 3; ++i) (void)r.append({.value_bytes = 500});
+  r.restart();
+  r.files.flip_bit(r.log_file(), r.files.content(r.log_file()).size() / 3 + kLastByteOfEpoch, 2);
+  r.cold = true;
+  CHECK(ColdRig::offsets_of(r.fetch_cold(Offset(0))->verified) == std::vector<int64_t>{0, 1, 2});
+  CHECK_FALSE(r.partition->damaged());
+  CHECK(r.partition->fetch_cold(Offset(0), 1 << 20, true, Isolation::replica, {}, r.seen).code() ==
+        ErrorCode::kafka_storage_error);
+  CHECK(r.partition->damaged());
+}
+
 TEST_CASE("a batch with a wrong checksum is never given out; the others are", "[cold]") {
   ColdRig r;
   r.lead();
