@@ -556,8 +556,13 @@ class ClusterRun {
     last.read_up_to(ends_);
     last.start();
     if (!members_.empty()) read_commits(last);
-    if (!run_until(world_.scheduler.now_us() + kFinalReadUs,
-                   [&] { return last.idle() && (members_.empty() || commits_read_); })) {
+    std::string progress = last.progress_text();
+    while (!run_until(world_.scheduler.now_us() + kFinalReadUs,
+                      [&] { return last.idle() && (members_.empty() || commits_read_); })) {
+      // A fetch ends with its block in the object store, so a topic of tiny blocks takes thousands of them.
+      if (!failed() && world_.knobs.tier.tiers_topics &&
+          std::exchange(progress, last.progress_text()) != last.progress_text())
+        continue;
       if (!failed())
         world_.fail(last.idle() ? "liveness: the group's offsets cannot be read"
                                 : "liveness: not everything can be read:" + last.progress_text());

@@ -10,6 +10,7 @@
 #include "broker/request/internal_topics.h"
 #include "broker/storage/partition_host.h"
 #include "group/partition_for.h"
+#include "meta/topic_config.h"
 #include "sim/clients/retained.h"
 #include "sim/cluster/tiered_records.h"
 
@@ -226,6 +227,12 @@ void StateWatch::look_at_quorum(SimNode& node) {
 }
 
 void StateWatch::look_at_partitions(SimNode& node) {
+  // A replica may be killed between the commit of a new start and the next look at it.
+  if (const meta::Image& image = *node.view().image; meta::is_tiered(image, SimRetained::kTopic)) {
+    const meta::TierRef tier = image.tier(image.topic(SimRetained::kTopic)->id, PartitionId(0));
+    int64_t& start = world_.offsets.starts[{SimRetained::kTopic, 0}];
+    if (tier) start = std::max(start, tier->start.v);
+  }
   const int32_t id = node.id().v;
   const auto mine = [id](std::set<Place>& places) {
     std::erase_if(places, [id](const Place& p) { return std::get<0>(p) == id; });
