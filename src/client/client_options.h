@@ -31,7 +31,8 @@ struct ClientOptions {
   int64_t unknown_topic_grace_ms = 1'000;  // a new topic may not be known on all brokers yet
   size_t frame_bytes_max = size_t{256} << 20;
   std::shared_ptr<const security::ClientLogin> login{};  // null: no SASL
-  /// Optional; gets the cluster id of each new connection. After an error the broker counts as unreachable.
+  /// Optional; gets the cluster id of each new connection. Its error inconsistent_cluster_id fails the call; after
+  /// any other, the broker counts as unreachable.
   std::function<Status(const std::string& cluster_id)> check_cluster{};
 };
 

@@ -24,6 +24,11 @@ constexpr int64_t kErrorsMs = 500;
 constexpr int64_t kErrorsGapMs = 2'500;  // errors that are further apart are not a series
 constexpr int64_t kClosedUnansweredMax = 4;
 
+// Another broker would not help.
+bool is_rejection(ErrorCode code) {
+  return link::is_login_error(code) || code == ErrorCode::inconsistent_cluster_id;
+}
+
 template <class Request>
 Result<int16_t> highest_version(const link::BrokerLink& link, int16_t lowest) {
   return link.ranges().choose(Request::kApiKey, lowest, Request::kMaxVersion, link.name());
@@ -100,7 +105,7 @@ void Connections::reach(const BrokerInfo& broker, Purpose purpose, Done<Link> do
   const Link link = link_to(peer, purpose);
   if (link->ready()) return done(link);
   const auto fail = [id = broker.id, address = link->name(), done](const Error& why) {
-    if (link::is_login_error(why.code)) return done(why);
+    if (is_rejection(why.code)) return done(why);
     done(Error(ErrorCode::closed, "broker " + std::to_string(id) + " advertises " + address +
                                       ", which does not answer: " + why.message));
   };
@@ -271,7 +276,7 @@ void Connections::advance(const std::shared_ptr<Search>& search) {
 void Connections::on_probed(const std::shared_ptr<Search>& search, Peer& peer, const Status& outcome) {
   if (!search->done) return;
   --search->unanswered;
-  if (link::is_login_error(outcome.code())) return end_search(*search, outcome.error());
+  if (is_rejection(outcome.code())) return end_search(*search, outcome.error());
   if (peer.healthy) {
     // The first probe has only now shown which broker is the controller.
     const Peer* best = candidates(search->controller).front();

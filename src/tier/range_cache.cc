@@ -121,6 +121,13 @@ void RangeCache<Content>::expire() {
 }
 
 template <class Content>
+void RangeCache<Content>::clear() {
+  const std::lock_guard lock(mutex_);
+  for (Place entry = entries_.begin(); entry != entries_.end();)
+    entry = entry->result ? evict_locked(entry) : std::next(entry);
+}
+
+template <class Content>
 void RangeCache<Content>::set_rate(int64_t bytes_per_second) {
   const std::lock_guard lock(mutex_);
   if (std::exchange(bytes_per_second_, bytes_per_second) != bytes_per_second) next_download_us_ = 0;

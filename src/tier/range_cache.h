@@ -59,6 +59,8 @@ class RangeCache : public std::enable_shared_from_this<RangeCache<Content>> {
   void release(const meta::ObjectRange& range);
   /// Frees the entries that were not used for a minute.
   void expire();
+  /// Frees all finished entries, so that the next reads show what the store has now.
+  void clear();
   /// Passes an error to Options::on_error, to which a reader has added what it knows.
   void report(const Error& error) const {
     if (options_.on_error) options_.on_error(error);

@@ -12,7 +12,8 @@ enum class BackupAction : int8_t {
   restore_cluster,
   restore_topic,
   branch,
-  list_clusters
+  list_clusters,
+  clear_cache
 };
 
 }  // namespace millrace

@@ -80,6 +80,11 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
       return finish(
           Error(ErrorCode::policy_violation, "This broker works on too many backups and branches at once."));
     if (const Status valid = check(); !valid) return finish(valid);
+    if (action() == BackupAction::verify || action() == BackupAction::clear_cache) {
+      c_.env.remote->blocks->clear();
+      c_.env.remote->manifests->clear();
+    }
+    if (action() == BackupAction::clear_cache) return finish({});
     if (action() == BackupAction::make_point) return make_point();
     if (action() == BackupAction::branch) return cut_source();
     if (action() == BackupAction::list_clusters)
@@ -225,11 +230,25 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
           ErrorCode::resource_not_found,
           "That restore point has no topics. Each new cluster makes such a point; `millrace backup verify "
           "--from CLUSTER_ID` shows the topics of a cluster's newest one."));
-    if (action() == BackupAction::restore_cluster) return create({std::move(wanted)});
+    if (action() == BackupAction::restore_cluster) return restore_cluster(std::move(wanted));
     describe(wanted);
     warn_of_borrowing(wanted);
     verified_ = std::move(wanted);
     verify_next();
+  }
+
+  // Deleting the topics that stand in the way of a restore does not make clients forget the schema ids that they got here.
+  void restore_cluster(meta::Image wanted) {
+    const meta::Image& image = c_.views.image();
+    bool brings_schemas = false;
+    wanted.topics().for_each([&](const std::string& name, const auto&) {
+      brings_schemas = brings_schemas || (image.topic(name) == nullptr &&
+                                          is_named_by(c_.config, image, "backup.schema.topics", name));
+    });
+    if (!brings_schemas || image.next_producer_id() == ProducerId(0)) return create({std::move(wanted)});
+    finish(wrong_request(
+        "Clients or services have already written to this cluster, and may remember schema ids that would "
+        "get another meaning. Stop them, and start the brokers again with empty disks."));
   }
 
   // Without a time, the user wants the last point that has the topic, which may have been deleted since.

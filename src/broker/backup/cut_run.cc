@@ -43,11 +43,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   int64_t now_ms() const { return c_.env.clock->now().mono_ms; }
 
   StageNumber stage_of(const std::string& topic) const {
-    const auto matches = [&](std::string_view key) {
-      const std::string texts = c_.config.setting(before(), key).value_or("");
-      return std::ranges::any_of(split_list(texts),
-                                 [&](std::string_view text) { return topic.find(text) != topic.npos; });
-    };
+    const auto matches = [&](std::string_view key) { return is_named_by(c_.config, before(), key, topic); };
     if (meta::is_coordinator_topic(topic)) return kCoordinators;
     return matches("backup.offset.topics") ? kOffsets : matches("backup.schema.topics") ? kSchemas : kData;
   }
@@ -250,6 +246,13 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
 };
 
 }  // namespace
+
+bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::string_view key,
+                 const std::string& topic) {
+  const std::string texts = config.setting(image, key).value_or("");
+  return std::ranges::any_of(split_list(texts),
+                             [&](std::string_view text) { return topic.find(text) != topic.npos; });
+}
 
 void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,
               std::function<void(Result<ClusterCut>)> done) {

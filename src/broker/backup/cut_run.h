@@ -35,6 +35,10 @@ struct ClusterCut {
   int64_t time_ms = 0;
 };
 
+/// Whether the topic's name contains one of the texts in the setting `key`, such as backup.schema.topics.
+bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::string_view key,
+                 const std::string& topic);
+
 /// `topics` is empty for all that are backed up. `deadline_ms` is monotonic. `done` runs later; an error says what the cut waited for.
 void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,
               std::function<void(Result<ClusterCut>)> done);

@@ -11,11 +11,12 @@ namespace {
 // A restore brings back records that were deleted, so the rights on a topic are not enough for it.
 Status authorize_backup(const Call& call, const wire::BackupRequest& request) {
   const auto action = static_cast<BackupAction>(request.action);
-  if (request.action < 0 || action > BackupAction::list_clusters)
+  if (request.action < 0 || action > BackupAction::clear_cache)
     return Error(ErrorCode::invalid_request, "This action is not known.");
-  const bool only_lists = action == BackupAction::list || action == BackupAction::list_clusters;
+  const bool only_reads = action == BackupAction::list || action == BackupAction::list_clusters ||
+                          action == BackupAction::clear_cache;
   if (action != BackupAction::branch)
-    return check_cluster_permission(call, only_lists ? Operation::describe : Operation::alter);
+    return check_cluster_permission(call, only_reads ? Operation::describe : Operation::alter);
   if (call.may(Operation::read, Resource::topic(request.topic)) && may_create_topic(call, request.new_topic))
     return {};
   return Error(ErrorCode::topic_authorization_failed,

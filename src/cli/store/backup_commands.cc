@@ -103,7 +103,8 @@ Status create_copies(Session& session, BackupAction action, wire::BackupRequest 
   if (created.code() ==
       ErrorCode::topic_already_exists) {  // the usual advice names an option of `topic create`
     const char* advice = action == BackupAction::restore_cluster
-                             ? "Restore into an empty cluster, before its clients and services start."
+                             ? "Restore into an empty cluster, before its clients and services start: stop "
+                               "them, and give the brokers empty disks."
                          : action == BackupAction::restore_topic ? "Choose another name with --as."
                                                                  : "Choose another name.";
     return Error(ErrorCode::invalid_request, created.error().message + " " + advice);
@@ -121,7 +122,7 @@ Status create_copies(Session& session, BackupAction action, wire::BackupRequest 
                       i, end, request.offsets[i]));
   }
   if (!request.offsets.empty() && !response.topics.empty() && std::ranges::max(response.topics[0].ends) == 0)
-    complain("the branch is empty, because its source has no records before that position");
+    complain("the branch is empty, because its source has no complete batch before that position");
   if (!no_wait) TRY(await_downloads(session, response));
   return print_copied_topics(response, no_wait ? "created" : "ready", output);
 }

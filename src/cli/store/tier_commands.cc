@@ -3,6 +3,7 @@
 #include "cli/output/table.h"
 #include "cli/store/store_commands.h"
 #include "cli/units.h"
+#include "client/admin/backup.h"
 #include "client/admin/records.h"
 #include "client/admin/tier_status.h"
 #include "record/batch_iterator.h"
@@ -92,9 +93,12 @@ Status execute(const TierVerify& options, const CommandContext& context) {
                {"bytes", "READ", Column::Unit::bytes},
                {"result", "RESULT"}});
   size_t failed = 0;
+  std::set<int32_t> cleared;
   for (const auto& [name, sums] : topics) {
     TRY_ASSIGN(const client::TopicInfo info, session->topic(name));
     for (const client::PartitionInfo& partition : info.partitions) {
+      if (partition.leader >= 0 && cleared.insert(partition.leader).second)
+        TRY(client::clear_remote_cache(*session, partition.leader));
       VerifiedRange range;
       const Status verified = verify_tiered(*session, {name, partition.id}, range);
       if (verified && range.next == range.begin && options.topics.empty()) continue;  // everything is local

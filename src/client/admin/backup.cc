@@ -18,4 +18,11 @@ Result<wire::BackupResponse> ask_backup(Session& session, BackupAction action, w
   return response;
 }
 
+Status clear_remote_cache(Session& session, int32_t broker) {
+  wire::BackupRequest request;
+  request.action = static_cast<int8_t>(BackupAction::clear_cache);
+  TRY_ASSIGN(const wire::BackupResponse response, session.call(Target::broker(broker), request));
+  return status_of_result(response);
+}
+
 }  // namespace millrace::client

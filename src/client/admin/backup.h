@@ -25,5 +25,7 @@ namespace millrace::client {
 /// copied records end; -1 if the partition was not backed up.
 Result<wire::BackupResponse> ask_backup(Session& session, BackupAction action, wire::BackupRequest request,
                                         int32_t wait_ms);
+/// Makes a broker forget what it has read from the object store, so that its next reads notice a lost object.
+Status clear_remote_cache(Session& session, int32_t broker);
 
 }  // namespace millrace::client

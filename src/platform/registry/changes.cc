@@ -115,7 +115,10 @@ Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request&
   Outcome outcome = run_change(endpoint, call);
   // Producers register their schema at each start. If it exists, that needs no right, writer or broker.
   const bool unchanged = outcome.ok() && outcome->records.empty();
-  if (!current.ok() && !(unchanged && endpoint.action == Action::add))
+  // But a restored cluster may give its id to another schema, and the service may be stopping for that reason.
+  const bool may_be_replaced =
+      current.code() == ErrorCode::inconsistent_cluster_id || current.code() == ErrorCode::cancelled;
+  if (!current.ok() && (may_be_replaced || !(unchanged && endpoint.action == Action::add)))
     return after_error(current.error(), true);
   if (!outcome.ok() || unchanged) return response_of(std::move(outcome));
 

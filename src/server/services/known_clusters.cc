@@ -22,7 +22,7 @@ Status KnownClusters::check(const std::string& bootstrap, const std::string& clu
   const bool is_first = std::exchange(replacement_, message).empty();
   lock.unlock();
   if (is_first) on_replaced_();
-  return Error(ErrorCode::closed, message);
+  return Error(ErrorCode::inconsistent_cluster_id, message);
 }
 
 std::string KnownClusters::replacement() const {

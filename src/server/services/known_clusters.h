@@ -20,7 +20,7 @@ class KnownClusters {
   explicit KnownClusters(std::function<void()> on_replaced) : on_replaced_(std::move(on_replaced)) {}
 
   /// A client::ClusterCheck: the first id that is found through `bootstrap` must stay. An empty id never counts as a
-  /// replacement. Errors: closed (another cluster), limit_exceeded (too many different bootstrap servers).
+  /// replacement. Errors: inconsistent_cluster_id, closed (no id), limit_exceeded (too many different bootstrap servers).
   Status check(const std::string& bootstrap, const std::string& cluster_id);
   /// Says which cluster was replaced; empty if none was.
   std::string replacement() const;

@@ -303,3 +303,14 @@ def test_users_and_rights_are_restored_and_checked(folder):
         ann = users.session(new, "ann")
         eventually(lambda: ann.fetch("t", 0)["records"])
         assert ann.fetch("b", 0)["error"] == TOPIC_AUTHORIZATION_FAILED
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("family", ["backup", "tier"])
+def test_a_verification_does_not_trust_the_cache(folder, family):
+    with backed_up(folder, t=TIERED) as broker:
+        broker.fill(10, 10)
+        broker.rows("backup", "now")
+        broker.rows(family, "verify")
+        broker.objects("piece")[0].unlink()
+        assert "could not be read" in broker.tool(family, "verify", "--timeout", "2").stderr

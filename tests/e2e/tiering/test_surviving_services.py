@@ -1,5 +1,6 @@
 """A service that was cut off while its cluster was lost and restored wakes up with positions in the lost history."""
 
+import concurrent.futures
 import contextlib
 import json
 import shutil
@@ -74,6 +75,9 @@ def test_a_source_leaves_no_gap(folder, broker, is_standalone):
         broker.rows("backup", "now")
         append(1)
         eventually(lambda: connect.get(connect.path("in", "/offsets"))[1] != first, 30)
+        if is_standalone:  # setting the offsets in the old cluster confirms nothing for the new one
+            connect.set_state("in", "stop")
+            connect.expect((200,), "PATCH", connect.path("in", "/offsets"), connect.get(connect.path("in", "/offsets"))[1])
         with restored_meanwhile(broker, worker):
             append(2)
         if is_standalone:
@@ -85,11 +89,29 @@ def test_a_source_leaves_no_gap(folder, broker, is_standalone):
         assert_becomes(lambda: read(broker.servers, "t"), [b"0", b"1", b"2"], "the lines", 90)
 
 
-def test_a_registry_does_not_mix_the_two_histories(folder, broker):
-    def register(registry, subject):
-        schema = f'{{"type":"fixed","name":"{subject}","size":1}}'
-        eventually(lambda: registry.http.post(f"/subjects/{subject}/versions", {"schema": schema})[0] == 200, 60)
+def post_schema(registry, subject):
+    return registry.http.post(f"/subjects/{subject}/versions", {"schema": f'{{"type":"fixed","name":"{subject}","size":1}}'})
 
+
+def register(registry, subject):
+    eventually(lambda: post_schema(registry, subject)[0] == 200, 60)
+
+
+def test_schemas_are_not_restored_into_a_cluster_that_has_given_out_ids(folder, broker):
+    with Service(folder, "registry", broker.servers) as registry:
+        register(registry.start(), "kept")
+    broker.rows("backup", "now")
+    (lost,) = broker.store.iterdir()
+    broker.kill()
+    shutil.rmtree(broker.directory)
+    broker.start()
+    with Service(folder, "registry", broker.servers) as registry:
+        register(registry.start(), "early")
+    assert broker.tool("topic", "delete", "_schemas", "--yes").returncode == 0
+    assert "may remember schema ids" in broker.tool("backup", "restore", "--from", lost.name).stderr
+
+
+def test_a_registry_does_not_mix_the_two_histories(folder, broker):
     with (
         Service(folder, "registry", broker.servers, name="survivor") as survivor,
         Service(folder, "registry", broker.servers, name="successor") as successor,
@@ -97,8 +119,11 @@ def test_a_registry_does_not_mix_the_two_histories(folder, broker):
         register(survivor.start(), "kept")
         broker.rows("backup", "now")
         register(survivor, "lost")
-        with restored_meanwhile(broker, survivor):
+        with concurrent.futures.ThreadPoolExecutor() as pool, restored_meanwhile(broker, survivor):
             register(successor.start(), "new")
+            queued = pool.submit(post_schema, survivor, "lost")
+            time.sleep(0.2)
+        assert queued.exception() or queued.result()[0] != 200, "its id now belongs to another schema"
         assert_becomes(lambda: survivor.http.get("/subjects")[1], ["kept", "new"], "the subjects", 20)
 
 

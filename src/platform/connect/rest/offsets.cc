@@ -128,8 +128,10 @@ Status alter_source_offsets(const Call& call, const OffsetAccess& access, const 
   ConnectorOffsets stored = call.worker.parts().offsets_of(access.config, *access.session);
   TRY_ASSIGN(const SourceOffsets before, stored.read());  // also for the bytes of the keys
   if (before.contains(kRefusalPartition)) changes[std::string(kRefusalPartition)] = std::nullopt;
+  if (!call.config().standalone()) return stored.write(changes);
+  TRY_ASSIGN(const client::ClusterView view, access.session->metadata(std::vector<std::string>()));
   TRY(stored.write(changes));
-  return stored.set_cluster_id("");
+  return stored.set_cluster_id(view.cluster_id());
 }
 
 Status reset_source_offsets(const Call& call, const OffsetAccess& access) {

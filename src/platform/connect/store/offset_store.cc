@@ -96,7 +96,7 @@ std::string ConnectorOffsets::cluster_id() const {
 
 Status ConnectorOffsets::set_cluster_id(const std::string& id) {
   if (id == cluster_id()) return {};
-  const auto value = id.empty() ? std::nullopt : std::optional(serde::dump_json({{"cluster_id", id}}));
+  const std::string value = serde::dump_json({{"cluster_id", id}});
   return shared_.journal().append(std::array{shared_.entry(kSourcePrefix + connector_, "{}", value)});
 }
 

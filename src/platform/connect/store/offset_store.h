@@ -58,7 +58,7 @@ class ConnectorOffsets {
   Status copy_to_shared(const Changes& changes) { return own_ ? write_to(shared_, changes) : Status(); }
   /// The id of the cluster that has the records before these offsets; empty if none was stored. Call read() first.
   std::string cluster_id() const;
-  /// An empty id deletes the entry, which is ["millrace-source/NAME", {}] in the worker's store. Errors: as write().
+  /// The entry is ["millrace-source/NAME", {}] in the worker's store. Errors: as write().
   Status set_cluster_id(const std::string& id);
   OffsetStore& primary() { return own_ ? *own_ : shared_; }
 
