@@ -58,11 +58,12 @@ Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier&
   if (request.change == CommitTier::Change::move_start) {
     if (!is_tiered) return outdated();
     record.state = current;
-  } else if (request.base_sequence != current.sequence) {
-    return outdated();  // the collector may have deleted the objects of this request
-  } else if (is_tiered && current.empty() && !current.cut && !record.state->empty() &&
-             meta::topic_flag(image, topic->name, "remote.log.copy.disable")) {
-    return outdated();  // the replicas no longer wait for uploads before they delete
+  } else {
+    // The collector may have deleted the objects of this request.
+    if (request.base_sequence != current.sequence) return outdated();
+    if (is_tiered && current.empty() && !current.cut && !record.state->empty() &&
+        meta::topic_flag(image, topic->name, "remote.log.copy.disable"))
+      return outdated();  // the replicas no longer wait for uploads before they delete
   }
   if (is_tiered) record.state->start = start;
   return record;

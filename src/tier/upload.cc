@@ -26,9 +26,9 @@ class Change : public std::enable_shared_from_this<Change> {
   /// A callback that ends the change after an error, and otherwise passes the value to `next`.
   template <class Next>
   auto then(Next next) {
-    return [self = shared_from_this(), next]<class T>(const Result<T>& result) {
+    return [self = shared_from_this(), next](const auto& result) {
       if (!result) return self->finish(result.error());
-      if constexpr (std::is_void_v<T>) {
+      if constexpr (std::is_invocable_v<Next>) {
         next();
       } else {
         next(*result);
