@@ -46,6 +46,7 @@ constexpr int64_t kLookUs = 50'000;
 constexpr int64_t kFoundingUs = 60'000'000;
 constexpr int64_t kLivenessUs = 120'000'000;
 constexpr int64_t kBlockDrainUs = 160'000;  // twice what seed 821050010 needs
+constexpr int64_t kPageReadUs = 42'000;     // two passes, at the store's mean delay
 constexpr int64_t kCalmUs = 3'000'000;
 constexpr int64_t kFinalReadUs = 60'000'000;
 constexpr int64_t kOneAwayUs = 30'000'000;
@@ -643,7 +644,13 @@ class ClusterRun {
   void disaster() {
     for (const auto& client : owned_) client->kill();
     if (!await([this] { return copies_.problem(); })) return;
-    if (!await([this] { return tier_problem(world_.object_store, nodes_); })) return;
+    // A collector reads the pages of its partitions one by one, and a page can have as few as two blocks here.
+    const auto pages = std::ranges::count_if(
+        world_.object_store.objects(), [](const auto& object) { return object.first.ends_with(".page"); });
+    world_.say(fmt::format("the object store has {} pages", pages));
+    if (!await([this] { return tier_problem(world_.object_store, nodes_); },
+               kLivenessUs + kPageReadUs * pages))
+      return;
     Drill& drill = add_client<Drill>(false, nodes_);
     run_disaster(world_, nodes_, drill, [this] { return health_problem(); });
     ReplicaComparison values;
