@@ -18,6 +18,7 @@
 #include "broker/groups/coordinators.h"
 #include "broker/housekeeping.h"
 #include "broker/image_applier.h"
+#include "broker/mirror/mirrors.h"
 #include "broker/monitoring/broker_metrics.h"
 #include "broker/quorum/generations.h"
 #include "broker/quorum/quorum.h"
@@ -104,6 +105,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
   events.on_applied = [this](const std::vector<Uuid>& topics) {
     housekeeping_->on_applied(topics);
     membership_->on_applied(topics);
+    wake_mirrors();
   };
   events.on_restore = [this](const meta::TierKey& partition) { tiering_->restore(partition); };
   applier_ = std::make_unique<ImageApplier>(env_, config_, *views_, *host_, *peers_, *membership_,
@@ -124,6 +126,8 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
   register_storage_metrics(*env_.metrics, config_, *host_);
   for (io::Loop* loop : env_.loops)
     views_->add_loop(*loop, *context_).metrics = register_loop_metrics(*env_.metrics);
+  const auto mirrors = std::make_shared<Mirrors>(loop_state(env_.loops.size() - 1));
+  for (size_t i = 0; i < env_.loops.size(); ++i) loop_state(i).mirrors = mirrors;
 }
 
 Broker::~Broker() {
@@ -330,6 +334,13 @@ void Broker::on_registered(BrokerEpoch epoch, bool first) {
   host_->recorded().forget_manifests();
   housekeeping_->start();
   tiering_->start();
+  wake_mirrors();
+}
+
+// The metadata may be old until this broker has registered.
+void Broker::wake_mirrors() {
+  if (!views_->image().mirrors().empty() && membership_->is_registered(views_->image()))
+    loop_state(0).mirrors->wake();
 }
 
 void Broker::started(Status status) {
@@ -523,7 +534,10 @@ void Broker::stop_all(std::function<void(Status)> done) {
   peers_->close();
   stop_coordinators(views_->newest());
   for (size_t i = 0; i < env_.loops.size(); ++i)
-    env_.loops[i]->post([state = &loop_state(i)] { requests_of(*state).close(); });
+    env_.loops[i]->post([state = &loop_state(i)] {
+      if (&state->mirrors->loop() == state->loop) state->mirrors->close();
+      requests_of(*state).close();
+    });
   for (const PartitionRef& p : views_->newest().hosted_partitions())
     p->stop(ErrorCode::not_leader_or_follower);
   housekeeping_->stop([this, done = std::move(done)]() mutable {

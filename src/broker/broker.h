@@ -125,6 +125,7 @@ class Broker {
   void take_offline(const std::string& directory);
 
   // The steps of stop(), in order.
+  void wake_mirrors();
   void begin_stop();
   void stop_all(std::function<void(Status)> done);
   void close_partitions(std::function<void(Status)> done);

@@ -66,6 +66,7 @@
 #include "wire/messages/list_partition_reassignments.h"
 #include "wire/messages/list_transactions.h"
 #include "wire/messages/metadata.h"
+#include "wire/messages/mirror.h"
 #include "wire/messages/offset_commit.h"
 #include "wire/messages/offset_delete.h"
 #include "wire/messages/offset_fetch.h"
@@ -198,6 +199,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::AddRaftVoterRequest>(),
     route<wire::RemoveRaftVoterRequest>(),
     route<wire::BackupRequest>(),
+    route<wire::MirrorRequest>(),
 });
 
 // Requests that only the active controller can answer: they are forwarded whole to its node.
@@ -242,7 +244,7 @@ constexpr std::array<Invoke, kApiSlots> kTable = make_table();
 
 Invoke find_handler(int16_t key) {
   const auto api = static_cast<wire::ApiKey>(key);
-  return slot_of(api) < kKafkaApiSlots || api == wire::ApiKey::backup ? kTable[slot_of(api)] : nullptr;
+  return slot_of(api) < kKafkaApiSlots || is_own_api(api) ? kTable[slot_of(api)] : nullptr;
 }
 
 // Runs the request on the active controller's node: on this one, if there are no others.

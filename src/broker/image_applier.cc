@@ -593,6 +593,13 @@ partition::PartitionConfig ImageApplier::partition_config(const meta::Image& ima
   const meta::TopicConfig of_topic = meta::topic_config(settings, topic);
   partition::PartitionConfig c = partition_config_of(of_topic, config_.node_id);
   if (meta::is_tiered(image, topic)) use_tiering(of_topic.tiering, c);
+  if (const meta::MirroredTopic* mirrored = image.mirrored(std::string(topic))) {
+    c.mirror = mirrored->phase;
+    // The copy follows the source's start instead. Its own settings may be outdated, and would delete what the source still has.
+    const meta::MirrorRef* mirror = image.mirrors().find(mirrored->mirror);
+    if (!c.tiering && mirror != nullptr && (*mirror)->follows_start)
+      c.log.retention_ms = c.log.retention_bytes = -1;
+  }
   if (config_.segment_bytes) c.log.segment_bytes = *config_.segment_bytes;
   return c;
 }

@@ -215,6 +215,26 @@ struct CommitPointsReply {
   LogIndex index{0};  // metadata up to this entry have all changes from before the request
 };
 
+/// Changes a mirror and its topics, all or nothing. Each state has the revision that it replaces, or 0 if it is new.
+///
+/// A new topic state creates the topic, and its settings are applied as far as they have changed. Removing the state of a topic
+/// that is being resynchronized deletes the topic. A request that does one of these has only one topic.
+struct ChangeMirror {
+  /// A local leader epoch stays at least this far above the source's, so that clients accept the new leader at any time.
+  static constexpr int32_t kEpochGap = meta::Cut::kEpochGap;
+  static constexpr size_t kAclsMax = 50'000;
+
+  std::optional<meta::MirrorRecord> mirror{};
+  bool sets_acls = false;  ///< `mirror` has all ACLs of the source
+  std::vector<meta::MirroredTopicRecord> topics{};
+  std::vector<int32_t> source_epochs{};  ///< optional: the leader epoch of each partition of the only topic
+};
+
+struct ChangeMirrorReply {
+  Outcome
+      outcome;  // invalid_update_version (a revision is outdated), and the errors of the changes to the topic
+};
+
 /// Creates topics whose first records are in the object store: a branch, one topic of a restore point, or a whole cluster.
 /// All of it is done, or nothing.
 struct RestoreTopics {

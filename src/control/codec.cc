@@ -455,6 +455,41 @@ Result<BrokerReply> take(const pb::CommitPointsAnswer& in) {
   return BrokerReply(std::move(m));
 }
 
+void put(const ChangeMirror& m, pb::BrokerRequest& request) {
+  std::vector<meta::Record> records(m.topics.begin(), m.topics.end());
+  if (m.mirror) records.push_back(*m.mirror);
+  pb::ChangeMirrorRequest& out = *request.mutable_change_mirror();
+  out.set_records(std::string(as_text(meta::encode_entry(records))));
+  out.set_sets_acls(m.sets_acls);
+  out.mutable_source_epochs()->Add(m.source_epochs.begin(), m.source_epochs.end());
+}
+
+Result<BrokerRequest> take(const pb::ChangeMirrorRequest& in) {
+  ChangeMirror m{.sets_acls = in.sets_acls(),
+                 .source_epochs = {in.source_epochs().begin(), in.source_epochs().end()}};
+  TRY_ASSIGN(const std::vector<meta::Record> records, meta::decode_entry(as_bytes(in.records())));
+  for (const meta::Record& record : records) {
+    if (const auto* topic = std::get_if<meta::MirroredTopicRecord>(&record)) {
+      m.topics.push_back(*topic);
+    } else if (const auto* mirror = std::get_if<meta::MirrorRecord>(&record)) {
+      m.mirror = *mirror;
+    } else {
+      return not_asked("not a record of a mirror");
+    }
+  }
+  return BrokerRequest(std::move(m));
+}
+
+void put(const ChangeMirrorReply& m, pb::BrokerReply& reply) {
+  put_outcome(m.outcome, *reply.mutable_change_mirror()->mutable_outcome());
+}
+
+Result<BrokerReply> take(const pb::ChangeMirrorAnswer& in) {
+  ChangeMirrorReply m;
+  TRY(take_outcome(in.outcome(), m.outcome));
+  return BrokerReply(std::move(m));
+}
+
 void put(const RestoreTopics& m, pb::BrokerRequest& request) {
   pb::RestoreTopicsRequest& out = *request.mutable_restore_topics();
   out.set_wanted(std::string(as_text(meta::encode_snapshot(m.wanted))));
@@ -646,6 +681,8 @@ Result<BrokerReply> take_reply(const pb::BrokerReply& in) {
       return take(in.commit_tier());
     case pb::BrokerReply::kCommitPoints:
       return take(in.commit_points());
+    case pb::BrokerReply::kChangeMirror:
+      return take(in.change_mirror());
     case pb::BrokerReply::kRestoreTopics:
       return take(in.restore_topics());
     case pb::BrokerReply::kRefused:
@@ -685,6 +722,8 @@ Result<BrokerRequest> decode_broker_request(ByteView bytes) {
       return take(in.commit_tier());
     case pb::BrokerRequest::kCommitPoints:
       return take(in.commit_points());
+    case pb::BrokerRequest::kChangeMirror:
+      return take(in.change_mirror());
     case pb::BrokerRequest::kRestoreTopics:
       return take(in.restore_topics());
     case pb::BrokerRequest::BODY_NOT_SET:

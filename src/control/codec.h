@@ -15,11 +15,11 @@ namespace millrace::control {
 
 using BrokerRequest =
     std::variant<RegisterBroker, BrokerHeartbeat, BrokerUnreachable, AssignDirectories, AllocateProducerIds,
-                 AlterPartition, CreateTopics, CommitTier, CommitPoints, RestoreTopics>;
+                 AlterPartition, CreateTopics, CommitTier, CommitPoints, RestoreTopics, ChangeMirror>;
 using BrokerReply =
     std::variant<RegisterBrokerReply, BrokerHeartbeatReply, BrokerUnreachableReply, AssignDirectoriesReply,
                  AllocateProducerIdsReply, AlterPartitionReply, CreateTopicsReply, CommitTierReply,
-                 CommitPointsReply, RestoreTopicsReply>;  // in request order
+                 CommitPointsReply, RestoreTopicsReply, ChangeMirrorReply>;  // in request order
 
 namespace detail {
 template <class T, class Variant>

@@ -124,6 +124,7 @@ class Controller {
   Decision<CommitTierReply> handle(const CommitTier& request, Now now);
   Decision<CommitPointsReply> handle(const CommitPoints& request, Now now);
   Decision<RestoreTopicsReply> handle(const RestoreTopics& request, Now now);
+  Decision<ChangeMirrorReply> handle(const ChangeMirror& request, Now now);
 
   // --- the cluster ---
 

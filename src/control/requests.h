@@ -105,6 +105,7 @@ struct MorePartitions {
 struct CreatePartitions {
   std::vector<MorePartitions> topics;
   bool validate_only = false;
+  bool is_from_mirror = false;
 };
 
 struct NamedOutcome {

@@ -105,6 +105,9 @@ Decision<CreatePartitionsReply> Controller::handle(const CreatePartitions& reque
                 "{} cannot get more partitions, because groups and transactions would not find their state",
                 t.name)};
       }
+      if (image_.mirrored(t.name) != nullptr && !request.is_from_mirror)
+        return {ErrorCode::policy_violation,
+                t.name + " is a mirror; add the partitions in its source cluster"};
       const size_t have = topic->partitions.size();
       if (t.count <= 0) return too_few("Number of partitions must be larger than 0.");
       const auto want = static_cast<size_t>(t.count);

@@ -784,6 +784,10 @@ constexpr OptionDef kListedOptions[] = {
             "change it with `millrace config set --broker-default`, then in the properties files.",
      .min = 0,
      .mode = OptionMode::cluster_wide},
+    {.name = "mirror.secrets.dir",
+     .type = ConfigType::string,
+     .doc = "The directory with the client properties files that `millrace mirror create --secrets NAME` "
+            "refers to, as NAME.properties."},
     {.name = "node.id",
      .type = ConfigType::int32,
      .default_value = "-1",

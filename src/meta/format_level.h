@@ -12,7 +12,7 @@ inline constexpr std::string_view kFormatFeature = "millrace.version";
 
 inline constexpr int16_t kFormatFirst = 0;
 inline constexpr int16_t kFormatSecurity = 1;  // adds ACLs, SCRAM credentials, delegation tokens and quotas
-inline constexpr int16_t kFormatTiering = 2;   // adds tiered storage and backups
+inline constexpr int16_t kFormatTiering = 2;   // adds tiered storage, backups and mirrors
 inline constexpr int16_t kFormatLatest = kFormatTiering;
 
 }  // namespace millrace::meta

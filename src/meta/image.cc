@@ -174,6 +174,26 @@ struct Image::Applier {
     return {};
   }
 
+  Status operator()(const MirrorRecord& r) const {
+    if (r.state) {
+      image.mirrors_.insert_or_assign(r.name, std::make_shared<const Mirror>(*r.state));
+    } else {
+      image.mirrors_.erase(r.name);
+    }
+    return {};
+  }
+
+  Status operator()(const MirroredTopicRecord& r) const {
+    if (r.state) {
+      image.mirrored_topics_.insert_or_assign(r.name, std::make_shared<const MirroredTopic>(*r.state));
+    } else {
+      image.mirrored_topics_.erase(r.name);
+    }
+    // Partitions get the phase with their configuration.
+    if (delta != nullptr) delta->configs.insert({ResourceType::topic, r.name});
+    return {};
+  }
+
   Status operator()(const ConfigRecord& r) const {
     if (r.key.empty()) return misfit("a configuration without a key");
     const std::shared_ptr<const ConfigValues>* at = image.configs_.find(r.resource);
@@ -296,6 +316,12 @@ std::vector<std::string> Image::colliding_topics(std::string_view name) const {
                [name](const std::string& other) { return other != name; });
   std::sort(names.begin(), names.end());
   return names;
+}
+
+const MirroredTopic* Image::mirrored(const std::string& name) const {
+  const MirroredTopicRef* state = mirrored_topics_.find(name);
+  return state == nullptr || has_ended((*state)->phase) || topic((*state)->id) == nullptr ? nullptr
+                                                                                          : state->get();
 }
 
 TierRef Image::tier(const Uuid& topic_id, PartitionId partition) const {

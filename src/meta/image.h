@@ -88,6 +88,12 @@ class Image {
   /// The greatest number that a point has ever had; 0 if none was begun.
   int64_t last_point_number() const { return last_point_number_; }
 
+  const PersistentMap<std::string, MirrorRef>& mirrors() const { return mirrors_; }
+  /// By the name of the topic. Includes those that were promoted or deleted.
+  const PersistentMap<std::string, MirroredTopicRef>& mirrored_topics() const { return mirrored_topics_; }
+  /// Null unless this topic exists and is still read-only because of a mirror.
+  const MirroredTopic* mirrored(const std::string& topic) const;
+
   const Broker* broker(BrokerId id) const;
   const PersistentMap<BrokerId, BrokerRef>& brokers() const { return brokers_; }
 
@@ -150,6 +156,8 @@ class Image {
   PersistentMap<TierKey, TierRef, HashTierKey> tiers_;
   PersistentMap<int64_t, RestorePoint> points_;
   int64_t last_point_number_ = 0;
+  PersistentMap<std::string, MirrorRef> mirrors_;
+  PersistentMap<std::string, MirroredTopicRef> mirrored_topics_;
   PersistentMap<BrokerId, BrokerRef> brokers_;
   PersistentMap<ConfigResource, std::shared_ptr<const ConfigValues>, HashConfigResource> configs_;
   PersistentMap<std::string, int16_t> features_;

@@ -509,6 +509,91 @@ Result<Record> get_record(const pb::Point& in) {
   return Record(std::move(r));
 }
 
+Result<MirrorPhase> phase_from_pb(uint32_t number) {
+  if (number > static_cast<uint32_t>(MirrorPhase::failed_over))
+    return corrupt_record("an unknown phase of a mirror");
+  return static_cast<MirrorPhase>(number);
+}
+
+void put_record(const MirrorRecord& in, pb::Record& out) {
+  pb::Mirror& m = *out.mutable_mirror();
+  m.set_name(in.name);
+  m.set_removed(!in.state);
+  if (!in.state) return;
+  const Mirror& state = *in.state;
+  m.set_revision(state.revision);
+  m.set_bootstrap(state.bootstrap);
+  m.set_secrets(state.secrets);
+  m.set_source_cluster(state.source_cluster);
+  m.set_topics(state.topics);
+  m.set_groups(state.groups);
+  m.set_copies_acls(state.copies_acls);
+  m.set_follows_start(state.follows_start);
+  m.set_bytes_per_second(state.bytes_per_second);
+  m.set_phase(static_cast<uint32_t>(state.phase));
+  for (const security::Acl& acl : state.acls) put_record(AclRecord{acl}, *m.add_acls());
+}
+
+Result<Record> get_record(const pb::Mirror& in) {
+  if (in.removed()) return Record(MirrorRecord{in.name()});
+  Mirror state;
+  state.revision = in.revision();
+  state.bootstrap = in.bootstrap();
+  state.secrets = in.secrets();
+  state.source_cluster = in.source_cluster();
+  state.topics = in.topics();
+  state.groups = in.groups();
+  state.copies_acls = in.copies_acls();
+  state.follows_start = in.follows_start();
+  state.bytes_per_second = in.bytes_per_second();
+  TRY_ASSIGN(state.phase, phase_from_pb(in.phase()));
+  for (const pb::Record& entry : in.acls()) {
+    TRY_ASSIGN(const Record acl, get_record(entry.acl()));
+    state.acls.insert(std::get<AclRecord>(acl).acl);
+  }
+  return Record(MirrorRecord{in.name(), std::move(state)});
+}
+
+void put_record(const MirroredTopicRecord& in, pb::Record& out) {
+  pb::MirroredTopic& m = *out.mutable_mirrored_topic();
+  m.set_name(in.name);
+  m.set_removed(!in.state);
+  if (!in.state) return;
+  const MirroredTopic& state = *in.state;
+  m.set_revision(state.revision);
+  m.set_phase_revision(state.phase_revision);
+  m.set_mirror(state.mirror);
+  m.set_problem(state.problem);
+  m.set_followed_ms(state.followed_ms);
+  m.set_accepts_compaction(state.accepts_compaction);
+  m.set_id(protobuf_uuid(state.id));
+  m.set_source_id(protobuf_uuid(state.source_id));
+  m.set_phase(static_cast<uint32_t>(state.phase));
+  m.mutable_ends()->Add(state.ends.begin(), state.ends.end());
+  for (const auto& [key, value] : state.settings) {
+    pb::MirroredTopic::Setting& setting = *m.add_settings();
+    setting.set_key(key);
+    setting.set_value(value);
+  }
+}
+
+Result<Record> get_record(const pb::MirroredTopic& in) {
+  if (in.removed()) return Record(MirroredTopicRecord{in.name()});
+  MirroredTopic state;
+  state.revision = in.revision();
+  state.phase_revision = in.phase_revision();
+  state.mirror = in.mirror();
+  state.problem = in.problem();
+  state.followed_ms = in.followed_ms();
+  state.accepts_compaction = in.accepts_compaction();
+  TRY(uuid_from_pb(in.id(), state.id));
+  TRY(uuid_from_pb(in.source_id(), state.source_id));
+  TRY_ASSIGN(state.phase, phase_from_pb(in.phase()));
+  state.ends.assign(in.ends().begin(), in.ends().end());
+  for (const auto& setting : in.settings()) state.settings[setting.key()] = setting.value();
+  return Record(MirroredTopicRecord{in.name(), std::move(state)});
+}
+
 Result<Record> from_message(const pb::Record& in) {
   if (in.level() > uint32_t{kFormatLatest}) return from_newer_release(in.level());
   switch (in.kind_case()) {
@@ -550,6 +635,10 @@ Result<Record> from_message(const pb::Record& in) {
       return get_record(in.tier());
     case pb::Record::kPoint:
       return get_record(in.point());
+    case pb::Record::kMirror:
+      return get_record(in.mirror());
+    case pb::Record::kMirroredTopic:
+      return get_record(in.mirrored_topic());
     case pb::Record::KIND_NOT_SET:
       break;
   }

@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "meta/format_level.h"
+#include "meta/mirror_state.h"
 #include "meta/tier_state.h"
 #include "security/acls/acl.h"
 #include "security/quotas/quota.h"
@@ -265,11 +266,27 @@ struct PointRecord {
   bool operator==(const PointRecord&) const = default;
 };
 
-using Record =
-    std::variant<NoOpRecord, ClusterRecord, FeatureLevelRecord, TopicRecord, PartitionRecord,
-                 PartitionChangeRecord, RemoveTopicRecord, ConfigRecord, RegisterBrokerRecord,
-                 BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord, AclRecord,
-                 ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord, TierRecord, PointRecord>;
+/// Adds, replaces or removes a mirror.
+struct MirrorRecord {
+  static constexpr int16_t kLevel = kFormatTiering;
+  std::string name;
+  std::optional<Mirror> state = {};
+  bool operator==(const MirrorRecord&) const = default;
+};
+
+/// The same for a topic of a mirror. The state outlives a promoted topic, so that this name is not mirrored again.
+struct MirroredTopicRecord {
+  static constexpr int16_t kLevel = kFormatTiering;
+  std::string name;
+  std::optional<MirroredTopic> state = {};
+  bool operator==(const MirroredTopicRecord&) const = default;
+};
+
+using Record = std::variant<NoOpRecord, ClusterRecord, FeatureLevelRecord, TopicRecord, PartitionRecord,
+                            PartitionChangeRecord, RemoveTopicRecord, ConfigRecord, RegisterBrokerRecord,
+                            BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord, AclRecord,
+                            ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord, TierRecord,
+                            PointRecord, MirrorRecord, MirroredTopicRecord>;
 
 /// Error: unsupported_version, with advice for the operator, if the format level `in_force` is below `needed`.
 Status check_format_level(int16_t in_force, int16_t needed);

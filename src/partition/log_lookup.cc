@@ -81,8 +81,9 @@ Result<std::optional<log::EpochEnd>> LogLookup::end_offset_for_epoch(LeaderEpoch
     if (next != tier->epochs.end() && next->start <= log_.start())
       return Known(log::EpochEnd{next == tier->epochs.begin() ? epoch : std::prev(next)->epoch, next->start});
   }
-  if (log_) return Known(log_->end_offset_for_epoch(epoch));
   if (epoch > local_.leader()->epoch()) return Known(log::EpochEnd{});
+  // A mirror appends in the epochs of its source, so the leader's own epoch may have no entry.
+  if (log_) return Known(log_->end_offset_for_epoch(std::min(epoch, log_->epochs().latest_epoch())));
   // The last epoch with records ends where the current leader epoch, still without records, begins.
   if (log_.outline().last_epoch == kNoLeaderEpoch) return Known(log::EpochEnd{epoch, log_.outline().log_end});
   if (epoch >= log_.outline().last_epoch)

@@ -56,22 +56,28 @@ Status append_below_cut(log::Log& log, ByteView bytes, const meta::Cut& cut, Now
 }
 
 Status seal(log::Log& log, const meta::Cut& cut, Now now) {
-  const auto append = [&](Bytes batch, LeaderEpoch epoch) -> Status {
-    record::set_base_offset(batch, log.log_end_offset());
-    record::set_leader_epoch(batch, epoch);
-    TRY(log.append_as_follower(batch, now));
-    return {};
-  };
-  std::vector<record::EndTransactionMarker> aborts;
-  for (const log::ProducerEntry* producer : log.producers().sorted()) {
-    if (producer->in_transaction()) aborts.push_back({producer->id, producer->epoch, /*commit=*/false});
-  }
-  for (const record::EndTransactionMarker& marker : aborts)
-    TRY(append(record::build_marker(marker, cut.time_ms), epoch_of_aborts(cut)));
-  return append(record::build_control_batch(record::ControlType::seal, {}, cut.time_ms), epoch_of_seal(cut));
+  TRY(log.append_as_follower(sealing_batches(log, epoch_of_aborts(cut), epoch_of_seal(cut), cut.time_ms),
+                             now));
+  return {};
 }
 
 }  // namespace
+
+Bytes sealing_batches(const log::Log& log, LeaderEpoch abort_epoch, LeaderEpoch seal_epoch, int64_t wall_ms) {
+  Bytes all;
+  Offset next = log.log_end_offset();
+  const auto append = [&](Bytes batch, LeaderEpoch epoch) {
+    record::set_base_offset(batch, std::exchange(next, next + 1));
+    record::set_leader_epoch(batch, epoch);
+    all.insert(all.end(), batch.begin(), batch.end());
+  };
+  for (const log::ProducerEntry* producer : log.producers().sorted()) {
+    if (producer->in_transaction())
+      append(record::build_marker({producer->id, producer->epoch, /*commit=*/false}, wall_ms), abort_epoch);
+  }
+  append(record::build_control_batch(record::ControlType::seal, {}, wall_ms), seal_epoch);
+  return all;
+}
 
 // A tiered log needs only the records whose transactions the object store does not settle as the cut does.
 Offset LogRestore::start_locked(const meta::TierState& state) const {

@@ -14,10 +14,17 @@
 #include "base/result.h"
 #include "meta/tier_state.h"
 
+namespace millrace::log {
+class Log;
+}
+
 namespace millrace::partition {
 
 class LocalReplica;
 class PartitionLog;
+
+/// The abort markers and the control batch that seal `log` at its end.
+Bytes sealing_batches(const log::Log& log, LeaderEpoch abort_epoch, LeaderEpoch seal_epoch, int64_t wall_ms);
 
 class LogRestore {
  public:

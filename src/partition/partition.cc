@@ -148,6 +148,7 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
       return Error(ErrorCode::not_leader_or_follower,
                    "the controller is unreachable, so another broker may be the leader");
     }
+    if (log_.config()->mirror) return refusal_of_mirror(*log_.config()->mirror);
     if (!room.ok()) {
       if (batches.size() > 1) return room.error();
       std::optional<Appended> before = log_ ? appended_before(*log_, batches.front()) : std::nullopt;

@@ -32,6 +32,7 @@
 #include "partition/verified_reads.h"
 #include "partition/write/append_gate.h"
 #include "partition/write/group_commit.h"
+#include "partition/write/mirror_appender.h"
 
 namespace millrace::partition {
 
@@ -85,6 +86,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   LogLookup lookup() { return {local_, log_, rest_}; }
   LogTruncation truncation() { return {local_, log_}; }
   LogRestore restore() { return {local_, log_}; }
+  MirrorAppender mirror() { return {local_, log_, commit_}; }
   LogExchange log_exchange() { return {local_, log_, commit_, rest_, compaction_}; }
 
   // --- role ---

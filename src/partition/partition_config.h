@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "log/log_config.h"
+#include "meta/mirror_state.h"
 #include "meta/tier_state.h"
 #include "record/validate.h"
 
@@ -48,6 +49,7 @@ struct PartitionConfig {
   ThrottledPartitions throttled_as_follower;  // follower.replication.throttled.replicas
   std::optional<TieringConfig> tiering;
   meta::TierRef tier;  // of one partition with `tiering`; null until its leader has reached the object store
+  std::optional<meta::MirrorPhase> mirror;  // if set, only MirrorAppender writes to the log
 
   /// The local log must keep the records from this offset on, because they are not uploaded yet.
   Offset deletable_end() const {

@@ -93,7 +93,9 @@ FetchOutcome Leader::on_fetch(const FollowerFetch& fetch, Offset log_start, cons
   }
   if (fetch.fetch_offset < log_start) return refuse(ErrorCode::offset_out_of_range);
   if (fetch.last_fetched_epoch != kNoLeaderEpoch) {
-    const log::EpochEnd end = epochs.end_offset_for(fetch.last_fetched_epoch, local_.log_end);
+    // A mirror appends in the epochs of its source, so a follower can have a later one than this log.
+    const log::EpochEnd end =
+        epochs.end_offset_for(std::min(fetch.last_fetched_epoch, epochs.latest_epoch()), local_.log_end);
     if (end.end_offset == kNoOffset) return refuse(ErrorCode::offset_out_of_range);
     if (end.epoch < fetch.last_fetched_epoch || end.end_offset < fetch.fetch_offset) {
       out.diverging = end;

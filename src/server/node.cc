@@ -16,6 +16,7 @@
 #include "io/local_file.h"
 #include "millrace/version.h"
 #include "server/logins/http_logins.h"
+#include "server/mirror_secrets.h"
 #include "server/object_store.h"
 #include "server/services/schema_follower.h"
 
@@ -338,6 +339,8 @@ void Node::make_server() {
       config_.text("schema.validation.topic"), loops_->at(0),
       [this]() -> broker::LoopState& { return server_->broker().loop_state(0); }, trace_.named("schemas"));
   environment.schemas = schemas_.get();
+  environment.source_access = std::bind_front(load_source_access, std::ref(*control_),
+                                              config_.value("mirror.secrets.dir").text.value_or(""));
   environment.trace = trace_;
   environment.trace_levels = &trace_levels_;
   environment.recent_log = [this] { return recent_log_.text(); };

@@ -65,7 +65,7 @@ Result<meta::Image> with_old_defaults(meta::Image point, const meta::Image& curr
     if (key.topic_key.empty() || (own != nullptr && own->contains(key.topic_key))) continue;
     if (was && was != meta::cluster_retention_value(current, key.name))
       TRY(point.apply(
-          meta::ConfigRecord{{meta::ResourceType::topic, topic}, std::string(key.topic_key), *was}));
+          meta::ConfigRecord{{meta::ResourceType::topic, topic}, std::string(key.topic_key), was}));
   }
   return point;
 }
@@ -350,8 +350,9 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
                           fmt::format("There is no topic '{}'.", request_.topic)));
     if (!meta::is_backed_up(image, source->name) ||
         !(makes_backups(c_.config, image) || meta::is_tiered(image, source->name)))
-      return finish(Error(ErrorCode::invalid_config,
-                          source->name + " is not backed up; see backup.enable and backup.interval.ms."));
+      return finish(Error(ErrorCode::invalid_config, source->name +
+                                                         " is not backed up, because of backup.enable or "
+                                                         "backup.interval.ms, or because it is a mirror."));
     if (!request_.offsets.empty() && request_.offsets.size() != source->partitions.size())
       return finish(wrong_request("A branch needs one offset for each partition."));
     make_cut(c_, {source->id}, deadline_ms_, [this, self = shared_from_this()](Result<ClusterCut> cut) {

@@ -85,7 +85,7 @@ void handle(Call call, wire::ApiVersionsRequest& request) {
   const bool internal = on_internal_listener(call.broker().config(), call.connection());
   for (const wire::ApiInfo& api : wire::all_apis()) {
     if (!internal && contains(kOnlyForBrokers, api.key)) continue;
-    if (api.key == wire::ApiKey::backup && request.client_software_name != "millrace") continue;
+    if (is_own_api(api.key) && request.client_software_name != "millrace") continue;
     if (!api.served() || !is_handled(static_cast<int16_t>(api.key))) continue;
     r.api_keys.push_back({static_cast<int16_t>(api.key), api.advertised_min, api.served_max});
   }

@@ -42,15 +42,9 @@ void handle(Call call, wire::BackupRequest& request) {
                                   ? "the cluster, from " + request.cluster.to_string()
                               : creates_topic ? "topic " + request.new_topic + ", from " + request.topic
                                               : "";
-  // The call must end on its own loop, so the job gets only a pointer to this holder.
-  const auto held = std::make_shared<SharedCall>(share(std::move(call)));
-  const auto reply = [held, changed, &home = (*held)->loop()](wire::BackupResponse response) {
-    home.post([shared = std::move(*held), changed, response = std::move(response)] {
-      if (!changed.empty()) shared->audit(changed, static_cast<ErrorCode>(response.error_code));
-      shared->reply(response);
-    });
-  };
-  (*held)->broker().environment().control_loop->post(
+  io::Loop& control_loop = *call.broker().environment().control_loop;
+  const auto reply = reply_from_any_loop<wire::BackupResponse>(std::move(call), changed);
+  control_loop.post(
       [points, request = std::move(request), reply] { run_backup_job(*points, request, reply); });
 }
 

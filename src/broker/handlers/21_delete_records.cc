@@ -43,7 +43,8 @@ Result<std::pair<PartitionRef, Offset>> delete_one(const DeleteRecordsJob& job, 
   if (found == nullptr) return absence(known, index, job.call->broker().config().node_id);
   if (meta::is_coordinator_topic(topic)) return ErrorCode::invalid_topic_exception;
   const std::shared_ptr<const partition::PartitionConfig> config = (*found)->config();
-  if (config->log.compact_policy && !config->log.delete_policy) return ErrorCode::policy_violation;
+  if (config->mirror || (config->log.compact_policy && !config->log.delete_policy))
+    return ErrorCode::policy_violation;
   TRY_ASSIGN(const Offset start, (*found)->retention().delete_records(Offset(offset)));
   return std::pair(*found, start);
 }
@@ -124,6 +125,7 @@ void move_tiered_starts(const std::shared_ptr<DeleteRecordsJob>& job) {
   std::set<const PartitionRef*> seen;
   for (auto& t : job->request.topics) {
     const meta::Topic* known = job->view->image->topic(t.name);
+    if (job->view->image->mirrored(t.name) != nullptr) continue;
     if (known == nullptr || job->denied.contains(t.name) || !job->view->tiered.contains(known->id)) continue;
     for (auto& p : t.partitions) {
       const PartitionRef* found = job->view->partition(known->id, p.partition_index);

@@ -61,6 +61,7 @@ struct ListOffsetsRequest;
 struct ListPartitionReassignmentsRequest;
 struct ListTransactionsRequest;
 struct MetadataRequest;
+struct MirrorRequest;
 struct OffsetCommitRequest;
 struct OffsetDeleteRequest;
 struct OffsetFetchRequest;
@@ -167,6 +168,7 @@ void handle(Call call, wire::ListPartitionReassignmentsRequest& request);
 void handle(Call call, wire::AlterPartitionReassignmentsRequest& request);
 void handle(Call call, wire::ElectLeadersRequest& request);
 void handle(Call call, wire::BackupRequest& request);
+void handle(Call call, wire::MirrorRequest& request);
 
 /// The reply to an ApiVersions request of an unknown version; it is sent in the v0 layout.
 wire::ApiVersionsResponse unsupported_api_versions();

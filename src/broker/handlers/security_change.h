@@ -40,4 +40,17 @@ void change_security(Call& call, Status admitted, Request request, Respond respo
       [shared, respond = std::move(respond)](const auto& reply) { shared->reply(respond(*shared, reply)); });
 }
 
+/// A callback that answers `call`, and writes `changed` to the audit log unless that is empty. Call it once.
+template <class Response>
+std::function<void(Response)> reply_from_any_loop(Call call, std::string changed) {
+  // The call must end on its own loop, so the callback has only a pointer to this holder.
+  const auto held = std::make_shared<SharedCall>(share(std::move(call)));
+  return [held, changed = std::move(changed), &home = (*held)->loop()](Response response) {
+    home.post([shared = std::move(*held), changed, response = std::move(response)] {
+      if (!changed.empty()) shared->audit(changed, static_cast<ErrorCode>(response.error_code));
+      shared->reply(response);
+    });
+  };
+}
+
 }  // namespace millrace::broker

@@ -37,6 +37,12 @@ namespace millrace::broker {
 class ClusterClock;
 class SchemaTable;
 
+/// How a mirror reaches its source.
+struct SourceAccess {
+  std::shared_ptr<io::Network> network;
+  std::shared_ptr<const security::ClientLogin> login{};  // null: no SASL
+};
+
 struct BrokerEnvironment {
   std::vector<io::Loop*> loops;  // data loops; requests run to completion here
   io::Loop* control_loop = nullptr;
@@ -61,6 +67,8 @@ struct BrokerEnvironment {
   /// Writes everything that is cached for this directory's file system to the disk, so that many syncs which
   /// follow are cheap or free. Blocks. May be empty.
   std::function<void(const std::string& directory)> write_back;
+  /// Reads the file of a mirror's secrets, if it has one. Blocks. Error: invalid_config. If it is empty, mirrors use `network`.
+  std::function<Result<SourceAccess>(const meta::Mirror&)> source_access;
 };
 
 /// Sizes that have no configuration key; tests use a small metadata log.

@@ -26,16 +26,22 @@ class BrokerRequests;
 class ClientSubscriptions;
 class HandlerContext;
 class MarkerSender;
+class Mirrors;
 class ShareSessions;
 class ShareStateChannel;
 class TxnProduces;
 
 inline constexpr size_t kKafkaApiSlots = 96;  // every Kafka api key is below this
-inline constexpr size_t kApiSlots = kKafkaApiSlots + 1;
+inline constexpr size_t kApiSlots = kKafkaApiSlots + 2;
 
-/// The place of an API in tables. Millrace's own one comes after Kafka's.
+/// Whether only Millrace has this API for clients.
+constexpr bool is_own_api(wire::ApiKey key) {
+  return key == wire::ApiKey::backup || key == wire::ApiKey::mirror;
+}
+/// The place of an API in tables. Millrace's own ones come after Kafka's.
 constexpr size_t slot_of(wire::ApiKey key) {
-  return key == wire::ApiKey::backup ? kKafkaApiSlots : static_cast<size_t>(key);
+  return static_cast<size_t>(key) -
+         (is_own_api(key) ? static_cast<size_t>(wire::ApiKey::backup) - kKafkaApiSlots : 0);
 }
 
 struct ApiMetrics {
@@ -113,6 +119,7 @@ struct LoopState {
   std::shared_ptr<ShareSessions> share_sessions{};
   std::shared_ptr<ClientSubscriptions> client_subscriptions{};  // null until a client asks for its own
   std::shared_ptr<TxnProduces> txn_produces{};  // null until the first transactional produce request
+  std::shared_ptr<Mirrors> mirrors{};           // the same object on all loops
 };
 
 }  // namespace millrace::broker

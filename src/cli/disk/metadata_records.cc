@@ -140,6 +140,20 @@ struct MetadataRecordJson {
             {"time_ms", r.point->time_ms},
             {"key", r.point->object.key}};
   }
+  Json operator()(const meta::MirrorRecord& r) const {
+    if (!r.state) return {{"type", "remove_mirror"}, {"name", r.name}};
+    return {{"type", "mirror"},
+            {"name", r.name},
+            {"source", r.state->bootstrap},
+            {"state", name_of(r.state->phase)}};
+  }
+  Json operator()(const meta::MirroredTopicRecord& r) const {
+    if (!r.state) return {{"type", "remove_mirrored_topic"}, {"name", r.name}};
+    return {{"type", "mirrored_topic"},
+            {"name", r.name},
+            {"mirror", r.state->mirror},
+            {"state", name_of(r.state->phase)}};
+  }
   Json operator()(const meta::QuotaRecord& r) const {
     Json j = {{"type", "quota"}};
     for (const auto& [type, name] : r.entity) j["entity"][type] = name ? Json(*name) : Json();

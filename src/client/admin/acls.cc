@@ -50,16 +50,27 @@ Status create_acls(Session& session, const std::set<Acl>& acls) {
   return {};
 }
 
+wire::DescribeAclsRequest request_for_acls(const AclFilter& filter) {
+  wire::DescribeAclsRequest request;
+  put_acl_filter(filter, request);
+  return request;
+}
+
+Result<std::set<Acl>> acls_in(const wire::DescribeAclsResponse& response) {
+  TRY(status_of_result(response));
+  std::set<Acl> acls;
+  for (const auto& resource : response.resources) {
+    for (const auto& entry : resource.acls) acls.insert(acl_of_response(resource, entry));
+  }
+  return acls;
+}
+
 Result<std::set<Acl>> describe_acls(Session& session, const std::vector<AclFilter>& filters) {
   std::set<Acl> acls;
   for (const AclFilter& filter : filters) {
-    wire::DescribeAclsRequest request;
-    put_acl_filter(filter, request);
-    TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
-    TRY(status_of_result(response));
-    for (const auto& resource : response.resources) {
-      for (const auto& entry : resource.acls) acls.insert(acl_of_response(resource, entry));
-    }
+    TRY_ASSIGN(const auto response, session.call(Target::any(), request_for_acls(filter)));
+    TRY_ASSIGN(std::set<Acl> found, acls_in(response));
+    acls.merge(found);
   }
   return acls;
 }

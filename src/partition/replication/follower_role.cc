@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "log/compaction/cleaned_batch.h"
 #include "log/inspect/set_aside.h"
 #include "partition/local_replica.h"
 #include "partition/replication/log_truncation.h"
@@ -39,6 +40,14 @@ Result<std::optional<replica::FetchedRange>> judge_records(ByteView& records) {
   }
   records = records.first(batches.position());
   return range;
+}
+
+// Two leaders of a mirror can see a gap in the source at different sizes, in the same epoch of the source. If the log ends within
+// the first batch, and that one only fills a gap, the result fills what is left of it. Otherwise it is empty.
+Bytes rest_of_filler(ByteView records, Offset log_end) {
+  const record::BatchView first = record::BatchView::parse(records).value();
+  if (first.record_count() > 0 || first.base_offset() >= log_end || first.next_offset() <= log_end) return {};
+  return log::filler_batch(log_end, first.next_offset(), first.leader_epoch(), -1);
 }
 
 // A leader of an earlier release reports no horizon, and neither does one whose log such a release had copied.
@@ -150,6 +159,7 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
                             answer.diverging, std::nullopt,        answer.high_watermark,
                             answer.log_start, answer.horizon,      answer.removals};
   ByteView records = answer.records;
+  Bytes rest;
   if (told.error == ErrorCode::none && !told.diverging) {
     const auto judged = judge_records(records);
     if (judged.ok()) {
@@ -164,7 +174,12 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
     const std::lock_guard lock(local_.mutex());
     if (!local_.follower() || !log_ || log_->failed() || log_->closed()) return Followed::done;
     log_.mark_changed();
-    if (told.records && log_.config()->log.compact_policy) raise_horizon_to_gaps(told, log_.end());
+    if (told.records && log_.start() < log_.end() && answer.log_start != log_.end())
+      rest = rest_of_filler(records, log_.end());
+    if (!rest.empty()) told.records = *judge_records(records = rest);
+    // In a mirror, the source has removed those records before any replica had them.
+    if (told.records && log_.config()->log.compact_policy && !log_.config()->mirror)
+      raise_horizon_to_gaps(told, log_.end());
     const LeaderEpoch latest = log_->epochs().latest_epoch();
     told.may_differ = !asked_in_sync_ && latest != kNoLeaderEpoch && latest < unclean_epoch();
     const replica::Step step = local_.follower()->on_answer(told, log_->epochs(), now, noted_in_sync());

@@ -1,6 +1,7 @@
 // Doors of several brokers joined by a network of plain calls: what acks=all waits for, how logs are cut, who
 // may be believed.
 
+#include "log/compaction/cleaned_batch.h"
 #include "record/opened_batch.h"
 #include "support/partition_rig.h"
 
@@ -233,6 +234,41 @@ TEST_CASE("too small an ISR refuses acks=all before anything is appended", "[rep
   // With fewer than min.insync.replicas nothing becomes committed either.
   CHECK(c.one.mark() == Offset(0));
   CHECK(c.one.partition->usage().under_min_isr);
+}
+
+TEST_CASE("the replicas of a mirror converge, although its leaders add no epochs", "[replication]") {
+  Cluster c;
+  for (const int id : {1, 2}) {
+    c.node(id).config.mirror = meta::MirrorPhase::following;
+    c.node(id).configure();
+  }
+  const auto copy = [&](int id, int epoch, int64_t end, int source_epoch) {
+    ReplicaNode& n = c.node(id);
+    const Bytes gap = log::filler_batch(n.end(), Offset(end), LeaderEpoch(source_epoch), -1);
+    Status appended;
+    n.loop.in_tick([&] {
+      appended = n.partition->mirror().append(gap, n.end(), LeaderEpoch(epoch), n.loop, n.clock.now());
+    });
+    n.run_all();
+    return appended.ok();
+  };
+  REQUIRE(c.lead(1, 10, {1, 2}).ok());
+  c.follow(2, 10, 1);
+  REQUIRE(copy(1, 10, 5, 1));
+  c.catch_up(2, 1);
+  SECTION("the former leader has a later epoch of the source") {
+    REQUIRE(copy(1, 10, 30, 2));
+  }
+  SECTION("the former leader has seen a smaller gap") {
+    REQUIRE(copy(1, 10, 8, 1));
+  }
+  REQUIRE(c.lead(2, 11, {1, 2}).ok());
+  c.follow(1, 11, 2);
+  CHECK_FALSE(copy(2, 10, 20, 1));
+  REQUIRE(copy(2, 11, 20, 1));
+  c.catch_up(1, 2);
+  CHECK(c.one.end() == Offset(20));
+  CHECK(c.two.mark() == Offset(20));
 }
 
 TEST_CASE("a follower that has caught up is proposed, and counts from then on", "[replication]") {

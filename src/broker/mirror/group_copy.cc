@@ -1,0 +1,164 @@
+#include "broker/mirror/group_copy.h"
+
+#include "base/strings/text.h"
+#include "broker/request/broker_requests.h"
+#include "group/partition_for.h"
+#include "meta/coordinator_topics.h"
+#include "wire/messages/find_coordinator.h"
+#include "wire/messages/list_groups.h"
+#include "wire/messages/offset_commit.h"
+
+namespace millrace::broker {
+namespace {
+
+// The last versions for one group, and the first with topic ids.
+constexpr int16_t kFindOneCoordinator = 3;
+constexpr int16_t kFetchOneGroup = 7;
+constexpr int16_t kCommitByTopicId = 10;
+
+template <class Response>
+Status status_of_response(const Result<Response>& response) {
+  TRY(response);
+  return response->error_code == 0 ? Status() : error_from_wire(response->error_code);
+}
+
+}  // namespace
+
+void GroupCopy::run(std::function<void(const Outcome&)> done) {
+  // No broker would list the groups of such a partition.
+  const client::TopicInfo* stored = source_.view().topic(std::string(meta::kOffsetsTopic));
+  if (stored != nullptr &&
+      std::ranges::any_of(stored->partitions, [](const auto& p) { return p.leader < 0; }))
+    outcome_.problem = "some groups of the source have no coordinator";
+  std::vector<int32_t> brokers;
+  for (const auto& [id, broker] : source_.view().brokers()) brokers.push_back(id);
+
+  // A promotion must wait for the offsets of open transactions. Otherwise a busy group would hardly ever be copied.
+  const bool stable = std::ranges::any_of(topics_, [](const auto& topic) {
+    return is_promoting(static_cast<meta::MirrorPhase>(topic.second.phase));
+  });
+  const auto read_group = [this, stable](size_t i, const Next& next) {
+    const auto read = [this, &group = groups_[i], next](const Result<Offsets>& offsets) {
+      offsets ? copy(group, *offsets, next) : fail("group " + group, offsets.error(), next);
+    };
+    client::fetch_committed(source_, groups_[i], std::nullopt, 0, guarded(read), stable);
+  };
+  run_all(
+      brokers.size(), [this, brokers](size_t i, const Next& next) { list_groups(brokers[i], next); },
+      [this, read_group, done] { run_all(groups_.size(), read_group, [this, done] { done(outcome_); }); });
+}
+
+void GroupCopy::list_groups(int32_t broker, const Next& next) {
+  const auto listed = [this, broker, next](const Result<wire::ListGroupsResponse>& response) {
+    if (const Status status = status_of_response(response); !status)
+      return fail(fmt::format("the groups on the source's broker {}", broker), status.error(), next);
+    for (const auto& group : response->groups) {
+      if (!wanted_.matches(group.group_id)) continue;
+      if (group.protocol_type == "share") {
+        note(fmt::format("the progress of the share group {} is not copied", bounded_text(group.group_id)));
+      } else {
+        groups_.push_back(group.group_id);
+      }
+    }
+    next();
+  };
+  source_.call<wire::ListGroupsRequest>(client::Target::broker(broker), {}, {.once = true}, nullptr,
+                                        guarded(listed));
+}
+
+void GroupCopy::copy(const std::string& group, const Offsets& of_source, const Next& next) {
+  Offsets wanted;
+  for (const auto& [where, committed] : of_source) {
+    const auto topic = topics_.find(where.topic);
+    if (topic == topics_.end()) continue;
+    const auto& partitions = topic->second.partitions;
+    const auto number = static_cast<size_t>(where.partition);
+    if (committed.error != ErrorCode::none || number >= partitions.size() || partitions[number].end < 0) {
+      outcome_.changed[where.topic] = group;
+    } else if (committed.offset >= 0) {
+      // The metadata of an offset, such as the stream time of Kafka Streams, do not hold for an earlier one.
+      wanted[where] = committed.offset <= partitions[number].end
+                          ? committed
+                          : client::CommittedOffset{{}, partitions[number].end, ""};
+    }
+  }
+  if (wanted.empty()) return next();
+
+  const auto compare = [this, &group, wanted, next](const Result<wire::FindCoordinatorResponse>& found) {
+    const meta::Topic* stored = image().topic(meta::kOffsetsTopic);
+    if (stored == nullptr)
+      return fail("group " + group, Error(found ? ErrorCode::coordinator_not_available : found.code(), ""),
+                  next);
+    const int32_t number = group::partition_for(group, static_cast<int32_t>(stored->partitions.size()));
+    const BrokerId coordinator = stored->partitions[static_cast<size_t>(number)].leader;
+    wire::OffsetFetchRequest request;
+    request.group_id = group;
+    request.topics.reset();
+    requests_of(state_).send(
+        coordinator, kFetchOneGroup, request, kMirrorCallMs,
+        guarded([this, &group, coordinator, wanted, next](const Result<wire::OffsetFetchResponse>& local) {
+          const Status status = status_of_response(local);
+          status ? commit(group, coordinator, wanted, *local, next)
+                 : fail("group " + group, status.error(), next);
+        }));
+  };
+  if (image().topic(meta::kOffsetsTopic) != nullptr) return compare(wire::FindCoordinatorResponse());
+  wire::FindCoordinatorRequest creates_topic;
+  creates_topic.key = group;
+  requests_of(state_).send(state_.broker.config().node_id, kFindOneCoordinator, creates_topic, kMirrorCallMs,
+                           guarded(compare));
+}
+
+void GroupCopy::commit(const std::string& group, BrokerId coordinator, Offsets wanted,
+                       const wire::OffsetFetchResponse& local, const Next& next) {
+  Offsets behind = wanted;  // where the group would repeat records
+  for (const auto& topic : local.topics) {
+    for (const auto& p : topic.partitions) {
+      const auto same = wanted.find({topic.name, p.partition_index});
+      if (same != wanted.end() && same->second.offset <= p.committed_offset) behind.erase(same->first);
+      if (same != wanted.end() && same->second.offset == p.committed_offset &&
+          same->second.metadata == p.metadata.value_or(""))
+        wanted.erase(same);
+    }
+  }
+  if (wanted.empty()) return next();
+  std::map<client::TopicPartition, int64_t> offsets;
+  client::OffsetMetadata metadata;
+  for (const auto& [where, committed] : wanted) {
+    offsets[where] = committed.offset;
+    metadata[where] = committed.metadata;
+  }
+  wire::OffsetCommitRequest request;
+  client::fill_offset_commit(request, {group, "", -1, {}}, offsets, metadata);
+  for (auto& topic : request.topics) {
+    topic.topic_id = topics_.at(topic.name).id;
+    topic.mirror_phase_revision = topics_.at(topic.name).phase_revision;
+  }
+  const auto committed = [this, &group, offsets, behind,
+                          next](const Result<wire::OffsetCommitResponse>& response) {
+    const ErrorCode code = response ? client::first_partition_error(*response) : response.code();
+    if (code == ErrorCode::unknown_member_id) {
+      for (const auto& [where, offset] : behind) outcome_.changed[where.topic] = group;
+      note(fmt::format("group {} has members in this cluster, so its offsets are not copied",
+                       bounded_text(group)));
+      return next();
+    }
+    for (const auto& [where, offset] : offsets) outcome_.changed[where.topic] = group;
+    code == ErrorCode::none || code == ErrorCode::invalid_update_version
+        ? next()
+        : fail("group " + group, Error(code, ""), next);
+  };
+  requests_of(state_).send(coordinator, kCommitByTopicId, request, kMirrorCallMs, guarded(committed));
+}
+
+void GroupCopy::fail(const std::string& subject, const Error& why, const Next& next) {
+  outcome_.problem = fmt::format("the offsets of {} cannot be copied: {}", subject, text_of_error(why));
+  next();
+}
+
+void GroupCopy::note(std::string text) {
+  constexpr size_t kNotesMax = 100;
+  if (outcome_.notes.size() < kNotesMax) outcome_.notes.push_back(std::move(text));
+}
+
+}  // namespace millrace::broker

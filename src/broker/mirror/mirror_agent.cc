@@ -1,0 +1,227 @@
+#include "broker/mirror/mirror_agent.h"
+
+#include "base/strings/text.h"
+
+namespace millrace::broker {
+namespace {
+
+using meta::MirrorPhase;
+
+constexpr int64_t kAgentRoundMs = 5'000;
+constexpr int64_t kAgentHurriedRoundMs = 200;
+constexpr int64_t kSourceQuietMs = 5'000;
+constexpr int64_t kSourceWatchMs = 3'600'000;
+
+MirrorPhase phase_of(const MirroredTopicStatus& topic) {
+  return static_cast<MirrorPhase>(topic.phase);
+}
+
+/// The topic's state, if it is still in the phase of the report.
+std::optional<meta::MirroredTopic> reported_state(const meta::Image& image,
+                                                  const MirroredTopicStatus& report) {
+  const meta::MirroredTopic* state = image.mirrored(report.name);
+  if (state == nullptr || state->id != report.id || state->phase_revision != report.phase_revision)
+    return std::nullopt;
+  return *state;
+}
+
+}  // namespace
+
+void MirrorAgent::tick(const meta::MirrorRef& mirror) {
+  if (seen_.lock() != state_.view) follow_view();
+  if (phases_.contains(MirrorPhase::sealing)) finish_failovers();
+  const bool promotes =
+      mirror->phase == MirrorPhase::draining || std::ranges::any_of(phases_, meta::is_promoting);
+  const bool copies = promotes || copies_records(mirror->phase) || phases_.contains(MirrorPhase::following);
+  const bool hurries = promotes || mirror != mirror_ ||
+                       (!topics_.is_complete() && topics_.problems().empty() && problem_.empty());
+  if (is_in_round_ || now().mono_ms - round_ended_ms_ < (hurries ? kAgentHurriedRoundMs : kAgentRoundMs))
+    return;
+  if (!copies && now().wall_ms > watch_until_ms_) return;
+  is_in_round_ = true;
+  mirror_ = mirror;
+  gather_(guarded([this](const GroupCopy::Topics& reports) {
+    reports_ = reports;
+    topics_.run(mirror_, reports_,
+                [this](const Status& copied) { copied ? copy_groups() : end_round(copied); });
+  }));
+}
+
+void MirrorAgent::follow_view() {
+  seen_ = state_.view;
+  phases_.clear();
+  for (const auto& [name, topic] : topics_of(name_)) {
+    phases_.insert(topic->phase);
+    if (is_watched(*topic)) watch_until_ms_ = std::max(watch_until_ms_, topic->followed_ms + kSourceWatchMs);
+  }
+}
+
+// This is not part of a round, which may be waiting for the lost source.
+void MirrorAgent::finish_failovers() {
+  if (std::exchange(is_failing_over_, true)) return;
+  gather_(guarded([this](const GroupCopy::Topics& reports) {
+    control::ChangeMirror request;
+    for (const auto& [name, report] : reports) {
+      std::optional<meta::MirroredTopic> state = reported_state(image(), report);
+      if (!state || state->phase != MirrorPhase::sealing ||
+          !std::ranges::all_of(report.partitions, &MirroredPartitionStatus::is_settled))
+        continue;
+      state->phase = MirrorPhase::failed_over;
+      request.topics.push_back({name, state});
+    }
+    is_failing_over_ = !request.topics.empty();
+    if (is_failing_over_) change(std::move(request), [this](const Status&) { is_failing_over_ = false; });
+  }));
+}
+
+void MirrorAgent::copy_groups() {
+  // The offsets in a topic that has a problem may belong to another history.
+  GroupCopy::Topics usable = reports_;
+  std::erase_if(usable, [this](const auto& entry) {
+    const MirrorPhase phase = phase_of(entry.second);
+    return !(copies_records(phase) || is_promoting(phase)) || !entry.second.problem.empty() ||
+           !reported_state(image(), entry.second);
+  });
+  const Result<group::Regex> wanted = group::Regex::compile(mirror_->groups);
+  if (!wanted) return end_round(wanted.error());
+  if (usable.empty()) {
+    copied_.problem.clear();
+    return read_ends();
+  }
+  groups_ = std::make_unique<GroupCopy>(state_, source_.client(), *wanted, std::move(usable));
+  groups_->run([this](const GroupCopy::Outcome& outcome) {
+    copied_ = outcome;
+    read_ends();
+  });
+}
+
+bool MirrorAgent::is_watched(const meta::MirroredTopic& topic) const {
+  return topic.phase == MirrorPhase::promoted && topic.problem.empty() &&
+         now().wall_ms - topic.followed_ms < kSourceWatchMs;
+}
+
+void MirrorAgent::read_ends() {
+  std::map<client::TopicPartition, int64_t> wanted;
+  for (const auto& [name, topic] : topics_of(name_)) {
+    const auto source = topics_.topics().find(name);
+    if (source == topics_.topics().end() || !(is_promoting(topic->phase) || is_watched(*topic))) continue;
+    for (const client::PartitionInfo& partition : source->second.partitions)
+      wanted[{name, partition.id}] = client::kLatest;
+  }
+  const auto decide = [this](const Result<Ends>& ends) {
+    if (!ends) return end_round(ends.error());
+    control::ChangeMirror request;
+    plan_promotion(*ends, request);
+    plan_alarms(*ends, request);
+    if (request.topics.empty() && !request.mirror) return end_round({});
+    change(std::move(request), [this](const Status& changed) { end_round(changed); });
+  };
+  wanted.empty() ? decide(Ends()) : client::list_offsets(source_.client(), wanted, false, 0, guarded(decide));
+}
+
+std::string MirrorAgent::obstacle(const MirroredTopicStatus& topic, const Ends& ends) const {
+  if (!topic.problem.empty()) return topic.problem;
+  if (!reported_state(image(), topic) || !topics_.is_complete(topic.name))
+    return "its partitions or settings are being copied";
+  for (int32_t number = 0; const MirroredPartitionStatus& partition : topic.partitions) {
+    const auto end = ends.find({topic.name, number});
+    if (end == ends.end() || end->second.error != ErrorCode::none)
+      return fmt::format("the source does not give the end of partition {}", number);
+    if (partition.end != end->second.offset)
+      return fmt::format("partition {} has not caught up; producers may still be writing to the source",
+                         number);
+    if (!partition.is_settled)
+      return fmt::format("partition {} has an open transaction, or is not yet replicated", number);
+    ++number;
+  }
+  if (ends.contains({topic.name, static_cast<int32_t>(topic.partitions.size())}))
+    return "it has new partitions";
+  if (const auto group = copied_.changed.find(topic.name); group != copied_.changed.end())
+    return fmt::format("group {} has newer offsets in the source; stop its consumers in both clusters",
+                       bounded_text(group->second));
+  return copied_.problem;
+}
+
+// The topics wait for each other, because transactions and applications span them.
+void MirrorAgent::plan_promotion(const Ends& ends, control::ChangeMirror& request) {
+  const bool is_for_all = mirror_->phase == MirrorPhase::draining;
+  obstacle_ = is_for_all && !topics_.is_complete() ? "not all topics of the source are mirrored yet" : "";
+  std::map<std::string, std::vector<int64_t>> local_ends;
+  for (const auto& [name, topic] : topics_of(name_)) {
+    if (is_for_all && !is_promoting(topic->phase) && !has_ended(topic->phase))
+      obstacle_ = fmt::format("{} is {}", name, name_of(topic->phase));
+    if (!is_promoting(topic->phase)) continue;
+    const std::string why = reports_.contains(name) ? obstacle(reports_.at(name), ends) : "it is new";
+    if (!why.empty()) obstacle_ = fmt::format("{}: {}", name, why);
+    std::vector<int64_t>& own = local_ends[name];
+    for (size_t i = 0; why.empty() && i < reports_.at(name).partitions.size(); ++i)
+      own.push_back(reports_.at(name).partitions[i].end);
+  }
+  if (std::exchange(quiet_ends_, local_ends) != local_ends || !obstacle_.empty())
+    quiet_since_ms_ = now().mono_ms;
+  if (obstacle_.empty() && !local_ends.empty() && now().mono_ms - quiet_since_ms_ < kSourceQuietMs)
+    obstacle_ =
+        fmt::format("the source must get no records and no commits for {} seconds", kSourceQuietMs / 1'000);
+
+  bool is_done = obstacle_.empty();
+  for (const auto& [name, own] : local_ends) {
+    const meta::MirroredTopic* state = image().mirrored(name);
+    if (state == nullptr) continue;
+    meta::MirroredTopic next = *state;
+    next.phase = !obstacle_.empty()                      ? MirrorPhase::draining
+                 : state->phase == MirrorPhase::draining ? MirrorPhase::finishing
+                                                         : MirrorPhase::promoted;
+    is_done = is_done && next.phase == MirrorPhase::promoted;
+    if (next.phase == MirrorPhase::promoted) {
+      next.ends = own;
+      next.followed_ms = now().wall_ms;
+    }
+    if (next.phase != state->phase) request.topics.push_back({name, std::move(next)});
+  }
+  if (!is_for_all || !is_done) return;
+  request.mirror = {name_, *mirror_};
+  request.mirror->state->phase = MirrorPhase::promoted;
+}
+
+void MirrorAgent::plan_alarms(const Ends& ends, control::ChangeMirror& request) const {
+  for (const auto& [name, topic] : topics_of(name_)) {
+    for (auto at = ends.lower_bound({name, 0});
+         is_watched(*topic) && at != ends.end() && at->first.topic == name; ++at) {
+      const auto number = static_cast<size_t>(at->first.partition);
+      const int64_t copied_end = number < topic->ends.size() ? topic->ends[number] : 0;
+      if (at->second.error != ErrorCode::none || at->second.offset <= copied_end) continue;
+      meta::MirroredTopic alarmed = *topic;
+      alarmed.problem = fmt::format(
+          "a producer has written to the source after the promotion. Its records are not in this cluster; in "
+          "partition {} they begin at offset {}",
+          number, copied_end);
+      request.topics.push_back({name, std::move(alarmed)});
+      break;
+    }
+  }
+}
+
+void MirrorAgent::end_round(const Status& outcome) {
+  is_in_round_ = false;
+  round_ended_ms_ = now().mono_ms;
+  problem_ = outcome || outcome.code() == ErrorCode::invalid_update_version ? copied_.problem
+                                                                            : text_of_error(outcome.error());
+}
+
+void MirrorAgent::report(MirrorStatus& out) const {
+  out.notes = copied_.notes;
+  const auto phase = static_cast<MirrorPhase>(out.phase);
+  const bool promotes = phase == MirrorPhase::draining || std::ranges::any_of(phases_, meta::is_promoting);
+  // Otherwise the source may have been shut down on purpose.
+  if (!promotes && !copies_records(phase) && !phases_.contains(MirrorPhase::following)) return;
+  out.problem = problem_;
+  if (promotes && !obstacle_.empty()) out.notes.push_back("the promotion waits: " + obstacle_);
+  for (const auto& [name, problem] : topics_.problems()) {
+    auto topic = std::ranges::lower_bound(out.topics, name, {}, &MirroredTopicStatus::name);
+    if (topic == out.topics.end() || topic->name != name) topic = out.topics.emplace(topic);
+    topic->name = name;
+    if (topic->problem.empty()) topic->problem = problem;
+  }
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,65 @@
+// The work of a mirror that is done once for the cluster, by the live broker with the lowest id: it copies topics and groups, and ends
+// promotions and failovers. A second agent does no harm, because the controller and the coordinators compare revisions.
+#pragma once
+
+#include "broker/mirror/topic_copy.h"
+
+namespace millrace::broker {
+
+class MirrorAgent : public MirrorPart {
+ public:
+  /// Gets the reports of all leaders about the topics that are still read-only.
+  using Gather = std::function<void(std::function<void(const GroupCopy::Topics&)>)>;
+
+  MirrorAgent(LoopState& state, std::string name, Gather gather)
+      : MirrorPart(state),
+        name_(std::move(name)),
+        gather_(std::move(gather)),
+        source_(state),
+        topics_(state, name_, source_) {}
+
+  /// Call it several times a second.
+  void tick(const meta::MirrorRef& mirror);
+  /// Adds the problems and notes of the last round.
+  void report(MirrorStatus& out) const;
+  bool was_rejected() const { return source_.was_rejected(); }
+
+ private:
+  using Ends = std::map<client::TopicPartition, client::OffsetAt>;
+
+  void follow_view();
+  void finish_failovers();
+  void copy_groups();
+  void read_ends();
+  bool is_watched(const meta::MirroredTopic& topic) const;
+  /// What keeps the topic from being promoted; empty if nothing does.
+  std::string obstacle(const MirroredTopicStatus& topic, const Ends& ends) const;
+  void plan_promotion(const Ends& ends, control::ChangeMirror& request);
+  void plan_alarms(const Ends& ends, control::ChangeMirror& request) const;
+  void end_round(const Status& outcome);
+
+  const std::string name_;
+  const Gather gather_;
+  MirrorSource source_;
+  TopicCopy topics_;
+  std::unique_ptr<GroupCopy> groups_;
+
+  std::weak_ptr<const View> seen_;
+  std::set<meta::MirrorPhase> phases_;  // of the topics
+  int64_t watch_until_ms_ = 0;          // wall time
+  bool is_in_round_ = false;
+  bool is_failing_over_ = false;
+  int64_t round_ended_ms_ = INT64_MIN / 2;
+
+  // Of the current or last round.
+  meta::MirrorRef mirror_;
+  GroupCopy::Topics reports_;
+  GroupCopy::Outcome copied_;
+  std::string problem_;
+  std::string obstacle_;
+
+  std::map<std::string, std::vector<int64_t>> quiet_ends_;  // of the topics that are being promoted
+  int64_t quiet_since_ms_ = 0;
+};
+
+}  // namespace millrace::broker

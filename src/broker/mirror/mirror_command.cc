@@ -1,0 +1,161 @@
+#include "broker/mirror/mirror_command.h"
+
+#include "client/addresses.h"
+#include "client/offsets.h"
+#include "group/consumer/regex.h"
+#include "wire/messages/fetch.h"
+
+namespace millrace::broker {
+namespace {
+
+Error wrong_command(std::string why) {
+  return Error(ErrorCode::invalid_request, std::move(why));
+}
+
+// The name of secrets becomes part of a path.
+bool is_plain_name(std::string_view name) {
+  constexpr size_t kPlainNameMax = 100;
+  return name.size() <= kPlainNameMax && std::ranges::all_of(name, [](unsigned char c) {
+           return std::isalnum(c) != 0 || c == '-' || c == '_';
+         });
+}
+
+meta::MirrorPhase phase_after(MirrorAction action) {
+  switch (action) {
+    case MirrorAction::pause:
+      return meta::MirrorPhase::paused;
+    case MirrorAction::promote:
+      return meta::MirrorPhase::draining;
+    case MirrorAction::failover:
+      return meta::MirrorPhase::sealing;
+    case MirrorAction::resync:
+      return meta::MirrorPhase::resyncing;
+    default:
+      return meta::MirrorPhase::following;
+  }
+}
+
+}  // namespace
+
+void MirrorCommand::run(const Done& done) {
+  const Result<control::ChangeMirror> planned = plan();
+  if (!planned) return done(planned.error());
+  const bool sets_source = action() == MirrorAction::create ||
+                           (action() == MirrorAction::alter && !(request_.source + request_.secrets).empty());
+  sets_source ? try_source(*planned, done) : submit(*planned, done);
+}
+
+Result<control::ChangeMirror> MirrorCommand::plan() const {
+  TRY(meta::check_format_level(image().format_level(), meta::MirrorRecord::kLevel));
+  if (request_.name.empty() || !is_plain_name(request_.name) || !is_plain_name(request_.secrets))
+    return wrong_command("The names of mirrors and of secrets consist of letters, digits, '-' and '_'.");
+  const meta::MirrorRef* known = image().mirrors().find(request_.name);
+  if (action() == MirrorAction::create && known != nullptr)
+    return wrong_command(fmt::format("Mirror '{}' already exists.", request_.name));
+  if (action() != MirrorAction::create && known == nullptr)
+    return Error(ErrorCode::resource_not_found, fmt::format("There is no mirror '{}'.", request_.name));
+  if (action() == MirrorAction::remove) return control::ChangeMirror{.mirror = {{request_.name}}};
+  if (action() != MirrorAction::create && action() != MirrorAction::alter) return plan_phases(**known);
+  const meta::Mirror fresh{.topics = ".*",
+                           .groups = ".*",
+                           .copies_acls = request_.copies_acls,
+                           .follows_start = !request_.keeps_deleted};
+  TRY_ASSIGN(meta::Mirror mirror, with_settings(known == nullptr ? fresh : **known));
+  return control::ChangeMirror{.mirror = {{request_.name, std::move(mirror)}}};
+}
+
+Result<meta::Mirror> MirrorCommand::with_settings(meta::Mirror mirror) const {
+  if (!request_.source.empty()) mirror.bootstrap = request_.source;
+  if (!request_.secrets.empty()) mirror.secrets = request_.secrets;
+  if (!request_.topics.empty()) mirror.topics = request_.topics;
+  if (!request_.groups.empty()) mirror.groups = request_.groups;
+  if (request_.bytes_per_second >= 0) mirror.bytes_per_second = request_.bytes_per_second;
+  if (const auto parsed = client::parse_bootstrap(mirror.bootstrap); !parsed)
+    return wrong_command(parsed.error().message);
+  TRY(group::Regex::compile(mirror.topics));
+  TRY(group::Regex::compile(mirror.groups));
+  return mirror;
+}
+
+Result<control::ChangeMirror> MirrorCommand::plan_phases(meta::Mirror mirror) const {
+  using enum meta::MirrorPhase;
+  const bool is_for_all = request_.topics.empty();
+  const meta::MirrorPhase wanted = phase_after(action());
+  TRY_ASSIGN(const group::Regex chosen, group::Regex::compile(is_for_all ? ".*" : request_.topics));
+  TRY_ASSIGN(const group::Regex mirrored, group::Regex::compile(mirror.topics));
+  control::ChangeMirror request;
+  bool matches = is_for_all;
+  for (const auto& [name, topic] : topics_of(request_.name)) {
+    if (!chosen.matches(name)) continue;
+    matches = true;
+    if (image().mirrored(name) == nullptr || topic->phase == sealing) continue;
+    if (is_for_all && (wanted == resyncing ? topic->phase != stopped
+                                           : wanted == paused && !may_become(topic->phase, paused)))
+      continue;
+    if (!may_become(topic->phase, wanted))
+      return wrong_command(fmt::format("Topic '{}' is {}. {}", name, name_of(topic->phase),
+                                       wanted == resyncing
+                                           ? "Pause it first."
+                                           : "Use `millrace mirror failover` to keep it as it is, or "
+                                             "`millrace mirror resync` to copy it again."));
+    if (wanted == resyncing && (!copies_records(mirror.phase) || !mirrored.matches(name)))
+      return wrong_command(fmt::format(
+          "Topic '{}' would not be copied again, because the mirror is paused or no longer includes it.",
+          name));
+    meta::MirroredTopic next = *topic;
+    next.phase = wanted;
+    next.problem.clear();
+    next.accepts_compaction = next.accepts_compaction || request_.accepts_compaction;
+    request.topics.push_back({name, std::move(next)});
+  }
+  if (!matches) return Error(ErrorCode::resource_not_found, "No topic of the mirror matches --topics.");
+  if (wanted == resyncing && request.topics.empty()) return wrong_command("None of these topics is stopped.");
+  if (!is_for_all || wanted == resyncing) return request;
+  if (has_ended(mirror.phase)) {
+    if (wanted == sealing || (wanted == draining && mirror.phase == promoted)) return request;
+    return wrong_command(fmt::format("The mirror has ended: it is {}.", name_of(mirror.phase)));
+  }
+  mirror.phase = wanted == sealing ? failed_over : wanted;
+  request.mirror = {request_.name, std::move(mirror)};
+  return request;
+}
+
+void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done& done) {
+  const auto fail = [done](const Error& why) {
+    done(wrong_command("The source cannot be used: " + text_of_error(why)));
+  };
+  const auto reached = [this, planned, done, fail](const Result<client::Link>& link) {
+    if (!link) return fail(link.error());
+    // By name, the records of a recreated topic would arrive without any sign.
+    if (!(*link)->ranges().choose(wire::ApiKey::fetch, client::kLastFetchByName + 1,
+                                  wire::FetchRequest::kMaxVersion, ""))
+      return fail(wrong_command("it cannot fetch by topic id, which needs Kafka 3.1 or later"));
+    control::ChangeMirror request = planned;
+    request.mirror->state->source_cluster = source_.client().view().cluster_id();
+    if (request.mirror->state->source_cluster == state_.broker.cluster_id())
+      return fail(wrong_command("it has the id of this cluster"));
+    submit(std::move(request), done);
+  };
+  source_.refresh(*planned.mirror->state, std::vector<std::string>(),
+                  [this, reached, fail](const Status& refreshed) {
+                    refreshed ? source_.client().reach(client::Target::any(),
+                                                       source_.client().deadline_after(0), guarded(reached))
+                              : fail(refreshed.error());
+                  });
+}
+
+void MirrorCommand::submit(control::ChangeMirror planned, const Done& done) {
+  constexpr int kCommandAttempts = 20;
+  constexpr int64_t kCommandRetryMs = 50;
+  change(std::move(planned), [this, done](const Status& changed) {
+    // The agent may have added a topic just before the phase of the whole mirror changed. After that it cannot.
+    const bool looks_again = changed && action() >= MirrorAction::pause && action() != MirrorAction::resync &&
+                             !std::exchange(has_succeeded_, true);
+    if (!looks_again &&
+        (changed.code() != ErrorCode::invalid_update_version || ++attempts_ == kCommandAttempts))
+      return done(changed);
+    loop().call_after(looks_again ? 0 : kCommandRetryMs, guarded([this, done] { run(done); }));
+  });
+}
+
+}  // namespace millrace::broker

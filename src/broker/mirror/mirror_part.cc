@@ -1,0 +1,93 @@
+#include "broker/mirror/mirror_part.h"
+
+#include "base/strings/text.h"
+#include "broker/cluster/controller_channel.h"
+#include "client/addresses.h"
+#include "link/client_session.h"
+
+namespace millrace::broker {
+
+std::string text_of_error(const Error& error) {
+  return error.message.empty() ? std::string(error_name(error.code)) : error.message;
+}
+
+void MirrorPart::run_all(size_t count, std::function<void(size_t, Next)> job, Next done) {
+  constexpr size_t kAtOnce = 16;
+  struct Jobs {
+    MirrorPart& part;
+    size_t count;
+    std::function<void(size_t, Next)> job;
+    Next done;
+    size_t started = 0;
+    size_t ended = 0;
+
+    static void start_next(const std::shared_ptr<Jobs>& jobs) {
+      if (jobs->started == jobs->count) return;
+      const auto finish =
+          jobs->part.guarded([jobs] { ++jobs->ended == jobs->count ? jobs->done() : start_next(jobs); });
+      jobs->job(jobs->started++, [&home = jobs->part.loop(), finish] { home.post(finish); });
+    }
+  };
+  if (count == 0) return done();
+  const auto jobs = std::make_shared<Jobs>(Jobs{*this, count, std::move(job), std::move(done)});
+  for (size_t i = 0; i < kAtOnce; ++i) Jobs::start_next(jobs);
+}
+
+void MirrorPart::change(control::ChangeMirror request, Done done) {
+  const auto answered = [done = std::move(done)](const Result<control::ChangeMirrorReply>& reply) {
+    if (!reply)
+      return done(Error(ErrorCode::request_timed_out,
+                        "the controller has not confirmed the change: " + text_of_error(reply.error())));
+    done(reply->outcome.ok() ? Status() : Error(reply->outcome.error, reply->outcome.message));
+  };
+  state_.broker.controller().ask_from(loop(), std::move(request), guarded(answered));
+}
+
+std::map<std::string, meta::MirroredTopicRef> MirrorPart::topics_of(const std::string& mirror) const {
+  std::map<std::string, meta::MirroredTopicRef> topics;
+  image().mirrored_topics().for_each([&](const std::string& name, const meta::MirroredTopicRef& topic) {
+    if (topic->mirror == mirror) topics.emplace_hint(topics.end(), name, topic);
+  });
+  return topics;
+}
+
+void MirrorSource::refresh(const meta::Mirror& mirror, std::optional<std::vector<std::string>> topics,
+                           Done done) {
+  if (client_) {
+    return client_->refresh(std::move(topics), false, 0, [this, done](const Status& refreshed) {
+      was_rejected_ = link::is_login_error(refreshed.code());
+      done(refreshed);
+    });
+  }
+  const auto access = std::make_shared<Result<SourceAccess>>(SourceAccess());
+  env().disk->run(
+      loop(),
+      [access, mirror, load = env().source_access] {
+        if (load) *access = load(mirror);
+      },
+      guarded([this, access, mirror, topics, done] {
+        const Status opened = open(mirror, *access);
+        opened ? refresh(mirror, topics, done) : done(opened);
+      }));
+}
+
+Status MirrorSource::open(const meta::Mirror& mirror, const Result<SourceAccess>& access) {
+  TRY(access);
+  client::ClientOptions options;
+  TRY_ASSIGN(options.bootstrap, client::parse_bootstrap(mirror.bootstrap));
+  options.client_id = "millrace-mirror";
+  options.call_timeout_ms = kMirrorCallMs;
+  options.unknown_topic_grace_ms = 0;
+  options.login = access->login;
+  options.check_cluster = [expected = mirror.source_cluster](const std::string& found) -> Status {
+    if (expected.empty() || found == expected) return {};
+    return Error(ErrorCode::closed, fmt::format("the source is now the cluster {} instead of {}",
+                                                bounded_text(found), expected));
+  };
+  network_ = access->network;
+  client_ = std::make_unique<client::Client>(loop(), network_ ? *network_ : *env().network, *env().clock,
+                                             std::move(options));
+  return {};
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,228 @@
+#include "broker/mirror/topic_copy.h"
+
+#include "client/admin/acls.h"
+#include "wire/messages/describe_acls.h"
+#include "wire/messages/describe_configs.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr size_t kDescribedAtOnce = 200;
+
+}  // namespace
+
+void TopicCopy::run(meta::MirrorRef mirror, const GroupCopy::Topics& reports, Done done) {
+  mirror_ = std::move(mirror);
+  followed_ms_.clear();
+  for (const auto& [name, topic] : reports)
+    followed_ms_[name] =
+        std::ranges::min(topic.partitions, {}, &MirroredPartitionStatus::followed_ms).followed_ms;
+  source_.refresh(*mirror_, std::nullopt, [this, done](const Status& refreshed) {
+    const Status chosen = refreshed ? choose_topics() : refreshed;
+    chosen ? read_settings(done) : done(chosen);
+  });
+}
+
+Status TopicCopy::choose_topics() {
+  TRY_ASSIGN(const group::Regex wanted, group::Regex::compile(mirror_->topics));
+  const auto own = topics_of(name_);
+  topics_.clear();
+  auto earlier = std::exchange(settings_, {});
+  for (const auto& [name, topic] : source_.client().view().topics()) {
+    if (!own.contains(name) &&
+        !(copies_records(mirror_->phase) && meta::can_be_mirrored(name) && wanted.matches(name)))
+      continue;
+    topics_[name] = topic;
+    settings_.insert(earlier.extract(topic.id));
+  }
+  return {};
+}
+
+// A large cluster is read in turns, except for topics that are new or about to be promoted.
+void TopicCopy::read_settings(const Done& done) {
+  const size_t turns = topics_.size() / kDescribedAtOnce + 1;
+  std::vector<std::string> names;
+  for (size_t number = ++passes_; const auto& [name, topic] : topics_) {
+    const meta::MirroredTopic* local = image().mirrored(name);
+    if (++number % turns == 0 || !settings_.contains(topic.id) ||
+        (local != nullptr && local->phase == meta::MirrorPhase::finishing))
+      names.push_back(name);
+  }
+  const auto describe_part = [this, names](size_t part, const Next& next) {
+    const auto rest = std::span(names).subspan(part * kDescribedAtOnce);
+    describe(rest.first(std::min(rest.size(), kDescribedAtOnce)), next);
+  };
+  run_all((names.size() + kDescribedAtOnce - 1) / kDescribedAtOnce, describe_part, [this, done] {
+    if (!std::exchange(has_new_settings_, false)) return apply(done);
+    // Settings are read by name. The retention of a topic that was just recreated must not reach the copy of the old one.
+    source_.refresh(*mirror_, std::nullopt, [this, done](const Status& refreshed) {
+      const Status chosen = refreshed ? choose_topics() : refreshed;
+      chosen ? apply(done) : done(chosen);
+    });
+  });
+}
+
+void TopicCopy::describe(std::span<const std::string> names, const Next& next) {
+  wire::DescribeConfigsRequest request;
+  for (const std::string& name : names)
+    request.resources.push_back({static_cast<int8_t>(meta::ResourceType::topic), name, std::nullopt});
+  const auto described = [this, asked = request.resources,
+                          next](const Result<wire::DescribeConfigsResponse>& response) {
+    if (!response) {
+      for (const auto& resource : asked)
+        settings_.insert_or_assign(topics_.at(resource.resource_name).id, response.error());
+      return next();
+    }
+    for (const auto& result : response->results) {
+      if (!topics_.contains(result.resource_name)) continue;
+      meta::ConfigValues values;
+      for (const auto& config : result.configs) {
+        if (config.value && meta::fate_of_setting(config.name, *config.value, config.config_source) ==
+                                meta::SettingFate::copied)
+          values[config.name] = *config.value;
+      }
+      Result<meta::ConfigValues>& known =
+          settings_.try_emplace(topics_.at(result.resource_name).id, meta::ConfigValues()).first->second;
+      has_new_settings_ = has_new_settings_ || (result.error_code == 0 && (!known || *known != values));
+      known = result.error_code == 0 ? Result<meta::ConfigValues>(std::move(values))
+                                     : error_from_wire(result.error_code);
+    }
+    next();
+  };
+  source_.client().call<wire::DescribeConfigsRequest>(client::Target::any(), std::move(request), {}, nullptr,
+                                                      guarded(described));
+}
+
+void TopicCopy::apply(const Done& done) {
+  unfinished_.clear();
+  std::erase_if(earlier_followed_ms_, [this](const auto& entry) { return !topics_.contains(entry.first); });
+  const auto problems = std::make_shared<std::map<std::string, std::string>>();
+  std::vector<control::ChangeMirror> requests;
+  for (const auto& [name, topic] : topics_) {
+    const Result<control::ChangeMirror> planned = plan(topic);
+    if (const meta::MirroredTopic* state = image().mirrored(name);
+        state != nullptr && planned && copies_records(state->phase) &&
+        (planned->topics.empty() || planned->topics[0].state->phase == state->phase))
+      earlier_followed_ms_[name] = followed_ms_[name];
+    if (planned && planned->topics.empty()) continue;
+    unfinished_.insert(name);
+    if (planned) requests.push_back(*planned);
+    if (!planned) (*problems)[name] = planned.error().message;
+  }
+  for (const auto& [name, topic] : topics_of(name_)) {
+    if (topic->phase == meta::MirrorPhase::resyncing && !topics_.contains(name))
+      (*problems)[name] = "the source has no such topic";
+    if (!has_ended(topic->phase) && image().mirrored(name) == nullptr && !topics_.contains(name))
+      requests.push_back({.topics = {{name}}});
+  }
+  const auto send = [this, requests, problems](size_t i, const Next& next) {
+    change(requests[i], [problems, name = requests[i].topics[0].name, next](const Status& changed) {
+      if (!changed && changed.code() != ErrorCode::invalid_update_version)
+        (*problems)[name] = text_of_error(changed.error());
+      next();
+    });
+  };
+  run_all(requests.size(), send, [this, problems, done] {
+    problems_ = std::move(*problems);
+    copy_acls(done);
+  });
+}
+
+Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) const {
+  using Request = control::ChangeMirror;
+  const meta::MirroredTopicRef* found = image().mirrored_topics().find(topic.name);
+  const meta::MirroredTopic* before = found == nullptr ? nullptr : found->get();
+  if (before != nullptr && before->mirror != name_)
+    return Error(ErrorCode::topic_already_exists,
+                 fmt::format("its name belongs to the mirror {}, until that is deleted", before->mirror));
+  if (before == nullptr && image().topic(topic.name) != nullptr)
+    return Error(ErrorCode::topic_already_exists,
+                 "this cluster already has a topic of that name. Delete it, or leave it out with `millrace "
+                 "mirror alter --topics`");
+  meta::MirroredTopic wanted = before != nullptr ? *before
+                                                 : meta::MirroredTopic{.mirror = name_,
+                                                                       .id = env().random->uuid(),
+                                                                       .source_id = topic.id,
+                                                                       .phase = mirror_->phase,
+                                                                       .followed_ms = now().wall_ms};
+  const meta::Topic* local = image().topic(wanted.id);
+  if (has_ended(wanted.phase)) return Request();
+  if (before != nullptr &&
+      (local == nullptr || (wanted.phase == meta::MirrorPhase::resyncing && copies_records(mirror_->phase))))
+    return Request{.topics = {{topic.name}}};
+  if (!copies_records(wanted.phase) && !is_promoting(wanted.phase)) return Request();
+  if (wanted.source_id != topic.id) {
+    wanted.phase = meta::MirrorPhase::stopped;
+    wanted.problem = "the source's topic was deleted and recreated";
+    return Request{.topics = {{topic.name, wanted}}};
+  }
+
+  const Result<meta::ConfigValues> settings =
+      settings_.contains(topic.id) ? settings_.at(topic.id) : ErrorCode::operation_not_attempted;
+  if (!settings)
+    return Error(settings.code(), "its settings cannot be read: " + text_of_error(settings.error()));
+  wanted.settings = *settings;
+  if (!mirror_->follows_start) wanted.settings["retention.ms"] = wanted.settings["retention.bytes"] = "-1";
+  if (before != nullptr) track_tombstones(topic.name, *before, wanted);
+
+  Request request{.topics = {{topic.name, wanted}}};
+  bool differs = before == nullptr || wanted != *before;
+  for (const client::PartitionInfo& partition : topic.partitions) {
+    request.source_epochs.push_back(std::max(partition.leader_epoch, 0));
+    const meta::Partition* own =
+        local == nullptr ? nullptr : local->partitions.find(PartitionId(partition.id));
+    differs = differs || own == nullptr ||
+              (own->leader != kNoBroker && own->leader_epoch.v - Request::kEpochGap < partition.leader_epoch);
+  }
+  return differs ? request : Request();
+}
+
+// The leaders compare their absence with the delete.retention.ms that they know, which the source may have changed meanwhile.
+void TopicCopy::track_tombstones(const std::string& name, const meta::MirroredTopic& before,
+                                 meta::MirroredTopic& wanted) const {
+  constexpr int64_t kReportAgeMs = 3'000;  // these two are usual for a copy that keeps up
+  constexpr int64_t kEarlierReportAgeMs = 15'000;
+  const auto followed_in = [&](const std::map<std::string, int64_t>& reports) {
+    return std::max(before.followed_ms, reports.contains(name) ? reports.at(name) : 0);
+  };
+  const int64_t old_ms = before.tombstone_lifetime_ms(), new_ms = wanted.tombstone_lifetime_ms();
+  if (new_ms > old_ms && now().wall_ms - followed_in(followed_ms_) > std::max(old_ms, kReportAgeMs)) {
+    wanted.settings["delete.retention.ms"] =
+        std::to_string(old_ms);  // a longer time brings no tombstone back
+  } else if (new_ms < old_ms && !before.accepts_compaction &&
+             wanted.settings["cleanup.policy"].find("compact") != std::string::npos &&
+             now().wall_ms - followed_in(earlier_followed_ms_) > std::max(new_ms, kEarlierReportAgeMs)) {
+    wanted.settings = before.settings;
+    wanted.phase = meta::MirrorPhase::stopped;
+    wanted.problem = kMissedTombstones;
+  }
+  if (wanted.phase == meta::MirrorPhase::following &&
+      followed_in(followed_ms_) - before.followed_ms > std::max<int64_t>(new_ms / 8, 1'000))
+    wanted.followed_ms = followed_in(followed_ms_);
+}
+
+void TopicCopy::copy_acls(const Done& done) {
+  if (!mirror_->copies_acls || !copies_records(mirror_->phase)) return done({});
+  const auto finish = [done](const Status& copied) {
+    done(copied ? copied
+                : Error(copied.code(), "the ACLs cannot be copied: " + text_of_error(copied.error())));
+  };
+  const auto described = [this, finish](const Result<wire::DescribeAclsResponse>& response) {
+    const Result<std::set<security::Acl>> acls = response ? client::acls_in(*response) : response.error();
+    if (acls.code() == ErrorCode::security_disabled) return finish({});
+    if (!acls) return finish(acls.error());
+    if (acls->size() > control::ChangeMirror::kAclsMax)
+      return finish(Error(ErrorCode::policy_violation,
+                          fmt::format("there are more than {}", control::ChangeMirror::kAclsMax)));
+    if (std::ranges::includes(*acls, mirror_->acls) &&
+        std::ranges::all_of(*acls, [this](const auto& acl) { return image().acls().contains(acl); }))
+      return finish({});
+    meta::Mirror wanted = *mirror_;
+    wanted.acls = *acls;
+    change({.mirror = {{name_, std::move(wanted)}}, .sets_acls = true}, finish);
+  };
+  source_.client().call<wire::DescribeAclsRequest>(client::Target::any(), client::request_for_acls({}), {},
+                                                   nullptr, guarded(described));
+}
+
+}  // namespace millrace::broker

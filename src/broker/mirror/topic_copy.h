@@ -1,0 +1,48 @@
+// Gives the local cluster the topics, partitions, settings and ACLs of a mirror's source.
+#pragma once
+
+#include "broker/mirror/group_copy.h"
+
+namespace millrace::broker {
+
+class TopicCopy : public MirrorPart {
+ public:
+  TopicCopy(LoopState& state, std::string name, MirrorSource& source)
+      : MirrorPart(state), name_(std::move(name)), source_(source) {}
+
+  /// One pass, which begins with fresh metadata of the source. `reports` are those of the local leaders.
+  void run(meta::MirrorRef mirror, const GroupCopy::Topics& reports, Done done);
+  /// Whether the last pass has found nothing to change in this topic, or with an empty name in any topic.
+  bool is_complete(const std::string& topic = "") const {
+    return topic.empty() ? unfinished_.empty() : !unfinished_.contains(topic);
+  }
+  /// By topic, including those that could not be created.
+  const std::map<std::string, std::string>& problems() const { return problems_; }
+  /// The topics of the source in the last pass that the mirror wants or has.
+  const std::map<std::string, client::TopicInfo>& topics() const { return topics_; }
+
+ private:
+  Status choose_topics();
+  void read_settings(const Done& done);
+  void describe(std::span<const std::string> names, const Next& next);
+  void apply(const Done& done);
+  /// Without topics if nothing is to be changed.
+  Result<control::ChangeMirror> plan(const client::TopicInfo& topic) const;
+  void track_tombstones(const std::string& name, const meta::MirroredTopic& before,
+                        meta::MirroredTopic& wanted) const;
+  void copy_acls(const Done& done);
+
+  const std::string name_;
+  MirrorSource& source_;
+  meta::MirrorRef mirror_;
+  std::map<std::string, int64_t> followed_ms_;          // of each topic's slowest partition
+  std::map<std::string, int64_t> earlier_followed_ms_;  // the same, when its settings were last compared
+  std::map<std::string, client::TopicInfo> topics_;
+  std::map<Uuid, Result<meta::ConfigValues>> settings_;  // by the topic id of the source
+  bool has_new_settings_ = false;
+  size_t passes_ = 0;
+  std::set<std::string> unfinished_;
+  std::map<std::string, std::string> problems_;
+};
+
+}  // namespace millrace::broker

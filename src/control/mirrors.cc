@@ -1,0 +1,188 @@
+// Changes of mirrors. The revisions fence a broker that acts on outdated metadata.
+#include <fmt/format.h>
+
+#include "control/controller.h"
+#include "control/draft.h"
+
+namespace millrace::control {
+namespace {
+
+constexpr size_t kMirrorsMax = 64;
+
+Error mirror_changed() {
+  return Error(ErrorCode::invalid_update_version, "The mirror has changed meanwhile; try again.");
+}
+
+class MirrorDecision {
+ public:
+  MirrorDecision(Controller& controller, const ChangeMirror& request, Draft& draft, Now now)
+      : controller_(controller), request_(request), draft_(draft), now_(now) {}
+
+  Status decide() {
+    if (request_.mirror)
+      TRY(request_.mirror->state ? put_mirror(*request_.mirror) : remove_mirror(request_.mirror->name));
+    for (const meta::MirroredTopicRecord& record : request_.topics)
+      TRY(record.state ? put_topic(record.name, *record.state) : remove_topic(record.name));
+    return {};
+  }
+
+ private:
+  const meta::Image& image() const { return draft_.image(); }
+
+  /// Adds the records of an ordinary request about one topic. It has not seen the draft, so no other topic may be in there.
+  template <class Reply, class List>
+  Status include(Decision<Reply> decision, List Reply::* results) {
+    if (request_.topics.size() > 1)
+      return Error(ErrorCode::invalid_request, "Only one topic can be changed at a time.");
+    for (const auto& result : decision.reply.*results) {
+      if (!result.outcome.ok()) return Error(result.outcome.error, result.outcome.message);
+    }
+    for (meta::Record& record : decision.records) draft_.add(std::move(record));
+    return {};
+  }
+
+  Status put_mirror(meta::MirrorRecord record) {
+    const meta::MirrorRef* found = image().mirrors().find(record.name);
+    const meta::Mirror before = found == nullptr ? meta::Mirror() : **found;
+    if (record.state->revision != before.revision) return mirror_changed();
+    if (found == nullptr && image().mirrors().size() >= kMirrorsMax)
+      return Error(ErrorCode::policy_violation,
+                   fmt::format("A cluster can have at most {} mirrors.", kMirrorsMax));
+    ++record.state->revision;
+    TRY_ASSIGN(record.state->acls,
+               request_.sets_acls ? copy_acls(before.acls, record.state->acls) : before.acls);
+    draft_.add(std::move(record));
+    return {};
+  }
+
+  /// Returns the ACLs that the mirror owns afterwards. One that a local administrator had added is never removed.
+  Result<std::set<security::Acl>> copy_acls(const std::set<security::Acl>& owned,
+                                            const std::set<security::Acl>& wanted) {
+    for (const security::Acl& acl : owned) {
+      if (!wanted.contains(acl) && image().acls().contains(acl))
+        draft_.add(meta::AclRecord{acl, /*removed=*/true});
+    }
+    std::set<security::Acl> now_owned;
+    for (const security::Acl& acl : wanted) {
+      TRY(security::check(acl));
+      const bool is_new = !image().acls().contains(acl);
+      if (is_new) draft_.add(meta::AclRecord{acl});
+      if (is_new || owned.contains(acl)) now_owned.insert(acl);
+    }
+    return now_owned;
+  }
+
+  Status remove_mirror(const std::string& name) {
+    std::vector<std::string> topics;
+    image().mirrored_topics().for_each([&](const std::string& topic, const meta::MirroredTopicRef& state) {
+      if (state->mirror == name) topics.push_back(topic);
+    });
+    for (const std::string& topic : topics) {
+      if (image().mirrored(topic) != nullptr)
+        return Error(ErrorCode::invalid_request,
+                     fmt::format("Topic '{}' is still a copy. To keep the topics, promote them or fail over. "
+                                 "To discard them, pause the mirror and delete them.",
+                                 topic));
+      draft_.add(meta::MirroredTopicRecord{topic});
+    }
+    draft_.add(meta::MirrorRecord{name});
+    return {};
+  }
+
+  Status put_topic(const std::string& name, meta::MirroredTopic state) {
+    const meta::MirroredTopicRef* found = image().mirrored_topics().find(name);
+    const meta::MirroredTopicRef before = found == nullptr ? nullptr : *found;
+    if (before ? state.revision != before->revision || state.id != before->id : state.revision != 0)
+      return mirror_changed();
+    if (before && !meta::may_become(before->phase, state.phase))
+      return Error(ErrorCode::invalid_request,
+                   fmt::format("Topic '{}' is {}.", name, name_of(before->phase)));
+    if (!before) TRY(create_topic(name, state));
+    if (before && image().mirrored(name) != nullptr) TRY(update_topic(name, *before, state));
+    ++state.revision;
+    if (!before || before->phase != state.phase) state.phase_revision = state.revision;
+    draft_.add(meta::MirroredTopicRecord{name, std::move(state)});
+    return {};
+  }
+
+  Status create_topic(const std::string& name, const meta::MirroredTopic& state) {
+    const meta::MirrorRef* mirror = image().mirrors().find(state.mirror);
+    if (mirror == nullptr || (*mirror)->phase != state.phase || state.id.is_zero() ||
+        image().topic(state.id) != nullptr)
+      return mirror_changed();
+    NewTopic topic;
+    topic.name = name;
+    topic.partitions = static_cast<int32_t>(request_.source_epochs.size());
+    for (const auto& [key, value] : state.settings) topic.configs.push_back({key, value});
+    TRY(include(controller_.handle(
+                    CreateTopics{{topic}}, [&] { return state.id; }, now_),
+                &CreateTopicsReply::topics));
+    return raise_epochs(state.id);
+  }
+
+  Status update_topic(const std::string& name, const meta::MirroredTopic& before,
+                      const meta::MirroredTopic& state) {
+    AlteredResource changes{{meta::ResourceType::topic, name}, {}};
+    for (const auto& [key, value] : before.settings) {
+      if (!state.settings.contains(key)) changes.alterations.push_back({key, AlterOp::remove, {}});
+    }
+    for (const auto& [key, value] : state.settings) {
+      if (!before.settings.contains(key) || before.settings.at(key) != value)
+        changes.alterations.push_back({key, AlterOp::set, value});
+    }
+    if (!changes.alterations.empty())
+      TRY(include(controller_.handle(IncrementalAlterConfigs{{changes}}, now_),
+                  &AlterConfigsReply::resources));
+    if (const size_t count = request_.source_epochs.size(); count > image().topic(name)->partitions.size()) {
+      const CreatePartitions more{.topics = {{name, static_cast<int32_t>(count), {}}},
+                                  .is_from_mirror = true};
+      TRY(include(controller_.handle(more, now_), &CreatePartitionsReply::topics));
+    }
+    return raise_epochs(state.id);
+  }
+
+  // Twice the gap, so that this is needed only once in a thousand elections of the source.
+  Status raise_epochs(const Uuid& topic) {
+    for (int32_t number = 0; const int32_t source_epoch : request_.source_epochs) {
+      const PartitionId id(number++);
+      if (source_epoch > INT32_MAX / 2)
+        return Error(ErrorCode::policy_violation, "The source has used up its leader epochs.");
+      meta::Partition partition = *image().partition(topic, id);
+      if (partition.leader == kNoBroker || partition.leader_epoch.v >= source_epoch + ChangeMirror::kEpochGap)
+        continue;
+      partition.leader_epoch = LeaderEpoch(source_epoch + 2 * ChangeMirror::kEpochGap);
+      ++partition.partition_epoch;
+      draft_.add(meta::PartitionRecord{topic, id, std::move(partition)});
+    }
+    return {};
+  }
+
+  Status remove_topic(const std::string& name) {
+    const meta::MirroredTopicRef* found = image().mirrored_topics().find(name);
+    if (found == nullptr || has_ended((*found)->phase)) return mirror_changed();
+    if (const meta::MirroredTopic* state = image().mirrored(name)) {
+      if (state->phase != meta::MirrorPhase::resyncing) return mirror_changed();
+      TRY(include(controller_.handle(DeleteTopics{{{std::nullopt, state->id}}}, now_),
+                  &DeleteTopicsReply::topics));
+    }
+    draft_.add(meta::MirroredTopicRecord{name});
+    return {};
+  }
+
+  Controller& controller_;
+  const ChangeMirror& request_;
+  Draft& draft_;
+  const Now now_;
+};
+
+}  // namespace
+
+Decision<ChangeMirrorReply> Controller::handle(const ChangeMirror& request, Now now) {
+  Draft draft(image_);
+  Decision<ChangeMirrorReply> decision;
+  decision.reply.outcome = Outcome::of(MirrorDecision(*this, request, draft, now).decide());
+  if (decision.reply.outcome.ok()) decision.records = draft.take();
+  return decision;
+}
+
+}  // namespace millrace::control

@@ -1,0 +1,61 @@
+#include "meta/mirror_state.h"
+
+#include "base/contains.h"
+#include "base/strings/text.h"
+#include "meta/config_view.h"
+#include "meta/options.h"
+
+namespace millrace::meta {
+
+std::string_view name_of(MirrorPhase phase) {
+  constexpr std::string_view kNames[] = {"following", "paused",       "stopped",  "resyncing",  "promoting",
+                                         "promoting", "failing over", "promoted", "failed over"};
+  const auto index = static_cast<size_t>(phase);
+  return index < std::size(kNames) ? kNames[index] : "not mirrored";
+}
+
+bool may_become(MirrorPhase from, MirrorPhase to) {
+  using enum MirrorPhase;
+  if (from == to) return true;
+  if (from == sealing || has_ended(from)) return from == sealing && to == failed_over;
+  switch (to) {
+    case following:
+    case stopped:
+    case sealing:
+      return true;
+    case paused:
+    case draining:
+      return from != stopped && from != resyncing;
+    case resyncing:
+      return from == stopped || from == paused;
+    case finishing:
+      return from == draining;
+    case promoted:
+      return from == finishing;
+    case failed_over:
+      break;
+  }
+  return false;
+}
+
+int64_t MirroredTopic::tombstone_lifetime_ms() const {
+  const auto lifetime = settings.find("delete.retention.ms");
+  return lifetime == settings.end() ? 0 : parse_integer(lifetime->second).value_or(0);
+}
+
+SettingFate fate_of_setting(std::string_view key, std::string_view value, int8_t source) {
+  // Another default here would delete records that the source still has.
+  constexpr auto kAlsoAsDefault = std::to_array<std::string_view>(
+      {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"});
+  const auto origin = static_cast<ConfigSource>(source);
+  const bool is_of_cluster = key.ends_with(".replicas") || key.starts_with("unclean.") ||
+                             key.starts_with("remote.") || key.starts_with("local.");
+  if (is_of_cluster || (origin == ConfigSource::default_config && !contains(kAlsoAsDefault, key)))
+    return SettingFate::local;
+  const OptionDef* option = find_topic_option(key);
+  if (option != nullptr && check_option_value(*option, value).ok()) return SettingFate::copied;
+  return option != nullptr || origin == ConfigSource::dynamic_topic ? SettingFate::unsupported
+                                                                    : SettingFate::local;
+}
+
+}  // namespace millrace::meta

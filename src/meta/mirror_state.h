@@ -1,0 +1,96 @@
+// Mirrors and their topics, as the metadata log has them. docs/internals/mirrors.md has the design.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/uuid.h"
+#include "security/acls/acl.h"
+
+namespace millrace::meta {
+
+/// The numbers are stored.
+enum class MirrorPhase : int8_t {
+  following,
+  paused,
+  stopped,    ///< the source no longer continues the copy
+  resyncing,  ///< the copy is deleted as soon as the source has the topic
+  draining,   ///< a promotion waits until the source is quiet
+  finishing,  ///< nothing is appended, while the ends and the groups are compared for the last time
+  sealing,    ///< a failover waits until the leaders have aborted the open transactions
+  promoted,
+  failed_over,
+};
+
+/// The word that users see.
+std::string_view name_of(MirrorPhase phase);
+inline bool copies_records(MirrorPhase phase) {
+  return phase == MirrorPhase::following || phase == MirrorPhase::draining;
+}
+inline bool is_promoting(MirrorPhase phase) {
+  return phase == MirrorPhase::draining || phase == MirrorPhase::finishing;
+}
+/// Whether the topic has become an ordinary one.
+inline bool has_ended(MirrorPhase phase) {
+  return phase >= MirrorPhase::promoted;
+}
+/// Whether a topic may go directly from one phase to the other.
+bool may_become(MirrorPhase from, MirrorPhase to);
+
+struct Mirror {
+  int64_t revision = 0;  ///< grows with each change
+  std::string bootstrap{};
+  std::string secrets{};  ///< the name of a file in mirror.secrets.dir, or empty
+  std::string source_cluster{};
+  std::string topics{};  ///< these two are regular expressions
+  std::string groups{};
+  bool copies_acls = false;
+  bool follows_start = true;
+  int64_t bytes_per_second = 0;  ///< for each broker; 0: no limit
+  /// That of the last command for all topics. New topics and ACLs are copied only if copies_records(phase).
+  MirrorPhase phase = MirrorPhase::following;
+  std::set<security::Acl> acls{};  ///< those that this mirror has added, and so may remove
+  bool operator==(const Mirror&) const = default;
+};
+
+struct MirroredTopic {
+  int64_t revision = 0;
+  int64_t phase_revision = 0;  ///< the revision in which `phase` began
+  std::string mirror{};
+  Uuid id{};  ///< of the local topic, which may have been deleted since
+  Uuid source_id{};
+  MirrorPhase phase = MirrorPhase::following;
+  std::string problem{};
+  /// As last copied, so that a local change lasts until the source changes the same key.
+  std::map<std::string, std::string, std::less<>> settings{};
+  /// The copy has all that the source had at this wall time, or began then. Renewed only as often as tombstone_lifetime_ms() needs.
+  int64_t followed_ms = 0;
+  bool accepts_compaction = false;  ///< the user has accepted that tombstones may be missing
+  std::vector<int64_t> ends{};      ///< the end offsets of the partitions at the promotion
+  bool operator==(const MirroredTopic&) const = default;
+
+  /// How long the source keeps tombstones and transaction markers, if it compacts the topic now or later.
+  int64_t tombstone_lifetime_ms() const;
+};
+
+using MirrorRef = std::shared_ptr<const Mirror>;
+using MirroredTopicRef = std::shared_ptr<const MirroredTopic>;
+
+/// Names with two leading underscores belong to the brokers of the source.
+inline bool can_be_mirrored(std::string_view topic) {
+  return !topic.starts_with("__");
+}
+
+enum class SettingFate : uint8_t {
+  copied,
+  local,        ///< the new cluster decides, as for replication and tiered storage
+  unsupported,  ///< Millrace has no such key, or rejects the value
+};
+/// `source` is the ConfigSource of the value in the source cluster (KIP-226).
+SettingFate fate_of_setting(std::string_view key, std::string_view value, int8_t source);
+
+}  // namespace millrace::meta

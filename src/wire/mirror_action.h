@@ -1,0 +1,29 @@
+// The actions of Millrace's Mirror request (proto/kafka/mirror.schema).
+//
+// `Topics` and `Groups` are regular expressions. Except in `create`, an empty `Topics` means the whole mirror, including the topics
+// that its source gets later. Only `status` and `report` return mirrors, and they take an empty `Name` for all of them.
+//
+// In a response, `Phase` is a meta::MirrorPhase, or -1 for a topic of the source that cannot be mirrored. A topic lists all its
+// partitions in their order; `LeaderEpoch` is -1 if the leader has not reported. `End` is the high watermark, and `SourceEnd` the last
+// known one of the source, or -1. `IsSettled` says that the leader has done all that the phase asks of it. `Aborted` counts the
+// transactions that a failover has ended.
+#pragma once
+
+#include <cstdint>
+
+namespace millrace {
+
+enum class MirrorAction : int8_t {
+  status,
+  report,  ///< as `status`, but only what this broker knows
+  create,
+  alter,  ///< changes `Source`, `Secrets`, `Topics`, `Groups` and `BytesPerSecond`, as far as they are set
+  remove,
+  pause,
+  resume,  ///< takes `AcceptsCompaction`
+  promote,
+  failover,
+  resync,
+};
+
+}  // namespace millrace
