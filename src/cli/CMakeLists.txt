@@ -12,4 +12,4 @@ millrace_cold(millrace_cli_options)
 millrace_module(cli HOT perf/ EXCLUDE ^sql/ ^command_line /options.cc
   SOURCES $<TARGET_OBJECTS:millrace_cli_sql> $<TARGET_OBJECTS:millrace_cli_options>
   DEPS base io wire link record log meta raft ledger client check net blocking serde http registry sql connect search
-  PRIVATE_LIBS yaml::yaml ZLIB::ZLIB OpenSSL::Crypto nlohmann_json::nlohmann_json fmt::fmt)
+  PRIVATE_LIBS re2::re2 yaml::yaml ZLIB::ZLIB OpenSSL::Crypto nlohmann_json::nlohmann_json fmt::fmt)

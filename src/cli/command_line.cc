@@ -96,6 +96,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_dump(*table);
   add_monitoring(*table);
   add_store(*table);
+  add_mirror(*table);
   add_verify(*table);
   add_disk(*table);
   add_perf(*table);

@@ -236,6 +236,7 @@ void add_disk(CommandTable& table);
 void add_connect(CommandTable& table);     // connect/
 void add_monitoring(CommandTable& table);  // monitoring/
 void add_store(CommandTable& table);       // store/; after add_topic()
+void add_mirror(CommandTable& table);      // mirror/
 void add_manifest(CommandTable& table);    // manifest/
 void add_perf(CommandTable& table);        // perf/
 void add_profile(CommandTable& table);     // profiles/
