@@ -11,6 +11,11 @@ if(TARGET millrace_sim)
   add_executable(millrace-scale-sim EXCLUDE_FROM_ALL scale/large_cluster.cc scale/main.cc)
   target_link_libraries(millrace-scale-sim PRIVATE millrace_sim millrace_warnings)
   add_dependencies(programs millrace-scale-sim)
+
+  add_executable(millrace-mirror-sim EXCLUDE_FROM_ALL mirror/main.cc mirror/two_clusters.cc)
+  target_link_libraries(millrace-mirror-sim PRIVATE millrace_sim millrace_warnings)
+  millrace_cold(millrace-mirror-sim)
+  add_dependencies(programs millrace-mirror-sim)
 endif()
 
 # Not in the sanitizer build: AddressSanitizer does not follow its fibers.

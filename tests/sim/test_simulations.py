@@ -9,7 +9,7 @@ from runner.groups import commit_number
 
 FAILED_BEFORE = ("--listed", "tests/sim/failed_seeds.txt")
 STORAGE, CLUSTER, STREAMS = "millrace-storage-sim", "millrace-sim", "millrace-streams-sim"
-SCALE = "millrace-scale-sim"
+SCALE, MIRROR = "millrace-scale-sim", "millrace-mirror-sim"
 BLOCKS = 20  # a long run is cut into so many tests, so that CI can run some of them
 PLANTS = sorted(ROOT.glob("tests/sim/plants/*/*.patch"))
 SHORT_PLANTS = PLANTS[commit_number() % 8 :: 8]  # each commit tries another eighth
@@ -35,6 +35,11 @@ def test_cluster_simulation(seed):
 @pytest.mark.builds(STREAMS)
 def test_streams_simulation(seed):
     simulate(STREAMS, seed, 500, *FAILED_BEFORE)
+
+
+@pytest.mark.builds(MIRROR)
+def test_mirror_simulation(seed):
+    simulate(MIRROR, seed, 40, *FAILED_BEFORE)
 
 
 def scale_figures(*options):
