@@ -20,6 +20,22 @@ groups:
           summary: "{{ $labels.instance }} has suspended retention and compaction, so disks may fill."
           description: "Its clock disagrees with the other nodes, or the brokers have different defaults. /health says which."
 
+      - alert: MillraceMirrorFailing
+        expr: millrace_mirror_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} does not copy everything."
+          description: "`millrace mirror status` says why."
+
+      - alert: MillraceMirrorLag
+        expr: millrace_mirror_lag_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.topic }} is more than 15 minutes behind its source."
+          description: "A failover would lose these records. Check the mirror's throttle, and whether it is paused."
+
       - alert: MillraceTieringFailing
         expr: millrace_tier_failing > 0
         for: 5m

@@ -24,6 +24,7 @@ from lib.clusters.monitored import (
 )
 from lib.faults.shimmed import EIO, Shimmed, WrongClock
 from lib.harness import Broker, assert_becomes, batch, eventually, poll_until
+from lib.mirrors import Mirror
 from lib.pipelines.connect import Connect, produce
 from lib.platform.sql_client import SqlServer, start_sql_platform
 from lib.services import Service, millrace, with_services
@@ -160,6 +161,12 @@ def object_store(job, broker):
             once=lambda: broker.store.rename(broker.folder / "away"),
             repeat=lambda: c.produce("t", batch([b"x"])),
         )
+    with Broker(broker.folder, "source") as source:
+        source.start().connect().create_topic("copied")
+        mirror = Mirror(broker.servers)
+        mirror("create", "--source", f"127.0.0.1:{source.port}")
+        mirror.await_copy("copied")
+        job.fires("MirrorFailing", "MirrorLag", once=source.kill)
 
 
 def security(job, broker):

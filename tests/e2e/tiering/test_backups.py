@@ -65,7 +65,7 @@ def test_a_deleted_topic_comes_back(folder):
 def test_a_cluster_without_topics_is_not_restored(folder):
     with backed_up(folder, name="wrong") as wrong, backed_up(folder, name="new") as new:
         wrong.rows("backup", "now")
-        name = wrong.tool("backup", "list").stderr.split()[-1]
+        (name,) = (row["folder"] for row in wrong.rows("backup", "clusters") if row["note"] == "this cluster")
         assert (wrong.store / name).is_dir()
         restored = new.tool("backup", "restore", "--from", name)
         assert restored.returncode != 0 and "has no topics" in restored.stderr

@@ -14,7 +14,7 @@ from lib.harness import BINARY, assert_becomes, eventually, pause
 from lib.pipelines.connect import STRINGS, Worker, produce
 from lib.platform.sql_deployment import COUNT, PATIENCE, QUICK, Deployment
 from lib.services import Service
-from lib.tiering import ON_REQUEST, TieredBroker, read
+from lib.tiering import ON_REQUEST, TieredBroker, read, write
 
 pytestmark = pytest.mark.tiering
 
@@ -107,6 +107,7 @@ def test_schemas_are_not_restored_into_a_cluster_that_has_given_out_ids(folder, 
     broker.start()
     with Service(folder, "registry", broker.servers) as registry:
         register(registry.start(), "early")
+        write(broker.servers, "t", 1)
     assert broker.tool("topic", "delete", "_schemas", "--yes").returncode == 0
     assert "may remember schema ids" in broker.tool("backup", "restore", "--from", lost.name).stderr
 

@@ -16,10 +16,12 @@ CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qk"
 
 
 class Kafka:
-    """Apache Kafka: broker and controller in one process; the directory outlives it."""
+    """Apache Kafka: broker and controller in one process; the directory outlives it.
 
-    def __init__(self, folder):
-        self.folder = pathlib.Path(folder)
+    With `first`, it is only a broker, in the cluster of that one. Each needs its own folder and `number`."""
+
+    def __init__(self, folder, settings=(), first=None, number=1):
+        self.folder, self.first = pathlib.Path(folder), first
         self.port, self.controller_port = free_ports(2)
         self.directory = self.folder / "kafka-data"
         self.log_path = self.folder / "kafka.log"
@@ -42,11 +44,18 @@ group.initial.rebalance.delay.ms=0
 log.cleaner.backoff.ms=500
 log.segment.delete.delay.ms=500
 """)
+        self.servers = f"127.0.0.1:{self.port}"
+        if first:
+            quorum = f"controller.quorum.bootstrap.servers=127.0.0.1:{first.controller_port}"
+            settings = [*settings, "process.roles=broker", f"node.id={number}", f"listeners=PLAINTEXT://{self.servers}", quorum]
+        with self.properties.open("a") as file:
+            print(*settings, sep="\n", file=file)
         self.process = None
 
     def format(self):
+        quorum = "--no-initial-controllers" if self.first else "--standalone"
         subprocess.run(
-            [*JAVA, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.properties, "--standalone"],
+            [*JAVA, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.properties, quorum],
             check=True,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,

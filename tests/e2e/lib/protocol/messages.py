@@ -1,5 +1,5 @@
 """Any request of Kafka's protocol in any version, encoded from proto/kafka/*.schema, for tests of behaviour across many APIs.
-(scripts/check/messages compares those files with Kafka's own.) Tagged fields are not sent.
+(scripts/check/messages compares those files with Kafka's own.) Of the tagged fields, only numbers are sent.
 
     ask(connection, "ListOffsets", 7, Topics=[{"Name": "orders", "Partitions": [{"Timestamp": -1}]}])
 """
@@ -114,7 +114,16 @@ class Codec:
                 out += b"\xff" if v is None else b"\x01" + self.write(f.kind, v)
             else:
                 out += self.write(f.kind, v)
-        return out + b"\0" * self.flexible
+        tagged = [
+            f
+            for f in self.structs[kind]
+            if f.tag and f.name in value and f.kind in FORMATS and not f.is_array and within(f.versions, self.version)
+        ]
+        out += unsigned(len(tagged)) if self.flexible else b""
+        for f in tagged:
+            data = self.write(f.kind, value[f.name])
+            out += unsigned(int(f.tag)) + unsigned(len(data)) + data
+        return out
 
     def read(self, kind, r):
         if kind in FORMATS:

@@ -1,0 +1,235 @@
+"""Mirrors between two single Millrace brokers."""
+
+import shutil
+import time
+
+import pytest
+from confluent_kafka import Consumer, Producer
+
+from lib.certificates import Authority
+from lib.harness import Broker, assert_becomes, batch, eventually
+from lib.mirrors import ONE_PARTITION_EACH, Mirror, millrace
+from lib.protocol import authorization_rows as rights
+from lib.protocol import users
+from lib.protocol.messages import ask, found
+from lib.services import Service
+from lib.tiering import EARLIEST, ON_REQUEST, TieredBroker, offset, read, write
+
+POLICY_VIOLATION, CLUSTER_AUTHORIZATION_FAILED, INVALID_UPDATE_VERSION = 44, 31, 95
+
+
+class Side(Broker):
+    def __init__(self, folder, name, *settings):
+        super().__init__(folder, name, settings=[*ONE_PARTITION_EACH, *settings])
+        self.servers = f"127.0.0.1:{self.port}"
+
+    def tool(self, *words):
+        return millrace(*words, "-b", self.servers)
+
+
+@pytest.fixture
+def source(folder):
+    with Side(folder, "source") as broker:
+        assert broker.start().connect().create_topic("t", configs={"retention.ms": "-1"}) == 0
+        yield broker
+
+
+@pytest.fixture
+def target(folder):
+    with Side(folder, "target", f"mirror.secrets.dir={folder}") as broker:
+        yield broker.start()
+
+
+@pytest.fixture
+def mirror(source, target):
+    created = Mirror(target.servers)
+    created("create", "--source", source.servers)
+    created.await_copy("t")
+    return created
+
+
+def test_a_promotion_keeps_offsets_groups_and_producers(source, target, mirror):
+    old, new = source.connect(), target.connect()
+    last = batch([b"a", b"b"], producer=(*old.init_producer()[1:], 0))
+    assert old.produce("t", last)[:2] == (0, 0)
+    eventually(lambda: old.find_coordinator("g") == 0)
+    assert old.commit_offset("g", "t", 1, "note") == 0 == old.create_topic("late")
+    assert new.produce("t", batch([b"early"]))[0] == POLICY_VIOLATION
+    assert "is still a copy" in mirror.attempt("delete").stderr
+
+    assert {row["topic"]: row["state"] for row in mirror("promote", "--timeout", 60)} == {"t": "promoted", "late": "promoted"}
+    assert new.fetch("t", 0)["records"] == old.fetch("t", 0)["records"]
+    assert new.produce("t", last)[:2] == (0, 0), "a retry is recognized"
+    assert new.produce("t", batch([b"c"]))[:2] == (0, 2)
+
+    (topic,) = ask(new, "Metadata", 12, Topics=[{"Name": "t"}])["Topics"]
+    late = {"TopicId": topic["TopicId"], "MirrorPhaseRevision": 1, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 0}]}
+    assert list(found(ask(new, "OffsetCommit", 10, GroupId="g", Topics=[late]), "ErrorCode")) == [INVALID_UPDATE_VERSION]
+    assert new.committed_offset("g", "t") == (0, 1, "note")
+
+    old.produce("t", batch([b"forgotten"]))
+    mirror.await_problem("t", "promoted", "they begin at offset 2")
+    assert "the logs differ at offset 2" in mirror.attempt("verify").stdout
+    mirror("delete")
+    assert read(target.servers, "t") == [b"a", b"b", b"c"]
+
+
+def test_a_failover_aborts_open_transactions_and_forgets_producers(source, target, mirror):
+    identity = source.connect().init_producer()[1:]
+    assert source.connect().produce("t", batch([b"a"], producer=(*identity, 0)))[0] == 0
+    producer = Producer({"bootstrap.servers": source.servers, "transactional.id": "x", "log_level": 0})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("t", b"open")
+    producer.flush()
+    eventually(lambda: target.connect().fetch("t", 0)["high"] == 2)
+    source.kill()
+    target.kill()
+    target.start()
+    assert [row["aborted_transactions"] for row in mirror("failover", "--timeout", 60)] == [1]
+    assert target.connect().produce("t", batch([b"b"], producer=(*identity, 7)))[0] == 0
+    assert read(target.servers, "t") == [b"a", b"b"]
+
+
+@pytest.mark.mirror
+def test_partitions_and_settings_follow_but_nothing_of_another_cluster(source, target, mirror):
+    def description():
+        return target.tool("topic", "describe", "t", "--json").stdout
+
+    def add_partition(side):
+        answer = ask(
+            side.connect(), "CreatePartitions", 3, TimeoutMs=5000, Topics=[{"Name": "t", "Count": 2, "Assignments": None}]
+        )
+        return answer["Results"][0]["ErrorCode"]
+
+    values = write(source.servers, "t", 10)
+    assert add_partition(target) == POLICY_VIOLATION and add_partition(source) == 0
+    assert source.connect().alter_config("t", {"retention.ms": "987654321"}) == 0
+    assert target.connect().create_topic("taken") == 0 == source.connect().create_topic("taken")
+    eventually(lambda: "987654321" in description() and mirror.row("t")["partitions"] == 2, 30, 0.2)
+    mirror.await_problem("taken", "not mirrored", "already has a topic")
+    assert "taken is not mirrored" in mirror.attempt("promote").stderr
+    mirror("resume")
+
+    source.kill()
+    shutil.rmtree(source.directory)
+    assert source.start().connect().create_topic("t", configs={"retention.ms": "1"}) == 0
+    mirror.await_problem("t", "following", "the source is now the cluster")
+    eventually(lambda: 'millrace_mirror_failing{mirror="m"} 1' in target.get("/metrics")[1], 30)
+    assert read(target.servers, "t") == values and "987654321" in description()
+
+
+@pytest.mark.mirror
+def test_the_throttle_holds_records_back_until_it_is_removed(source, target, mirror):
+    mirror("alter", "--throttle", 1000)
+    time.sleep(1)  # for the fetch that is under way
+    values = write(source.servers, "t", 50, 100_000)
+    time.sleep(2)
+    assert len(read(target.servers, "t")) < len(values)
+    mirror("alter", "--throttle", 0)
+    assert_becomes(lambda: read(target.servers, "t") == values, True, "all records are copied")
+
+
+@pytest.mark.mirror
+def test_a_registry_serves_mirrored_schemas_and_continues_their_ids(folder, source, target, mirror):
+    def register(registry, kind):
+        return registry.http.post(f"/subjects/{kind}/versions", {"schema": f'"{kind}"'})
+
+    with Service(folder, "registry", source.servers, name="old") as old, Service(folder, "registry", target.servers) as new:
+        assert register(old.start(), "int")[1]["id"] == 1
+        old.stop()
+        mirror.await_copy("_schemas")
+        assert register(new.start(), "int")[1]["id"] == 1 and register(new, "long")[0] != 200
+        mirror("promote", "--timeout", 60)
+        assert_becomes(lambda: register(new, "long")[1].get("id"), 2, "the next id")
+
+
+@pytest.mark.mirror
+def test_a_source_with_tls(folder, target):
+    authority = Authority(folder)
+    with Side(folder, "source", *authority.settings(authority.issue("source"))) as source:
+        source.settings[0] = source.settings[0].replace("PLAINTEXT", "SSL")
+        source.tls = authority.client()
+        assert source.start().connect().create_topic("t") == 0 == source.connect().produce("t", batch([b"a"]))[0]
+        secrets = folder / "old.properties"
+        secrets.write_text("\n".join([f"bootstrap.servers={source.servers}", "security.protocol=SSL", *authority.settings()]))
+        mirror = Mirror(target.servers)
+        assert "cannot be used" in mirror.attempt("create", "--source", source.servers).stderr
+        assert "must have bootstrap.servers" in mirror.attempt("create", "--source", target.servers, "--secrets", "old").stderr
+        mirror("create", "--source", source.servers, "--secrets", "old")
+        mirror.await_copy("t")
+        assert mirror("verify", "--source-config", secrets)[0]["equal_batches"] == 1
+
+
+@pytest.mark.mirror
+def test_logins_and_acls(folder):
+    def names(c):
+        return sorted(found(ask(c, "DescribeAcls", 3, **users.ALL_ACLS), "ResourceName"))
+
+    def allow(c, topic):
+        ask(c, "CreateAcls", 3, Creations=[rights.acl(rights.Need(rights.TOPIC, topic, rights.READ))])
+
+    secured = users.secured(folder, "admin=admin-password\nann=ann-password\n")
+    with Side(folder, "source", *secured) as source, Side(folder, "target", *secured, f"mirror.secrets.dir={folder}") as target:
+        old, new = users.session(source.start(), "admin"), users.session(target.start(), "admin")
+        ann = users.session(target, "ann")
+        assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(10)} == {
+            CLUSTER_AUTHORIZATION_FAILED
+        }
+        login = [
+            "security.protocol=SASL_PLAINTEXT",
+            "sasl.mechanisms=SCRAM-SHA-256",
+            "sasl.username=admin",
+            "sasl.password=admin-password",
+        ]
+        (folder / "old.properties").write_text("\n".join([f"bootstrap.servers={source.servers}", *login]))
+        for c, topic in (old, "copied"), (old, "both"), (new, "both"):
+            allow(c, topic)
+        assert old.create_topic("copied") == 0 == old.produce("copied", batch([b"a"]))[0]
+        eventually(lambda: old.find_coordinator("g") == 0)
+        assert old.commit_offset("g", "copied", 1) == 0
+        Mirror(target.servers, "--command-config", folder / "old.properties")(
+            "create", "--source", source.servers, "--secrets", "old", "--acls"
+        )
+        eventually(lambda: ann.fetch("copied", 0)["records"], 30)
+        assert_becomes(lambda: new.committed_offset("g", "copied"), (0, 1, ""), "the group's offset")
+        ask(old, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
+        assert_becomes(lambda: names(new), ["both"], "the ACLs")
+
+
+@pytest.mark.mirror
+@pytest.mark.parametrize("keeps", [False, True])
+def test_only_the_source_deletes_records_and_no_backup_has_the_copy(folder, source, keeps):
+    assert source.connect().alter_config("t", {"retention.ms": "1"}) == 0  # its first check comes later
+    values = write(source.servers, "t", 3)
+    with TieredBroker(folder, ON_REQUEST) as target:
+        mirror = Mirror(target.start().servers)
+        mirror("create", "--source", source.servers, *["--keep-deleted"] * keeps)
+        mirror.await_copy("t")
+        assert source.connect().alter_config("t", {"retention.ms": "-1"}) == 0
+        deletion = {"TimeoutMs": 5000, "Topics": [{"Name": "t", "Partitions": [{"PartitionIndex": 0, "Offset": 2}]}]}
+        assert list(found(ask(target.connect(), "DeleteRecords", 2, **deletion), "ErrorCode")) == [POLICY_VIOLATION]
+        time.sleep(2)
+        assert read(target.servers, "t") == values
+        ask(source.connect(), "DeleteRecords", 2, **deletion)
+        time.sleep(2)
+        assert_becomes(lambda: offset(target, "t", EARLIEST), 0 if keeps else 2, "the start of the copy")
+        target.rows("backup", "now")
+        assert [row["result"] for row in target.rows("backup", "verify") if row["topic"] == "t"] == [
+            "empty: it was not backed up"
+        ]
+
+
+@pytest.mark.mirror
+def test_a_promotion_waits_for_a_group_that_would_repeat_records(source, target, mirror):
+    write(source.servers, "t", 3)
+    assert target.connect().create_topic("own") == 0
+    member = Consumer({"bootstrap.servers": target.servers, "group.id": "g"})
+    member.subscribe(["own"])
+    eventually(lambda: member.poll(0.1) or member.assignment(), 30)
+    eventually(lambda: source.connect().find_coordinator("g") == 0)
+    assert source.connect().commit_offset("g", "t", 2) == 0
+    assert "stop its consumers in both clusters" in mirror.attempt("promote", "--timeout", 8).stderr
+    member.close()
+    mirror("promote", "--timeout", 60)
+    assert target.connect().committed_offset("g", "t") == (0, 2, "")
