@@ -4,8 +4,10 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 
 #include "base/bytes.h"
+#include "net/jks.h"
 
 namespace millrace::net {
 namespace {
@@ -60,14 +62,10 @@ Result<KeyStore> parse_pem(std::string_view text, std::string password) {
   return store;
 }
 
-Result<KeyStore> parse_pkcs12(const std::string& content, const std::string& password) {
-  if (content.starts_with("\xfe\xed\xfe\xed") || content.starts_with("\xce\xce\xce\xce")) {
-    return bad_store(
-        "Java's JKS format is not supported; convert the file with: keytool -importkeystore "
-        "-srckeystore OLD.jks -destkeystore NEW.p12 -deststoretype PKCS12");
-  }
+/// The error is unsupported_version if the content cannot be decrypted with the algorithms that are loaded.
+Result<KeyStore> open_pkcs12(const std::string& content, const std::string& password) {
   const std::shared_ptr<PKCS12> file(d2i_PKCS12_bio(bio_of(content).get(), nullptr), PKCS12_free);
-  if (file == nullptr) return bad_store("the content is neither PEM nor PKCS12");
+  if (file == nullptr) return bad_store("the content is not PEM, PKCS12 or JKS");
   EVP_PKEY* key = nullptr;
   X509* own = nullptr;
   STACK_OF(X509)* others = nullptr;
@@ -80,9 +78,46 @@ Result<KeyStore> parse_pkcs12(const std::string& content, const std::string& pas
   if (opened) return store;
   if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE)
     return bad_store("the password of this PKCS12 file is wrong or missing");
-  return bad_store(
-      "cannot decrypt this PKCS12 file (" + take_openssl_error() +
-      "); if an old tool made it, convert it with: openssl pkcs12 -legacy -in OLD.p12 -out NEW.pem");
+  return Error(ErrorCode::unsupported_version, "cannot decrypt this PKCS12 file: " + take_openssl_error());
+}
+
+// Java 8 and OpenSSL 1 encrypt the certificates with RC2, which only OpenSSL's legacy provider has. It is loaded into a context
+// of its own, so that TLS never gets its algorithms. The result passes through PEM to leave that context.
+Result<KeyStore> parse_pkcs12(const std::string& content, const std::string& password) {
+  Result<KeyStore> store = open_pkcs12(content, password);
+  if (store.code() != ErrorCode::unsupported_version) return store;
+  const std::shared_ptr<OSSL_LIB_CTX> context(OSSL_LIB_CTX_new(), OSSL_LIB_CTX_free);
+  if (context == nullptr) return store;
+  using Provider = std::unique_ptr<OSSL_PROVIDER, decltype(&OSSL_PROVIDER_unload)>;
+  const Provider usual(OSSL_PROVIDER_load(context.get(), "default"), OSSL_PROVIDER_unload);
+  const Provider legacy(OSSL_PROVIDER_load(context.get(), "legacy"), OSSL_PROVIDER_unload);
+  if (legacy == nullptr)
+    return bad_store(store.error().message + "; OpenSSL's legacy provider is not installed");
+  OSSL_LIB_CTX* before = OSSL_LIB_CTX_set0_default(context.get());  // for this thread only
+  const Result<std::string> pem = [&]() -> Result<std::string> {
+    TRY_ASSIGN(const KeyStore opened, open_pkcs12(content, password));
+    return to_pem(opened);
+  }();
+  OSSL_LIB_CTX_set0_default(before);
+  TRY(pem);
+  return parse_pem(*pem, "");
+}
+
+Result<KeyStore> parse_pem_or_pkcs12(const std::string& content, const std::string& password) {
+  if (content.starts_with("\xce\xce\xce\xce")) {
+    return bad_store(
+        "Java's JCEKS format is not supported; convert the file with: keytool -importkeystore "
+        "-srckeystore OLD.jceks -srcstoretype JCEKS -destkeystore NEW.p12 -deststoretype PKCS12");
+  }
+  return content.find(kPemBegin) != std::string::npos ? parse_pem(content, password)
+                                                      : parse_pkcs12(content, password);
+}
+
+Result<KeyStore> checked_store(const std::string& name, Result<KeyStore> store) {
+  ERR_clear_error();
+  if (!store.ok()) return bad_store(name + ": " + store.error().message);
+  if (store->certificates.empty()) return bad_store(name + ": there is no certificate");
+  return store;
 }
 
 /// The attributes that have a keyword in RFC 2253; nullptr for others.
@@ -139,13 +174,19 @@ std::string attribute_text(const X509_NAME_ENTRY* entry) {
 }  // namespace
 
 Result<KeyStore> parse_key_store(const std::string& name, const std::string& content,
-                                 const std::string& password) {
-  Result<KeyStore> store = content.find(kPemBegin) != std::string::npos ? parse_pem(content, password)
-                                                                        : parse_pkcs12(content, password);
-  ERR_clear_error();
-  if (!store.ok()) return bad_store(name + ": " + store.error().message);
-  if (store->certificates.empty()) return bad_store(name + ": there is no certificate");
-  return store;
+                                 const std::string& store_password, const std::string& key_password) {
+  if (is_jks(content))
+    return checked_store(
+        name, key_in_jks(content, store_password, key_password.empty() ? store_password : key_password));
+  Result<KeyStore> store = parse_pem_or_pkcs12(content, store_password);
+  if (!store.ok() && !key_password.empty()) store = parse_pem_or_pkcs12(content, key_password);
+  return checked_store(name, std::move(store));
+}
+
+Result<KeyStore> parse_trust_store(const std::string& name, const std::string& content,
+                                   const std::string& password) {
+  return checked_store(
+      name, is_jks(content) ? trusted_in_jks(content, password) : parse_pem_or_pkcs12(content, password));
 }
 
 std::string to_pem(const KeyStore& store) {

@@ -1,4 +1,4 @@
-// Reads private keys and certificates from PEM (RFC 7468) and PKCS12 (RFC 7292). For use inside `net` only.
+// Reads private keys and certificates from PEM (RFC 7468), PKCS12 (RFC 7292) and JKS. For use inside `net` only.
 #pragma once
 
 #include <openssl/types.h>
@@ -16,10 +16,13 @@ struct KeyStore {
   std::vector<std::shared_ptr<X509>> certificates;  // at least one; the key's certificate is the first
 };
 
-/// `password` opens a PKCS12 file or an encrypted PEM key. PEM may have blanks in place of its line ends, or
+/// Either password may open a PKCS12 file or an encrypted key. PEM may have blanks in place of its line ends, or
 /// none, as in a properties file. Error: invalid_config, with a message that starts with `name`.
 Result<KeyStore> parse_key_store(const std::string& name, const std::string& content,
-                                 const std::string& password);
+                                 const std::string& store_password, const std::string& key_password);
+/// The same for trusted certificates. The keys in a JKS file are not decrypted.
+Result<KeyStore> parse_trust_store(const std::string& name, const std::string& content,
+                                   const std::string& password);
 
 /// The key is not encrypted.
 std::string to_pem(const KeyStore& store);

@@ -75,10 +75,8 @@ Status set_own_certificate(TlsSetup& setup, TlsRole role) {
   const security::TlsConfig& config = setup.config;
   const std::string& file = config.key_location.empty() ? config.keystore_location : config.key_location;
   const std::string name = file.empty() ? "ssl.keystore.key" : file;
-  Result<KeyStore> store = parse_key_store(name, setup.own_bytes, config.keystore_password);
-  if (!store.ok() && !config.key_password.empty())
-    store = parse_key_store(name, setup.own_bytes, config.key_password);
-  TRY_ASSIGN(setup.own, std::move(store));
+  TRY_ASSIGN(setup.own,
+             parse_key_store(name, setup.own_bytes, config.keystore_password, config.key_password));
   if (setup.own.key == nullptr) return bad_tls(name + ": there is no private key");
   const auto& chain = setup.own.certificates;
   SSL_CTX* openssl = setup.openssl.get();
@@ -105,7 +103,7 @@ Status set_trust(TlsSetup& setup, TlsRole role) {
   }
   const std::string name =
       config.truststore_location.empty() ? "ssl.truststore.certificates" : config.truststore_location;
-  TRY_ASSIGN(setup.trusted, parse_key_store(name, setup.trusted_bytes, config.truststore_password));
+  TRY_ASSIGN(setup.trusted, parse_trust_store(name, setup.trusted_bytes, config.truststore_password));
   for (const auto& certificate : setup.trusted.certificates) {
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(openssl), certificate.get()) != 1 ||
         (server && SSL_CTX_add_client_CA(openssl, certificate.get()) != 1)) {

@@ -15,7 +15,7 @@ namespace millrace::security {
 /// Whether a server asks clients for a certificate. A certificate that a client sends is always verified.
 enum class ClientAuth : uint8_t { none, requested, required };
 
-/// An empty text means "not set". The format of a file, PEM or PKCS12, is recognized by its content.
+/// An empty text means "not set". The format of a file, PEM, PKCS12 or JKS, is recognized by its content.
 struct TlsConfig {
   // The own private key and certificate chain: in one file, in two PEM files, or as PEM text.
   std::string keystore_location{};

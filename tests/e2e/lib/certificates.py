@@ -16,9 +16,20 @@ class Identity:
         self.key, self.certificate, self.keystore = (pathlib.Path(folder) / f"{name}.{end}" for end in ("key", "crt", "pem"))
         openssl("genpkey", "-out", self.key, "-algorithm", *(["RSA"] if rsa else ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"]))
 
-    def pkcs12(self, password):
+    def pkcs12(self, password, *options):
         path = self.key.with_suffix(".p12")
-        openssl("pkcs12", "-export", "-in", self.keystore, "-out", path, "-passout", "stdin", given=password.encode() + b"\n")
+        openssl(
+            "pkcs12",
+            "-export",
+            *options,
+            "-in",
+            self.keystore,
+            "-out",
+            path,
+            "-passout",
+            "stdin",
+            given=password.encode() + b"\n",
+        )
         return path
 
 

@@ -124,6 +124,7 @@ def test_key_stores(pki):
         pkcs8=[f"{store}{written(pki, '8.pem', encrypted(pki, 'word'))}", "ssl.key.password=word"],
         old=[f"{store}{written(pki, '1.pem', encrypted(pki, 'word', '-traditional'))}", "ssl.key.password=word"],
         p12=[f"{store}{pki.server.pkcs12('word')}", "ssl.keystore.password=word"],
+        rc2=[f"{store}{pki.ca.issue('old', '/CN=server').pkcs12('word', '-legacy')}", "ssl.keystore.password=word"],
         narrow=[*pki.ca.settings(pki.server), "ssl.cipher.suites=TLS_CHACHA20_POLY1305_SHA256"],
     ).start() as broker:
         for listener in broker.ports:
@@ -148,7 +149,8 @@ def test_key_stores(pki):
         with Connection(broker.ports["pem"]), broker.at("pem"):
             assert broker.stop() == 0, "a clean stop with open connections"
     refused(pki, "no key", [], "ssl.keystore.location")
-    refused(pki, "JKS", [f"{store}{written(pki, 'a.jks', bytes.fromhex('feedfeed00000002'))}"], "keytool -importkeystore")
+    refused(pki, "a short JKS file", [f"{store}{written(pki, 'a.jks', bytes.fromhex('feedfeed00000002'))}"], "is damaged")
+    refused(pki, "JCEKS", [f"{store}{written(pki, 'a.jceks', bytes.fromhex('cececece00000002'))}"], "keytool -importkeystore")
     refused(pki, "a wrong PKCS12 password", [f"{store}{pki.folder}/server.p12", "ssl.keystore.password=x"], "password")
     refused(pki, "no password for an encrypted key", [f"{store}{pki.folder}/8.pem"], "ssl.key.password")
     refused(

@@ -139,7 +139,7 @@ inline constexpr service::Option kOptions[] = {
      .doc = "The password of the trust store."},
     {.name = "elastic.https.ssl.*",
      .doc = "TLS, with the keys of a Kafka client, such as `elastic.https.ssl.truststore.location`. Files "
-            "are PEM or PKCS12. By default the system's certificates are trusted."},
+            "are PEM, PKCS12 or JKS. By default the system's certificates are trusted."},
 };
 
 inline constexpr std::string_view kIgnored =

@@ -88,8 +88,8 @@ inline constexpr service::Option kBucketOptions[] = {
     {.name = "s3.ssl.key.password", .secret = true, .doc = "The password of the private key."},
     {.name = "s3.ssl.truststore.password", .secret = true, .doc = "The password of the trust store."},
     {.name = "s3.ssl.*",
-     .doc = "TLS, with the keys of a Kafka client, such as `s3.ssl.truststore.location`. Files are PEM or "
-            "PKCS12. By default the system's certificates are trusted."},
+     .doc = "TLS, with the keys of a Kafka client, such as `s3.ssl.truststore.location`. Files are PEM, "
+            "PKCS12 or JKS. By default the system's certificates are trusted."},
 };
 
 inline constexpr service::Option kObjectOptions[] = {

@@ -66,8 +66,8 @@ inline constexpr service::Option kCallOptions[] = {
     {.name = "https.ssl.key.password", .secret = true, .doc = "The password of the private key."},
     {.name = "https.ssl.truststore.password", .secret = true, .doc = "The password of the trust store."},
     {.name = "https.ssl.*",
-     .doc = "TLS, with the keys of a Kafka client, such as `https.ssl.truststore.location`. Files are PEM or "
-            "PKCS12."},
+     .doc = "TLS, with the keys of a Kafka client, such as `https.ssl.truststore.location`. Files are PEM, "
+            "PKCS12 or JKS."},
 };
 
 inline constexpr service::Option kSourceOptions[] = {

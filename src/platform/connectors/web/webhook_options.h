@@ -60,7 +60,7 @@ inline constexpr service::Option kWebhookOptions[] = {
     {.name = "ssl.truststore.password", .secret = true, .doc = "The password of the trust store."},
     {.name = "ssl.*",
      .doc = "For `https`, with the keys of a Kafka listener, such as `ssl.keystore.location` and "
-            "`ssl.client.auth`. Files are PEM or PKCS12."},
+            "`ssl.client.auth`. Files are PEM, PKCS12 or JKS."},
 };
 
 }  // namespace millrace::connectors::web
