@@ -103,6 +103,7 @@ void BrokerLink::negotiate(int16_t version) {
 void BrokerLink::log_in() {
   if (!options_.login) return identify_cluster();
   ClientSession::Options session{.login = options_.login,
+                                 .host = endpoint_.host,
                                  .timeout_ms = kLoginRequestTimeoutMs,
                                  .exclusive = options_.negotiation.has_value()};
   if (options_.negotiation) {

@@ -10,6 +10,7 @@ namespace {
 
 // A re-authentication may wait behind a JoinGroup. Other requests keep their own timeouts meanwhile.
 constexpr int64_t kRenewalTimeoutMs = 3'600'000;
+constexpr int64_t kCredentialsPollMs = 5;
 constexpr int64_t kRenewalPauseMsMin = 10;
 constexpr int64_t kRenewalPauseMsMax = 86'400'000;
 
@@ -40,9 +41,25 @@ void ClientSession::handshake() {
           return fail(Error(code, fmt::format("{} is not enabled, only {}", mechanism,
                                               fmt::join(response.mechanisms, ", "))));
         if (code != ErrorCode::none) return fail(Error(code, "the listener does not expect a SASL login"));
-        const Result<std::string> first = exchange_.emplace(*options_.login).first();
-        if (!first.ok()) return fail(first.error());
-        authenticate(*first);
+        exchange_.emplace(*options_.login);
+        send_first(0);
+      });
+}
+
+// This polls, because the thread that fetches the credentials may outlive the loop.
+void ClientSession::send_first(int64_t waited_ms) {
+  const Result<std::string> first = exchange_->first(options_.host);
+  if (first.code() != security::kCredentialsPending)
+    return first.ok() ? authenticate(*first) : fail(first.error());
+  if (waited_ms >= options_.timeout_ms)
+    return fail(Error(ErrorCode::timed_out, "the KDC or the token endpoint does not answer"));
+  connection_.loop_.call_after(
+      kCredentialsPollMs, [self = shared_from_this(), weak = connection_.weak_from_this(), waited_ms] {
+        if (const auto alive = weak.lock(); alive && alive->open())
+          return self->send_first(waited_ms + kCredentialsPollMs);
+        if (self->done_)
+          self->fail(Error(ErrorCode::closed,
+                           "the connection was closed while the KDC or the token endpoint was asked"));
       });
 }
 

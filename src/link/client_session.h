@@ -15,6 +15,7 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
  public:
   struct Options {
     std::shared_ptr<const security::ClientLogin> login;
+    std::string host{};  // of the broker
     int16_t authenticate_version = 1;
     int64_t timeout_ms = 0;  // of each request of the first login
     /// Holds other requests back during a re-authentication, as Apache Kafka requires. Nodes do not: the
@@ -32,6 +33,7 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
 
  private:
   void handshake();
+  void send_first(int64_t waited_ms);
   void authenticate(const std::string& message);
   void succeed(int64_t session_ms);
   void fail(const Error& why);

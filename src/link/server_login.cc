@@ -162,7 +162,7 @@ void ServerLogin::run_slowly(std::function<security::SaslStep()> work) {
           if (const auto self = weak.lock()) self->on_step(outcome);
         });
       });
-  if (!queued) drop("too many passwords are waiting to be checked");
+  if (!queued) drop("too many logins are waiting to be checked");
 }
 
 void ServerLogin::succeed(const security::SaslStep& step) {
@@ -184,7 +184,9 @@ void ServerLogin::succeed(const security::SaslStep& step) {
     gate_.audit_.login(now.mono_ms, {step.principal.text, context_.peer.host, context_.listener},
                        name_of(mechanism_->mechanism));
   }
-  responder_.reply(token_response(step.message, session_ms));
+  // With bare tokens, the last message of GSSAPI is the client's.
+  const bool is_silent = bare_tokens_ && mechanism_->mechanism == security::SaslMechanism::gssapi;
+  is_silent ? responder_.no_reply() : responder_.reply(token_response(step.message, session_ms));
   exchange_.reset();
 }
 

@@ -34,7 +34,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   bool expects_token() const { return exchange_ && bare_tokens_; }
   void on_token(ByteView token, Responder responder);
 
-  /// False while a password is being checked, and after a failure.
+  /// False while a password or a ticket is being checked, and after a failure.
   bool wants_input() const { return !responder_.armed() && !ended_; }
   bool logged_in() const { return logged_in_; }
   size_t frame_bytes_max() const { return logged_in_ ? SIZE_MAX : gate_.listener_.frame_bytes_max; }

@@ -152,8 +152,6 @@ constexpr std::string_view kAlterableKeys[] = {
     "remote.log.manager.follower.thread.pool.size",
     "sasl.kerberos.kinit.cmd",
     "sasl.kerberos.min.time.before.relogin",
-    "sasl.kerberos.principal.to.local.rules",
-    "sasl.kerberos.service.name",
     "sasl.kerberos.ticket.renew.jitter",
     "sasl.kerberos.ticket.renew.window.factor",
     "sasl.login.refresh.buffer.seconds",

@@ -1,5 +1,7 @@
 #include "cli/perf/login.h"
 
+#include <thread>
+
 #include "cli/perf/request_channel.h"
 #include "security/sasl/sasl_client.h"
 #include "wire/messages/sasl_authenticate.h"
@@ -18,7 +20,8 @@ Status await_response(RequestChannel& channel, int timeout_ms) {
   return {};
 }
 
-Status log_in(const SocketPtr& socket, const security::ClientLogin& login, int timeout_ms) {
+Status log_in(const SocketPtr& socket, const security::ClientLogin& login, const std::string& host,
+              int timeout_ms) {
   RequestChannel channel(socket);
   wire::SaslHandshakeRequest handshake;
   handshake.mechanism = name_of(login.config().mechanism);
@@ -26,7 +29,13 @@ Status log_in(const SocketPtr& socket, const security::ClientLogin& login, int t
                [](const wire::SaslHandshakeResponse& r) { return Status(error_from_wire(r.error_code)); });
   TRY(await_response(channel, timeout_ms));
   security::SaslClient exchange(login);
-  TRY_ASSIGN(std::optional<std::string> message, exchange.first());
+  Result<std::string> first = exchange.first(host);
+  for (int waited_ms = 0; first.code() == security::kCredentialsPending && waited_ms < timeout_ms;
+       ++waited_ms) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    first = exchange.first(host);
+  }
+  TRY_ASSIGN(std::optional<std::string> message, std::move(first));
   while (message) {
     wire::SaslAuthenticateRequest request;
     request.auth_bytes = to_bytes(*message);
@@ -47,7 +56,8 @@ Result<SocketPtr> connect_and_log_in(Session& session, const io::Endpoint& endpo
   const auto timeout_ms = static_cast<int>(session.timeout_ms());
   TRY_ASSIGN(const SocketPtr socket, connect_socket(endpoint, congestion, timeout_ms));
   if (session.tls()) TRY(socket->start_tls(session.tls(), endpoint.host, timeout_ms));
-  if (const auto& login = session.client().options().login) TRY(log_in(socket, *login, timeout_ms));
+  if (const auto& login = session.client().options().login)
+    TRY(log_in(socket, *login, endpoint.host, timeout_ms));
   return socket;
 }
 

@@ -1,1 +1,1 @@
-millrace_module(blocking DEPS client net)
+millrace_module(blocking DEPS client net http PRIVATE_LIBS nlohmann_json::nlohmann_json)

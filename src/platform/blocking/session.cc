@@ -12,8 +12,10 @@
 #include "io/posix_random.h"
 #include "millrace/version.h"
 #include "net/asio_loop.h"
+#include "net/kerberos.h"
 #include "net/tcp_network.h"
 #include "net/tls_context.h"
+#include "platform/blocking/token_endpoint.h"
 
 namespace millrace::blocking {
 namespace {
@@ -92,7 +94,11 @@ Result<SessionSetup> SessionSetup::load(const client::ClientProperties& properti
   }
   client::ClientOptions& c = out.options;
   TRY_ASSIGN(c.bootstrap, client::parse_bootstrap(properties.bootstrap));
-  if (properties.login) c.login = login_of(*properties.login);
+  if (std::optional<security::LoginConfig> login = properties.login) {
+    if (login->mechanism == security::SaslMechanism::gssapi) TRY(net::log_in_by_kerberos(*login));
+    if (!login->token_endpoint.url.empty()) login->bearer_token = tokens_from(login->token_endpoint);
+    c.login = login_of(std::move(*login));
+  }
   if (!properties.client_id.empty()) c.client_id = properties.client_id;
   if (properties.check_cluster)
     c.check_cluster = std::bind_front(properties.check_cluster, properties.bootstrap);

@@ -19,7 +19,7 @@ struct SessionSetup {
   client::ClientOptions options;
   std::shared_ptr<net::TlsContext> tls;  // null: plain text
 
-  /// `timeout_ms` limits each call. Errors: those of client::parse_bootstrap() and TlsContext::load().
+  /// `timeout_ms` limits each call. Errors: those of client::parse_bootstrap(), TlsContext::load() and net::log_in_by_kerberos().
   static Result<SessionSetup> load(const client::ClientProperties& properties, int64_t timeout_ms);
 };
 

@@ -1,24 +1,77 @@
 #include "security/sasl/client_login.h"
 
-#include "security/sasl/jaas.h"
+#include <algorithm>
+
+#include "base/strings/text.h"
 
 namespace millrace::security {
+namespace {
 
-Result<LoginConfig> parse_login_config(const std::function<std::string(std::string_view key)>& property) {
-  std::string name = property("sasl.mechanism");
-  if (name.empty()) name = property("sasl.mechanisms");
+std::string first_given(std::initializer_list<std::string> texts) {
+  const auto* found = std::ranges::find_if(texts, [](const std::string& text) { return !text.empty(); });
+  return found == texts.end() ? "" : *found;
+}
+
+Status read_bearer_login(JaasOptions options, const PropertyText& property, LoginConfig& config) {
+  const auto setting = [&](const char* name) { return property(std::string("sasl.oauthbearer.") + name); };
+  for (const auto& [key, value] : options) {
+    if (std::string_view name = key; take_prefix(name, "extension_"))
+      config.extensions += std::string(name) + "=" + value + '\1';
+  }
+  const std::string extensions = setting("extensions");
+  for (const std::string_view pair : split_list(extensions)) config.extensions += std::string(pair) + '\1';
+  if (const std::string token = setting("token"); !token.empty()) {
+    config.bearer_token = [token]() -> Result<std::string> { return token; };
+    return {};
+  }
+  TokenEndpoint& endpoint = config.token_endpoint;
+  endpoint = {
+      setting("token.endpoint.url"),
+      first_given({setting("client.credentials.client.id"), options["clientId"], setting("client.id")}),
+      first_given(
+          {setting("client.credentials.client.secret"), options["clientSecret"], setting("client.secret")}),
+      first_given({setting("scope"), options["scope"]}),
+      first_given({options["ssl.truststore.location"], setting("token.endpoint.ca.location")})};
+  if (!endpoint.url.empty() && !endpoint.client_id.empty() && !endpoint.client_secret.empty()) return {};
+  return Error(ErrorCode::invalid_config,
+               "OAUTHBEARER needs sasl.oauthbearer.token, or sasl.oauthbearer.token.endpoint.url with "
+               "sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
+}
+
+}  // namespace
+
+KerberosConfig KerberosConfig::of(JaasOptions options, const PropertyText& property) {
+  const std::string principal = first_given({options["principal"], property("sasl.kerberos.principal")});
+  return {first_given({options["serviceName"], property("sasl.kerberos.service.name"),
+                       KerberosConfig().service_name}),
+          principal == "*" ? "" : principal,
+          first_given(
+              {options["useKeyTab"] == "false" ? "" : options["keyTab"], property("sasl.kerberos.keytab")}),
+          options["ticketCache"]};
+}
+
+Result<LoginConfig> parse_login_config(const PropertyText& property) {
+  // GSSAPI is the default of other clients, but a file without any sign of Kerberos has more likely forgotten its mechanism.
+  const std::string jaas = property("sasl.jaas.config");
+  const bool has_kerberos =
+      jaas.find("Krb5LoginModule") != std::string::npos ||
+      !(property("sasl.kerberos.service.name") + property("sasl.kerberos.keytab")).empty();
+  const std::string name =
+      first_given({property("sasl.mechanism"), property("sasl.mechanisms"), has_kerberos ? "GSSAPI" : ""});
   const auto mechanism = sasl_mechanism_named(name);
   if (!mechanism)
     return Error(ErrorCode::invalid_config,
-                 "sasl.mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER");
+                 "sasl.mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI");
   LoginConfig config{.mechanism = *mechanism};
+  TRY_ASSIGN(JaasOptions options, parse_jaas(jaas));
   if (*mechanism == SaslMechanism::oauthbearer) {
-    const std::string token = property("sasl.oauthbearer.token");
-    if (token.empty()) return Error(ErrorCode::invalid_config, "OAUTHBEARER needs sasl.oauthbearer.token");
-    config.bearer_token = [token]() -> Result<std::string> { return token; };
+    TRY(read_bearer_login(std::move(options), property, config));
     return config;
   }
-  TRY_ASSIGN(JaasOptions options, parse_jaas(property("sasl.jaas.config")));
+  if (*mechanism == SaslMechanism::gssapi) {
+    config.kerberos = KerberosConfig::of(std::move(options), property);
+    return config;
+  }
   config.user = options.contains("username") ? options["username"] : property("sasl.username");
   config.password = options.contains("password") ? options["password"] : property("sasl.password");
   config.delegation_token = options["tokenauth"] == "true";

@@ -8,9 +8,44 @@
 #include <string>
 
 #include "base/result.h"
+#include "security/sasl/jaas.h"
 #include "security/sasl/sasl_mechanism.h"
 
 namespace millrace::security {
+
+/// Returns an empty string for a key that is not set.
+using PropertyText = std::function<std::string(std::string_view key)>;
+
+/// A ticket or a token is being fetched on another thread. The caller repeats its call a little later.
+inline constexpr ErrorCode kCredentialsPending = ErrorCode::operation_not_attempted;
+
+/// For clients and for listeners. An empty text means the default of the Kerberos library.
+struct KerberosConfig {
+  std::string service_name = "kafka";
+  std::string principal{};
+  std::string keytab{};
+  std::string ticket_cache{};  ///< of a client without a keytab
+
+  /// From the options of Java's Krb5LoginModule, or else from librdkafka's sasl.kerberos.* keys.
+  static KerberosConfig of(JaasOptions options, const PropertyText& property);
+};
+
+/// The client's side of one GSSAPI exchange. The methods are those of SaslClient. net/kerberos.h implements it.
+class KerberosExchange {
+ public:
+  virtual ~KerberosExchange() = default;
+  virtual Result<std::string> first() = 0;
+  virtual Result<std::optional<std::string>> next(std::string_view reply) = 0;
+};
+
+/// Where a client gets tokens with its id and secret (RFC 6749, section 4.4; KIP-768).
+struct TokenEndpoint {
+  std::string url{};  ///< empty: not used
+  std::string client_id{};
+  std::string client_secret{};
+  std::string scope{};
+  std::string ca_location{};  ///< empty: the system's authorities
+};
 
 struct LoginConfig {
   SaslMechanism mechanism = SaslMechanism::scram_sha_512;
@@ -18,16 +53,22 @@ struct LoginConfig {
   std::string password{};
   /// `user` is the id of a delegation token and `password` is its HMAC in base64. SCRAM only.
   bool delegation_token = false;
-  /// OAUTHBEARER: returns the current token. Called on the connection's loop for each login.
+  /// OAUTHBEARER: returns the current token. Called on the connection's loop for each login, and again after kCredentialsPending.
   std::function<Result<std::string>()> bearer_token{};
   /// For a service that logs in as its caller: the caller's addresses (security/acls/forwarded_addresses.h).
   std::string forwarded_for{};
+  /// OAUTHBEARER: pairs that follow the token, each as "KEY=VALUE\1" (KIP-342).
+  std::string extensions{};
+  /// From these two, blocking::SessionSetup::load() makes `bearer_token` and `begin_kerberos`.
+  TokenEndpoint token_endpoint{};
+  KerberosConfig kerberos{};
+  /// GSSAPI: begins an exchange with the broker on `host`.
+  std::function<std::unique_ptr<KerberosExchange>(const std::string& host)> begin_kerberos{};
 };
 
-/// Reads a client's properties; `property` returns an empty string for a key that is not set. Keys:
-/// sasl.mechanism(s), and either sasl.jaas.config (Java) or sasl.username and sasl.password (librdkafka);
-/// sasl.oauthbearer.token for OAUTHBEARER. Errors: invalid_config; the message contains no secret.
-Result<LoginConfig> parse_login_config(const std::function<std::string(std::string_view key)>& property);
+/// Reads the sasl.* keys of a client, as Java or librdkafka name them (docs/operating/authentication.md).
+/// Errors: invalid_config; the message contains no secret.
+Result<LoginConfig> parse_login_config(const PropertyText& property);
 
 /// Shared by all connections of a client. Thread-safe.
 class ClientLogin {

@@ -6,13 +6,17 @@
 
 namespace millrace::security {
 
-Result<std::string> SaslClient::first() {
+Result<std::string> SaslClient::first(const std::string& host) {
   const LoginConfig& config = login_.config();
+  if (config.mechanism == SaslMechanism::gssapi) {
+    if (!kerberos_) kerberos_ = config.begin_kerberos(host);
+    return kerberos_->first();
+  }
   if (config.mechanism == SaslMechanism::plain)
     return fmt::format("{0}{1}{0}{2}", '\0', config.user, config.password);
   if (config.mechanism == SaslMechanism::oauthbearer) {
     TRY_ASSIGN(const std::string token, config.bearer_token());
-    return fmt::format("n,,\1auth=Bearer {}\1\1", token);
+    return fmt::format("n,,\1auth=Bearer {}\1{}\1", token, config.extensions);
   }
   first_bare_ = fmt::format("n={},r={}{}", to_saslname(config.user), nonce_,
                             config.delegation_token ? ",tokenauth=true" : "");
@@ -20,6 +24,7 @@ Result<std::string> SaslClient::first() {
 }
 
 Result<std::optional<std::string>> SaslClient::next(std::string_view reply) {
+  if (kerberos_) return kerberos_->next(reply);
   const auto scram = scram_of(login_.config().mechanism);
   if (!scram) {
     // A reply with content is the error challenge of OAUTHBEARER (RFC 7628, 3.2.2).

@@ -15,8 +15,9 @@ class SaslClient {
   explicit SaslClient(const ClientLogin& login) : SaslClient(login, make_nonce(login.random())) {}
   SaslClient(const ClientLogin& login, std::string nonce) : login_(login), nonce_(std::move(nonce)) {}
 
-  /// The first message. Errors: those of LoginConfig::bearer_token.
-  Result<std::string> first();
+  /// The first message for the broker on `host`, whose name Kerberos needs. Errors: kCredentialsPending, sasl_authentication_failed,
+  /// timed_out (the KDC or the token endpoint is unreachable).
+  Result<std::string> first(const std::string& host = "");
   /// Takes the server's reply and returns the next message, or nullopt if the login has succeeded. Errors:
   /// sasl_authentication_failed, also if a SCRAM server does not prove that it has the user's credential.
   Result<std::optional<std::string>> next(std::string_view reply);
@@ -28,6 +29,7 @@ class SaslClient {
   const std::string nonce_;
   std::string first_bare_;
   std::string server_final_;  // the expected one; empty until the proof is sent
+  std::unique_ptr<KerberosExchange> kerberos_;
 };
 
 }  // namespace millrace::security

@@ -8,9 +8,9 @@
 
 namespace millrace::security {
 
-enum class SaslMechanism : uint8_t { plain, scram_sha_256, scram_sha_512, oauthbearer };
+enum class SaslMechanism : uint8_t { plain, scram_sha_256, scram_sha_512, oauthbearer, gssapi };
 inline constexpr std::string_view kSaslMechanismNames[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512",
-                                                           "OAUTHBEARER"};
+                                                           "OAUTHBEARER", "GSSAPI"};
 
 constexpr std::string_view name_of(SaslMechanism mechanism) {
   return kSaslMechanismNames[static_cast<size_t>(mechanism)];
@@ -23,7 +23,7 @@ constexpr std::optional<SaslMechanism> sasl_mechanism_named(std::string_view nam
   return std::nullopt;
 }
 
-/// Empty for PLAIN and OAUTHBEARER.
+/// Empty for the other mechanisms.
 constexpr std::optional<ScramMechanism> scram_of(SaslMechanism mechanism) {
   if (mechanism == SaslMechanism::scram_sha_256) return ScramMechanism::sha256;
   if (mechanism == SaslMechanism::scram_sha_512) return ScramMechanism::sha512;

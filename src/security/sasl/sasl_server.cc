@@ -44,6 +44,7 @@ struct ScramProof {
 }  // namespace
 
 SaslStep SaslServer::step(std::string_view message, int64_t wall_ms) {
+  if (config_.mechanism == SaslMechanism::gssapi) return kerberos(message);
   const State state = std::exchange(state_, State::ended);
   if (state == State::ended) return failed_step("the exchange has ended");
   if (config_.mechanism == SaslMechanism::oauthbearer) return bearer(message, wall_ms);
@@ -88,6 +89,12 @@ SaslStep SaslServer::bearer(std::string_view message, int64_t wall_ms) const {
   return {.kind = SaslStep::Kind::success,
           .principal = Principal::user(claims->subject),
           .expiry_ms = claims->expiry_ms};
+}
+
+SaslStep SaslServer::kerberos(std::string_view message) {
+  if (!kerberos_) kerberos_ = config_.begin_kerberos();
+  return {.kind = SaslStep::Kind::slow,
+          .finish = [accept = kerberos_, token = std::string(message)] { return accept(token); }};
 }
 
 // gs2-header n=user,r=nonce[,extension]...

@@ -1,5 +1,5 @@
 // The server's side of one SASL exchange, without any transport: PLAIN (RFC 4616), SCRAM (RFC 5802, RFC 7677;
-// with delegation tokens, KIP-48) and OAUTHBEARER (RFC 7628).
+// with delegation tokens, KIP-48), OAUTHBEARER (RFC 7628) and GSSAPI (RFC 4752).
 #pragma once
 
 #include <functional>
@@ -14,6 +14,10 @@
 
 namespace millrace::security {
 
+struct SaslStep;
+/// Takes the messages of one GSSAPI exchange in turn, and reads files. Its outcome is never `slow`. net/kerberos.h implements it.
+using KerberosAcceptor = std::function<SaslStep(std::string_view message)>;
+
 /// The settings of one mechanism on one listener.
 struct MechanismConfig {
   SaslMechanism mechanism = SaslMechanism::plain;
@@ -23,6 +27,8 @@ struct MechanismConfig {
   std::map<std::string, ScramCredential, std::less<>> scram_users{};
   /// Required for OAUTHBEARER. Must be thread-safe.
   std::function<Result<JwtClaims>(std::string_view token, int64_t wall_ms)> verify_token{};
+  /// Required for GSSAPI. Must be thread-safe.
+  std::function<KerberosAcceptor()> begin_kerberos{};
 };
 
 /// The outcome of one message from the client.
@@ -31,7 +37,7 @@ struct SaslStep {
     failure,
     challenge,  // the client must answer `message`
     success,
-    slow,  // `finish` gives the outcome, success or failure
+    slow,  // `finish` gives the outcome
   };
   Kind kind = Kind::failure;
   std::string message{};  // for the client
@@ -48,7 +54,7 @@ class SaslServer {
   SaslServer(const MechanismConfig& config, const Credentials& credentials, std::string nonce)
       : config_(config), credentials_(credentials), server_nonce_(std::move(nonce)) {}
 
-  /// The exchange ends with the first outcome that is not a challenge; further messages fail.
+  /// The exchange ends with the first success or failure. Call it again only after a challenge.
   SaslStep step(std::string_view message, int64_t wall_ms);
   /// The unverified user name or token id, if the client has sent one.
   const std::string& claimed_name() const { return name_; }
@@ -58,6 +64,7 @@ class SaslServer {
 
   SaslStep plain(std::string_view message);
   SaslStep bearer(std::string_view message, int64_t wall_ms) const;
+  SaslStep kerberos(std::string_view message);
   SaslStep scram_first(std::string_view message, int64_t wall_ms);
   SaslStep scram_final(std::string_view message, int64_t wall_ms) const;
   ScramCredential scram_credential() const;
@@ -67,6 +74,7 @@ class SaslServer {
   const std::string server_nonce_;
   State state_ = State::first;
   std::string name_;
+  KerberosAcceptor kerberos_;
   // Between the two steps of SCRAM.
   bool by_token_ = false;
   ScramCredential challenged_;

@@ -32,8 +32,8 @@ constexpr std::string_view kForeignPrefixes[] = {"confluent.", "zookeeper.", "cl
 constexpr std::string_view kMechanismPrefixes[] = {"plain.", "scram-sha-256.", "scram-sha-512.", "gssapi.",
                                                    "oauthbearer."};
 // Of the services' keys, which are not in the option table.
-constexpr std::string_view kSecretSuffixes[] = {".password", ".jaas.config", ".keystore.key",
-                                                ".key.pem",  ".user.info",   ".token"};
+constexpr std::string_view kSecretSuffixes[] = {".password",  ".jaas.config", ".keystore.key", ".key.pem",
+                                                ".user.info", ".token",       ".client.secret"};
 
 template <size_t N>
 bool starts_with_any(const std::string_view (&prefixes)[N], std::string_view key) {

@@ -33,7 +33,9 @@ struct MechanismKeys {
     const std::string path = text("sasl.jaas.file");
     if (!value.empty() || path.empty()) return security::parse_jaas(value);
     TRY_ASSIGN(const std::string file, io::read_local_file(path));
-    const char* class_name = scram_of(mechanism) ? "ScramLoginModule" : "PlainLoginModule";
+    const char* class_name = scram_of(mechanism)                  ? "ScramLoginModule"
+                             : mechanism == SaslMechanism::gssapi ? "Krb5LoginModule"
+                                                                  : "PlainLoginModule";
     TRY_ASSIGN(auto options,
                security::parse_jaas_file(file, lower_case(listener.name) + ".KafkaServer", class_name));
     if (!options) {
@@ -63,8 +65,19 @@ Result<OauthSettings> read_oauth(const MechanismKeys& keys) {
   return oauth;
 }
 
+Result<KerberosSettings> read_kerberos(const MechanismKeys& keys) {
+  TRY_ASSIGN(security::JaasOptions options, keys.jaas());
+  TRY_ASSIGN(security::KerberosMapping names,
+             security::KerberosMapping::parse(keys.text("sasl.kerberos.principal.to.local.rules")));
+  return KerberosSettings{
+      security::KerberosConfig::of(std::move(options), [&](std::string_view key) { return keys.text(key); }),
+      std::move(names)};
+}
+
 Status check_cleartext(const MechanismKeys& keys, SaslSettings& settings) {
-  if (scram_of(keys.mechanism) || keys.listener.protocol == SecurityProtocol::sasl_ssl) return {};
+  if (scram_of(keys.mechanism) || keys.mechanism == SaslMechanism::gssapi ||
+      keys.listener.protocol == SecurityProtocol::sasl_ssl)
+    return {};
   const ConfigValue& allowed = keys.config.listener_setting(keys.listener.name, "sasl.plain.allow.cleartext");
   const bool implied =
       allowed.source == ConfigSource::default_value && is_named_for_kafka(keys.config, keys.listener);
@@ -98,6 +111,8 @@ Status read_sasl_listener(const ServerConfig& config, const Listener& listener, 
         {.mechanism = *mechanism, .session_ms_max = keys.number("connections.max.reauth.ms")});
     if (*mechanism == SaslMechanism::oauthbearer) {
       TRY_ASSIGN(own.oauth, read_oauth(keys));
+    } else if (*mechanism == SaslMechanism::gssapi) {
+      TRY_ASSIGN(own.kerberos, read_kerberos(keys));
     } else if (*mechanism == SaslMechanism::plain || internal) {
       TRY_ASSIGN(const security::JaasOptions options, keys.jaas());
       for (const auto& [key, password] : options) {
@@ -125,7 +140,12 @@ Status read_node_login(const ServerConfig& config, const Listener& listener, Sas
   }
   if (chosen == enabled.end() || chosen->mechanism == SaslMechanism::oauthbearer)
     return Error(ErrorCode::invalid_config,
-                 "sasl.mechanism.controller.protocol must be an enabled SCRAM mechanism or PLAIN");
+                 "sasl.mechanism.controller.protocol must be an enabled SCRAM mechanism, PLAIN or GSSAPI");
+  if (chosen->mechanism == SaslMechanism::gssapi) {
+    settings.node_login = {.mechanism = chosen->mechanism,
+                           .kerberos = settings.listeners.back().kerberos->config};
+    return {};
+  }
   const MechanismKeys keys{config, listener, chosen->mechanism};
   TRY_ASSIGN(security::JaasOptions options, keys.jaas());
   options.emplace("username", keys.text("sasl.username"));

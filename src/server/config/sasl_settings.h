@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "security/principal_mapping.h"
 #include "security/sasl/client_login.h"
 #include "security/sasl/sasl_server.h"
 #include "server/config/config.h"
@@ -20,12 +21,18 @@ struct OauthSettings {
   security::JwtRules rules;
 };
 
+struct KerberosSettings {
+  security::KerberosConfig config;
+  security::KerberosMapping names;
+};
+
 struct SaslSettings {
   struct OfListener {
     std::string name;
     /// Passwords from the configuration are in `plain_users`, also for SCRAM.
     std::vector<security::MechanismConfig> mechanisms;
     std::optional<OauthSettings> oauth;
+    std::optional<KerberosSettings> kerberos;
   };
   std::vector<OfListener> listeners;  // those with SASL
   /// For connections to other nodes; set if the first controller listener uses SASL.

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "net/kerberos.h"
+
 namespace millrace::server {
 namespace {
 
@@ -42,7 +44,9 @@ Status attach_verifier(link::SaslListener& listener, const OauthSettings& oauth,
 
 Status NodeLogins::start(const ServerConfig& config, size_t loops, io::Random& random,
                          MetricsRegistry& metrics, const Trace& trace) {
-  TRY_ASSIGN(const SaslSettings settings, read_sasl_settings(config));
+  TRY_ASSIGN(SaslSettings settings, read_sasl_settings(config));
+  if (settings.node_login && settings.node_login->mechanism == security::SaslMechanism::gssapi)
+    TRY(net::log_in_by_kerberos(*settings.node_login));
   if (settings.node_login)
     node_login_ = std::make_shared<security::ClientLogin>(
         *settings.node_login, [&random](MutableByteView out) { random.fill(out); });
@@ -62,8 +66,11 @@ Status NodeLogins::start(const ServerConfig& config, size_t loops, io::Random& r
     listener.offload = [pool = pools_.back().get()](std::function<void()> work) {
       return pool->queued() < kPasswordChecksWaitingMax && pool->offer(work);
     };
-    for (security::MechanismConfig& mechanism : listener.mechanisms)
+    for (security::MechanismConfig& mechanism : listener.mechanisms) {
       derive_scram_users(mechanism, config.cluster_id.value_or(""));
+      if (mechanism.mechanism == security::SaslMechanism::gssapi)
+        TRY(net::accept_kerberos(mechanism, given.kerberos->config, given.kerberos->names));
+    }
     if (given.oauth) TRY(attach_verifier(listener, *given.oauth, metrics, trace));
   }
   return {};

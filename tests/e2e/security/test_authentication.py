@@ -202,7 +202,8 @@ def test_configuration(folder):
     url = "sasl.oauthbearer.jwks.endpoint.url="
     for more, hint in (
         ([], forced),
-        (["sasl.enabled.mechanisms=GSSAPI"], "GSSAPI is not supported"),
+        (["sasl.enabled.mechanisms=NTLM"], "NTLM is not supported"),
+        (["sasl.enabled.mechanisms=GSSAPI", "sasl.kerberos.keytab=/no/keytab"], "/no/keytab"),
         ([forced, 'sasl.jaas.config=M required user_a="planted'], "JAAS configuration"),
         ([*bearer, url + "http://localhost/"], "https: or file:"),
         ([*bearer, url + "file:/x"], "expected.issuer"),

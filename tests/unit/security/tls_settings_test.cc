@@ -26,6 +26,27 @@ TEST_CASE("the first mapping rule that matches the whole subject gives the name"
     CHECK(PrincipalMapping::parse(bad).code() == ErrorCode::invalid_config);
 }
 
+TEST_CASE("the first Kerberos rule for this number of components gives the name") {
+  const auto name = [](std::string_view rules, const std::string& principal) {
+    return KerberosMapping::parse(rules)->name_of(principal, "HOME").value_or("none");
+  };
+  CHECK(name("", "ann@HOME") == "ann");
+  CHECK(name("DEFAULT", "kafka/host@HOME") == "kafka");
+  CHECK(name("DEFAULT", "ann@AWAY") == "none");
+  const std::string rules =
+      R"(RULE:[1:$1@$0](.*@AWAY)s/@.*//L, RULE:[2:$2.$1](db.*)s/\./-/g/U,RULE:[2:$1/$2],DEFAULT)";
+  CHECK(name(rules, "Ann@AWAY") == "ann");
+  CHECK(name(rules, "Ann@AWAY.NOT") == "none");
+  CHECK(name(rules, "app/db.shop@AWAY") == "DB-SHOP-APP");
+  CHECK(name(rules, "app/web@HOME") == "none");  // the third rule leaves a slash, which ends the search
+  CHECK(name("RULE:[1:$1]s/(.)(.)/$2$1/", "abcd@X") == "bacd");
+  for (const char* odd : {"ann", "a/b/c@HOME", "@HOME", R"(ann\@HOME@HOME)", R"(a\/b@HOME)"})
+    CHECK(name("DEFAULT", odd) == "none");
+  for (const char* bad :
+       {"default", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[3:$1]", "RULE:[1:$1](*)", "RULE:[1:$1]s/a"})
+    CHECK(KerberosMapping::parse(bad).code() == ErrorCode::invalid_config);
+}
+
 TEST_CASE("a misspelled ssl value is an error and never switches a check off", "[tls]") {
   const auto with = [](std::string_view key, const std::string& value) {
     return tls_config_of(

@@ -391,7 +391,7 @@ TEST_CASE("listener.name keys") {
   CHECK(c.given().at("listener.name.plaintext.max.connections") == "5");
   CHECK(notes_with(good("listener.name.client.max.connections=5"), TraceLevel::warn,
                    "no listener is called CLIENT") == 1);
-  CHECK(notes_with(good("listener.name.plaintext.gssapi.sasl.kerberos.service.name=x"), TraceLevel::warn,
+  CHECK(notes_with(good("listener.name.plaintext.gssapi.sasl.kerberos.kinit.cmd=x"), TraceLevel::warn,
                    "without effect") == 1);
   CHECK(contains(fault("listener.name.plaintext.max.conections=5"), "did you mean max.connections?"));
   CHECK(contains(fault("listener.name.plaintext.max.connections=x"), "max.connections"));

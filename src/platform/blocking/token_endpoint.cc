@@ -1,0 +1,87 @@
+#include "platform/blocking/token_endpoint.h"
+
+#include <fmt/format.h>
+
+#include <mutex>
+#include <nlohmann/json.hpp>
+
+#include "base/strings/text.h"
+#include "io/background_call.h"
+#include "io/posix_clock.h"
+#include "platform/http/client.h"
+
+namespace millrace::blocking {
+namespace {
+
+constexpr int64_t kTokenSecondsIfUnknown = 60;
+constexpr int64_t kTokenSecondsMax = 86'400;
+constexpr int64_t kTokenRetryMs = 1'000;
+
+struct FetchedToken {
+  Result<std::string> token;
+  int64_t stale_ms = 0;  // on the monotonic clock
+};
+
+FetchedToken fetch_token(const security::TokenEndpoint& endpoint) {
+  const auto failed = [](ErrorCode code, const std::string& why) {
+    return FetchedToken{Error(code, "sasl.oauthbearer.token.endpoint.url: " + why),
+                        io::PosixClock().now().mono_ms + kTokenRetryMs};
+  };
+  const int64_t asked_ms = io::PosixClock().now().mono_ms;
+  const http::Client client(
+      {.tls = {.truststore_location = endpoint.ca_location},
+       .credentials = {http::Credentials::Kind::basic, endpoint.client_id, endpoint.client_secret},
+       .timeout_ms = 10'000,
+       .body_bytes_max = 1 << 20,
+       .use_proxy = true});
+  const std::string scope = endpoint.scope.empty() ? "" : "&scope=" + http::percent_encode(endpoint.scope);
+  const Result<http::Response> response = client.send({.method = "POST",
+                                                       .url = endpoint.url,
+                                                       .body = "grant_type=client_credentials" + scope,
+                                                       .content_type = "application/x-www-form-urlencoded"});
+  if (!response) return failed(ErrorCode::timed_out, response.error().message);
+  nlohmann::json answer = nlohmann::json::parse(response->body, nullptr, false);
+  if (!answer.is_object()) answer = nlohmann::json::object();
+  if (response->status != 200 || !answer["access_token"].is_string()) {
+    const bool is_transient = response->status >= 500 || response->status == 429;
+    return failed(
+        is_transient ? ErrorCode::timed_out : ErrorCode::sasl_authentication_failed,
+        fmt::format("it has returned no token: HTTP {} {}", response->status,
+                    answer["error"].is_string() ? bounded_text(answer["error"].get<std::string>()) : ""));
+  }
+  const int64_t seconds =
+      answer["expires_in"].is_number_integer() ? answer["expires_in"].get<int64_t>() : kTokenSecondsIfUnknown;
+  return {answer["access_token"].get<std::string>(),
+          std::max(asked_ms + std::clamp<int64_t>(seconds, 0, kTokenSecondsMax) * 500,
+                   io::PosixClock().now().mono_ms + kTokenRetryMs)};
+}
+
+class EndpointTokens {
+ public:
+  explicit EndpointTokens(security::TokenEndpoint endpoint) : endpoint_(std::move(endpoint)) {}
+
+  Result<std::string> current() {
+    const std::lock_guard lock(mutex_);
+    const Result<FetchedToken>* fetched = call_ ? call_->result() : nullptr;
+    if (call_ && fetched == nullptr) return security::kCredentialsPending;
+    if (fetched != nullptr && fetched->ok() && io::PosixClock().now().mono_ms < (*fetched)->stale_ms)
+      return (*fetched)->token;
+    call_.emplace([endpoint = endpoint_](const std::stop_token&) {
+      return Result<FetchedToken>(fetch_token(endpoint));
+    });
+    return security::kCredentialsPending;
+  }
+
+ private:
+  const security::TokenEndpoint endpoint_;
+  std::mutex mutex_;
+  std::optional<io::BackgroundCall<FetchedToken>> call_;
+};
+
+}  // namespace
+
+std::function<Result<std::string>()> tokens_from(security::TokenEndpoint endpoint) {
+  return std::bind_front(&EndpointTokens::current, std::make_shared<EndpointTokens>(std::move(endpoint)));
+}
+
+}  // namespace millrace::blocking
