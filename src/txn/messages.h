@@ -73,9 +73,11 @@ struct MarkersWritten {
 };
 
 /// Whether a partition that has answered a marker with `error` needs it no more. A higher producer epoch in
-/// the partition means that the transaction is not open there.
+/// the partition means that the transaction is not open there. A policy violation comes from a mirror, which has only the
+/// transactions of its source.
 inline bool marker_is_done(ErrorCode error) {
-  return error == ErrorCode::none || error == ErrorCode::invalid_producer_epoch;
+  return error == ErrorCode::none || error == ErrorCode::invalid_producer_epoch ||
+         error == ErrorCode::policy_violation;
 }
 
 // The remaining types are those that ledger/machine_runner.h asks for.
