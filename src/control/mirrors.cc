@@ -97,10 +97,13 @@ class MirrorDecision {
     if (before && !meta::may_become(before->phase, state.phase))
       return Error(ErrorCode::invalid_request,
                    fmt::format("Topic '{}' is {}.", name, name_of(before->phase)));
-    if (!before) TRY(create_topic(name, state));
+    if (!before) TRY(state.own_epochs.empty() ? create_topic(name, state) : reverse_topic(name, state));
     if (before && image().mirrored(name) != nullptr) TRY(update_topic(name, *before, state));
     ++state.revision;
-    if (!before || before->phase != state.phase) state.phase_revision = state.revision;
+    if (!before || before->phase != state.phase) {
+      state.phase_revision = state.revision;
+      note_own_epochs(state);
+    }
     draft_.add(meta::MirroredTopicRecord{name, std::move(state)});
     return {};
   }
@@ -118,6 +121,34 @@ class MirrorDecision {
                     CreateTopics{{topic}}, [&] { return state.id; }, now_),
                 &CreateTopicsReply::topics));
     return raise_epochs(state.id);
+  }
+
+  // The source finds records that it lacks by their leader epochs, so these must not have reached its own.
+  Status reverse_topic(const std::string& name, meta::MirroredTopic& state) const {
+    const meta::Topic* topic = image().topic(state.id);
+    if (topic == nullptr || topic->name != name || !image().mirrors().contains(state.mirror))
+      return mirror_changed();
+    for (size_t i = 0; i < topic->partitions.size(); ++i) {
+      const bool was_copied = i < state.own_epochs.size() && i < state.ends.size();
+      if (was_copied && topic->partitions[i].leader_epoch.v < state.own_epochs[i]) continue;
+      state.phase = meta::MirrorPhase::stopped;
+      state.problem = fmt::format(
+          "partition {}: {}", i,
+          was_copied ? "it has had too many leader elections since the switch to be compared with the source"
+                     : "it was added here after the switch");
+      state.source_id = Uuid();  // so that `resume` cannot continue it
+    }
+    return {};
+  }
+
+  void note_own_epochs(meta::MirroredTopic& state) const {
+    const meta::Topic* topic = image().topic(state.id);
+    if (topic == nullptr ||
+        (state.phase != meta::MirrorPhase::sealing && state.phase != meta::MirrorPhase::promoted))
+      return;
+    state.own_epochs.clear();
+    for (size_t i = 0; i < topic->partitions.size(); ++i)
+      state.own_epochs.push_back(topic->partitions[i].leader_epoch.v);
   }
 
   Status update_topic(const std::string& name, const meta::MirroredTopic& before,

@@ -7,13 +7,6 @@
 
 namespace millrace::meta {
 
-std::string_view name_of(MirrorPhase phase) {
-  constexpr std::string_view kNames[] = {"following", "paused",       "stopped",  "resyncing",  "promoting",
-                                         "promoting", "failing over", "promoted", "failed over"};
-  const auto index = static_cast<size_t>(phase);
-  return index < std::size(kNames) ? kNames[index] : "not mirrored";
-}
-
 bool may_become(MirrorPhase from, MirrorPhase to) {
   using enum MirrorPhase;
   if (from == to) return true;

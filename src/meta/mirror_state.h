@@ -10,34 +10,12 @@
 #include "base/ids.h"
 #include "base/uuid.h"
 #include "security/acls/acl.h"
+#include "wire/mirror_phase.h"
 
 namespace millrace::meta {
 
-/// The numbers are stored.
-enum class MirrorPhase : int8_t {
-  following,
-  paused,
-  stopped,    ///< the source no longer continues the copy
-  resyncing,  ///< the copy is deleted as soon as the source has the topic
-  draining,   ///< a promotion waits until the source is quiet
-  finishing,  ///< nothing is appended, while the ends and the groups are compared for the last time
-  sealing,    ///< a failover waits until the leaders have aborted the open transactions
-  promoted,
-  failed_over,
-};
+using millrace::MirrorPhase;
 
-/// The word that users see.
-std::string_view name_of(MirrorPhase phase);
-inline bool copies_records(MirrorPhase phase) {
-  return phase == MirrorPhase::following || phase == MirrorPhase::draining;
-}
-inline bool is_promoting(MirrorPhase phase) {
-  return phase == MirrorPhase::draining || phase == MirrorPhase::finishing;
-}
-/// Whether the topic has become an ordinary one.
-inline bool has_ended(MirrorPhase phase) {
-  return phase >= MirrorPhase::promoted;
-}
 /// Whether a topic may go directly from one phase to the other.
 bool may_become(MirrorPhase from, MirrorPhase to);
 
@@ -70,7 +48,10 @@ struct MirroredTopic {
   /// The copy has all that the source had at this wall time, or began then. Renewed only as often as tombstone_lifetime_ms() needs.
   int64_t followed_ms = 0;
   bool accepts_compaction = false;  ///< the user has accepted that tombstones may be missing
-  std::vector<int64_t> ends{};      ///< the end offsets of the partitions at the promotion
+  /// Of each partition at the promotion or failover: its end, and the lowest leader epoch of the records that this cluster can have
+  /// written itself. A topic that `reverse` has turned into a copy begins with the values of the other cluster.
+  std::vector<int64_t> ends{};
+  std::vector<int32_t> own_epochs{};
   bool operator==(const MirroredTopic&) const = default;
 
   /// How long the source keeps tombstones and transaction markers, if it compacts the topic now or later.

@@ -570,6 +570,7 @@ void put_record(const MirroredTopicRecord& in, pb::Record& out) {
   m.set_source_id(protobuf_uuid(state.source_id));
   m.set_phase(static_cast<uint32_t>(state.phase));
   m.mutable_ends()->Add(state.ends.begin(), state.ends.end());
+  m.mutable_own_epochs()->Add(state.own_epochs.begin(), state.own_epochs.end());
   for (const auto& [key, value] : state.settings) {
     pb::MirroredTopic::Setting& setting = *m.add_settings();
     setting.set_key(key);
@@ -590,6 +591,7 @@ Result<Record> get_record(const pb::MirroredTopic& in) {
   TRY(uuid_from_pb(in.source_id(), state.source_id));
   TRY_ASSIGN(state.phase, phase_from_pb(in.phase()));
   state.ends.assign(in.ends().begin(), in.ends().end());
+  state.own_epochs.assign(in.own_epochs().begin(), in.own_epochs().end());
   for (const auto& setting : in.settings()) state.settings[setting.key()] = setting.value();
   return Record(MirroredTopicRecord{in.name(), std::move(state)});
 }

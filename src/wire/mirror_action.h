@@ -3,10 +3,10 @@
 // `Topics` and `Groups` are regular expressions. Except in `create`, an empty `Topics` means the whole mirror, including the topics
 // that its source gets later. Only `status` and `report` return mirrors, and they take an empty `Name` for all of them.
 //
-// In a response, `Phase` is a meta::MirrorPhase, or -1 for a topic of the source that cannot be mirrored. A topic lists all its
+// In a response, `Phase` is a MirrorPhase, or -1 for a topic of the source that cannot be mirrored. A topic lists all its
 // partitions in their order; `LeaderEpoch` is -1 if the leader has not reported. `End` is the high watermark, and `SourceEnd` the last
 // known one of the source, or -1. `IsSettled` says that the leader has done all that the phase asks of it. `Aborted` counts the
-// transactions that a failover has ended.
+// transactions that a failover has ended. `State` has records of the metadata log (meta::decode_entry()).
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,8 @@ enum class MirrorAction : int8_t {
   promote,
   failover,
   resync,
+  reverse,  ///< as `create`, and the local topics that the source's mirror of this name had copied become copies
+  describe,  ///< returns in `State` what `reverse` needs
 };
 
 }  // namespace millrace

@@ -7,9 +7,9 @@
 namespace millrace::broker {
 
 void handle(Call call, wire::MirrorRequest& request) {
-  constexpr std::string_view kVerbs[] = {"",      "",       "create",  "alter",    "delete",
-                                         "pause", "resume", "promote", "failover", "resync"};
-  static_assert(std::size(kVerbs) == static_cast<size_t>(MirrorAction::resync) + 1);
+  constexpr std::string_view kVerbs[] = {"",       "",        "create",   "alter",  "delete",  "pause",
+                                         "resume", "promote", "failover", "resync", "reverse", ""};
+  static_assert(std::size(kVerbs) == static_cast<size_t>(MirrorAction::describe) + 1);
   const size_t action = static_cast<uint8_t>(request.action);
   const Status admitted =
       action >= std::size(kVerbs)

@@ -30,8 +30,7 @@ std::optional<meta::MirroredTopic> reported_state(const meta::Image& image,
 void MirrorAgent::tick(const meta::MirrorRef& mirror) {
   if (seen_.lock() != state_.view) follow_view();
   if (phases_.contains(MirrorPhase::sealing)) finish_failovers();
-  const bool promotes =
-      mirror->phase == MirrorPhase::draining || std::ranges::any_of(phases_, meta::is_promoting);
+  const bool promotes = mirror->phase == MirrorPhase::draining || std::ranges::any_of(phases_, is_promoting);
   const bool copies = promotes || copies_records(mirror->phase) || phases_.contains(MirrorPhase::following);
   const bool hurries = promotes || mirror != mirror_ ||
                        (!topics_.is_complete() && topics_.problems().empty() && problem_.empty());
@@ -67,6 +66,8 @@ void MirrorAgent::finish_failovers() {
           !std::ranges::all_of(report.partitions, &MirroredPartitionStatus::is_settled))
         continue;
       state->phase = MirrorPhase::failed_over;
+      state->ends.clear();
+      for (const MirroredPartitionStatus& partition : report.partitions) state->ends.push_back(partition.end);
       request.topics.push_back({name, state});
     }
     is_failing_over_ = !request.topics.empty();
@@ -211,7 +212,7 @@ void MirrorAgent::end_round(const Status& outcome) {
 void MirrorAgent::report(MirrorStatus& out) const {
   out.notes = copied_.notes;
   const auto phase = static_cast<MirrorPhase>(out.phase);
-  const bool promotes = phase == MirrorPhase::draining || std::ranges::any_of(phases_, meta::is_promoting);
+  const bool promotes = phase == MirrorPhase::draining || std::ranges::any_of(phases_, is_promoting);
   // Otherwise the source may have been shut down on purpose.
   if (!promotes && !copies_records(phase) && !phases_.contains(MirrorPhase::following)) return;
   out.problem = problem_;

@@ -40,8 +40,8 @@ meta::MirrorPhase phase_after(MirrorAction action) {
 void MirrorCommand::run(const Done& done) {
   const Result<control::ChangeMirror> planned = plan();
   if (!planned) return done(planned.error());
-  const bool sets_source = action() == MirrorAction::create ||
-                           (action() == MirrorAction::alter && !(request_.source + request_.secrets).empty());
+  const bool sets_source =
+      creates() || (action() == MirrorAction::alter && !(request_.source + request_.secrets).empty());
   sets_source ? try_source(*planned, done) : submit(*planned, done);
 }
 
@@ -50,12 +50,12 @@ Result<control::ChangeMirror> MirrorCommand::plan() const {
   if (request_.name.empty() || !is_plain_name(request_.name) || !is_plain_name(request_.secrets))
     return wrong_command("The names of mirrors and of secrets consist of letters, digits, '-' and '_'.");
   const meta::MirrorRef* known = image().mirrors().find(request_.name);
-  if (action() == MirrorAction::create && known != nullptr)
-    return wrong_command(fmt::format("Mirror '{}' already exists.", request_.name));
-  if (action() != MirrorAction::create && known == nullptr)
+  if (creates() && known != nullptr)
+    return wrong_command(fmt::format("Mirror '{}' already exists in this cluster.", request_.name));
+  if (!creates() && known == nullptr)
     return Error(ErrorCode::resource_not_found, fmt::format("There is no mirror '{}'.", request_.name));
   if (action() == MirrorAction::remove) return control::ChangeMirror{.mirror = {{request_.name}}};
-  if (action() != MirrorAction::create && action() != MirrorAction::alter) return plan_phases(**known);
+  if (!creates() && action() != MirrorAction::alter) return plan_phases(**known);
   const meta::Mirror fresh{.topics = ".*",
                            .groups = ".*",
                            .copies_acls = request_.copies_acls,
@@ -90,9 +90,9 @@ Result<control::ChangeMirror> MirrorCommand::plan_phases(meta::Mirror mirror) co
     matches = true;
     if (image().mirrored(name) == nullptr || topic->phase == sealing) continue;
     if (is_for_all && (wanted == resyncing ? topic->phase != stopped
-                                           : wanted == paused && !may_become(topic->phase, paused)))
+                                           : wanted == paused && !meta::may_become(topic->phase, paused)))
       continue;
-    if (!may_become(topic->phase, wanted))
+    if (!meta::may_become(topic->phase, wanted))
       return wrong_command(fmt::format("Topic '{}' is {}. {}", name, name_of(topic->phase),
                                        wanted == resyncing
                                            ? "Pause it first."
@@ -134,7 +134,7 @@ void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done&
     request.mirror->state->source_cluster = source_.client().view().cluster_id();
     if (request.mirror->state->source_cluster == state_.broker.cluster_id())
       return fail(wrong_command("it has the id of this cluster"));
-    submit(std::move(request), done);
+    action() == MirrorAction::reverse ? reverse(request, done) : submit(std::move(request), done);
   };
   source_.refresh(*planned.mirror->state, std::vector<std::string>(),
                   [this, reached, fail](const Status& refreshed) {
@@ -144,12 +144,70 @@ void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done&
                   });
 }
 
+void MirrorCommand::reverse(const control::ChangeMirror& planned, const Done& done) {
+  wire::MirrorRequest question;
+  question.action = static_cast<int8_t>(MirrorAction::describe);
+  question.name = request_.name;
+  const auto described = [this, planned, done](const Result<wire::MirrorResponse>& response) {
+    if (response.code() == ErrorCode::unsupported_version)
+      return done(wrong_command("The source is not a Millrace cluster."));
+    if (!response)
+      return done(wrong_command("The source cannot be used: " + text_of_error(response.error())));
+    Result<control::ChangeMirror> request = plan_reversal(planned, *response);
+    request ? submit(std::move(*request), done) : done(wrong_command(request.error().message));
+  };
+  source_.client().call<wire::MirrorRequest>(
+      client::Target::any(), std::move(question), {},
+      [](const wire::MirrorResponse&) { return ErrorCode::none; }, guarded(described));
+}
+
+// The ids show that the source's topics are the copies of these very topics. The leaders then find out whether the logs still agree.
+Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror planned,
+                                                           const wire::MirrorResponse& described) const {
+  if (described.error_code != 0)
+    return wrong_command(fmt::format(
+        "The source must still have the mirror '{}' that copied this cluster. It answers: {}", request_.name,
+        described.error_message.value_or(std::string(error_name(error_from_wire(described.error_code))))));
+  TRY_ASSIGN(const std::vector<meta::Record> records, meta::decode_entry(described.state));
+  const auto* theirs = records.empty() ? nullptr : std::get_if<meta::MirrorRecord>(records.data());
+  if (theirs == nullptr || !theirs->state || theirs->state->source_cluster != state_.broker.cluster_id())
+    return wrong_command(
+        fmt::format("The source's mirror '{}' has copied another cluster than this one.", request_.name));
+  meta::Mirror& mirror = *planned.mirror->state;
+  mirror.topics = theirs->state->topics;
+  mirror.groups = theirs->state->groups;
+  TRY_ASSIGN(mirror, with_settings(mirror));
+  TRY_ASSIGN(const group::Regex wanted, group::Regex::compile(mirror.topics));
+  for (const meta::Record& record : records) {
+    const auto* topic = std::get_if<meta::MirroredTopicRecord>(&record);
+    const meta::Topic* local =
+        topic != nullptr && topic->state ? image().topic(topic->state->source_id) : nullptr;
+    if (local == nullptr || !meta::can_be_mirrored(local->name) || local->name != topic->name ||
+        !wanted.matches(local->name) || topic->state->own_epochs.empty())
+      continue;
+    if (const meta::MirroredTopicRef* other = image().mirrored_topics().find(local->name))
+      return wrong_command(
+          fmt::format("Topic '{}' belongs to the mirror '{}' here. Delete that mirror first.", local->name,
+                      (*other)->mirror));
+    planned.topics.push_back({local->name, meta::MirroredTopic{.mirror = request_.name,
+                                                               .id = local->id,
+                                                               .source_id = topic->state->id,
+                                                               .settings = topic->state->settings,
+                                                               .followed_ms = topic->state->followed_ms,
+                                                               .ends = topic->state->ends,
+                                                               .own_epochs = topic->state->own_epochs}});
+  }
+  if (planned.topics.empty())
+    return wrong_command("None of these topics is promoted or failed over in the source.");
+  return planned;
+}
+
 void MirrorCommand::submit(control::ChangeMirror planned, const Done& done) {
   constexpr int kCommandAttempts = 20;
   constexpr int64_t kCommandRetryMs = 50;
   change(std::move(planned), [this, done](const Status& changed) {
     // The agent may have added a topic just before the phase of the whole mirror changed. After that it cannot.
-    const bool looks_again = changed && action() >= MirrorAction::pause && action() != MirrorAction::resync &&
+    const bool looks_again = changed && action() >= MirrorAction::pause && action() < MirrorAction::resync &&
                              !std::exchange(has_succeeded_, true);
     if (!looks_again &&
         (changed.code() != ErrorCode::invalid_update_version || ++attempts_ == kCommandAttempts))

@@ -16,10 +16,14 @@ class MirrorCommand : public MirrorPart {
 
  private:
   MirrorAction action() const { return static_cast<MirrorAction>(request_.action); }
+  bool creates() const { return action() == MirrorAction::create || action() == MirrorAction::reverse; }
   Result<control::ChangeMirror> plan() const;
   Result<meta::Mirror> with_settings(meta::Mirror mirror) const;
   Result<control::ChangeMirror> plan_phases(meta::Mirror mirror) const;
   void try_source(const control::ChangeMirror& planned, const Done& done);
+  void reverse(const control::ChangeMirror& planned, const Done& done);
+  Result<control::ChangeMirror> plan_reversal(control::ChangeMirror planned,
+                                              const wire::MirrorResponse& described) const;
   void submit(control::ChangeMirror planned, const Done& done);
 
   const wire::MirrorRequest request_;

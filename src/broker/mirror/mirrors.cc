@@ -14,6 +14,10 @@ constexpr int64_t kMirrorReportMs = 2'000;
 constexpr int64_t kMirrorLoginRetryMs = 10'000;
 constexpr size_t kMirrorCommandsMax = 16;
 
+Error no_such_mirror() {
+  return Error(ErrorCode::resource_not_found, "There is no mirror of that name.");
+}
+
 bool has_same_source(const meta::Mirror& a, const meta::Mirror& b) {
   return a.bootstrap == b.bootstrap && a.secrets == b.secrets && a.source_cluster == b.source_cluster;
 }
@@ -135,6 +139,7 @@ void Mirrors::serve(const wire::MirrorRequest& request, const Reply& reply) {
   if (is_closed_) return reply(mirror_response_of(ErrorCode::broker_not_available));
   if (action == MirrorAction::report) return reply(report(request.name, request.topics));
   if (action == MirrorAction::status) return gather(request.name, request.topics, reply);
+  if (action == MirrorAction::describe) return reply(describe(request.name));
   if (commands_.size() == kMirrorCommandsMax)
     return reply(mirror_response_of(
         Error(ErrorCode::policy_violation, "This broker works on too many commands for mirrors at once.")));
@@ -152,8 +157,7 @@ void Mirrors::serve(const wire::MirrorRequest& request, const Reply& reply) {
 wire::MirrorResponse Mirrors::report(const std::string& name, const std::string& topics) const {
   const Result<group::Regex> chosen = group::Regex::compile(topics);
   if (!chosen) return mirror_response_of(chosen.error());
-  if (!name.empty() && !image().mirrors().contains(name))
-    return mirror_response_of(Error(ErrorCode::resource_not_found, "There is no mirror of that name."));
+  if (!name.empty() && !image().mirrors().contains(name)) return mirror_response_of(no_such_mirror());
   wire::MirrorResponse response;
   image().mirrors().for_each([&](const std::string& mirror_name, const meta::MirrorRef& mirror) {
     if (!name.empty() && name != mirror_name) return;
@@ -174,6 +178,24 @@ wire::MirrorResponse Mirrors::report(const std::string& name, const std::string&
     if (!topics.empty())
       std::erase_if(status.topics, [&](const auto& topic) { return !chosen->matches(topic.name); });
   });
+  return response;
+}
+
+// Settings and ACLs are left out, because reading them needs other permissions.
+wire::MirrorResponse Mirrors::describe(const std::string& name) const {
+  const meta::MirrorRef* mirror = image().mirrors().find(name);
+  if (mirror == nullptr) return mirror_response_of(no_such_mirror());
+  const meta::Mirror shown{
+      .source_cluster = (*mirror)->source_cluster, .topics = (*mirror)->topics, .groups = (*mirror)->groups};
+  std::vector<meta::Record> records{meta::MirrorRecord{name, shown}};
+  for (const auto& [topic_name, topic] : topics_of(name)) {
+    if (!has_ended(topic->phase) || image().topic(topic->id) == nullptr) continue;
+    meta::MirroredTopic state = *topic;
+    std::erase_if(state.settings, [](const auto& setting) { return setting.first != "delete.retention.ms"; });
+    records.emplace_back(meta::MirroredTopicRecord{topic_name, std::move(state)});
+  }
+  wire::MirrorResponse response;
+  response.state = meta::encode_entry(records);
   return response;
 }
 

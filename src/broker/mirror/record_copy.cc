@@ -17,6 +17,11 @@ constexpr int64_t kCopyFetchBytes = 4 << 20;
 constexpr size_t kCopyWindowBytes =
     8 << 20;  // up to twice this is uncommitted, so that the followers stay in sync
 
+// A topic that has no source id is never fetched, but can still fail over.
+SourceSession::Key key_of(const meta::MirroredTopic& topic, PartitionId partition) {
+  return {topic.source_id.is_zero() ? topic.id : topic.source_id, partition};
+}
+
 }  // namespace
 
 void RecordCopy::tick(meta::MirrorRef mirror) {
@@ -40,7 +45,7 @@ void RecordCopy::follow_view() {
     for (size_t i = 0; hosted != nullptr && i < hosted->partitions.size(); ++i) {
       const PartitionRef& partition = hosted->partitions[i];
       if (!partition || partition->role() != partition::Partition::Role::leader) continue;
-      const Key key{topic->source_id, partition->name().partition};
+      const Key key = key_of(*topic, partition->name().partition);
       if (copies_.contains(key)) continue;  // a faulty source has given two topics one id
       const LeaderEpoch epoch = partition->leader_epoch();
       if (const auto known = earlier.find(key);
@@ -137,8 +142,9 @@ bool RecordCopy::may_lack_tombstones(const Copy& copy) const {
 
 void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& out) const {
   const Now time = now();
-  for (auto at = copies_.lower_bound({topic.source_id, PartitionId(0)});
-       at != copies_.end() && at->first.topic_id == topic.source_id; ++at) {
+  const Key first = key_of(topic, PartitionId(0));
+  for (auto at = copies_.lower_bound(first); at != copies_.end() && at->first.topic_id == first.topic_id;
+       ++at) {
     const Copy& copy = at->second;
     const auto offsets = copy.partition->offsets({copy.epoch});
     if (!offsets || !offsets->end_known || copy.topic->id != topic.id) continue;
@@ -312,12 +318,31 @@ void RecordCopy::on_fetched(Fetcher& fetcher, Now asked, const Result<wire::Fetc
         std::max(throttled_until_us_, asked.mono_ms * 1'000) + bytes * 1'000'000 / mirror_->bytes_per_second;
 }
 
+// After `reverse`: where the records begin that this cluster got too late for the other one.
+std::optional<Offset> RecordCopy::first_own_offset(const Copy& copy, const Answer& answer) const {
+  const auto number = static_cast<size_t>(copy.key.partition.v);
+  const meta::MirroredTopic& topic = *copy.topic;
+  if (number >= std::min(topic.ends.size(), topic.own_epochs.size()) ||
+      copy.position.last_epoch.v >= topic.own_epochs[number])
+    return std::nullopt;
+  const Offset switched(topic.ends[number]);
+  if (answer.diverging_epoch.end_offset >= 0)
+    return std::min(switched, Offset(answer.diverging_epoch.end_offset));
+  // The source cannot tell if one of the logs has deleted the records around the switch. An empty log has no last epoch.
+  const bool follows_deletion =
+      copy.position.last_epoch == kNoLeaderEpoch && Offset(answer.log_start_offset) >= copy.position.next;
+  return copy.position.next > switched && !follows_deletion ? std::optional(switched) : std::nullopt;
+}
+
 void RecordCopy::on_answer(Copy& copy, const Answer& answer, Now asked) {
   if (answer.error_code != 0) {
     source_.client().forget_topic(copy.partition->name().topic);
     return wait(copy, 1,
                 fmt::format("the source answers {}", error_name(error_from_wire(answer.error_code))));
   }
+  if (const std::optional<Offset> first = first_own_offset(copy, answer))
+    return stop(copy, fmt::format("the offsets {} to {} were written here, and the source has never had them",
+                                  first->v, copy.position.next.v - 1));
   if (answer.diverging_epoch.end_offset >= 0)
     return stop(copy, fmt::format("the source has lost records that the copy has, probably in an unclean "
                                   "election. Its leader epoch {} ends at offset {}, and the copy at {}",

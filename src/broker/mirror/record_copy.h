@@ -72,6 +72,7 @@ class RecordCopy : public MirrorPart {
 
   void fetch(Fetcher& fetcher);
   void on_fetched(Fetcher& fetcher, Now asked, const Result<wire::FetchResponse>& response);
+  std::optional<Offset> first_own_offset(const Copy& copy, const Answer& answer) const;
   void on_answer(Copy& copy, const Answer& answer, Now asked);
   Status append(Copy& copy, ByteView records);
   void ask_for_starts(const std::vector<Key>& keys);

@@ -153,7 +153,8 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
   if (!copies_records(wanted.phase) && !is_promoting(wanted.phase)) return Request();
   if (wanted.source_id != topic.id) {
     wanted.phase = meta::MirrorPhase::stopped;
-    wanted.problem = "the source's topic was deleted and recreated";
+    wanted.problem = wanted.source_id.is_zero() ? "it cannot be compared with the source"
+                                                : "the source's topic was deleted and recreated";
     return Request{.topics = {{topic.name, wanted}}};
   }
 

@@ -10,29 +10,12 @@
 namespace millrace::cli {
 namespace {
 
+using client::MirrorLag;
 using MirroredTopic = wire::MirrorResponse::TopicStatus;
 
 meta::MirrorPhase phase_in(const auto& status) {
   return static_cast<meta::MirrorPhase>(status.phase);
 }
-
-struct MirrorLag {
-  explicit MirrorLag(const MirroredTopic& topic) {
-    for (const auto& partition : topic.partitions) {
-      unreported += partition.leader_epoch < 0 ? 1 : 0;
-      unknown += partition.source_end < 0 ? 1 : 0;
-      records += std::max(partition.source_end, partition.end) - partition.end;
-      ms = std::max(ms, partition.lag_ms);
-      aborted += partition.aborted;
-    }
-  }
-
-  int64_t unreported = 0;  // these two count partitions
-  int64_t unknown = 0;
-  int64_t records = 0;
-  int64_t ms = 0;
-  int64_t aborted = 0;
-};
 
 Status print_mirrors(const wire::MirrorResponse& response, Output output) {
   Table table({{"mirror", "MIRROR"},
@@ -59,12 +42,9 @@ Status print_mirrors(const wire::MirrorResponse& response, Output output) {
     for (const MirroredTopic& topic : mirror.topics) {
       const MirrorLag lag(topic);
       const bool copies = copies_records(phase_in(topic));
-      const bool lacks_leaders = copies && lag.unreported > 0 && topic.problem.empty();
-      table.add(
-          {mirror.name, topic.name, std::string(name_of(phase_in(topic))), std::ssize(topic.partitions),
-           copies && lag.unknown == 0 ? Cell(lag.records) : Cell(), copies ? Cell(lag.ms) : Cell(),
-           counted_problem(lacks_leaders ? "no leader has reported on " + counted(lag.unreported, "partition")
-                                         : topic.problem)});
+      table.add({mirror.name, topic.name, std::string(name_of(phase_in(topic))), std::ssize(topic.partitions),
+                 copies && lag.unknown == 0 ? Cell(lag.records) : Cell(), copies ? Cell(lag.ms) : Cell(),
+                 counted_problem(copies ? lag.problem : topic.problem)});
     }
     for (const std::string& note : mirror.notes) complain(note);
   }
@@ -134,6 +114,9 @@ Status execute(const MirrorVerb& options, const CommandContext& context) {
     TRY(confirm(options.yes, "a failover gives up the records that are not yet copied"));
   if (options.action == MirrorAction::resync)
     TRY(confirm(options.yes, "this deletes the copies, with any records that the source has lost"));
+  if (options.action == MirrorAction::reverse)
+    TRY(confirm(options.yes,
+                "this makes the topics of this cluster read-only, and overwrites the offsets of its groups"));
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY_ASSIGN(const wire::MirrorResponse response,
              client::ask_mirror(*session, options.action, options.request));

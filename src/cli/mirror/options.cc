@@ -41,13 +41,13 @@ void add_mirror_verb(CommandTable& table, CLI::App& family, MirrorAction action,
       ->required(action != status);
   if (action != MirrorAction::remove) add_mirror_topics(c, request.topics);
   if (waits) c->add_flag("--no-wait", options.no_wait, "Do not wait until the topics are writable");
-  if (action == failover || action == resync) add_yes(c, options.yes);
+  if (action == failover || action == resync || action == reverse) add_yes(c, options.yes);
   if (action == resume)
     c->add_flag("--accept-compaction", request.accepts_compaction,
                 "Continue, now and later, even if the source may have removed tombstones or transaction "
                 "markers that the copy lacks");
-  if (action != create && action != alter) return;
-  add_mirror_source(c, request.source)->required(action == create);
+  if (action != create && action != reverse && action != alter) return;
+  add_mirror_source(c, request.source)->required(action != alter);
   c->add_option("--secrets", request.secrets,
                 "Log in with NAME.properties in the brokers' mirror.secrets.dir")
       ->type_name("NAME");
@@ -55,7 +55,7 @@ void add_mirror_verb(CommandTable& table, CLI::App& family, MirrorAction action,
       ->type_name("REGEX");
   add_mirror_rate(c, "--throttle", request.bytes_per_second,
                   "Limit what each broker fetches, such as 50MB; 0 removes the limit");
-  if (action != create) return;
+  if (action == alter) return;
   c->add_flag("--acls", request.copies_acls, "Also copy all ACLs");
   c->add_flag("--keep-deleted", request.keeps_deleted,
               "Keep the old records that the source deletes, until you set a retention here");
@@ -88,6 +88,8 @@ void add_mirror(CommandTable& table) {
   add(MirrorAction::promote, "promote",
       "Make the topics writable once the source is quiet and everything is copied");
   add(MirrorAction::failover, "failover", "Make the topics writable at once, without the source");
+  add(MirrorAction::reverse, "reverse",
+      "On the old cluster: turn its topics into copies of the promoted ones");
   add(MirrorAction::resync, "resync", "Delete stopped topics, and copy them again");
   add(MirrorAction::remove, "delete", "Remove a mirror that has no read-only topics any more");
 

@@ -10,4 +10,15 @@ namespace millrace::client {
 /// wire/mirror_action.h describes the actions. Errors carry the broker's message. A change is not repeated after a lost connection.
 Result<wire::MirrorResponse> ask_mirror(Session& session, MirrorAction action, wire::MirrorRequest request);
 
+/// The sums over the partitions of one topic.
+struct MirrorLag {
+  explicit MirrorLag(const wire::MirrorResponse::TopicStatus& topic);
+
+  int64_t records = 0;
+  int64_t ms = 0;       ///< of the partition that is furthest behind
+  int64_t unknown = 0;  ///< the partitions whose end in the source is not known
+  int64_t aborted = 0;
+  std::string problem;  ///< that of the topic, or else that leaders have not reported
+};
+
 }  // namespace millrace::client

@@ -1,4 +1,5 @@
-// Simulates a mirror between two clusters under faults. A run ends with a promotion, a failover or an accident in the source.
+// Simulates a mirror between two clusters under faults. A run ends with an accident in the source, or with a
+// promotion or a failover and sometimes the way back.
 //
 // usage: millrace-mirror-sim [--seeds A..B] [--listed FILE] [--jobs N] [--first] [--verbose]      as millrace-sim
 #include <fmt/format.h>
@@ -92,6 +93,7 @@ class MirrorRun {
     world_.begin_faults();
     world_.pass(dice_.between(1'000, 15'000));
     dice_.percent(50) ? promote() : fail_over();
+    if (dice_.percent(40)) go_back();
   }
 
  private:
@@ -113,9 +115,9 @@ class MirrorRun {
   wire::MirrorResponse ask(MirrorAction action) {
     wire::MirrorRequest request;
     request.name = "m";
-    request.source = "n1,n2,n3";
+    request.source = mirroring_ == &target_ ? "n1,n2,n3" : "n4,n5,n6";
     if (action != MirrorAction::status) world_.say(fmt::format("mirror action {}", static_cast<int>(action)));
-    return insist([&] { return client::ask_mirror(target_, action, request); }).value();
+    return insist([&] { return client::ask_mirror(*mirroring_, action, request); }).value();
   }
 
   void await_topic(const std::string& name, std::string_view what,
@@ -211,6 +213,58 @@ class MirrorRun {
     expect(
         is_promoted ? offset == group_offset(source_, partition) : offset <= std::max(copy.copied_end, from),
         "groups: a wrong offset" + where);
+  }
+
+  // --- the way back ---
+
+  /// Returns whether the old cluster has records of this topic that the new one lacks.
+  bool await_comparison(const std::string& name) {
+    bool is_stopped = false;
+    await_topic(name, "compared", [&](const auto& topic) {
+      is_stopped = topic.phase == static_cast<int8_t>(MirrorPhase::stopped);
+      return is_stopped ||
+             std::ranges::all_of(topic.partitions, [](const auto& p) { return p.source_end >= 0; });
+    });
+    return is_stopped;
+  }
+
+  void go_back() {
+    const auto logs_of = [this](Cluster& cluster, size_t node) {
+      const LogContent first(*cluster.nodes[node], "plain", 0, start_),
+          second(*cluster.nodes[node], "plain", 1);
+      return std::pair(std::array{first.copied, second.copied}, std::array{first.own, second.own});
+    };
+    world_.separate(false);
+    mirroring_ = &source_;
+    Writer& moved = writers_.emplace_back(target_, Writer::Kind::transactional, Dice(dice_.next()));
+    const auto before = logs_of(source_, 0).first;
+    ask(MirrorAction::reverse);
+    world_.begin_faults();
+    world_.pass(dice_.between(0, 8'000));
+    world_.end_faults();
+    const bool plain_has_stopped = await_comparison("plain");
+    const auto kept = logs_of(source_, 0).first;
+    for (const size_t partition : {0U, 1U})
+      expect(std::ranges::mismatch(before[partition], kept[partition]).in1 == before[partition].end(),
+             "reverse: the old cluster has lost records");
+    expect(plain_has_stopped == (kept != logs_of(target_, 0).first),
+           "reverse: a topic stops exactly if the logs differ");
+    if (await_comparison("keyed") || plain_has_stopped) ask(MirrorAction::resync);
+    for (const char* topic : {"plain", "keyed"}) await_phase(topic, MirrorPhase::following);
+    stop(moved);
+    ask(MirrorAction::promote);
+    for (const char* topic : {"plain", "keyed"}) await_phase(topic, MirrorPhase::promoted);
+    world_.end_faults();
+    for (size_t node = 0; node < source_.nodes.size(); ++node) {
+      expect(logs_of(source_, node) == logs_of(target_, 0), "reverse: the logs differ after the way back");
+      expect(LogContent(*source_.nodes[node], "keyed", 0).latest_values() ==
+                 LogContent(*target_.nodes[0], "keyed", 0).latest_values(),
+             "reverse: the compacted topic differs");
+    }
+    for (const int32_t partition : {0, 1})
+      expect(group_offset(target_, partition) < 0 ||
+                 group_offset(source_, partition) == group_offset(target_, partition),
+             "reverse: a group has a wrong offset");
   }
 
   // --- accidents in the source, with the topic "odd" ---
@@ -333,6 +387,7 @@ class MirrorRun {
   TwoClusters world_;
   Cluster& source_ = world_.source;
   Cluster& target_ = world_.target;
+  Cluster* mirroring_ = &target_;  // gets the commands
   std::deque<Writer> writers_;
   std::optional<Writer> early_;  // writes to the target all the time
   int64_t start_ = 0;            // of plain-0 in the source
