@@ -54,6 +54,12 @@ objectStore:
   # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty: the credentials of the pod or its node.
   secretName: ""
 
+# For mirrors of clusters that need TLS or a login (docs/operating/mirrors.md).
+mirrors:
+  # A Secret with a key NAME.properties for each `millrace mirror create --secrets NAME`. Its other keys, such as certificates
+  # and keytabs, become files in /etc/millrace/mirrors.
+  secretName: ""
+
 # Moves replicas when a broker is added, is lost or fills up (docs/operating/balancing.md).
 balancer:
   enabled: true

@@ -320,6 +320,9 @@ def test_templates():
     assert "remote.log.storage.url=s3://b/p" in with_store and "remote.log.storage.endpoint=http://s3:9000" in with_store
     assert with_store.count('secretRef: {name: "keys"}') == 1, "only the brokers get the keys"
     assert "remote.log.storage.region" not in with_store and "remote.log.storage" not in render()
+    with_logins = render("mirrors.secretName=old")
+    assert "mirror.secrets.dir=/etc/millrace/mirrors" in with_logins and "mountPath: /etc/millrace/mirrors" in with_logins
+    assert with_logins.count('secretName: "old"') == 1 and "mirror" not in render()
     for settings, message in {
         "objectStore.url=file:///data": "url",
         "brokers.replica=5": "replica",

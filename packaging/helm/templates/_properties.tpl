@@ -75,6 +75,9 @@ super.users=User:admin;User:millrace-node;User:millrace-registry;User:millrace-c
 {{- range $key, $value := omit .Values.objectStore "secretName" }}{{ with $value }}
 remote.log.storage.{{ $key }}={{ . }}
 {{- end }}{{ end }}
+{{- if .Values.mirrors.secretName }}
+mirror.secrets.dir=/etc/millrace/mirrors
+{{- end }}
 {{- include "millrace.properties" (omit .Values.brokers.config "super.users") }}
 {{- end }}
 

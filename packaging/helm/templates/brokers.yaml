@@ -19,6 +19,9 @@ spec:
       terminationGracePeriodSeconds: {{ add $brokers.stopWaitSeconds 120 }}
       {{- $passwords := list "admin" "node" "registry" "connect" "sql" "metrics" "token" "forwarding" }}
       {{- include "millrace.pod" (dict "root" . "values" $brokers "passwords" $passwords "account" (and $brokers.rackLabel "-rack")) | nindent 6 }}
+        {{- with .Values.mirrors.secretName }}
+        - {name: mirrors, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+        {{- end }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" $brokers.rackLabel | compact | uniq }}
         - {topologyKey: {{ . }}, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {{ $labels }}}}
@@ -44,6 +47,9 @@ spec:
         {{- $fields := dict "POD_INDEX" "metadata.labels['apps.kubernetes.io/pod-index']" }}
         {{- include "millrace.container" (dict "root" . "values" $brokers "name" "broker" "admin" true "secret" .Values.objectStore.secretName "env" $env "fields" $fields) | nindent 8 }}
             - {name: data, mountPath: /var/lib/kafka/data}
+            {{- if .Values.mirrors.secretName }}
+            - {name: mirrors, mountPath: /etc/millrace/mirrors}
+            {{- end }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: nodes, containerPort: 9093}

@@ -11,7 +11,8 @@ import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from lib.harness import OWN_ENVIRONMENT, assert_becomes, eventually, poll_until
+from lib.harness import OWN_ENVIRONMENT, Broker, assert_becomes, eventually, poll_until
+from lib.mirrors import Mirror
 from lib.pipelines.connect import PLAIN_JSON, Connect, consume, produce
 from lib.platform.console import Console, dev_cluster, secure_console
 from lib.services import Http, command_environment, millrace, start_platform
@@ -519,3 +520,23 @@ def test_a_topic_is_branched_and_restored(open_tab, way, folder):
         assert read(servers, "t") == values
         for verb in "branch", "restore":
             assert "a copy would show them" in console.api("POST", f"topics/people/{verb}", {"as": "bare"}, 403)["message"]
+
+
+def test_a_mirror_is_paused_resumed_and_promoted(open_tab, way, folder):
+    with Broker(folder, "source").start() as source, start_platform(folder, ["console"]) as node:
+        servers, mirror = f"127.0.0.1:{node.port}", Mirror(f"127.0.0.1:{node.port}")
+        values = write(f"127.0.0.1:{source.port}", "t", 3)
+        mirror("create", "--source", f"127.0.0.1:{source.port}")
+        mirror.await_copy("t")
+        tab = open_tab(node.console.url, shell=command_environment(node) if way == "command" else None)
+        tab.go("/mirrors", "following")
+        tab.go("/mirrors/m", "following")
+        for verb, fields, state in (
+            ("Pause", {"Topics": "t"}, "paused"),
+            ("Resume", {}, "following"),
+            ("Promote", {CONFIRM: "m"}, "promoted"),
+        ):
+            tab.form(verb, verb, fields)
+            assert_becomes(lambda: mirror.row("t")["state"], state, verb)
+        tab.sees("promoted")
+        assert values + write(servers, "t", 1) == read(servers, "t")

@@ -39,6 +39,7 @@ VIEWS = {
     "/brokers?tab=moves": "No replica is being moved",
     "/brokers?tab=transactions": "No hanging transactions",
     "/brokers?tab=config": "listeners",
+    "/mirrors": "There are no mirrors",
     "/schemas": "ratings-value",
     "/schemas/ratings-value": "fields",
     "/connectors": "ratings-generator",

@@ -10,9 +10,11 @@ import confluent_kafka
 import pytest
 
 from lib import zoo
-from lib.harness import Broker, eventually, free_ports
+from lib.harness import Broker, assert_becomes, eventually, free_ports
+from lib.mirrors import Mirror
 from lib.platform.console import Console
 from lib.services import Service, millrace
+from lib.tiering import read, write
 
 pytestmark = [pytest.mark.console, pytest.mark.clients("console", "playwright", "oidc"), pytest.mark.packages("browser")]
 TOKEN_SECONDS = 8
@@ -143,3 +145,21 @@ def test_librdkafka_gets_its_token_from_the_provider_and_renews_it(site):
         assert producer.flush(60) == 0
         time.sleep(TOKEN_SECONDS + 1 if len(errors) == 1 else 0)
     assert errors == [None, None]
+
+
+def test_a_mirror_gets_its_tokens_from_the_provider(site, folder):
+    def create(secret):
+        login = {"client.id": "service", "client.secret": secret, "token.endpoint.url": f"{site.issuer}/token"}
+        lines = [f"bootstrap.servers={site.servers}", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER"]
+        (folder / "old.properties").write_text("\n".join(lines + [f"sasl.oauthbearer.{k}={v}" for k, v in login.items()]))
+        return mirror.attempt("create", "--source", site.servers, "--secrets", "old", "--topics", "mirrored")
+
+    assert millrace(site.broker, "topic", "create", "mirrored")[0] == 0
+    assert millrace(site.broker, "acl", "add", "--user", "service", "--topic", "mirrored", "--operation", "all")[0] == 0
+    with Broker(folder, settings=[f"mirror.secrets.dir={folder}"]).start() as target:
+        mirror, source = Mirror(f"127.0.0.1:{target.port}"), f"127.0.0.1:{site.broker.port}"
+        assert "invalid_client" in create("wrong").stderr and create("secret").returncode == 0
+        mirror.await_copy("mirrored")
+        time.sleep(2 * TOKEN_SECONDS)
+        values = write(source, "mirrored", 3)
+        assert_becomes(lambda: read(f"127.0.0.1:{target.port}", "mirrored"), values, "the copy")

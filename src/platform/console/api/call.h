@@ -92,6 +92,7 @@ class Routes {
 void add_session_routes(Routes& routes);
 void add_topic_routes(Routes& routes);
 void add_backup_routes(Routes& routes);
+void add_mirror_routes(Routes& routes);
 void add_record_routes(Routes& routes);
 void add_produce_routes(Routes& routes);
 void add_group_routes(Routes& routes);

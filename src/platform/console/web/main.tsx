@@ -10,6 +10,7 @@ import { Brokers } from "./pages/brokers";
 import { ConnectorPage, Connectors } from "./pages/connectors";
 import { Flow } from "./pages/flow";
 import { GroupPage, GroupsPage } from "./pages/groups";
+import { MirrorPage, Mirrors } from "./pages/mirrors";
 import { Overview } from "./pages/overview";
 import { Schemas, SubjectPage } from "./pages/schemas";
 import { Sql } from "./pages/sql";
@@ -34,6 +35,7 @@ const sections: Record<string, Section> = {
   topics: { title: "Topics", icon: "M2 4h12M2 8h8M2 12h11", List: Topics, One: TopicPage },
   groups: { title: "Groups", icon: "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z", List: GroupsPage, One: GroupPage },
   brokers: { title: "Brokers", icon: "M2 2h12v5H2zM2 9h12v5H2zM4.5 4.5h1M4.5 11.5h1", List: Brokers },
+  mirrors: { title: "Mirrors", icon: "M2 5h11l-3-3M14 11H3l3 3", List: Mirrors, One: MirrorPage },
   schemas: {
     title: "Schemas",
     icon: "M6 2H4v5L2 8l2 1v5h2M10 2h2v5l2 1-2 1v5h-2",

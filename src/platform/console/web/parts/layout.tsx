@@ -111,7 +111,7 @@ export const Facts = ({ of }: { of: Record<string, Children> }) => (
 const tones = {
   bad: /^(failed|error|offline|fenced|dead|unavailable|full|deny|hanging|incompatible|unresponsive|differs)$/,
   warn: /^(under-replicated|waiting|growing|unverified|silent|unassigned|restarting|isolated|.*rebalanc.*|no member|not polling|slow|throttled|hot partition|open transaction)$/,
-  good: /^(running|alive|stable|ok|leader|allow|compatible|keeping up|catching up)$/,
+  good: /^(running|alive|stable|ok|leader|allow|compatible|keeping up|catching up|following)$/,
 };
 
 /** Trouble always has a word, not only a colour. */

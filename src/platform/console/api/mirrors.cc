@@ -1,0 +1,61 @@
+// The mirrors of the cluster: their lags and problems, and the commands for a whole mirror.
+#include "client/admin/mirrors.h"
+
+#include "platform/console/api/call.h"
+#include "wire/mirror_phase.h"
+
+namespace millrace::console {
+namespace {
+
+Json json_of_mirrored(const wire::MirrorResponse::TopicStatus& topic) {
+  const auto phase = static_cast<MirrorPhase>(topic.phase);
+  const client::MirrorLag lag(topic);
+  const bool copies = copies_records(phase);
+  return {{"name", topic.name},
+          {"state", name_of(phase)},
+          {"partitions", topic.partitions.size()},
+          {"lag", if_known(copies && lag.unknown == 0 ? lag.records : -1)},
+          {"lag_ms", if_known(copies ? lag.ms : -1)},
+          {"problem", copies ? lag.problem : topic.problem}};
+}
+
+// Brokers other than Millrace have no mirrors.
+Answer list_mirrors(const Call& call) {
+  Json mirrors = Json::array();
+  const auto status = client::ask_mirror(call.session(), MirrorAction::status, {});
+  if (status.code() == ErrorCode::unsupported_version) return json_answer(mirrors);
+  TRY(status);
+  for (const auto& mirror : status->mirrors) {
+    Json topics = Json::array();
+    for (const auto& topic : mirror.topics) topics.push_back(json_of_mirrored(topic));
+    mirrors.push_back({{"name", mirror.name},
+                       {"source", mirror.source},
+                       {"state", name_of(static_cast<MirrorPhase>(mirror.phase))},
+                       {"problem", mirror.problem},
+                       {"notes", mirror.notes},
+                       {"topics", std::move(topics)}});
+  }
+  return json_answer(mirrors);
+}
+
+Answer change_mirror(MirrorAction action, const Call& call) {
+  wire::MirrorRequest request;
+  request.name = call.name();
+  request.topics = call.text("topics");
+  TRY(client::ask_mirror(call.session(), action, std::move(request)));
+  return json_answer();
+}
+
+}  // namespace
+
+void add_mirror_routes(Routes& routes) {
+  routes.add("GET", "/mirrors", "List the mirrors with their topics", list_mirrors);
+  routes.add("POST", "/mirrors/{name}/pause", "Pause a mirror",
+             std::bind_front(change_mirror, MirrorAction::pause));
+  routes.add("POST", "/mirrors/{name}/resume", "Resume a mirror",
+             std::bind_front(change_mirror, MirrorAction::resume));
+  routes.add("POST", "/mirrors/{name}/promote", "Begin a promotion",
+             std::bind_front(change_mirror, MirrorAction::promote));
+}
+
+}  // namespace millrace::console

@@ -1,0 +1,119 @@
+// Mirrors: how far each topic is behind its source, and the planned switch.
+import type { ComponentChildren as Children } from "preact";
+import { type Long, change, pathOf, usePoll } from "../lib/api";
+import { command, count, duration, named, option, sum, unknown } from "../lib/format";
+import { link } from "../lib/location";
+import { Action, type Close, Field, Form, useFields } from "../parts/form";
+import { Empty, Failure, Notice, Page, State } from "../parts/layout";
+import { RowLink, Table } from "../parts/table";
+
+interface Mirror {
+  name: string;
+  source: string;
+  state: string;
+  problem: string;
+  notes: string[];
+  topics: { name: string; state: string; partitions: number; lag: Long | null; lag_ms: number | null; problem: string }[];
+}
+
+const useMirrors = () => usePoll<Mirror[]>("mirrors");
+const lagOf = ({ topics }: Mirror) => (topics.some((t) => t.lag !== null) ? count(sum(topics.map((t) => t.lag))) : unknown);
+const problemOf = (mirror: Mirror) => mirror.problem || mirror.topics.find((topic) => topic.problem)?.problem;
+
+export function Mirrors() {
+  const mirrors = useMirrors();
+  return (
+    <Page title="Mirrors">
+      <Failure of={mirrors} />
+      <Table
+        label="Mirrors"
+        rows={mirrors.data}
+        empty={
+          <>
+            There are no mirrors. <code>millrace mirror create</code> copies another cluster's topics with their offsets.
+          </>
+        }
+        columns={[
+          { title: "Mirror", cell: (m) => <RowLink href={link("mirrors", m.name)}>{m.name}</RowLink> },
+          { title: "Source", minor: true, cell: (m) => m.source },
+          { title: "State", width: 120, cell: (m) => <State is={m.state} /> },
+          { title: "Topics", width: 80, number: true, minor: true, cell: (m) => count(m.topics.length) },
+          { title: "Lag", width: 110, number: true, cell: lagOf },
+          { title: "Problem", cell: problemOf },
+        ]}
+      />
+    </Page>
+  );
+}
+
+function Change({ name, verb, close, children }: Close & { name: string; verb: string; children: Children }) {
+  const [form, bind] = useFields({ topics: "" });
+  const word = verb.toLowerCase();
+  return (
+    <Form
+      title={`${verb} the mirror`}
+      verb={verb}
+      close={close}
+      confirm={word === "promote" ? name : undefined}
+      submit={() => change("POST", pathOf("mirrors", name, `/${word}`), form)}
+      command={command("mirror", word, named(name), option("--topics", form.topics))}
+    >
+      <p>{children}</p>
+      <Field label="Topics" placeholder="all" hint="A regular expression that matches their whole names." {...bind("topics")} />
+    </Form>
+  );
+}
+
+const effects = {
+  Pause: "Nothing is copied until you resume. A topic stops if the source deletes records that are not yet copied.",
+  Resume: "Copying continues, and a promotion that is still waiting is cancelled.",
+  Promote:
+    "Stop the producers and consumers of the source first. When everything is copied, the topics become writable and no longer follow the source.",
+};
+
+export function MirrorPage({ name }: { name: string }) {
+  const mirrors = useMirrors();
+  const mirror = mirrors.data?.find((m) => m.name === name);
+  const actions = Object.entries(effects).map(([verb, effect]) => (
+    <Action
+      label={verb}
+      form={(close) => (
+        <Change name={name} verb={verb} close={close}>
+          {effect}
+        </Change>
+      )}
+    />
+  ));
+  return (
+    <Page
+      title={name}
+      parent="Mirrors"
+      badge={mirror && <State is={mirror.state} />}
+      actions={mirror && actions}
+      figures={mirror && { Source: mirror.source, Topics: count(mirror.topics.length), Lag: lagOf(mirror) }}
+    >
+      <Failure of={mirrors} />
+      {mirror?.problem && <Notice tone="bad">{mirror.problem}</Notice>}
+      {mirror?.notes.slice(-5).map((note) => (
+        <Notice>{note}</Notice>
+      ))}
+      {mirrors.data && !mirror ? (
+        <Empty>There is no mirror of this name.</Empty>
+      ) : (
+        <Table
+          label="Topics"
+          rows={mirror?.topics.toSorted((a, b) => +!a.problem - +!b.problem)}
+          empty="The source has no topics that match."
+          columns={[
+            { title: "Topic", cell: (t) => <RowLink href={link("topics", t.name)}>{t.name}</RowLink> },
+            { title: "State", width: 120, cell: (t) => <State is={t.state} /> },
+            { title: "Partitions", width: 90, number: true, minor: true, cell: (t) => count(t.partitions) },
+            { title: "Lag", width: 110, number: true, cell: (t) => count(t.lag) },
+            { title: "Behind", width: 90, number: true, minor: true, cell: (t) => duration(t.lag_ms) },
+            { title: "Problem", cell: (t) => t.problem },
+          ]}
+        />
+      )}
+    </Page>
+  );
+}
