@@ -14,6 +14,7 @@ from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartiti
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from lib.harness import LIST_OFFSETS, array, eventually, free_ports, i8, i32, i64, poll_until, text
+from lib.mirrors import Mirror
 from lib.peers.apache_kafka import Kafka
 from lib.peers.java_programs import Program, Reader, send, servers
 
@@ -164,6 +165,34 @@ def has_open_transaction(broker, topic):
 
     with broker.connect() as c:
         return end(c, 0) > end(c, 1)
+
+
+def test_connect_moves_from_kafka_with_its_connectors_and_offsets(folder, broker):
+    source, sink, lines = folder / "source.txt", folder / "sink.txt", [f"line {i}" for i in range(200)]
+    connectors = {
+        "in": {"connector.class": "FileStreamSource", "file": str(source), "topic": "lines"},
+        "out": {"connector.class": "FileStreamSink", "file": str(sink), "topics": "lines"},
+    }
+
+    def run(where, count, new_connectors):
+        with source.open("a") as file:
+            print(*lines[count - 100 : count], sep="\n", file=file)
+        with Worker(folder, where) as worker:
+            assert worker.ready(), worker.log()[-1500:]
+            for name, config in new_connectors.items():
+                eventually(lambda: worker.call("PUT", f"/connectors/{name}/config", config)[0] in (200, 201), 60, 0.5)
+            eventually(lambda: sink.exists() and lines[count - 1] in sink.read_text().splitlines(), 120, 0.2)
+            assert worker.stop()
+        assert sink.read_text().splitlines() == lines[:count]
+
+    with Kafka(folder) as kafka:
+        kafka.format()
+        create(kafka.spawn().wait(), "lines")
+        mirror = Mirror(servers(broker))
+        mirror("create", "--source", kafka.servers)
+        run(kafka, 100, connectors)
+        mirror("promote", "--timeout", 120)
+    run(broker, 200, {})
 
 
 # --- MirrorMaker 2 ---

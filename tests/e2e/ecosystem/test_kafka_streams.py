@@ -13,7 +13,9 @@ import time
 import pytest
 
 from lib import zoo
-from lib.harness import poll_until
+from lib.harness import Connection, poll_until
+from lib.mirrors import Mirror
+from lib.peers.apache_kafka import Kafka
 from lib.peers.java_programs import JARS, Program, Reader, send
 
 TOOLS = f"{zoo.BUILD}/java/tools/*"
@@ -91,6 +93,31 @@ def counts_are_exact(what, reader, words):
         found[word].append(int(count))
     wanted = {word: list(range(1, n + 1)) for word, n in collections.Counter(words).items()}
     assert found == wanted, f"{what}: {len(reader.records)} records for {len(words)} words"
+
+
+def test_an_application_moves_from_kafka_with_its_state(folder, cluster, jvm):
+    """It first keeps its local stores, whose checkpoints have Kafka's offsets, and then restores them from the changelog."""
+    words = []
+
+    def run(where, name):
+        send(where, "app-sentences", [(str(i), "ant bee asp") for i in range(20)])
+        words.extend(["ant", "bee", "asp"] * 20)
+        jvm.servers = where.servers
+        jvm.start(name, "words", "app", "classic", "processing.guarantee=exactly_once_v2")
+        with Reader(where, "app-counted") as reader:
+            counts_are_exact(f"{name}: {jvm.log()[-1500:]}", reader, words)
+        jvm.command("close", name)
+
+    with Kafka(folder) as kafka:
+        kafka.format()
+        with Connection(kafka.spawn().wait().port, 60) as c:
+            assert c.create_topic("app-sentences", 2) == 0 == c.create_topic("app-counted", 2)
+        mirror = Mirror(cluster.servers)
+        mirror("create", "--source", kafka.servers)
+        run(kafka, "same-disk")
+        mirror("promote", "--timeout", 120)
+    run(cluster, "same-disk")
+    run(cluster, "empty-disk")
 
 
 def test_releases(cluster, jvm):

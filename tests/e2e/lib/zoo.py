@@ -373,6 +373,8 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "sql": lambda: install_npm("sql"),
     "oidc": lambda: install_npm("oidc"),
     "hdfs": lambda: install_jars("hdfs"),
+    "kdc": lambda: install_debian("kdc", "krb5-kdc", "krb5-admin-server"),
+    "kafka-3": lambda: install_jars("kafka-3"),
     "sqlglot": lambda: install_wheels("sqlglot"),
     "iceberg": install_iceberg,
     "object-stores": lambda: install_conda("object-stores"),

@@ -16,7 +16,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import eventually
 from lib.mirrors import ONE_PARTITION_EACH, Mirror, millrace
-from lib.peers.apache_kafka import JAVA, Kafka
+from lib.peers.apache_kafka import JAVA, JAVA_3, Kafka
 from lib.pipelines.connect import consume, produce
 from lib.tiering import read, write
 
@@ -25,7 +25,7 @@ CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 
 
 class Kafkas:
-    def __init__(self, folder, stack):
+    def __init__(self, folder, stack, java):
         settings = [
             *ONE_PARTITION_EACH,
             "offsets.topic.replication.factor=3",
@@ -35,7 +35,7 @@ class Kafkas:
         self.nodes = {}
         for number in 1, 2, 3:
             (folder / f"kafka{number}").mkdir()
-            self.nodes[number] = stack.enter_context(Kafka(folder / f"kafka{number}", settings, self.nodes.get(1), number))
+            self.nodes[number] = stack.enter_context(Kafka(folder / f"kafka{number}", settings, self.nodes.get(1), number, java))
             self.nodes[number].format()
             self.nodes[number].spawn()
         self.servers = ",".join(node.wait().servers for node in self.nodes.values())
@@ -52,9 +52,9 @@ class Kafkas:
 
 
 @pytest.fixture
-def kafka(folder):
+def kafka(folder, request):
     with contextlib.ExitStack() as stack:
-        yield Kafkas(folder, stack)
+        yield Kafkas(folder, stack, getattr(request, "param", JAVA))
 
 
 @pytest.fixture
@@ -123,7 +123,15 @@ def read_in_group(servers, client, protocol, count):
         return [message.value() for message in messages]
 
 
-def test_a_cluster_moves_under_kills(kafka, target):
+@pytest.mark.parametrize(
+    "kafka, protocols",
+    [
+        pytest.param(JAVA, ["classic", "consumer"], id="4"),
+        pytest.param(JAVA_3, ["classic"], id="3", marks=pytest.mark.clients("kafka-3")),
+    ],
+    indirect=["kafka"],
+)
+def test_a_cluster_moves_under_kills(kafka, protocols, target):
     kafka.create("plain", [2, 3, 1], min_insync_replicas=2)
     kafka.create("keyed", [3, 2, 1], cleanup_policy="compact", segment_ms=100, min_cleanable_dirty_ratio=0.01)
     kafka.create("emptied", [1])
@@ -152,10 +160,7 @@ def test_a_cluster_moves_under_kills(kafka, target):
                 node.start()
                 assert target.wait_full("plain")
             kafka.nodes[2].spawn().wait()
-            groups = {
-                group: read_in_group(kafka.servers, *group, 30)
-                for group in itertools.product(["java", "c"], ["classic", "consumer"])
-            }
+            groups = {group: read_in_group(kafka.servers, *group, 30) for group in itertools.product(["java", "c"], protocols)}
             assert "the promotion waits" in mirror.attempt("promote", "--timeout", 3).stderr
         finally:
             stop.set()

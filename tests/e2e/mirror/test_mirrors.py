@@ -91,6 +91,45 @@ def test_a_failover_aborts_open_transactions_and_forgets_producers(source, targe
     assert read(target.servers, "t") == [b"a", b"b"]
 
 
+def test_a_transaction_that_has_tried_to_write_to_a_mirror_can_end(target, mirror):
+    producer = Producer({"bootstrap.servers": target.servers, "transactional.id": "x", "log_level": 0})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("t", b"rejected")
+    producer.flush()
+    producer.abort_transaction(30)
+    producer.begin_transaction()
+    producer.produce("own", b"a")
+    producer.commit_transaction(30)
+    assert read(target.servers, "own") == [b"a"]
+
+
+@pytest.mark.mirror
+def test_the_way_back_keeps_what_only_the_old_cluster_has(source, target, mirror):
+    old, new, back = source.connect(), target.connect(), Mirror(source.servers)
+    assert old.create_topic("ahead") == 0
+    values = {topic: write(source.servers, topic, 3) for topic in ("t", "ahead")}
+    mirror.await_copy(*values)
+    assert "None of these topics is promoted" in back.attempt("reverse", "--source", target.servers, "--yes").stderr
+    mirror("failover", "--timeout", 60)
+    stranded = write(source.servers, "ahead", 2)
+    later = {topic: write(target.servers, topic, 5) for topic in values}
+    eventually(lambda: old.find_coordinator("g") == 0 == new.find_coordinator("g"))
+    assert [c.commit_offset("g", topic, offset) for c, offset in ((old, 1), (new, 4)) for topic in values] == [0] * 4
+
+    back("reverse", "--source", target.servers, "--yes")
+    mirror("delete")
+    back.await_problem("ahead", "stopped", "the offsets 3 to 4 were written here")
+    assert_becomes(lambda: old.committed_offset("g", "t")[1], 4, "the group's offset")
+    assert read(source.servers, "ahead") == values["ahead"] + stranded and old.committed_offset("g", "ahead")[1] == 1
+    assert old.produce("t", batch([b"early"]))[0] == POLICY_VIOLATION
+    back("resync", "--yes")
+    back.await_copy(*values)
+    back("promote", "--timeout", 60)
+    for topic in values:
+        assert values[topic] + later[topic] + write(source.servers, topic, 1) == read(source.servers, topic)
+
+
 @pytest.mark.mirror
 def test_partitions_and_settings_follow_but_nothing_of_another_cluster(source, target, mirror):
     def description():
@@ -173,7 +212,7 @@ def test_logins_and_acls(folder):
     with Side(folder, "source", *secured) as source, Side(folder, "target", *secured, f"mirror.secrets.dir={folder}") as target:
         old, new = users.session(source.start(), "admin"), users.session(target.start(), "admin")
         ann = users.session(target, "ann")
-        assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(10)} == {
+        assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(12)} == {
             CLUSTER_AUTHORIZATION_FAILED
         }
         login = [

@@ -1,14 +1,11 @@
 """Databases, and a group of two workers whose connections can be held."""
 
 import contextlib
-import select
 import signal
-import socket
-import socketserver
-import threading
 
 import pytest
 
+from lib.faults.relay import Relay
 from lib.harness import Broker, eventually, free_ports, pause
 from lib.pipelines.connect import Worker
 from lib.pipelines.postgres_capture import clear
@@ -31,42 +28,6 @@ def db(server):
     else:
         server.start().run(f"DROP DATABASE demo; CREATE DATABASE demo; USE demo; GRANT ALL ON demo.* TO {USER}")
     return server
-
-
-class Relay(socketserver.ThreadingTCPServer):
-    """Forwards TCP to `target_port`. hold() keeps back what the present connections send, as a short partition does."""
-
-    daemon_threads = True
-
-    def __init__(self, target_port=None):
-        super().__init__(("127.0.0.1", 0), None)
-        self.port, self.target_port, self.gates, self.held = self.server_address[1], target_port, [], b""
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def finish_request(self, client, _):
-        self.gates.append(gate := threading.Event())
-        gate.set()
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target_port)) as target:
-            for side in client, target:
-                side.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := (ready := select.select([client, target], [], [])[0][0]).recv(1 << 20):
-                if ready is client and not gate.is_set():
-                    self.held += data
-                    gate.wait()
-                (target if ready is client else client).sendall(data)
-
-    def hold(self):
-        for gate in self.gates:
-            gate.clear()
-
-    def release(self):
-        for gate in self.gates:
-            gate.set()
-
-    def __exit__(self, *_):
-        self.release()
-        self.shutdown()
-        self.server_close()
 
 
 class Takeover:

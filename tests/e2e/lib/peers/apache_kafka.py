@@ -12,6 +12,7 @@ from lib.harness import free_ports, poll_until
 
 JARS = zoo.BUILD / "java/tools"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx400m", "-cp", f"{JARS}/*"]
+JAVA_3 = [*JAVA[:-1], f"{zoo.BUILD}/kafka-3/lib/*"]  # the client "kafka-3"
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qk"
 
 
@@ -20,8 +21,8 @@ class Kafka:
 
     With `first`, it is only a broker, in the cluster of that one. Each needs its own folder and `number`."""
 
-    def __init__(self, folder, settings=(), first=None, number=1):
-        self.folder, self.first = pathlib.Path(folder), first
+    def __init__(self, folder, settings=(), first=None, number=1, java=JAVA):
+        self.folder, self.first, self.java = pathlib.Path(folder), first, java
         self.port, self.controller_port = free_ports(2)
         self.directory = self.folder / "kafka-data"
         self.log_path = self.folder / "kafka.log"
@@ -48,14 +49,17 @@ log.segment.delete.delay.ms=500
         if first:
             quorum = f"controller.quorum.bootstrap.servers=127.0.0.1:{first.controller_port}"
             settings = [*settings, "process.roles=broker", f"node.id={number}", f"listeners=PLAINTEXT://{self.servers}", quorum]
+        self.add_settings(*settings)
+        self.process = None
+
+    def add_settings(self, *settings):
         with self.properties.open("a") as file:
             print(*settings, sep="\n", file=file)
-        self.process = None
 
     def format(self):
         quorum = "--no-initial-controllers" if self.first else "--standalone"
         subprocess.run(
-            [*JAVA, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.properties, quorum],
+            [*self.java, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.properties, quorum],
             check=True,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,
@@ -65,7 +69,7 @@ log.segment.delete.delay.ms=500
     def spawn(self):
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(
-                [*JAVA, "kafka.Kafka", str(self.properties)], stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL
+                [*self.java, "kafka.Kafka", str(self.properties)], stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL
             )
         return self
 
