@@ -142,3 +142,15 @@ def text(entries, other="kafka"):
             f"{e['load']:>5.1f}  {marks}"
         )
     return "\n".join(lines)
+
+
+def print_ratio(title, ours, theirs):
+    """One line with the medians and ranges of two lists of samples."""
+
+    def spread(values):
+        return f"{statistics.median(values):.4g} ({min(values):.4g} to {max(values):.4g})"
+
+    print(
+        f"{title:<42} {spread(ours):<28} {spread(theirs):<28} {statistics.median(ours) / statistics.median(theirs):.2f}",
+        flush=True,
+    )
