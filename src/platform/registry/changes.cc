@@ -11,6 +11,13 @@ namespace {
 
 constexpr int64_t kProbeMs = 2'000;
 constexpr int64_t kForwardMs = 5'000;
+// A mirrored or restored topic has the claim of another cluster's writer, which may still be running.
+constexpr char kClusterHeader[] = "x-millrace-cluster";
+
+Result<std::string> cluster_id_of(blocking::Session& session) {
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>()));
+  return view.cluster_id();
+}
 
 /// Whoever receives a signature can test guesses of the password with it, so each guess is made slow.
 std::string password_key(const blocking::Session& session, const std::string& topic) {
@@ -46,6 +53,9 @@ Checked<http::Response> after_error(const Error& error, bool may_retry) {
     case ErrorCode::message_too_large:
     case ErrorCode::record_list_too_large:
       return response_of(Refusal{Code::schema_too_large, "The change exceeds max.message.bytes: " + why});
+    case ErrorCode::policy_violation:
+      return response_of(
+          Refusal{Code::store_error, "The registry is read-only until its mirror is promoted: " + why});
     case ErrorCode::invalid_config:
     case ErrorCode::topic_authorization_failed:
       return response_of(Refusal{Code::store_error, "The change cannot be stored: " + why});
@@ -87,6 +97,11 @@ http::Response Changes::execute_forwarded(const http::Request& request) {
   const std::optional<Forwarded> change = trusted ? decode_forwarded(request.body) : std::nullopt;
   if (!change)
     return response_of(Refusal{Code::not_signed, "This route is for the instances of one registry."});
+  if (const std::string_view theirs = request.header(kClusterHeader); !theirs.empty()) {
+    const Result<std::string> own = cluster_id_of(session_);
+    if (!own.ok() || *own != theirs)
+      return response_of(Refusal{Code::not_signed, "This registry belongs to another cluster."});
+  }
   return persist(*change->endpoint, change->request, &change->subject);
 }
 
@@ -190,8 +205,11 @@ std::optional<Changes::Attempt> Changes::forward(const WriterClaim& claim, const
                            .body = encode_forwarded(endpoint, changed_subject(endpoint, call), call.request),
                            .content_type = "application/octet-stream",
                            .cancelled = &cancelled_};
+  const Result<std::string> cluster_id = cluster_id_of(session_);
+  if (!cluster_id.ok()) return after_error(cluster_id.error(), true);
   copy.headers = {
-      service::signature_header(claim.nonce + password_key_, session_.wall_ms(), copy.url, copy.body)};
+      service::signature_header(claim.nonce + password_key_, session_.wall_ms(), copy.url, copy.body),
+      {kClusterHeader, *cluster_id}};
   Result<http::Response> response = forwarder_.send(copy);
   if (!response.ok()) {
     const Refusal failed{
@@ -201,8 +219,9 @@ std::optional<Changes::Attempt> Changes::forward(const WriterClaim& claim, const
     return response_of(failed);
   }
   if (response->status == static_cast<int>(Code::not_signed)) {
-    trace_.warn("the writer at {} refuses the signature: its password at the brokers or its clock differs",
-                claim.url);
+    trace_.warn(
+        "the writer at {} rejects the change: its cluster, its password at the brokers or its clock differs",
+        claim.url);
     return std::nullopt;
   }
   if (response->status == static_cast<int>(Code::not_the_writer))
