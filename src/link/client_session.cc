@@ -51,7 +51,8 @@ void ClientSession::send_first(int64_t waited_ms) {
   const Result<std::string> first = exchange_->first(options_.host);
   if (first.code() != security::kCredentialsPending)
     return first.ok() ? authenticate(*first) : fail(first.error());
-  if (waited_ms >= options_.timeout_ms)
+  // The caller gets this reason before its own timeout. The request continues, so a slow answer serves the next attempt.
+  if (waited_ms >= options_.timeout_ms / 2)
     return fail(Error(ErrorCode::timed_out, "the KDC or the token endpoint does not answer"));
   connection_.loop_.call_after(
       kCredentialsPollMs, [self = shared_from_this(), weak = connection_.weak_from_this(), waited_ms] {

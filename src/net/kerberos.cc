@@ -80,7 +80,8 @@ gss_OID_desc gss_oid_of(std::string_view bytes) {
 /// The security context of one exchange, with its credential. One thread at a time.
 class GssContext {
  public:
-  using Store = std::vector<std::pair<const char*, std::string>>;  ///< empty values are left out
+  using Store =
+      std::vector<std::pair<const char*, std::string>>;  ///< the keytab is first; empty values are left out
 
   explicit GssContext(std::shared_ptr<const GssLibrary> gss) : gss_(std::move(gss)) {}
   GssContext(const GssContext&) = delete;
@@ -105,8 +106,13 @@ class GssContext {
     const gss_key_value_set_desc set{static_cast<OM_uint32>(elements.size()), elements.data()};
     gss_OID_desc kerberos = gss_oid_of(kKerberosOid);
     gss_OID_set_desc mechanisms{1, &kerberos};
-    return check(gss_->acquire_cred_from(&minor_, own_name_, GSS_C_INDEFINITE, &mechanisms, usage,
-                                         elements.empty() ? nullptr : &set, &credential_, nullptr, nullptr));
+    const Status acquired =
+        check(gss_->acquire_cred_from(&minor_, own_name_, GSS_C_INDEFINITE, &mechanisms, usage,
+                                      elements.empty() ? nullptr : &set, &credential_, nullptr, nullptr));
+    if (acquired) return {};
+    const std::string file = store.front().second.empty() ? "" : " in " + store.front().second;
+    return Error(acquired.code(), fmt::format("{} (for {}{})", acquired.error().message,
+                                              name.empty() ? "the default principal" : name, file));
   }
 
   /// `service` is "NAME@HOST". The first call may ask the KDC.

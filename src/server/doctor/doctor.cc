@@ -16,8 +16,10 @@
 #include "io/posix_clock.h"
 #include "io/posix_error.h"
 #include "io/posix_host.h"
+#include "net/kerberos.h"
 #include "net/tls_context.h"
 #include "server/config/config.h"
+#include "server/config/sasl_settings.h"
 #include "server/doctor/probes.h"
 #include "server/object_store.h"
 #include "server/process_exit.h"
@@ -93,8 +95,8 @@ class Doctor {
     running_ = std::ranges::any_of(config->log_dirs, is_in_use);
     for (const std::string& directory : config->log_dirs) check_directory(directory);
     check_object_store(*config);
-    for (const Listener& l : config->listeners) check_listener(l);
-    for (const Listener& l : config->controller_listeners) check_listener(l);
+    for (const Listener& l : config->listeners) check_listener(*config, l);
+    for (const Listener& l : config->controller_listeners) check_listener(*config, l);
     // If the default port is taken, the node uses another one.
     if (config->admin_listener && config->value("admin.listener").source != ConfigSource::default_value)
       check_port(*config->admin_listener, "admin.listener");
@@ -190,13 +192,29 @@ class Doctor {
         "acks=all waits for this: use a faster disk, or log.durability=replicated with three replicas");
   }
 
-  void check_listener(const Listener& listener) {
+  void check_listener(const ServerConfig& config, const Listener& listener) {
     check_port(listener.address, "listeners");
     HostPort advertised = listener.advertised;
     if (advertised.host.empty()) advertised.host = host_.hostname();
     if (advertised.port == 0) advertised.port = listener.address.port;
     check_advertised(listener, advertised);
     if (listener.tls) check_certificates(listener, advertised.host);
+    check_keytab(config, listener, advertised.host);
+  }
+
+  void check_keytab(const ServerConfig& config, const Listener& listener, const std::string& host) {
+    const Result<SaslSettings> sasl = read_sasl_settings(config);
+    if (!sasl) return;  // an error of the configuration
+    for (const SaslSettings::OfListener& own : sasl->listeners) {
+      if (own.name != listener.name || !own.kerberos) continue;
+      security::KerberosConfig asked = own.kerberos->config;
+      asked.service_name += "@" + host;  // as clients name the broker
+      security::MechanismConfig unused;
+      const Status usable = net::accept_kerberos(unused, asked, {});
+      usable ? ok("kerberos", listener.name + ": the keytab has the broker's key")
+             : error("kerberos", listener.name + ": " + usable.error().message,
+                     "correct the keytab or advertised.listeners");
+    }
   }
 
   void check_port(const HostPort& at, const std::string& key) {

@@ -125,6 +125,7 @@ def test_clients_log_in_and_get_the_names_of_the_rules(folder, kdc):
         assert "Authentication failed" in topics(properties(folder, "wrong", *common, *own, "sasl.kerberos.service.name=other"))
         load = ["--topic", "kcat", "--requests", 3, "--warmup", 0, "--command-config", with_keytab]
         assert millrace("perf", "produce", *load).returncode == 0
+        assert "/no/keytab" in topics(properties(folder, "missing", *common, "sasl.kerberos.keytab=/no/keytab", own[1]))
         kdc.process.kill()
         assert "Cannot contact any KDC" in topics(with_keytab) and topics(with_cache) == ["kcat"]
 
@@ -147,6 +148,19 @@ def test_nodes_log_in_to_each_other_again_and_again(folder, kdc):
         assert cluster.wait_full("t") and cluster.create("u") is None
     finally:
         cluster.stop()
+
+
+def test_doctor_looks_for_the_key_of_the_advertised_host(folder, kdc):
+    def finding(principal):
+        keys = [
+            f"listeners=SASL_PLAINTEXT://localhost:{free_ports(1)[0]}",
+            "sasl.enabled.mechanisms=GSSAPI",
+            f"log.dirs={folder}/data",
+        ]
+        file = properties(folder, "server", *keys, f"sasl.kerberos.keytab={kdc.keytab(principal)}")
+        return [line.split()[0] for line in millrace("doctor", "--config", file).stdout.splitlines() if " kerberos " in line]
+
+    assert (finding("kafka/localhost"), finding("kafka/elsewhere")) == (["ok"], ["error"])
 
 
 def test_wrong_passwords_of_a_jks_file(folder):

@@ -155,7 +155,7 @@ TEST_CASE_METHOD(LoginRig, "login: a client renews its session and loses no requ
   const auto connection = ClientConnection::create(loop, client->stream(), "me", 1000);
   const auto login = test::login_of({security::SaslMechanism::scram_sha_256, "user", "pencil"});
   int successes = 0;
-  ClientSession::start(connection, {login, 1, 1'000, exclusive},
+  ClientSession::start(connection, {.login = login, .timeout_ms = 1'000, .exclusive = exclusive},
                        [&](const Status& s) { successes += s.ok(); });
   for (int i = 1; i <= 4; ++i) {
     carry(client, server);
