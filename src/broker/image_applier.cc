@@ -595,6 +595,7 @@ partition::PartitionConfig ImageApplier::partition_config(const meta::Image& ima
   if (meta::is_tiered(image, topic)) use_tiering(of_topic.tiering, c);
   if (const meta::MirroredTopic* mirrored = image.mirrored(std::string(topic))) {
     c.mirror = mirrored->phase;
+    c.ends_own_transactions = mirrored->awaits_comparison();
     // The copy follows the source's start instead. Its own settings may be outdated, and would delete what the source still has.
     const meta::MirrorRef* mirror = image.mirrors().find(mirrored->mirror);
     if (!c.tiering && mirror != nullptr && (*mirror)->follows_start)

@@ -97,7 +97,7 @@ class MirrorDecision {
     if (before && !meta::may_become(before->phase, state.phase))
       return Error(ErrorCode::invalid_request,
                    fmt::format("Topic '{}' is {}.", name, name_of(before->phase)));
-    if (!before) TRY(state.own_epochs.empty() ? create_topic(name, state) : reverse_topic(name, state));
+    if (!before) TRY(state.awaits_comparison() ? check_reversal(name, state) : create_topic(name, state));
     if (before && image().mirrored(name) != nullptr) TRY(update_topic(name, *before, state));
     ++state.revision;
     if (!before || before->phase != state.phase) {
@@ -123,22 +123,11 @@ class MirrorDecision {
     return raise_epochs(state.id);
   }
 
-  // The source finds records that it lacks by their leader epochs, so these must not have reached its own.
-  Status reverse_topic(const std::string& name, meta::MirroredTopic& state) const {
+  Status check_reversal(const std::string& name, const meta::MirroredTopic& state) const {
     const meta::Topic* topic = image().topic(state.id);
-    if (topic == nullptr || topic->name != name || !image().mirrors().contains(state.mirror))
-      return mirror_changed();
-    for (size_t i = 0; i < topic->partitions.size(); ++i) {
-      const bool was_copied = i < state.own_epochs.size() && i < state.ends.size();
-      if (was_copied && topic->partitions[i].leader_epoch.v < state.own_epochs[i]) continue;
-      state.phase = meta::MirrorPhase::stopped;
-      state.problem = fmt::format(
-          "partition {}: {}", i,
-          was_copied ? "it has had too many leader elections since the switch to be compared with the source"
-                     : "it was added here after the switch");
-      state.source_id = Uuid();  // so that `resume` cannot continue it
-    }
-    return {};
+    return topic != nullptr && topic->name == name && image().mirrors().contains(state.mirror)
+               ? Status()
+               : mirror_changed();
   }
 
   void note_own_epochs(meta::MirroredTopic& state) const {

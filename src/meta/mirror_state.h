@@ -49,11 +49,13 @@ struct MirroredTopic {
   int64_t followed_ms = 0;
   bool accepts_compaction = false;  ///< the user has accepted that tombstones may be missing
   /// Of each partition at the promotion or failover: its end, and the lowest leader epoch of the records that this cluster can have
-  /// written itself. A topic that `reverse` has turned into a copy begins with the values of the other cluster.
+  /// written itself. A topic that `reverse` has turned into a copy has the other cluster's values until it has been compared.
   std::vector<int64_t> ends{};
   std::vector<int32_t> own_epochs{};
   bool operator==(const MirroredTopic&) const = default;
 
+  /// After `reverse`, until all leaders have found that the source continues their logs. Nothing is copied before that.
+  bool awaits_comparison() const { return !own_epochs.empty() && phase < MirrorPhase::sealing; }
   /// How long the source keeps tombstones and transaction markers, if it compacts the topic now or later.
   int64_t tombstone_lifetime_ms() const;
 };

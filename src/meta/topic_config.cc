@@ -127,7 +127,8 @@ bool topic_flag(const Image& image, std::string_view topic, std::string_view key
 // A restore aborts all open transactions, so it has no use for their coordinators' state. The transactions
 // in a mirror cannot be held for a cut, and may stay open for as long as its source is unreachable.
 bool is_backed_up(const Image& image, std::string_view topic) {
-  if (image.mirrored(std::string(topic)) != nullptr) return false;
+  const MirroredTopic* mirrored = image.mirrored(std::string(topic));
+  if (mirrored != nullptr && !mirrored->awaits_comparison()) return false;
   const bool uploads = !is_tiered(image, topic) || !topic_flag(image, topic, "remote.log.copy.disable");
   return uploads && topic != kTransactionsTopic && topic_flag(image, topic, "backup.enable", true);
 }

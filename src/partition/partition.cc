@@ -52,6 +52,13 @@ int64_t charge_disk(const PartitionLog& log, std::span<const MutableByteView> ba
   return log.home().tail_buffer ? log.home().tail_buffer->charge(bytes, log.config()->fsync) : 0;
 }
 
+// A log at rest cannot tell, and makes the coordinator try again.
+bool ends_own_transaction(const PartitionLog& log, const log::TxnMarker* marker) {
+  if (marker == nullptr || !log.config()->ends_own_transactions) return false;
+  const log::ProducerEntry* producer = log ? log->producers().find(marker->content.producer_id) : nullptr;
+  return !log || (producer != nullptr && producer->in_transaction());
+}
+
 }  // namespace
 
 Partition::Partition(Environment environment, PartitionName name, Uuid topic_id, LogHome home,
@@ -148,7 +155,8 @@ Result<Appended> Partition::append_checked(std::span<const MutableByteView> batc
       return Error(ErrorCode::not_leader_or_follower,
                    "the controller is unreachable, so another broker may be the leader");
     }
-    if (log_.config()->mirror) return refusal_of_mirror(*log_.config()->mirror);
+    if (log_.config()->mirror && !ends_own_transaction(log_, marker))
+      return refusal_of_mirror(*log_.config()->mirror);
     if (!room.ok()) {
       if (batches.size() > 1) return room.error();
       std::optional<Appended> before = log_ ? appended_before(*log_, batches.front()) : std::nullopt;

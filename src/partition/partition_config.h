@@ -50,6 +50,7 @@ struct PartitionConfig {
   std::optional<TieringConfig> tiering;
   meta::TierRef tier;  // of one partition with `tiering`; null until its leader has reached the object store
   std::optional<meta::MirrorPhase> mirror;  // if set, only MirrorAppender writes to the log
+  bool ends_own_transactions = false;  // except for the markers of transactions from before `mirror reverse`
 
   /// The local log must keep the records from this offset on, because they are not uploaded yet.
   Offset deletable_end() const {

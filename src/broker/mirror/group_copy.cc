@@ -73,7 +73,7 @@ void GroupCopy::copy(const std::string& group, const Offsets& of_source, const N
     if (topic == topics_.end()) continue;
     const auto& partitions = topic->second.partitions;
     const auto number = static_cast<size_t>(where.partition);
-    // Until the source has confirmed a partition's last epoch, the offset may belong to another history.
+    // Until the source is known to continue a partition, the offset may belong to another history.
     if (committed.error != ErrorCode::none || number >= partitions.size() ||
         partitions[number].source_end < 0) {
       outcome_.changed[where.topic] = group;

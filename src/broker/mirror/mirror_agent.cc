@@ -122,7 +122,8 @@ void MirrorAgent::read_ends() {
 
 std::string MirrorAgent::obstacle(const MirroredTopicStatus& topic, const Ends& ends) const {
   if (!topic.problem.empty()) return topic.problem;
-  if (!reported_state(image(), topic) || !topics_.is_complete(topic.name))
+  const std::optional<meta::MirroredTopic> state = reported_state(image(), topic);
+  if (!state || state->awaits_comparison() || !topics_.is_complete(topic.name))
     return "its partitions or settings are being copied";
   for (int32_t number = 0; const MirroredPartitionStatus& partition : topic.partitions) {
     const auto end = ends.find({topic.name, number});

@@ -17,9 +17,13 @@ constexpr int64_t kCopyFetchBytes = 4 << 20;
 constexpr size_t kCopyWindowBytes =
     8 << 20;  // up to twice this is uncommitted, so that the followers stay in sync
 
-// A topic that has no source id is never fetched, but can still fail over.
-SourceSession::Key key_of(const meta::MirroredTopic& topic, PartitionId partition) {
-  return {topic.source_id.is_zero() ? topic.id : topic.source_id, partition};
+std::string reason_of_own_records(const meta::MirroredTopic& topic) {
+  constexpr size_t kListedEndsMax = 100;
+  return fmt::format(
+      "this cluster has records that the source has never had. The switch was at these offsets of the "
+      "partitions: {}{}",
+      fmt::join(std::span(topic.ends).first(std::min(topic.ends.size(), kListedEndsMax)), ", "),
+      topic.ends.size() > kListedEndsMax ? ", ..." : "");
 }
 
 }  // namespace
@@ -45,7 +49,7 @@ void RecordCopy::follow_view() {
     for (size_t i = 0; hosted != nullptr && i < hosted->partitions.size(); ++i) {
       const PartitionRef& partition = hosted->partitions[i];
       if (!partition || partition->role() != partition::Partition::Role::leader) continue;
-      const Key key = key_of(*topic, partition->name().partition);
+      const Key key{topic->source_id, partition->name().partition};
       if (copies_.contains(key)) continue;  // a faulty source has given two topics one id
       const LeaderEpoch epoch = partition->leader_epoch();
       if (const auto known = earlier.find(key);
@@ -59,8 +63,11 @@ void RecordCopy::follow_view() {
       }
       Copy& copy = copies_.at(key);
       const meta::MirroredTopicRef before = std::exchange(copy.topic, topic);
-      if (before && before->phase_revision == topic->phase_revision) continue;
-      copy.must_stop = false;
+      if (before && before->phase_revision == topic->phase_revision &&
+          before->awaits_comparison() == topic->awaits_comparison())
+        continue;
+      if (before && before->awaits_comparison()) read_position(copy);  // a marker may have been appended
+      copy.must_stop = copy.is_continued = false;
       wait(copy, 0);
       if (topic->phase == meta::MirrorPhase::sealing) to_seal_.insert(key);
     }
@@ -78,8 +85,15 @@ void RecordCopy::seal(Copy& copy) {
     return;
   const Result<int32_t> aborted = copy.partition->mirror().seal(copy.epoch, loop(), now());
   copy.problem = aborted ? "" : text_of_error(aborted.error());
-  if (aborted) copy.aborted = *aborted;
-  if (!aborted) to_seal_.insert(copy.key);
+  if (!aborted) return void(to_seal_.insert(copy.key));
+  copy.aborted = *aborted;
+  // An earlier leader may have appended a seal already, which is not part of the copy.
+  const auto number = static_cast<size_t>(copy.key.partition.v);
+  if (number >= copy.topic->own_epochs.size()) return;
+  const auto copied = copy.partition->lookup().end_offset_for_epoch(
+      LeaderEpoch(copy.topic->own_epochs[number] - 1), {copy.epoch});
+  if (copied && *copied && (*copied)->end_offset >= Offset(0))
+    copy.position.next = std::min(copy.position.next, (*copied)->end_offset);
 }
 
 void RecordCopy::stop(Copy& copy, std::string why) {
@@ -142,9 +156,8 @@ bool RecordCopy::may_lack_tombstones(const Copy& copy) const {
 
 void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& out) const {
   const Now time = now();
-  const Key first = key_of(topic, PartitionId(0));
-  for (auto at = copies_.lower_bound(first); at != copies_.end() && at->first.topic_id == first.topic_id;
-       ++at) {
+  for (auto at = copies_.lower_bound({topic.source_id, PartitionId(0)});
+       at != copies_.end() && at->first.topic_id == topic.source_id; ++at) {
     const Copy& copy = at->second;
     const auto offsets = copy.partition->offsets({copy.epoch});
     if (!offsets || !offsets->end_known || copy.topic->id != topic.id) continue;
@@ -158,10 +171,10 @@ void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& o
     status.lag_ms =
         is_current ? 0 : std::max<int64_t>(time.wall_ms - std::max(status.followed_ms, copy.began_ms), 0);
     status.aborted = copy.aborted.value_or(0);
-    status.is_settled =
-        is_stable && copy.topic->phase_revision == topic.phase_revision &&
-        (topic.phase == meta::MirrorPhase::sealing ? copy.aborted.has_value()
-                                                   : is_current || !copies_records(topic.phase));
+    status.is_settled = is_stable && copy.topic->phase_revision == topic.phase_revision &&
+                        (topic.phase == meta::MirrorPhase::sealing ? copy.aborted.has_value()
+                         : topic.awaits_comparison()               ? copy.is_continued
+                                                     : is_current || !copies_records(topic.phase));
 
     const bool is_quiet = is_current && time.wall_ms - copy.target_ms > kCopyCurrentMs &&
                           offsets->high_watermark == offsets->log_end;
@@ -205,6 +218,7 @@ void RecordCopy::attach_due() {
 
 void RecordCopy::attach(Copy& copy) {
   if (copy.fetcher != nullptr || copy.must_stop || !copies_records(copy.topic->phase)) return;
+  if (copy.topic->awaits_comparison() && !may_compare(copy)) return;
   if (copy.window_bytes >= kCopyWindowBytes) {
     const auto offsets = copy.partition->offsets({copy.epoch});
     if (!offsets || offsets->high_watermark < copy.awaited)
@@ -228,6 +242,32 @@ void RecordCopy::attach(Copy& copy) {
   copy.source_epoch = known->leader_epoch;
   copy.fetcher = &fetchers_.try_emplace(known->leader, Fetcher{known->leader}).first->second;
   put_position(copy);
+}
+
+void RecordCopy::read_position(Copy& copy) {
+  if (const auto local = copy.partition->as_follower().local_log())
+    copy.position = {local->ends.log_end, local->last_epoch};
+}
+
+// After `reverse`, the log can still get markers until its transactions have ended. The source would then find records that it lacks by
+// their leader epoch, but not if these epochs have reached its own, or if either log has deleted the records around the switch.
+bool RecordCopy::may_compare(Copy& copy) {
+  const meta::MirroredTopic& topic = *copy.topic;
+  const auto number = static_cast<size_t>(copy.key.partition.v);
+  const auto offsets = copy.partition->offsets({copy.epoch});
+  if (copy.is_continued || !offsets || offsets->high_watermark < offsets->log_end) {
+    wait(copy, kCopyRetryMs);
+  } else if (offsets->last_stable < offsets->log_end) {
+    wait(copy, kCopyRetryMs, "it waits for the end of a transaction that was begun in this cluster");
+  } else if (number >= std::min(topic.ends.size(), topic.own_epochs.size())) {
+    stop(copy, "it was added here after the switch");
+  } else {
+    read_position(copy);
+    if (copy.position.next.v <= topic.ends[number] && copy.position.last_epoch.v < topic.own_epochs[number])
+      return true;
+    stop(copy, reason_of_own_records(topic));
+  }
+  return false;
 }
 
 void RecordCopy::put_position(Copy& copy) {
@@ -318,31 +358,17 @@ void RecordCopy::on_fetched(Fetcher& fetcher, Now asked, const Result<wire::Fetc
         std::max(throttled_until_us_, asked.mono_ms * 1'000) + bytes * 1'000'000 / mirror_->bytes_per_second;
 }
 
-// After `reverse`: where the records begin that this cluster got too late for the other one.
-std::optional<Offset> RecordCopy::first_own_offset(const Copy& copy, const Answer& answer) const {
-  const auto number = static_cast<size_t>(copy.key.partition.v);
-  const meta::MirroredTopic& topic = *copy.topic;
-  if (number >= std::min(topic.ends.size(), topic.own_epochs.size()) ||
-      copy.position.last_epoch.v >= topic.own_epochs[number])
-    return std::nullopt;
-  const Offset switched(topic.ends[number]);
-  if (answer.diverging_epoch.end_offset >= 0)
-    return std::min(switched, Offset(answer.diverging_epoch.end_offset));
-  // The source cannot tell if one of the logs has deleted the records around the switch. An empty log has no last epoch.
-  const bool follows_deletion =
-      copy.position.last_epoch == kNoLeaderEpoch && Offset(answer.log_start_offset) >= copy.position.next;
-  return copy.position.next > switched && !follows_deletion ? std::optional(switched) : std::nullopt;
-}
-
 void RecordCopy::on_answer(Copy& copy, const Answer& answer, Now asked) {
   if (answer.error_code != 0) {
     source_.client().forget_topic(copy.partition->name().topic);
     return wait(copy, 1,
                 fmt::format("the source answers {}", error_name(error_from_wire(answer.error_code))));
   }
-  if (const std::optional<Offset> first = first_own_offset(copy, answer))
-    return stop(copy, fmt::format("the offsets {} to {} were written here, and the source has never had them",
-                                  first->v, copy.position.next.v - 1));
+  if (copy.topic->awaits_comparison()) {
+    if (answer.diverging_epoch.end_offset >= 0) return stop(copy, reason_of_own_records(*copy.topic));
+    copy.is_continued = true;
+    return wait(copy, kCopyRetryMs);
+  }
   if (answer.diverging_epoch.end_offset >= 0)
     return stop(copy, fmt::format("the source has lost records that the copy has, probably in an unclean "
                                   "election. Its leader epoch {} ends at offset {}, and the copy at {}",

@@ -53,6 +53,7 @@ class RecordCopy : public MirrorPart {
     Offset awaited{0};  // must be committed before `window_bytes` starts again
     size_t window_bytes = 0;
 
+    bool is_continued = false;         // by the source, after `reverse`
     std::optional<int32_t> aborted{};  // set by the seal
     std::string problem{};
     bool must_stop = false;  // because of `problem`
@@ -67,12 +68,14 @@ class RecordCopy : public MirrorPart {
   void detach(Copy& copy);
   void attach_due();
   void attach(Copy& copy);
+  static void read_position(Copy& copy);
+  /// Otherwise the copy waits or stops.
+  bool may_compare(Copy& copy);
   void put_position(Copy& copy);
   void refresh();
 
   void fetch(Fetcher& fetcher);
   void on_fetched(Fetcher& fetcher, Now asked, const Result<wire::FetchResponse>& response);
-  std::optional<Offset> first_own_offset(const Copy& copy, const Answer& answer) const;
   void on_answer(Copy& copy, const Answer& answer, Now asked);
   Status append(Copy& copy, ByteView records);
   void ask_for_starts(const std::vector<Key>& keys);

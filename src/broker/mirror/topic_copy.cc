@@ -1,6 +1,8 @@
 #include "broker/mirror/topic_copy.h"
 
+#include "base/strings/text.h"
 #include "client/admin/acls.h"
+#include "meta/topic_config.h"
 #include "wire/messages/describe_acls.h"
 #include "wire/messages/describe_configs.h"
 
@@ -9,14 +11,32 @@ namespace {
 
 constexpr size_t kDescribedAtOnce = 200;
 
+/// The key by which `own` deletes more than the settings of the source do, or an empty text.
+std::string_view stricter_cleanup(const meta::TopicConfig::Log& own, meta::ConfigValues theirs) {
+  const auto lacks = [&](const char* policy) {
+    return theirs["cleanup.policy"].find(policy) == std::string::npos;
+  };
+  const auto is_shorter = [&](int64_t limit, const char* key) {
+    const int64_t their_limit = lacks("delete") ? -1 : parse_integer(theirs[key]).value_or(-1);
+    return own.delete_policy && limit >= 0 && (their_limit < 0 || limit < their_limit);
+  };
+  if (own.compact_policy && lacks("compact")) return "cleanup.policy";
+  if (is_shorter(own.retention_ms, "retention.ms")) return "retention.ms";
+  return is_shorter(own.retention_bytes, "retention.bytes") ? "retention.bytes" : "";
+}
+
 }  // namespace
 
 void TopicCopy::run(meta::MirrorRef mirror, const GroupCopy::Topics& reports, Done done) {
   mirror_ = std::move(mirror);
   followed_ms_.clear();
-  for (const auto& [name, topic] : reports)
+  settled_revisions_.clear();
+  for (const auto& [name, topic] : reports) {
     followed_ms_[name] =
         std::ranges::min(topic.partitions, {}, &MirroredPartitionStatus::followed_ms).followed_ms;
+    if (std::ranges::all_of(topic.partitions, &MirroredPartitionStatus::is_settled))
+      settled_revisions_[topic.id] = topic.phase_revision;
+  }
   source_.refresh(*mirror_, std::nullopt, [this, done](const Status& refreshed) {
     const Status chosen = refreshed ? choose_topics() : refreshed;
     chosen ? read_settings(done) : done(chosen);
@@ -153,8 +173,7 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
   if (!copies_records(wanted.phase) && !is_promoting(wanted.phase)) return Request();
   if (wanted.source_id != topic.id) {
     wanted.phase = meta::MirrorPhase::stopped;
-    wanted.problem = wanted.source_id.is_zero() ? "it cannot be compared with the source"
-                                                : "the source's topic was deleted and recreated";
+    wanted.problem = "the source's topic was deleted and recreated";
     return Request{.topics = {{topic.name, wanted}}};
   }
 
@@ -162,6 +181,19 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
       settings_.contains(topic.id) ? settings_.at(topic.id) : ErrorCode::operation_not_attempted;
   if (!settings)
     return Error(settings.code(), "its settings cannot be read: " + text_of_error(settings.error()));
+  if (wanted.awaits_comparison()) {
+    const auto settled = settled_revisions_.find(wanted.id);
+    if (settled == settled_revisions_.end() || settled->second != wanted.phase_revision) return Request();
+    const meta::ConfigView own(image(), state_.broker.config().node_id, *state_.broker.config().settings);
+    if (const std::string_view key = stricter_cleanup(meta::topic_config(own, topic.name).log, *settings);
+        !key.empty()) {
+      wanted.phase = meta::MirrorPhase::stopped;
+      wanted.problem = fmt::format("its {} here may have deleted records that the source still has", key);
+      return Request{.topics = {{topic.name, wanted}}};
+    }
+    wanted.ends.clear();
+    wanted.own_epochs.clear();
+  }
   wanted.settings = *settings;
   if (!mirror_->follows_start) wanted.settings["retention.ms"] = wanted.settings["retention.bytes"] = "-1";
   if (before != nullptr) track_tombstones(topic.name, *before, wanted);

@@ -37,6 +37,8 @@ class TopicCopy : public MirrorPart {
   meta::MirrorRef mirror_;
   std::map<std::string, int64_t> followed_ms_;          // of each topic's slowest partition
   std::map<std::string, int64_t> earlier_followed_ms_;  // the same, when its settings were last compared
+  std::map<Uuid, int64_t>
+      settled_revisions_;  // the phase revision of each topic whose leaders have all settled
   std::map<std::string, client::TopicInfo> topics_;
   std::map<Uuid, Result<meta::ConfigValues>> settings_;  // by the topic id of the source
   bool has_new_settings_ = false;

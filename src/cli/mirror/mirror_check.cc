@@ -118,10 +118,21 @@ class SourceCheck {
 
 }  // namespace
 
+Result<std::string> source_cluster_id(client::Session& source) {
+  const Result<client::ClusterView> view = source.metadata(std::vector<std::string>());
+  if (view) return view->cluster_id();
+  if (view.code() == ErrorCode::cancelled) return view.error();
+  return Error(ErrorCode::io_error,
+               fmt::format("the source cannot be used: {}. --source names its brokers, and --source-config "
+                           "sets TLS and a login",
+                           view.error().message));
+}
+
 Status execute(const MirrorCheck& options, const CommandContext& context) {
   const RE2 wanted(options.topics, RE2::Quiet);
   if (!wanted.ok()) return Error(ErrorCode::invalid_argument, "--topics: " + wanted.error());
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(options.source));
+  TRY(source_cluster_id(*session));
   TRY_ASSIGN(const Table table, SourceCheck(*session, options).run(wanted));
   return print_table(table, context.output, "");
 }

@@ -24,6 +24,9 @@ struct MirrorVerify {
   wire::MirrorRequest request;
 };
 
+/// Reads the id of the source cluster. Its errors name the options for the source, and not those for this cluster.
+Result<std::string> source_cluster_id(client::Session& source);
+
 Status execute(const MirrorVerb& options, const CommandContext& context);
 Status execute(const MirrorCheck& options, const CommandContext& context);
 Status execute(const MirrorVerify& options, const CommandContext& context);

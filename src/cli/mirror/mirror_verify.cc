@@ -7,6 +7,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/records.h"
 #include "record/batch_iterator.h"
+#include "wire/mirror_phase.h"
 
 namespace millrace::cli {
 namespace {
@@ -98,9 +99,9 @@ Status execute(const MirrorVerify& options, const CommandContext& context) {
   if (to_source.bootstrap.empty()) to_source.bootstrap = response.mirrors[0].source;
   TRY_ASSIGN(const client::ClientProperties properties, read_client_properties(to_source));
   TRY_ASSIGN(const auto source, blocking::Session::open(properties, context.connection.timeout_ms));
-  TRY_ASSIGN(const client::ClusterView theirs, source->metadata(std::vector<std::string>()));
+  TRY_ASSIGN(const std::string source_id, source_cluster_id(*source));
   TRY_ASSIGN(const client::ClusterView ours, session->metadata(std::vector<std::string>()));
-  if (theirs.cluster_id() == ours.cluster_id())
+  if (source_id == ours.cluster_id())
     return Error(ErrorCode::invalid_argument,
                  to_source.bootstrap + " now leads to this cluster; name the old one with --source");
 
@@ -115,13 +116,17 @@ Status execute(const MirrorVerify& options, const CommandContext& context) {
   size_t failed = 0;
   for (const auto& topic : response.mirrors[0].topics) {
     if (topic.phase < 0) complain(fmt::format("{} is not mirrored: {}", topic.name, topic.problem));
+    const bool is_stopped = static_cast<MirrorPhase>(topic.phase) == MirrorPhase::stopped;
     TRY_ASSIGN(auto policies, client::config_of_topics(*session, {topic.name}, "cleanup.policy"));
     for (int32_t number = 0; number < std::ssize(topic.partitions); ++number) {
       progress(fmt::format("comparing {}-{}", topic.name, number));
       PartitionComparison found;
-      const Status same = compare_partition(*source, *session, {topic.name, number},
-                                            policies[topic.name].find("compact") != std::string::npos, found);
+      Status same = compare_partition(*source, *session, {topic.name, number},
+                                      policies[topic.name].find("compact") != std::string::npos, found);
       if (same.code() == ErrorCode::cancelled) return same;
+      // The difference may be in records that only one side has.
+      if (same && is_stopped)
+        same = Error(ErrorCode::corrupt, "these batches are equal, but the topic is stopped");
       failed += same ? 0u : 1u;
       table.add({topic.name, int64_t{number}, found.begin, found.end, found.uncopied, found.equal,
                  found.compacted,

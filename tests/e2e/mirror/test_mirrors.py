@@ -117,17 +117,41 @@ def test_the_way_back_keeps_what_only_the_old_cluster_has(source, target, mirror
     eventually(lambda: old.find_coordinator("g") == 0 == new.find_coordinator("g"))
     assert [c.commit_offset("g", topic, offset) for c, offset in ((old, 1), (new, 4)) for topic in values] == [0] * 4
 
+    assert new.alter_config("ahead", {"retention.ms": "987654321"}) == 0
+
     back("reverse", "--source", target.servers, "--yes")
     mirror("delete")
-    back.await_problem("ahead", "stopped", "the offsets 3 to 4 were written here")
+    back.await_problem("ahead", "stopped", "The switch was at these offsets of the partitions: 3")
     assert_becomes(lambda: old.committed_offset("g", "t")[1], 4, "the group's offset")
     assert read(source.servers, "ahead") == values["ahead"] + stranded and old.committed_offset("g", "ahead")[1] == 1
-    assert old.produce("t", batch([b"early"]))[0] == POLICY_VIOLATION
+    assert "987654321" not in source.tool("topic", "describe", "ahead", "--json").stdout, "it keeps its settings, too"
+    assert old.produce("t", batch([b"early"]))[0] == POLICY_VIOLATION and back.attempt("verify").returncode != 0
     back("resync", "--yes")
     back.await_copy(*values)
     back("promote", "--timeout", 60)
     for topic in values:
         assert values[topic] + later[topic] + write(source.servers, topic, 1) == read(source.servers, topic)
+
+
+@pytest.mark.mirror
+def test_the_way_back_lets_a_transaction_end_and_notices_a_longer_retention(source, target, mirror):
+    back = Mirror(source.servers)
+    write(source.servers, "short", 3)
+    producer = Producer({"bootstrap.servers": source.servers, "transactional.id": "x", "log_level": 0})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("t", b"aborted by the failover")
+    producer.flush()
+    mirror.await_copy("t", "short")
+    eventually(lambda: target.connect().fetch("t", 0)["high"] == 1)
+    mirror("failover", "--timeout", 60)
+    assert target.connect().alter_config("short", {"retention.ms": "-1"}) == 0
+    back("reverse", "--source", target.servers, "--yes")
+    back.await_problem("t", "following", "waits for the end of a transaction")
+    producer.commit_transaction(30)
+    back.await_problem("t", "stopped", "has never had")
+    assert read(source.servers, "t") == [b"aborted by the failover"]
+    back.await_problem("short", "stopped", "its retention.ms here")
 
 
 @pytest.mark.mirror
@@ -176,11 +200,11 @@ def test_a_registry_serves_mirrored_schemas_and_continues_their_ids(folder, sour
 
     with Service(folder, "registry", source.servers, name="old") as old, Service(folder, "registry", target.servers) as new:
         assert register(old.start(), "int")[1]["id"] == 1
-        old.stop()
         mirror.await_copy("_schemas")
-        assert register(new.start(), "int")[1]["id"] == 1 and register(new, "long")[0] != 200
+        assert register(new.start(), "int")[1]["id"] == 1 and "read-only" in register(new, "long")[1]["message"]
         mirror("promote", "--timeout", 60)
         assert_becomes(lambda: register(new, "long")[1].get("id"), 2, "the next id")
+        assert (old.http.get("/subjects")[1], new.http.get("/subjects")[1]) == (["int"], ["int", "long"])
 
 
 @pytest.mark.mirror
@@ -197,6 +221,7 @@ def test_a_source_with_tls(folder, target):
         assert "must have bootstrap.servers" in mirror.attempt("create", "--source", target.servers, "--secrets", "old").stderr
         mirror("create", "--source", source.servers, "--secrets", "old")
         mirror.await_copy("t")
+        assert "--source-config sets TLS" in mirror.attempt("verify").stderr
         assert mirror("verify", "--source-config", secrets)[0]["equal_batches"] == 1
 
 

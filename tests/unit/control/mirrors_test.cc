@@ -52,18 +52,6 @@ TEST_CASE("mirror: a failover notes where the cluster's own leader epochs begin"
   CHECK(c.image().mirrored("t")->own_epochs == std::vector{2'003});
 }
 
-TEST_CASE("mirror: a reversed topic stops if its leader epochs have reached those of the source") {
-  const int32_t own_epoch = GENERATE(2'003, 2'004);
-  MirroringCluster c;
-  c.append({meta::MirroredTopicRecord{"t"}}, true);
-  REQUIRE(
-      c.put(
-          {.mirror = "m", .id = Uuid{{7}}, .source_id = Uuid{{8}}, .ends = {0}, .own_epochs = {own_epoch}}) ==
-      ErrorCode::none);
-  CHECK(c.image().mirrored("t")->phase ==
-        (own_epoch > 2'003 ? MirrorPhase::following : MirrorPhase::stopped));
-}
-
 TEST_CASE("mirror: leader epochs stay above those of the source, and snapshots keep the state") {
   MirroringCluster c;
   CHECK(c.partition("t").leader_epoch == LeaderEpoch(2'003));
