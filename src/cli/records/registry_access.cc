@@ -5,6 +5,7 @@
 #include "base/strings/text.h"
 #include "cli/arguments.h"
 #include "client/client_properties.h"
+#include "platform/blocking/token_endpoint.h"
 
 namespace millrace::cli {
 namespace {
@@ -23,9 +24,13 @@ Result<http::Credentials> cluster_login_for_http(const client::ClientProperties&
   const bool encrypted =
       std::ranges::all_of(split_list(urls), [](std::string_view url) { return url.starts_with("https://"); });
   if (!properties.login || !encrypted) return http::Credentials{};
-  if (!properties.login->bearer_token)
-    return http::Credentials{Kind::basic, properties.login->user, properties.login->password};
-  TRY_ASSIGN(const std::string token, properties.login->bearer_token());
+  const security::LoginConfig& login = *properties.login;
+  if (login.mechanism == security::SaslMechanism::gssapi)
+    return http::Credentials{};  // the services do not take tickets
+  if (login.mechanism != security::SaslMechanism::oauthbearer)
+    return http::Credentials{Kind::basic, login.user, login.password};
+  TRY_ASSIGN(const std::string token,
+             login.bearer_token ? login.bearer_token() : blocking::one_token_from(login.token_endpoint));
   return http::Credentials{Kind::bearer, "", token};
 }
 

@@ -84,4 +84,8 @@ std::function<Result<std::string>()> tokens_from(security::TokenEndpoint endpoin
   return std::bind_front(&EndpointTokens::current, std::make_shared<EndpointTokens>(std::move(endpoint)));
 }
 
+Result<std::string> one_token_from(const security::TokenEndpoint& endpoint) {
+  return fetch_token(endpoint).token;
+}
+
 }  // namespace millrace::blocking

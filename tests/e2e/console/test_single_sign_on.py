@@ -9,7 +9,7 @@ import types
 import confluent_kafka
 import pytest
 
-from lib import zoo
+from lib import mirrors, zoo
 from lib.harness import Broker, assert_becomes, eventually, free_ports
 from lib.mirrors import Mirror
 from lib.platform.console import Console
@@ -163,3 +163,10 @@ def test_a_mirror_gets_its_tokens_from_the_provider(site, folder):
         time.sleep(2 * TOKEN_SECONDS)
         values = write(source, "mirrored", 3)
         assert_becomes(lambda: read(f"127.0.0.1:{target.port}", "mirrored"), values, "the copy")
+
+
+def test_the_command_line_gets_a_token_for_a_service(site, folder):
+    login = {"client.id": "service", "client.secret": "wrong", "token.endpoint.url": f"{site.issuer}/token"}
+    lines = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER", "schema.registry.url=https://127.0.0.1:1"]
+    (file := folder / "client.properties").write_text("\n".join(lines + [f"sasl.oauthbearer.{k}={v}" for k, v in login.items()]))
+    assert "invalid_client" in mirrors.millrace("schema", "list", "--command-config", file).stderr
