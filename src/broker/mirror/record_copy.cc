@@ -1,5 +1,7 @@
 #include "broker/mirror/record_copy.h"
 
+#include <fmt/format.h>
+
 #include "client/offsets.h"
 #include "log/compaction/cleaned_batch.h"
 

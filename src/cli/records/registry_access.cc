@@ -1,6 +1,7 @@
 #include "cli/records/registry_access.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "base/strings/text.h"
 #include "cli/arguments.h"

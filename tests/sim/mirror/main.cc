@@ -225,6 +225,8 @@ class MirrorRun {
       return is_stopped ||
              std::ranges::all_of(topic.partitions, [](const auto& p) { return p.source_end >= 0; });
     });
+    expect(!is_stopped || newest_image(source_.nodes)->mirrored(name)->awaits_comparison(),
+           "reverse: a topic was taken for a copy, and has got the settings of its source");
     return is_stopped;
   }
 
