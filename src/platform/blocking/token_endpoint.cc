@@ -28,12 +28,15 @@ FetchedToken fetch_token(const security::TokenEndpoint& endpoint) {
                         io::PosixClock().now().mono_ms + kTokenRetryMs};
   };
   const int64_t asked_ms = io::PosixClock().now().mono_ms;
-  const http::Client client(
-      {.tls = {.truststore_location = endpoint.ca_location},
-       .credentials = {http::Credentials::Kind::basic, endpoint.client_id, endpoint.client_secret},
-       .timeout_ms = 10'000,
-       .body_bytes_max = 1 << 20,
-       .use_proxy = true});
+  const auto encoded = [&](const std::string& text) {
+    return endpoint.url_encodes_login ? http::percent_encode(text) : text;
+  };
+  const http::Client client({.tls = {.truststore_location = endpoint.ca_location},
+                             .credentials = {http::Credentials::Kind::basic, encoded(endpoint.client_id),
+                                             encoded(endpoint.client_secret)},
+                             .timeout_ms = 10'000,
+                             .body_bytes_max = 1 << 20,
+                             .use_proxy = true});
   const std::string scope = endpoint.scope.empty() ? "" : "&scope=" + http::percent_encode(endpoint.scope);
   const Result<http::Response> response = client.send({.method = "POST",
                                                        .url = endpoint.url,

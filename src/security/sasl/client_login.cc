@@ -31,7 +31,8 @@ Status read_bearer_login(JaasOptions options, const PropertyText& property, Logi
       first_given(
           {setting("client.credentials.client.secret"), options["clientSecret"], setting("client.secret")}),
       first_given({setting("scope"), options["scope"]}),
-      first_given({options["ssl.truststore.location"], setting("token.endpoint.ca.location")})};
+      first_given({options["ssl.truststore.location"], setting("token.endpoint.ca.location")}),
+      setting("header.urlencode") == "true"};
   if (!endpoint.url.empty() && !endpoint.client_id.empty() && !endpoint.client_secret.empty()) return {};
   return Error(ErrorCode::invalid_config,
                "OAUTHBEARER needs sasl.oauthbearer.token, or sasl.oauthbearer.token.endpoint.url with "

@@ -45,6 +45,8 @@ struct TokenEndpoint {
   std::string client_secret{};
   std::string scope{};
   std::string ca_location{};  ///< empty: the system's authorities
+  /// RFC 6749, section 2.3.1 asks for this. Kafka's clients do it only on request, because some providers do not decode.
+  bool url_encodes_login = false;
 };
 
 struct LoginConfig {

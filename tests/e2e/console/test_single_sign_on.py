@@ -147,11 +147,17 @@ def test_librdkafka_gets_its_token_from_the_provider_and_renews_it(site):
     assert errors == [None, None]
 
 
+def login_file(path, site, client, secret, *more):
+    """Writes the settings with which Millrace's own client gets tokens from the provider."""
+    login = {"client.id": client, "client.secret": secret, "token.endpoint.url": f"{site.issuer}/token"}
+    lines = [f"bootstrap.servers={site.servers}", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER", *more]
+    path.write_text("\n".join(lines + [f"sasl.oauthbearer.{key}={value}" for key, value in login.items()]))
+    return path
+
+
 def test_a_mirror_gets_its_tokens_from_the_provider(site, folder):
     def create(secret):
-        login = {"client.id": "service", "client.secret": secret, "token.endpoint.url": f"{site.issuer}/token"}
-        lines = [f"bootstrap.servers={site.servers}", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER"]
-        (folder / "old.properties").write_text("\n".join(lines + [f"sasl.oauthbearer.{k}={v}" for k, v in login.items()]))
+        login_file(folder / "old.properties", site, "service", secret)
         return mirror.attempt("create", "--source", site.servers, "--secrets", "old", "--topics", "mirrored")
 
     assert millrace(site.broker, "topic", "create", "mirrored")[0] == 0
@@ -166,7 +172,14 @@ def test_a_mirror_gets_its_tokens_from_the_provider(site, folder):
 
 
 def test_the_command_line_gets_a_token_for_a_service(site, folder):
-    login = {"client.id": "service", "client.secret": "wrong", "token.endpoint.url": f"{site.issuer}/token"}
-    lines = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER", "schema.registry.url=https://127.0.0.1:1"]
-    (file := folder / "client.properties").write_text("\n".join(lines + [f"sasl.oauthbearer.{k}={v}" for k, v in login.items()]))
+    file = login_file(folder / "client.properties", site, "service", "wrong", "schema.registry.url=https://127.0.0.1:1")
     assert "invalid_client" in mirrors.millrace("schema", "list", "--command-config", file).stderr
+
+
+def test_a_secret_is_url_encoded_on_request(site, folder):
+    def list_topics(*more):
+        file = login_file(folder / "client.properties", site, "signs", "a+b", *more)
+        return mirrors.millrace("topic", "list", "--command-config", file)
+
+    assert "invalid_client" in list_topics().stderr
+    assert list_topics("sasl.oauthbearer.header.urlencode=true").returncode == 0

@@ -177,6 +177,19 @@ TEST_CASE_METHOD(SaslRig, "sasl: the message of OAUTHBEARER") {
     CHECK(refuses({message}));
 }
 
+TEST_CASE("sasl: a client sends the OAuth extensions of Java's and of librdkafka's settings") {
+  const std::map<std::string, std::string, std::less<>> settings{
+      {"sasl.mechanism", "OAUTHBEARER"},
+      {"sasl.jaas.config", "a.Module required extension_cluster=\"east\";"},
+      {"sasl.oauthbearer.extensions", "pool=a,zone=b"},
+      {"sasl.oauthbearer.token", "ann"}};
+  const auto login = test::login_of(*parse_login_config([&](std::string_view key) {
+    const auto found = settings.find(key);
+    return found == settings.end() ? "" : found->second;
+  }));
+  CHECK(*SaslClient(*login).first() == "n,,\1auth=Bearer ann\1cluster=east\1pool=a\1zone=b\1\1");
+}
+
 TEST_CASE_METHOD(SaslRig, "sasl: the text form of a credential") {
   const auto stored = std::pair(ScramMechanism::sha512, *credentials.scram("user", ScramMechanism::sha512));
   CHECK(parse_scram_credential(format_scram_credential(stored.first, stored.second)) == stored);

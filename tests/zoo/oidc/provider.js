@@ -1,13 +1,14 @@
 // An OpenID provider on loopback. Any name logs in, with any password.
 //
 // usage: node provider.js PORT TOKEN_SECONDS CONSOLE_URL...
-// The client `console` logs users in, and `service` gets tokens for itself. The parameter `resource` chooses the audience of
-// a token: urn:millrace by default.
+// The client `console` logs users in, and `service` and `signs` get tokens for themselves. The parameter `resource` chooses the
+// audience of a token: urn:millrace by default.
 import { generateKeyPairSync } from "node:crypto";
 import Provider from "oidc-provider";
 
 const [port, tokenSeconds, ...consoles] = process.argv.slice(2);
 const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" });
+const service = { grant_types: ["client_credentials"], redirect_uris: [], response_types: [] };
 const provider = new Provider(`http://localhost:${port}`, {
   jwks: { keys: [key] },
   cookies: { keys: ["only for tests"] },
@@ -20,7 +21,8 @@ const provider = new Provider(`http://localhost:${port}`, {
       redirect_uris: consoles.map((url) => `${url}/api/signed-in`),
       post_logout_redirect_uris: consoles.map((url) => `${url}/`),
     },
-    { client_id: "service", client_secret: "secret", grant_types: ["client_credentials"], redirect_uris: [], response_types: [] },
+    { client_id: "service", client_secret: "secret", ...service },
+    { client_id: "signs", client_secret: "a+b", ...service },
   ],
   pkce: { required: () => true },
   rotateRefreshToken: true,
