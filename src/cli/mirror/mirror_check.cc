@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include "cli/exit_codes.h"
 #include "cli/mirror/mirror_commands.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
@@ -122,7 +123,9 @@ Result<std::string> source_cluster_id(client::Session& source) {
   const Result<client::ClusterView> view = source.metadata(std::vector<std::string>());
   if (view) return view->cluster_id();
   if (view.code() == ErrorCode::cancelled) return view.error();
-  return Error(ErrorCode::io_error,
+  // These two codes get no advice, which would name the options for this cluster.
+  const bool is_unreachable = exit_code_of(view.error()) == ExitCode::unreachable;
+  return Error(is_unreachable ? ErrorCode::network_exception : ErrorCode::io_error,
                fmt::format("the source cannot be used: {}. --source names its brokers, and --source-config "
                            "sets TLS and a login",
                            view.error().message));

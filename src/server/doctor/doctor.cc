@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <linux/magic.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/timex.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -95,6 +96,7 @@ class Doctor {
     running_ = std::ranges::any_of(config->log_dirs, is_in_use);
     for (const std::string& directory : config->log_dirs) check_directory(directory);
     check_object_store(*config);
+    check_mirror_secrets(config->value("mirror.secrets.dir").text.value_or(""));
     for (const Listener& l : config->listeners) check_listener(*config, l);
     for (const Listener& l : config->controller_listeners) check_listener(*config, l);
     // If the default port is taken, the node uses another one.
@@ -214,7 +216,34 @@ class Doctor {
       usable ? ok("kerberos", listener.name + ": the keytab has the broker's key")
              : error("kerberos", listener.name + ": " + usable.error().message,
                      "correct the keytab or advertised.listeners");
+      const std::string& principal = asked.principal;
+      if (usable && !principal.empty() && (principal + "@").find("/" + host + "@") == std::string::npos)
+        warn("kerberos",
+             fmt::format("{}: the broker accepts only {}, but clients ask for the host {}", listener.name,
+                         principal, host),
+             "correct the principal or advertised.listeners, unless the clients look up the canonical host "
+             "name");
     }
+  }
+
+  void check_mirror_secrets(const std::string& directory) {
+    namespace fs = std::filesystem;
+    if (directory.empty()) return;
+    std::error_code failure;
+    for (fs::directory_iterator at(directory, failure); !failure && at != fs::directory_iterator();
+         at.increment(failure)) {
+      if (at->path().extension() != ".properties") continue;
+      const std::string path = at->path().string();
+      struct stat status{};
+      if (::stat(path.c_str(), &status) != 0 || ::access(path.c_str(), R_OK) != 0)
+        error("mirrors", path + " cannot be read", "let the broker's user read it");
+      else if ((status.st_mode & S_IROTH) != 0)
+        warn("mirrors", path + " can be read by every user", "chmod o-r " + path);
+      else
+        ok("mirrors", path + " can be read, but not by every user");
+    }
+    if (failure)
+      error("mirrors", directory + ": " + failure.message(), "create it, or correct mirror.secrets.dir");
   }
 
   void check_port(const HostPort& at, const std::string& key) {

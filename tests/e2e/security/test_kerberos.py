@@ -114,6 +114,10 @@ def test_clients_log_in_and_get_the_names_of_the_rules(folder, kdc):
         kcat = ["kcat", "-F", with_keytab, "-t", "kcat"]
         subprocess.run([*kcat, "-P"], input=b"a\n", env=harness.OWN_ENVIRONMENT, check=True, timeout=60)
         assert subprocess.run([*kcat, "-C", "-e"], env=harness.OWN_ENVIRONMENT, capture_output=True, timeout=60).stdout == b"a\n"
+        # A client of Kafka 0.10 sends SaslHandshake v0, and then the tokens without Kafka's headers.
+        old = ["-X", "api.version.request=false", "-X", "broker.version.fallback=0.10.0.0", "-d", "protocol"]
+        listing = subprocess.run([*kcat, *old, "-L"], env=harness.OWN_ENVIRONMENT, capture_output=True, text=True, timeout=60)
+        assert "SaslHandshakeRequest (v0" in listing.stderr and 'topic "kcat" with 1 partitions' in listing.stdout
 
         def topics(file):
             done = millrace("topic", "list", "--json", "--command-config", file)
@@ -151,16 +155,18 @@ def test_nodes_log_in_to_each_other_again_and_again(folder, kdc):
 
 
 def test_doctor_looks_for_the_key_of_the_advertised_host(folder, kdc):
-    def finding(principal):
+    def finding(principal, *more):
         keys = [
             f"listeners=SASL_PLAINTEXT://localhost:{free_ports(1)[0]}",
             "sasl.enabled.mechanisms=GSSAPI",
             f"log.dirs={folder}/data",
         ]
-        file = properties(folder, "server", *keys, f"sasl.kerberos.keytab={kdc.keytab(principal)}")
+        file = properties(folder, "server", *keys, f"sasl.kerberos.keytab={kdc.keytab(principal)}", *more)
         return [line.split()[0] for line in millrace("doctor", "--config", file).stdout.splitlines() if " kerberos " in line]
 
     assert (finding("kafka/localhost"), finding("kafka/elsewhere")) == (["ok"], ["error"])
+    for principal, levels in ("kafka/localhost", ["ok"]), ("kafka/elsewhere", ["ok", "warning"]):
+        assert finding(principal, f"sasl.kerberos.principal={principal}") == levels
 
 
 def test_wrong_passwords_of_a_jks_file(folder):
