@@ -217,8 +217,9 @@ struct CommitPointsReply {
 
 /// Changes a mirror and its topics, all or nothing. Each state has the revision that it replaces, or 0 if it is new.
 ///
-/// A new topic state creates the topic, unless it has `own_epochs`: then an existing topic becomes a copy. Its settings are applied as far as they have changed. Removing the state of a topic
-/// that is being resynchronized deletes the topic. A request that does one of these has only one topic.
+/// A new topic state creates the topic, unless it has `own_epochs`: then an existing topic becomes a copy. Its settings are
+/// applied as far as they have changed. Removing the state of a topic that is being resynchronized deletes the topic. A request that
+/// does one of these has only one topic.
 struct ChangeMirror {
   /// A local leader epoch stays at least this far above the source's, so that clients accept the new leader at any time.
   static constexpr int32_t kEpochGap = meta::Cut::kEpochGap;

@@ -3,6 +3,7 @@
 
 #include "control/controller.h"
 #include "control/draft.h"
+#include "meta/config_view.h"
 
 namespace millrace::control {
 namespace {
@@ -99,6 +100,12 @@ class MirrorDecision {
                    fmt::format("Topic '{}' is {}.", name, name_of(before->phase)));
     if (!before) TRY(state.awaits_comparison() ? check_reversal(name, state) : create_topic(name, state));
     if (before && image().mirrored(name) != nullptr) TRY(update_topic(name, *before, state));
+    // Nothing has been copied yet, so its transactions and producers are this cluster's own, and a seal would break them.
+    if (before && before->awaits_comparison() && state.phase == meta::MirrorPhase::sealing) {
+      state.phase = meta::MirrorPhase::failed_over;
+      state.ends.clear();
+      state.own_epochs.clear();
+    }
     ++state.revision;
     if (!before || before->phase != state.phase) {
       state.phase_revision = state.revision;
@@ -140,14 +147,26 @@ class MirrorDecision {
       state.own_epochs.push_back(topic->partitions[i].leader_epoch.v);
   }
 
+  meta::ConfigValues copyable_settings(const std::string& name) const {
+    const meta::ConfigValues* own = image().topic_config(name);
+    meta::ConfigValues settings = own == nullptr ? meta::ConfigValues() : *own;
+    std::erase_if(settings, [](const auto& setting) {
+      const auto source = static_cast<int8_t>(meta::ConfigSource::dynamic_topic);
+      return meta::fate_of_setting(setting.first, setting.second, source) != meta::SettingFate::copied;
+    });
+    return settings;
+  }
+
   Status update_topic(const std::string& name, const meta::MirroredTopic& before,
                       const meta::MirroredTopic& state) {
+    const bool becomes_copy = before.awaits_comparison() && state.own_epochs.empty();
+    const meta::ConfigValues earlier = becomes_copy ? copyable_settings(name) : before.settings;
     AlteredResource changes{{meta::ResourceType::topic, name}, {}};
-    for (const auto& [key, value] : before.settings) {
+    for (const auto& [key, value] : earlier) {
       if (!state.settings.contains(key)) changes.alterations.push_back({key, AlterOp::remove, {}});
     }
     for (const auto& [key, value] : state.settings) {
-      if (!before.settings.contains(key) || before.settings.at(key) != value)
+      if (!earlier.contains(key) || earlier.at(key) != value)
         changes.alterations.push_back({key, AlterOp::set, value});
     }
     if (!changes.alterations.empty())

@@ -181,7 +181,7 @@ wire::MirrorResponse Mirrors::report(const std::string& name, const std::string&
   return response;
 }
 
-// Settings and ACLs are left out, because reading them needs other permissions.
+// ACLs and the settings that the comparison does not need are left out, because reading them needs other permissions.
 wire::MirrorResponse Mirrors::describe(const std::string& name) const {
   const meta::MirrorRef* mirror = image().mirrors().find(name);
   if (mirror == nullptr) return mirror_response_of(no_such_mirror());
@@ -191,7 +191,9 @@ wire::MirrorResponse Mirrors::describe(const std::string& name) const {
   for (const auto& [topic_name, topic] : topics_of(name)) {
     if (!has_ended(topic->phase) || image().topic(topic->id) == nullptr) continue;
     meta::MirroredTopic state = *topic;
-    std::erase_if(state.settings, [](const auto& setting) { return setting.first != "delete.retention.ms"; });
+    std::erase_if(state.settings, [](const auto& setting) {
+      return setting.first != "delete.retention.ms" && setting.first != "min.compaction.lag.ms";
+    });
     records.emplace_back(meta::MirroredTopicRecord{topic_name, std::move(state)});
   }
   wire::MirrorResponse response;

@@ -69,7 +69,7 @@ void RecordCopy::follow_view() {
           before->awaits_comparison() == topic->awaits_comparison())
         continue;
       if (before && before->awaits_comparison()) read_position(copy);  // a marker may have been appended
-      copy.must_stop = copy.is_continued = false;
+      copy.must_stop = copy.is_at_switch = false;
       wait(copy, 0);
       if (topic->phase == meta::MirrorPhase::sealing) to_seal_.insert(key);
     }
@@ -175,7 +175,7 @@ void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& o
     status.aborted = copy.aborted.value_or(0);
     status.is_settled = is_stable && copy.topic->phase_revision == topic.phase_revision &&
                         (topic.phase == meta::MirrorPhase::sealing ? copy.aborted.has_value()
-                         : topic.awaits_comparison()               ? copy.is_continued
+                         : topic.awaits_comparison()               ? copy.is_at_switch
                                                      : is_current || !copies_records(topic.phase));
 
     const bool is_quiet = is_current && time.wall_ms - copy.target_ms > kCopyCurrentMs &&
@@ -220,7 +220,7 @@ void RecordCopy::attach_due() {
 
 void RecordCopy::attach(Copy& copy) {
   if (copy.fetcher != nullptr || copy.must_stop || !copies_records(copy.topic->phase)) return;
-  if (copy.topic->awaits_comparison() && !may_compare(copy)) return;
+  if (copy.topic->awaits_comparison()) return check_switch(copy);
   if (copy.window_bytes >= kCopyWindowBytes) {
     const auto offsets = copy.partition->offsets({copy.epoch});
     if (!offsets || offsets->high_watermark < copy.awaited)
@@ -251,25 +251,34 @@ void RecordCopy::read_position(Copy& copy) {
     copy.position = {local->ends.log_end, local->last_epoch};
 }
 
-// After `reverse`, the log can still get markers until its transactions have ended. The source would then find records that it lacks by
-// their leader epoch, but not if these epochs have reached its own, or if either log has deleted the records around the switch.
-bool RecordCopy::may_compare(Copy& copy) {
+// After `reverse`, the log can still get markers until its transactions have ended. It must then end exactly where the source's copy of it
+// had ended: a shorter one may lack tombstones that the source has removed since.
+void RecordCopy::check_switch(Copy& copy) {
   const meta::MirroredTopic& topic = *copy.topic;
   const auto number = static_cast<size_t>(copy.key.partition.v);
   const auto offsets = copy.partition->offsets({copy.epoch});
-  if (copy.is_continued || !offsets || offsets->high_watermark < offsets->log_end) {
-    wait(copy, kCopyRetryMs);
-  } else if (offsets->last_stable < offsets->log_end) {
-    wait(copy, kCopyRetryMs, "it waits for the end of a transaction that was begun in this cluster");
-  } else if (number >= std::min(topic.ends.size(), topic.own_epochs.size())) {
-    stop(copy, "it was added here after the switch");
-  } else {
-    read_position(copy);
-    if (copy.position.next.v <= topic.ends[number] && copy.position.last_epoch.v < topic.own_epochs[number])
-      return true;
-    stop(copy, reason_of_own_records(topic));
-  }
-  return false;
+  if (!offsets || offsets->high_watermark < offsets->log_end) return wait(copy, kCopyRetryMs);
+  if (offsets->last_stable < offsets->log_end)
+    return wait(copy, kCopyRetryMs, "it waits for the end of a transaction that was begun in this cluster");
+  if (number >= std::min(topic.ends.size(), topic.own_epochs.size()))
+    return stop(copy, "it was added here after the switch");
+  // A log at rest does not know how far it has been compacted.
+  if (offsets->log_start < offsets->log_end && !copy.partition->gate().wake(loop(), [](const Status&) {}))
+    return wait(copy, kCopyRetryMs);
+  const auto local = copy.partition->as_follower().local_log();
+  if (!local) return wait(copy, kCopyRetryMs);
+  if (local->ends.log_end.v > topic.ends[number] || local->last_epoch.v >= topic.own_epochs[number])
+    return stop(copy, reason_of_own_records(topic));
+  if (local->ends.log_end.v < topic.ends[number])
+    return stop(copy,
+                fmt::format("this cluster has lost records: it ends at offset {}, and the switch was at {}",
+                            local->ends.log_end.v, topic.ends[number]));
+  if (!copy.partition->config()->log.compact_policy && local->horizon.compacted_end > offsets->log_start)
+    return stop(copy,
+                "an earlier compaction or repair here may have deleted records that the source still has");
+  read_position(copy);
+  copy.problem.clear();
+  copy.is_at_switch = true;
 }
 
 void RecordCopy::put_position(Copy& copy) {
@@ -365,11 +374,6 @@ void RecordCopy::on_answer(Copy& copy, const Answer& answer, Now asked) {
     source_.client().forget_topic(copy.partition->name().topic);
     return wait(copy, 1,
                 fmt::format("the source answers {}", error_name(error_from_wire(answer.error_code))));
-  }
-  if (copy.topic->awaits_comparison()) {
-    if (answer.diverging_epoch.end_offset >= 0) return stop(copy, reason_of_own_records(*copy.topic));
-    copy.is_continued = true;
-    return wait(copy, kCopyRetryMs);
   }
   if (answer.diverging_epoch.end_offset >= 0)
     return stop(copy, fmt::format("the source has lost records that the copy has, probably in an unclean "

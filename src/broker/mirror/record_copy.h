@@ -53,7 +53,7 @@ class RecordCopy : public MirrorPart {
     Offset awaited{0};  // must be committed before `window_bytes` starts again
     size_t window_bytes = 0;
 
-    bool is_continued = false;         // by the source, after `reverse`
+    bool is_at_switch = false;         // after `reverse`: it can be compared with the source
     std::optional<int32_t> aborted{};  // set by the seal
     std::string problem{};
     bool must_stop = false;  // because of `problem`
@@ -69,8 +69,7 @@ class RecordCopy : public MirrorPart {
   void attach_due();
   void attach(Copy& copy);
   static void read_position(Copy& copy);
-  /// Otherwise the copy waits or stops.
-  bool may_compare(Copy& copy);
+  void check_switch(Copy& copy);
   void put_position(Copy& copy);
   void refresh();
 

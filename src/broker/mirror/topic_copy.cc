@@ -11,18 +11,14 @@ namespace {
 
 constexpr size_t kDescribedAtOnce = 200;
 
-/// The key by which `own` deletes more than the settings of the source do, or an empty text.
-std::string_view stricter_cleanup(const meta::TopicConfig::Log& own, meta::ConfigValues theirs) {
-  const auto lacks = [&](const char* policy) {
-    return theirs["cleanup.policy"].find(policy) == std::string::npos;
-  };
-  const auto is_shorter = [&](int64_t limit, const char* key) {
-    const int64_t their_limit = lacks("delete") ? -1 : parse_integer(theirs[key]).value_or(-1);
-    return own.delete_policy && limit >= 0 && (their_limit < 0 || limit < their_limit);
-  };
-  if (own.compact_policy && lacks("compact")) return "cleanup.policy";
-  if (is_shorter(own.retention_ms, "retention.ms")) return "retention.ms";
-  return is_shorter(own.retention_bytes, "retention.bytes") ? "retention.bytes" : "";
+bool has_policy(const meta::ConfigValues& settings, std::string_view policy) {
+  const auto found = settings.find("cleanup.policy");
+  return found != settings.end() && found->second.find(policy) != std::string::npos;
+}
+
+int64_t number_setting(const meta::ConfigValues& settings, std::string_view key, int64_t otherwise) {
+  const auto found = settings.find(key);
+  return found == settings.end() ? otherwise : parse_integer(found->second).value_or(otherwise);
 }
 
 }  // namespace
@@ -73,11 +69,11 @@ void TopicCopy::read_settings(const Done& done) {
     describe(rest.first(std::min(rest.size(), kDescribedAtOnce)), next);
   };
   run_all((names.size() + kDescribedAtOnce - 1) / kDescribedAtOnce, describe_part, [this, done] {
-    if (!std::exchange(has_new_settings_, false)) return apply(done);
+    if (!std::exchange(has_new_settings_, false)) return compare_logs(done);
     // Settings are read by name. The retention of a topic that was just recreated must not reach the copy of the old one.
     source_.refresh(*mirror_, std::nullopt, [this, done](const Status& refreshed) {
       const Status chosen = refreshed ? choose_topics() : refreshed;
-      chosen ? apply(done) : done(chosen);
+      chosen ? compare_logs(done) : done(chosen);
     });
   });
 }
@@ -111,6 +107,25 @@ void TopicCopy::describe(std::span<const std::string> names, const Next& next) {
   };
   source_.client().call<wire::DescribeConfigsRequest>(client::Target::any(), std::move(request), {}, nullptr,
                                                       guarded(described));
+}
+
+void TopicCopy::compare_logs(const Done& done) {
+  std::vector<LogComparison::Topic> wanted;
+  for (const auto& [name, state] : topics_of(name_)) {
+    const auto settled = settled_revisions_.find(state->id);
+    const auto settings = settings_.find(state->source_id);
+    if (!state->awaits_comparison() || !copies_records(state->phase) || settled == settled_revisions_.end() ||
+        settled->second != state->phase_revision || settings == settings_.end() || !settings->second)
+      continue;
+    const meta::ConfigValues& theirs = *settings->second;
+    const int64_t kept_ms = has_policy(theirs, "delete") ? number_setting(theirs, "retention.ms", -1) : -1;
+    wanted.push_back({name, state, kept_ms < 0 ? 0 : std::max<int64_t>(now().wall_ms - kept_ms, 0)});
+  }
+  comparison_ = std::make_unique<LogComparison>(state_, source_.client(), std::move(wanted));
+  comparison_->run([this, done](const LogComparison::Differences& differences) {
+    differences_ = differences;
+    apply(done);
+  });
 }
 
 void TopicCopy::apply(const Done& done) {
@@ -182,21 +197,20 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
   if (!settings)
     return Error(settings.code(), "its settings cannot be read: " + text_of_error(settings.error()));
   if (wanted.awaits_comparison()) {
-    const auto settled = settled_revisions_.find(wanted.id);
-    if (settled == settled_revisions_.end() || settled->second != wanted.phase_revision) return Request();
-    const meta::ConfigView own(image(), state_.broker.config().node_id, *state_.broker.config().settings);
-    if (const std::string_view key = stricter_cleanup(meta::topic_config(own, topic.name).log, *settings);
-        !key.empty()) {
+    if (!differences_.contains(wanted.id) || settled_revisions_.at(wanted.id) != wanted.phase_revision)
+      return Request();
+    TRY_ASSIGN(wanted.problem, reason_against_reversal(topic.name, wanted, *settings));
+    if (!wanted.problem.empty()) {
       wanted.phase = meta::MirrorPhase::stopped;
-      wanted.problem = fmt::format("its {} here may have deleted records that the source still has", key);
       return Request{.topics = {{topic.name, wanted}}};
     }
-    wanted.ends.clear();
-    wanted.own_epochs.clear();
   }
   wanted.settings = *settings;
   if (!mirror_->follows_start) wanted.settings["retention.ms"] = wanted.settings["retention.bytes"] = "-1";
   if (before != nullptr) track_tombstones(topic.name, *before, wanted);
+  if (wanted.phase == meta::MirrorPhase::stopped) return Request{.topics = {{topic.name, wanted}}};
+  wanted.ends.clear();
+  wanted.own_epochs.clear();
 
   Request request{.topics = {{topic.name, wanted}}};
   bool differs = before == nullptr || wanted != *before;
@@ -208,6 +222,21 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
               (own->leader != kNoBroker && own->leader_epoch.v - Request::kEpochGap < partition.leader_epoch);
   }
   return differs ? request : Request();
+}
+
+// The settings at the switch count too, because changing one now brings no record back. The leaders notice an earlier cleanup.policy.
+Result<std::string> TopicCopy::reason_against_reversal(const std::string& name,
+                                                       const meta::MirroredTopic& state,
+                                                       const meta::ConfigValues& theirs) const {
+  constexpr std::string_view kLag = "min.compaction.lag.ms";
+  const meta::ConfigView view(image(), state_.broker.config().node_id, *state_.broker.config().settings);
+  const meta::TopicConfig own = meta::topic_config(view, name);
+  const int64_t lag_ms = std::min(own.compaction.min_lag_ms, number_setting(state.settings, kLag, INT64_MAX));
+  const bool has_shorter_lag = lag_ms < number_setting(theirs, kLag, 0);
+  if (!own.log.compact_policy || (has_policy(theirs, "compact") && !has_shorter_lag))
+    return differences_.at(state.id);
+  return fmt::format("its {} here may have deleted records that the source still has",
+                     has_policy(theirs, "compact") ? kLag : "cleanup.policy");
 }
 
 // The leaders compare their absence with the delete.retention.ms that they know, which the source may have changed meanwhile.
@@ -222,8 +251,7 @@ void TopicCopy::track_tombstones(const std::string& name, const meta::MirroredTo
   if (new_ms > old_ms && now().wall_ms - followed_in(followed_ms_) > std::max(old_ms, kReportAgeMs)) {
     wanted.settings["delete.retention.ms"] =
         std::to_string(old_ms);  // a longer time brings no tombstone back
-  } else if (new_ms < old_ms && !before.accepts_compaction &&
-             wanted.settings["cleanup.policy"].find("compact") != std::string::npos &&
+  } else if (new_ms < old_ms && !before.accepts_compaction && has_policy(wanted.settings, "compact") &&
              now().wall_ms - followed_in(earlier_followed_ms_) > std::max(new_ms, kEarlierReportAgeMs)) {
     wanted.settings = before.settings;
     wanted.phase = meta::MirrorPhase::stopped;

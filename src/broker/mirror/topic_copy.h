@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/mirror/group_copy.h"
+#include "broker/mirror/log_comparison.h"
 
 namespace millrace::broker {
 
@@ -25,9 +26,13 @@ class TopicCopy : public MirrorPart {
   Status choose_topics();
   void read_settings(const Done& done);
   void describe(std::span<const std::string> names, const Next& next);
+  void compare_logs(const Done& done);
   void apply(const Done& done);
   /// Without topics if nothing is to be changed.
   Result<control::ChangeMirror> plan(const client::TopicInfo& topic) const;
+  /// Why a topic whose logs have been compared cannot become a copy, or an empty text.
+  Result<std::string> reason_against_reversal(const std::string& name, const meta::MirroredTopic& state,
+                                              const meta::ConfigValues& theirs) const;
   void track_tombstones(const std::string& name, const meta::MirroredTopic& before,
                         meta::MirroredTopic& wanted) const;
   void copy_acls(const Done& done);
@@ -41,6 +46,8 @@ class TopicCopy : public MirrorPart {
       settled_revisions_;  // the phase revision of each topic whose leaders have all settled
   std::map<std::string, client::TopicInfo> topics_;
   std::map<Uuid, Result<meta::ConfigValues>> settings_;  // by the topic id of the source
+  std::unique_ptr<LogComparison> comparison_;
+  LogComparison::Differences differences_;  // of this pass
   bool has_new_settings_ = false;
   size_t passes_ = 0;
   std::set<std::string> unfinished_;

@@ -1,5 +1,6 @@
 """Mirrors between two single Millrace brokers."""
 
+import json
 import shutil
 import time
 
@@ -13,7 +14,7 @@ from lib.protocol import authorization_rows as rights
 from lib.protocol import users
 from lib.protocol.messages import ask, found
 from lib.services import Service
-from lib.tiering import EARLIEST, ON_REQUEST, TieredBroker, offset, read, write
+from lib.tiering import EARLIEST, ON_REQUEST, TIERED, TieredBroker, await_local_start, offset, read, write
 
 POLICY_VIOLATION, CLUSTER_AUTHORIZATION_FAILED, INVALID_UPDATE_VERSION = 44, 31, 95
 
@@ -25,6 +26,11 @@ class Side(Broker):
 
     def tool(self, *words):
         return millrace(*words, "-b", self.servers)
+
+    def delete_records(self, topic, before):
+        partitions = [{"PartitionIndex": 0, "Offset": before}]
+        answer = ask(self.connect(), "DeleteRecords", 2, TimeoutMs=5000, Topics=[{"Name": topic, "Partitions": partitions}])
+        assert list(found(answer, "LowWatermark")) == [before]
 
 
 @pytest.fixture
@@ -46,6 +52,15 @@ def mirror(source, target):
     created("create", "--source", source.servers)
     created.await_copy("t")
     return created
+
+
+def open_transaction(side, value):
+    producer = Producer({"bootstrap.servers": side.servers, "transactional.id": "x", "log_level": 0})
+    producer.init_transactions()
+    producer.begin_transaction()
+    producer.produce("t", value)
+    producer.flush()
+    return producer
 
 
 def test_a_promotion_keeps_offsets_groups_and_producers(source, target, mirror):
@@ -134,24 +149,111 @@ def test_the_way_back_keeps_what_only_the_old_cluster_has(source, target, mirror
 
 
 @pytest.mark.mirror
-def test_the_way_back_lets_a_transaction_end_and_notices_a_longer_retention(source, target, mirror):
+def test_the_way_back_lets_a_transaction_end(source, target, mirror):
     back = Mirror(source.servers)
-    write(source.servers, "short", 3)
-    producer = Producer({"bootstrap.servers": source.servers, "transactional.id": "x", "log_level": 0})
-    producer.init_transactions()
-    producer.begin_transaction()
-    producer.produce("t", b"aborted by the failover")
-    producer.flush()
-    mirror.await_copy("t", "short")
+    producer = open_transaction(source, b"aborted by the failover")
     eventually(lambda: target.connect().fetch("t", 0)["high"] == 1)
     mirror("failover", "--timeout", 60)
-    assert target.connect().alter_config("short", {"retention.ms": "-1"}) == 0
     back("reverse", "--source", target.servers, "--yes")
     back.await_problem("t", "following", "waits for the end of a transaction")
     producer.commit_transaction(30)
     back.await_problem("t", "stopped", "has never had")
     assert read(source.servers, "t") == [b"aborted by the failover"]
-    back.await_problem("short", "stopped", "its retention.ms here")
+
+
+@pytest.mark.mirror
+def test_a_failover_that_undoes_the_way_back_leaves_transactions_to_their_producers(source, target, mirror):
+    back = Mirror(source.servers)
+    mirror("failover", "--timeout", 60)
+    producer = open_transaction(source, b"first half")
+    back("reverse", "--source", target.servers, "--yes")
+    back("failover", "--timeout", 60)
+    producer.produce("t", b"second half")
+    producer.commit_transaction(30)
+    assert_becomes(lambda: read(source.servers, "t"), [b"first half", b"second half"], "the transaction")
+
+
+@pytest.mark.mirror
+def test_the_way_back_notices_what_the_old_cluster_has_deleted(folder, target):
+    compacted = {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01"}
+    with Side(folder, "source", "log.cleaner.backoff.ms=200").start() as source:
+        old, new, mirror, back = source.connect(), target.connect(), Mirror(target.servers), Mirror(source.servers)
+        topics = {"deleted": {}, "expired": {}, "lag": compacted, "policy": {}}
+        for topic, settings in topics.items():
+            assert old.create_topic(topic, configs=settings) == 0
+        for timestamp in 1_000, None:
+            for topic in "deleted", "expired":
+                assert old.produce(topic, batch([b"v"], timestamp=timestamp))[0] == 0
+        assert old.alter_config("deleted", {"retention.ms": "-1"}) == 0 == old.alter_config("policy", {"segment.ms": "100"})
+        for _ in range(3):
+            assert old.produce("policy", batch([b"v"], keys=[b"k"]))[0] == 0
+            time.sleep(0.2)
+        mirror("create", "--source", source.servers)
+        mirror.await_copy(*topics)
+        mirror("failover", "--timeout", 60)
+
+        for topic in "deleted", "expired":
+            source.delete_records(topic, 1)
+        assert old.alter_config("policy", compacted) == 0
+        eventually(lambda: len(read(source.servers, "policy")) < 3, 30, 0.2)
+        # Equal settings bring no record back.
+        assert old.alter_config("policy", {"cleanup.policy": "delete"}) == 0
+        assert [c.alter_config("lag", {"min.compaction.lag.ms": "3600000"}) for c in (old, new)] == [0, 0]
+        back("reverse", "--source", target.servers, "--yes")
+        back.await_problem("deleted", "stopped", "has deleted the offsets 0 to 0")
+        back.await_problem("policy", "stopped", "an earlier compaction")
+        back.await_problem("lag", "stopped", "its min.compaction.lag.ms here")
+        back.await_copy("expired")
+
+
+@pytest.mark.mirror
+def test_the_way_back_notices_an_older_disk(folder, source, target, mirror):
+    topics = ["shorter", "replaced", "unprovable"]
+    for topic in topics:
+        write(source.servers, topic, 1)
+    assert source.stop() == 0
+    shutil.copytree(source.directory, folder / "older")
+    source.start()
+    for topic in topics:
+        write(source.servers, topic, 1)
+        eventually(lambda: target.connect().fetch(topic, 0)["high"] == 2, 30, 0.2)
+    source.kill()
+    mirror("failover", "--timeout", 60)
+    shutil.rmtree(source.directory)
+    shutil.move(folder / "older", source.directory)
+    source.start()
+    values = {topic: write(source.servers, topic, 1) for topic in topics[1:]}
+    write(target.servers, "unprovable", 1)
+    target.delete_records("unprovable", 2)
+
+    back = Mirror(source.servers)
+    back("reverse", "--source", target.servers, "--yes")
+    back.await_problem("shorter", "stopped", "has lost records: it ends at offset 1")
+    for topic, last in values.items():
+        back.await_problem(topic, "stopped", "does not have the batch that ends here at offset 1")
+        assert read(source.servers, topic)[1:] == last
+
+
+@pytest.mark.mirror
+def test_the_way_back_compares_a_tiered_topic_and_replaces_its_settings(folder, target):
+    def settings(broker):
+        resources = [{"ResourceType": 2, "ResourceName": "t", "ConfigurationKeys": list(changed)}]
+        return list(found(ask(broker.connect(), "DescribeConfigs", 4, Resources=resources), "Value"))
+
+    changed = {"max.message.bytes": "300000", "delete.retention.ms": "500"}
+    with TieredBroker(folder).start() as source:
+        mirror, back = Mirror(target.servers), Mirror(source.servers)
+        assert source.connect().create_topic("t", configs=TIERED) == 0
+        values = write(source.servers, "t", 3, 100_000)
+        mirror("create", "--source", source.servers)
+        mirror.await_copy("t")
+        mirror("failover", "--timeout", 60)
+        await_local_start(source, "t", 3)
+        assert source.connect().alter_config("t", changed) == 0
+        values += write(target.servers, "t", 1)
+        back("reverse", "--source", target.servers, "--yes")
+        back.await_copy("t")
+        assert read(source.servers, "t") == values and settings(source) == settings(target)
 
 
 @pytest.mark.mirror
@@ -221,8 +323,23 @@ def test_a_source_with_tls(folder, target):
         assert "must have bootstrap.servers" in mirror.attempt("create", "--source", target.servers, "--secrets", "old").stderr
         mirror("create", "--source", source.servers, "--secrets", "old")
         mirror.await_copy("t")
-        assert "--source-config sets TLS" in mirror.attempt("verify").stderr
+        unreachable = mirror.attempt("verify")
+        assert unreachable.returncode == 3 and "--source-config sets TLS" in unreachable.stderr
         assert mirror("verify", "--source-config", secrets)[0]["equal_batches"] == 1
+
+
+def test_doctor_checks_the_files_with_secrets(folder):
+    def levels():
+        report = millrace("doctor", "--json", "--set", f"log.dirs={folder}/data", "--set", f"mirror.secrets.dir={secrets.parent}")
+        return [finding["level"] for finding in json.loads(report.stdout) if finding["check"] == "mirrors"]
+
+    secrets = folder / "secrets/old.properties"
+    assert levels() == ["error"]
+    secrets.parent.mkdir()
+    secrets.touch(0o640)
+    assert levels() == ["ok"]
+    secrets.chmod(0o644)
+    assert levels() == ["warning"]
 
 
 @pytest.mark.mirror

@@ -52,6 +52,32 @@ TEST_CASE("mirror: a failover notes where the cluster's own leader epochs begin"
   CHECK(c.image().mirrored("t")->own_epochs == std::vector{2'003});
 }
 
+struct ReversedCluster : MirroringCluster {
+  ReversedCluster() {
+    for (const MirrorPhase phase : {MirrorPhase::sealing, MirrorPhase::failed_over})
+      REQUIRE(put(in_phase(phase)) == ErrorCode::none);
+    REQUIRE(run(ChangeMirror{.mirror = {{"m"}}}).outcome.ok());
+    REQUIRE(run(ChangeMirror{.mirror = {{"m", meta::Mirror()}}}).outcome.ok());
+    REQUIRE(put({.mirror = "m", .id = Uuid{{7}}, .ends = {0}, .own_epochs = {4'000}}) == ErrorCode::none);
+  }
+};
+
+TEST_CASE("mirror: a reversed topic fails over without a seal until it has been compared") {
+  ReversedCluster c;
+  REQUIRE(c.put(c.in_phase(MirrorPhase::sealing)) == ErrorCode::none);
+  CHECK(c.image().mirrored("t") == nullptr);
+  CHECK(c.image().topic_config("t")->at("retention.ms") == "5");
+}
+
+TEST_CASE("mirror: a reversed topic loses its own settings when it has been compared") {
+  ReversedCluster c;
+  meta::MirroredTopic compared = c.in_phase(MirrorPhase::following);
+  compared.own_epochs.clear();
+  compared.settings = {{"retention.bytes", "9"}};
+  REQUIRE(c.put(compared) == ErrorCode::none);
+  CHECK(*c.image().topic_config("t") == compared.settings);
+}
+
 TEST_CASE("mirror: leader epochs stay above those of the source, and snapshots keep the state") {
   MirroringCluster c;
   CHECK(c.partition("t").leader_epoch == LeaderEpoch(2'003));
