@@ -50,8 +50,11 @@ class MirrorDecision {
       return Error(ErrorCode::policy_violation,
                    fmt::format("A cluster can have at most {} mirrors.", kMirrorsMax));
     ++record.state->revision;
-    TRY_ASSIGN(record.state->acls,
-               request_.sets_acls ? copy_acls(before.acls, record.state->acls) : before.acls);
+    // A new mirror may take over existing ACLs.
+    if (request_.sets_acls || found != nullptr) {
+      TRY_ASSIGN(record.state->acls,
+                 request_.sets_acls ? copy_acls(before.acls, record.state->acls) : before.acls);
+    }
     draft_.add(std::move(record));
     return {};
   }

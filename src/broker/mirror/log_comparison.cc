@@ -26,6 +26,8 @@ wire::FetchRequest request_for_batch(const Uuid& topic, int32_t partition, int64
 struct FetchedBatch {
   Bytes bytes;
   int64_t log_start = 0;
+  int64_t base_offset = 0;
+  bool lacks_timestamps = false;
 };
 
 Result<FetchedBatch> batch_in(const Result<wire::FetchResponse>& response) {
@@ -36,7 +38,13 @@ Result<FetchedBatch> batch_in(const Result<wire::FetchResponse>& response) {
   if (answer.error_code != 0) return error_from_wire(answer.error_code);
   TRY_ASSIGN(const auto batch, record::BatchIterator(answer.records.view).next());
   if (!batch) return ErrorCode::timed_out;
-  return FetchedBatch{Bytes(batch->bytes().begin(), batch->bytes().end()), answer.log_start_offset};
+  return FetchedBatch{Bytes(batch->bytes().begin(), batch->bytes().end()), answer.log_start_offset,
+                      batch->base_offset().v, batch->record_count() > 0 && batch->max_timestamp() < 0};
+}
+
+std::string reason_of_deletion(int64_t from, int64_t own_start) {
+  return fmt::format("this cluster has deleted the offsets {} to {}, which the source still has", from,
+                     own_start - 1);
 }
 
 }  // namespace
@@ -74,8 +82,7 @@ void LogComparison::read_own_end(const Job& job) {
 }
 
 void LogComparison::compare_last_batch(const Job& job, Bytes own_batch, int64_t own_start) {
-  const meta::MirroredTopic& state = *job.topic.state;
-  const int64_t last = state.ends[static_cast<size_t>(job.partition)] - 1;
+  const int64_t last = job.topic.state->ends[static_cast<size_t>(job.partition)] - 1;
   const auto read = [this, job, last, own_batch = std::move(own_batch),
                      own_start](const Result<wire::FetchResponse>& response) {
     const Result<FetchedBatch> theirs = batch_in(response);
@@ -86,14 +93,24 @@ void LogComparison::compare_last_batch(const Job& job, Bytes own_batch, int64_t 
                             "the evidence",
                             last));
   };
-  source_.call<wire::FetchRequest>(
-      client::Target::leader(job.topic.name, job.partition, client::Purpose::fetch),
-      request_for_batch(state.source_id, job.partition, last), {.once = true}, nullptr, guarded(read));
+  fetch_from_source(job, last, read);
 }
 
 // The two clusters delete expired records at different times, so their starts need not be equal.
 void LogComparison::compare_start(const Job& job, int64_t own_start) {
   if (own_start == 0) return job.next();
+  fetch_from_source(job, own_start - 1, [this, job, own_start](const Result<wire::FetchResponse>& response) {
+    const Result<FetchedBatch> deleted = batch_in(response);
+    if (deleted.code() == ErrorCode::offset_out_of_range) return job.next();
+    if (!deleted) return differ(job, deleted.error());
+    // A search by time would pass over such records.
+    if (deleted->lacks_timestamps && deleted->base_offset < own_start)
+      return differ(job, reason_of_deletion(deleted->log_start, own_start));
+    find_unexpired(job, own_start);
+  });
+}
+
+void LogComparison::find_unexpired(const Job& job, int64_t own_start) {
   const client::TopicPartition where{job.topic.name, job.partition};
   const auto listed = [this, job, where, own_start](const auto& offsets) {
     if (!offsets) return differ(job, offsets.error());
@@ -101,10 +118,17 @@ void LogComparison::compare_start(const Job& job, int64_t own_start) {
     if (first == offsets->end()) return differ(job, ErrorCode::unknown_topic_or_partition);
     if (first->second.error != ErrorCode::none) return differ(job, first->second.error);
     if (first->second.offset < 0 || first->second.offset >= own_start) return job.next();
-    differ(job, fmt::format("this cluster has deleted the offsets {} to {}, which the source still has",
-                            first->second.offset, own_start - 1));
+    differ(job, reason_of_deletion(first->second.offset, own_start));
   };
   client::list_offsets(source_, {{where, job.topic.expired_before_ms}}, false, 0, guarded(listed));
+}
+
+void LogComparison::fetch_from_source(const Job& job, int64_t offset,
+                                      std::function<void(const Result<wire::FetchResponse>&)> done) {
+  source_.call<wire::FetchRequest>(
+      client::Target::leader(job.topic.name, job.partition, client::Purpose::fetch),
+      request_for_batch(job.topic.state->source_id, job.partition, offset), {.once = true}, nullptr,
+      guarded(std::move(done)));
 }
 
 void LogComparison::differ(const Job& job, const Result<std::string>& difference) {

@@ -36,6 +36,9 @@ class LogComparison : public MirrorPart {
   void read_own_end(const Job& job);
   void compare_last_batch(const Job& job, Bytes own_batch, int64_t own_start);
   void compare_start(const Job& job, int64_t own_start);
+  void find_unexpired(const Job& job, int64_t own_start);
+  void fetch_from_source(const Job& job, int64_t offset,
+                         std::function<void(const Result<wire::FetchResponse>&)> done);
   /// Ends the job, and keeps the first difference or error of its topic.
   void differ(const Job& job, const Result<std::string>& difference);
 

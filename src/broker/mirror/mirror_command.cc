@@ -176,6 +176,10 @@ Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror
   meta::Mirror& mirror = *planned.mirror->state;
   mirror.topics = theirs->state->topics;
   mirror.groups = theirs->state->groups;
+  // The source has got all ACLs of this cluster, so one that it lacks now has been revoked.
+  if (mirror.copies_acls && theirs->state->copies_acls &&
+      image().acls().size() <= control::ChangeMirror::kAclsMax)
+    image().acls().for_each([&](const security::Acl& acl) { mirror.acls.insert(acl); });
   TRY_ASSIGN(mirror, with_settings(mirror));
   TRY_ASSIGN(const group::Regex wanted, group::Regex::compile(mirror.topics));
   for (const meta::Record& record : records) {

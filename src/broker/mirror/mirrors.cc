@@ -185,8 +185,10 @@ wire::MirrorResponse Mirrors::report(const std::string& name, const std::string&
 wire::MirrorResponse Mirrors::describe(const std::string& name) const {
   const meta::MirrorRef* mirror = image().mirrors().find(name);
   if (mirror == nullptr) return mirror_response_of(no_such_mirror());
-  const meta::Mirror shown{
-      .source_cluster = (*mirror)->source_cluster, .topics = (*mirror)->topics, .groups = (*mirror)->groups};
+  const meta::Mirror shown{.source_cluster = (*mirror)->source_cluster,
+                           .topics = (*mirror)->topics,
+                           .groups = (*mirror)->groups,
+                           .copies_acls = (*mirror)->copies_acls};
   std::vector<meta::Record> records{meta::MirrorRecord{name, shown}};
   for (const auto& [topic_name, topic] : topics_of(name)) {
     if (!has_ended(topic->phase) || image().topic(topic->id) == nullptr) continue;

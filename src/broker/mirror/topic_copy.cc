@@ -145,8 +145,10 @@ void TopicCopy::apply(const Done& done) {
     if (!planned) (*problems)[name] = planned.error().message;
   }
   for (const auto& [name, topic] : topics_of(name_)) {
-    if (topic->phase == meta::MirrorPhase::resyncing && !topics_.contains(name))
-      (*problems)[name] = "the source has no such topic";
+    const bool is_awaited = topic->phase == meta::MirrorPhase::resyncing ||
+                            (topic->awaits_comparison() && copies_records(topic->phase));
+    if (is_awaited && !topics_.contains(name))
+      (*problems)[name] = "the source has no such topic, or does not let the mirror's user see it";
     if (!has_ended(topic->phase) && image().mirrored(name) == nullptr && !topics_.contains(name))
       requests.push_back({.topics = {{name}}});
   }
@@ -172,8 +174,8 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
                  fmt::format("its name belongs to the mirror {}, until that is deleted", before->mirror));
   if (before == nullptr && image().topic(topic.name) != nullptr)
     return Error(ErrorCode::topic_already_exists,
-                 "this cluster already has a topic of that name. Delete it, or leave it out with `millrace "
-                 "mirror alter --topics`");
+                 "this cluster already has a topic of that name. Leave it out with `millrace mirror alter "
+                 "--topics`, or delete it here if you no longer need its records");
   meta::MirroredTopic wanted = before != nullptr ? *before
                                                  : meta::MirroredTopic{.mirror = name_,
                                                                        .id = env().random->uuid(),
@@ -228,15 +230,19 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
 Result<std::string> TopicCopy::reason_against_reversal(const std::string& name,
                                                        const meta::MirroredTopic& state,
                                                        const meta::ConfigValues& theirs) const {
-  constexpr std::string_view kLag = "min.compaction.lag.ms";
   const meta::ConfigView view(image(), state_.broker.config().node_id, *state_.broker.config().settings);
   const meta::TopicConfig own = meta::topic_config(view, name);
-  const int64_t lag_ms = std::min(own.compaction.min_lag_ms, number_setting(state.settings, kLag, INT64_MAX));
-  const bool has_shorter_lag = lag_ms < number_setting(theirs, kLag, 0);
-  if (!own.log.compact_policy || (has_policy(theirs, "compact") && !has_shorter_lag))
-    return differences_.at(state.id);
-  return fmt::format("its {} here may have deleted records that the source still has",
-                     has_policy(theirs, "compact") ? kLag : "cleanup.policy");
+  const auto blame = [](std::string_view key) {
+    return fmt::format("its {} here may have deleted records that the source still has", key);
+  };
+  if (!own.log.compact_policy) return differences_.at(state.id);
+  if (!has_policy(theirs, "compact")) return blame("cleanup.policy");
+  for (const auto& [key, own_ms] : {std::pair("min.compaction.lag.ms", own.compaction.min_lag_ms),
+                                    std::pair("delete.retention.ms", own.compaction.delete_retention_ms)}) {
+    if (std::min(own_ms, number_setting(state.settings, key, own_ms)) < number_setting(theirs, key, 0))
+      return blame(key);
+  }
+  return differences_.at(state.id);
 }
 
 // The leaders compare their absence with the delete.retention.ms that they know, which the source may have changed meanwhile.

@@ -178,12 +178,13 @@ def test_the_way_back_notices_what_the_old_cluster_has_deleted(folder, target):
     compacted = {"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01"}
     with Side(folder, "source", "log.cleaner.backoff.ms=200").start() as source:
         old, new, mirror, back = source.connect(), target.connect(), Mirror(target.servers), Mirror(source.servers)
-        topics = {"deleted": {}, "expired": {}, "lag": compacted, "policy": {}}
+        topics = {"deleted": {}, "expired": {}, "untimed": {}, "lag": compacted, "tombstones": compacted, "policy": {}}
         for topic, settings in topics.items():
             assert old.create_topic(topic, configs=settings) == 0
         for timestamp in 1_000, None:
             for topic in "deleted", "expired":
                 assert old.produce(topic, batch([b"v"], timestamp=timestamp))[0] == 0
+        assert old.produce("untimed", batch([b"v"], timestamp=-1))[0] == 0
         assert old.alter_config("deleted", {"retention.ms": "-1"}) == 0 == old.alter_config("policy", {"segment.ms": "100"})
         for _ in range(3):
             assert old.produce("policy", batch([b"v"], keys=[b"k"]))[0] == 0
@@ -192,15 +193,18 @@ def test_the_way_back_notices_what_the_old_cluster_has_deleted(folder, target):
         mirror.await_copy(*topics)
         mirror("failover", "--timeout", 60)
 
-        for topic in "deleted", "expired":
+        for topic in "deleted", "expired", "untimed":
             source.delete_records(topic, 1)
+        assert old.alter_config("tombstones", {"delete.retention.ms": "100"}) == 0
         assert old.alter_config("policy", compacted) == 0
         eventually(lambda: len(read(source.servers, "policy")) < 3, 30, 0.2)
         # Equal settings bring no record back.
         assert old.alter_config("policy", {"cleanup.policy": "delete"}) == 0
         assert [c.alter_config("lag", {"min.compaction.lag.ms": "3600000"}) for c in (old, new)] == [0, 0]
         back("reverse", "--source", target.servers, "--yes")
-        back.await_problem("deleted", "stopped", "has deleted the offsets 0 to 0")
+        for topic in "deleted", "untimed":
+            back.await_problem(topic, "stopped", "has deleted the offsets 0 to 0")
+        back.await_problem("tombstones", "stopped", "its delete.retention.ms here")
         back.await_problem("policy", "stopped", "an earlier compaction")
         back.await_problem("lag", "stopped", "its min.compaction.lag.ms here")
         back.await_copy("expired")
@@ -351,7 +355,8 @@ def test_logins_and_acls(folder):
         ask(c, "CreateAcls", 3, Creations=[rights.acl(rights.Need(rights.TOPIC, topic, rights.READ))])
 
     secured = users.secured(folder, "admin=admin-password\nann=ann-password\n")
-    with Side(folder, "source", *secured) as source, Side(folder, "target", *secured, f"mirror.secrets.dir={folder}") as target:
+    secured.append(f"mirror.secrets.dir={folder}")
+    with Side(folder, "source", *secured) as source, Side(folder, "target", *secured) as target:
         old, new = users.session(source.start(), "admin"), users.session(target.start(), "admin")
         ann = users.session(target, "ann")
         assert {ask(ann, "Mirror", 0, Action=action, Name="m")["ErrorCode"] for action in range(12)} == {
@@ -364,18 +369,27 @@ def test_logins_and_acls(folder):
             "sasl.password=admin-password",
         ]
         (folder / "old.properties").write_text("\n".join([f"bootstrap.servers={source.servers}", *login]))
+        (folder / "new.properties").write_text("\n".join([f"bootstrap.servers={target.servers}", *login]).replace("admin", "ann"))
+        mirror, back = (Mirror(side.servers, "--command-config", folder / "old.properties") for side in (target, source))
         for c, topic in (old, "copied"), (old, "both"), (new, "both"):
             allow(c, topic)
         assert old.create_topic("copied") == 0 == old.produce("copied", batch([b"a"]))[0]
         eventually(lambda: old.find_coordinator("g") == 0)
         assert old.commit_offset("g", "copied", 1) == 0
-        Mirror(target.servers, "--command-config", folder / "old.properties")(
-            "create", "--source", source.servers, "--secrets", "old", "--acls"
-        )
+        mirror("create", "--source", source.servers, "--secrets", "old", "--acls")
         eventually(lambda: ann.fetch("copied", 0)["records"], 30)
         assert_becomes(lambda: new.committed_offset("g", "copied"), (0, 1, ""), "the group's offset")
         ask(old, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
         assert_becomes(lambda: names(new), ["both"], "the ACLs")
+
+        allow(old, "revoked")
+        assert_becomes(lambda: names(new), ["both", "revoked"], "the ACLs")
+        mirror("failover", "--timeout", 60)
+        ask(new, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
+        ask(new, "CreateAcls", 3, Creations=[rights.acl(rights.Need(rights.CLUSTER, "kafka-cluster", rights.DESCRIBE))])
+        back("reverse", "--source", target.servers, "--secrets", "new", "--acls", "--yes")
+        assert_becomes(lambda: names(old), ["kafka-cluster"], "the ACLs on the way back")
+        back.await_problem("copied", "following", "does not let the mirror's user see it")
 
 
 @pytest.mark.mirror
