@@ -153,7 +153,8 @@ bool RecordCopy::may_lack_tombstones(const Copy& copy) const {
   const int64_t stored_ms =
       state != nullptr && state->unclean_epoch == kNoLeaderEpoch ? copy.topic->followed_ms : 0;
   return !copy.topic->accepts_compaction &&
-         now().wall_ms - std::max(followed_ms(copy), stored_ms) > copy.topic->tombstone_lifetime_ms();
+         now().wall_ms - std::max({followed_ms(copy), stored_ms, copy.first_fetch_ms}) >
+             copy.topic->tombstone_lifetime_ms();
 }
 
 void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& out) const {
@@ -396,6 +397,7 @@ void RecordCopy::on_answer(Copy& copy, const Answer& answer, Now asked) {
     };
     if (!copy.partition->gate().awake_for(loop()) && !copy.partition->gate().wake(loop(), guarded(woken)))
       return wait(copy, kMirrorCallMs);
+    if (copy.position.next == Offset(0)) copy.first_fetch_ms = asked.wall_ms;
     const Status appended = append(copy, records);
     if (appended.code() == ErrorCode::offset_out_of_range) return stop(copy, appended.error().message);
     if (appended.code() == ErrorCode::unsupported_for_message_format)

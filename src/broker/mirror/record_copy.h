@@ -37,7 +37,7 @@ class RecordCopy : public MirrorPart {
     PartitionRef partition;
     LeaderEpoch epoch;
     CopyPosition position;
-    int64_t began_ms = 0;  // this and the next two times are wall times
+    int64_t began_ms = 0;  // this and the next three times are wall times
     meta::MirroredTopicRef topic{};
 
     Fetcher* fetcher = nullptr;  // null while it waits
@@ -50,7 +50,8 @@ class RecordCopy : public MirrorPart {
     int64_t followed_ms = 0;  // it has all that the source had then
     int64_t target_ms = 0;    // becomes `followed_ms` at `target`
     Offset target{0};
-    Offset awaited{0};  // must be committed before `window_bytes` starts again
+    int64_t first_fetch_ms = 0;  // if it was empty then: no earlier tombstone matters
+    Offset awaited{0};           // must be committed before `window_bytes` starts again
     size_t window_bytes = 0;
 
     bool is_at_switch = false;         // after `reverse`: it can be compared with the source
