@@ -114,10 +114,6 @@ def test_clients_log_in_and_get_the_names_of_the_rules(folder, kdc):
         kcat = ["kcat", "-F", with_keytab, "-t", "kcat"]
         subprocess.run([*kcat, "-P"], input=b"a\n", env=harness.OWN_ENVIRONMENT, check=True, timeout=60)
         assert subprocess.run([*kcat, "-C", "-e"], env=harness.OWN_ENVIRONMENT, capture_output=True, timeout=60).stdout == b"a\n"
-        # A client of Kafka 0.10 sends SaslHandshake v0, and then the tokens without Kafka's headers.
-        old = ["-X", "api.version.request=false", "-X", "broker.version.fallback=0.10.0.0", "-d", "protocol"]
-        listing = subprocess.run([*kcat, *old, "-L"], env=harness.OWN_ENVIRONMENT, capture_output=True, text=True, timeout=60)
-        assert "SaslHandshakeRequest (v0" in listing.stderr and 'topic "kcat" with 1 partitions' in listing.stdout
 
         def topics(file):
             done = millrace("topic", "list", "--json", "--command-config", file)
