@@ -2,7 +2,7 @@
 
 Three brokers and a node that is only a controller begin with the previous release. Idempotent producers, readers and a consumer
 group work all the time; `millrace verify history` judges what they saw. After each restart every broker is asked for a change.
-All supported releases have the same format level, so there is nothing to finalize, and the way back stays open.
+The upgrade is finalized only at the end, because that closes the way back.
 """
 
 import time
@@ -18,7 +18,7 @@ from lib.protocol import users
 from lib.protocol.messages import found
 
 FEATURE = "millrace.version"
-LEVEL = 1  # the highest level of this revision
+PREVIOUS_LEVEL, LEVEL = 1, 2  # the highest of the earlier releases, and of this revision
 CONTROLLER_ONLY = 4
 CALM_SECONDS = 3  # of load on each mixture of releases
 
@@ -68,15 +68,21 @@ class Upgrade:
     def level(self):
         return next((f["level"] for f in self.cluster.asked("cluster", "features") if f["feature"] == FEATURE), 0)
 
+    def finalize(self):
+        """Whether the command has succeeded, and the level afterwards."""
+        return self.cluster.tool("cluster", "finalize", "--yes")[0] == 0, self.level()
+
     def run(self):
-        assert self.level() == LEVEL
+        assert self.level() == PREVIOUS_LEVEL
         for node in self.leader_last():
+            assert self.finalize() == (False, PREVIOUS_LEVEL), "a node still has the previous release"
             self.restart(node, BINARY)
             assert [e for e in self.set_quotas() if e != 0] == [], "quotas are accepted"
-        assert (self.cluster.tool("cluster", "finalize")[0], self.level()) == (0, LEVEL), "finalizing changes nothing"
         self.go_back()
         for node in self.leader_last():
             self.restart(node, BINARY)
+        assert self.finalize() == (True, LEVEL)
+        self.restart(self.leader_last()[-1], BINARY)
 
 
 @pytest.mark.upgrade
