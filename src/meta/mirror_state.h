@@ -54,7 +54,7 @@ struct MirroredTopic {
   std::vector<int32_t> own_epochs{};
   bool operator==(const MirroredTopic&) const = default;
 
-  /// After `reverse`, until all leaders have found that the source continues their logs. Nothing is copied before that.
+  /// After `reverse`, until it is known that the source continues the topic's logs. Nothing is copied before that.
   bool awaits_comparison() const { return !own_epochs.empty() && phase < MirrorPhase::sealing; }
   /// How long the source keeps tombstones and transaction markers, if it compacts the topic now or later.
   int64_t tombstone_lifetime_ms() const;

@@ -11,9 +11,8 @@ namespace {
 
 constexpr int64_t kProbeMs = 2'000;
 constexpr int64_t kForwardMs = 5'000;
-// A mirrored or restored topic has the claim of another cluster's writer, which may still be running.
-constexpr char kClusterHeader[] = "x-millrace-cluster";
 
+// Asks each time, so that a registry whose cluster has been replaced forwards nothing.
 Result<std::string> cluster_id_of(blocking::Session& session) {
   TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>()));
   return view.cluster_id();
@@ -97,7 +96,7 @@ http::Response Changes::execute_forwarded(const http::Request& request) {
   const std::optional<Forwarded> change = trusted ? decode_forwarded(request.body) : std::nullopt;
   if (!change)
     return response_of(Refusal{Code::not_signed, "This route is for the instances of one registry."});
-  if (const std::string_view theirs = request.header(kClusterHeader); !theirs.empty()) {
+  if (const std::string_view theirs = request.header(service::kClusterHeader); !theirs.empty()) {
     const Result<std::string> own = cluster_id_of(session_);
     if (!own.ok() || *own != theirs)
       return response_of(Refusal{Code::not_signed, "This registry belongs to another cluster."});
@@ -209,7 +208,7 @@ std::optional<Changes::Attempt> Changes::forward(const WriterClaim& claim, const
   if (!cluster_id.ok()) return after_error(cluster_id.error(), true);
   copy.headers = {
       service::signature_header(claim.nonce + password_key_, session_.wall_ms(), copy.url, copy.body),
-      {kClusterHeader, *cluster_id}};
+      {service::kClusterHeader, *cluster_id}};
   Result<http::Response> response = forwarder_.send(copy);
   if (!response.ok()) {
     const Refusal failed{

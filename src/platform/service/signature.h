@@ -6,6 +6,10 @@
 
 namespace millrace::service {
 
+/// Carries the id of the sender's cluster. A mirrored or restored cluster has the secret and the addresses of the original one, whose
+/// instances may still be running. Earlier releases send none.
+inline constexpr char kClusterHeader[] = "x-millrace-cluster";
+
 /// The header for a POST of `body` to `url`: the time, and an HMAC-SHA256 of all three.
 http::Fields::value_type signature_header(std::string_view secret, int64_t wall_ms, std::string_view url,
                                           std::string_view body);

@@ -12,7 +12,8 @@ import pytest
 
 from lib.harness import BINARY, assert_becomes, eventually, pause
 from lib.pipelines.connect import STRINGS, Worker, produce
-from lib.platform.sql_deployment import COUNT, PATIENCE, QUICK, Deployment
+from lib.platform.sql_client import SqlError
+from lib.platform.sql_deployment import COUNT, PATIENCE, QUICK, Deployment, has_rows
 from lib.services import Service
 from lib.tiering import ON_REQUEST, TieredBroker, read, write
 
@@ -54,6 +55,45 @@ def test_a_query_skips_no_record(folder, broker):
             for _ in range(10):
                 sql.write("e", ["b:1"])
         assert_becomes(lambda: sql.counts("n"), {"a": 3, "b": 10}, "the counts", PATIENCE)
+
+
+def test_a_pull_query_in_a_drill_gets_no_rows_from_the_living_cluster(folder, broker):
+    """The restored group still has the living cluster's static members. A server with the settings of one gets its assignment."""
+    keys = "abcdefgh"
+    with (
+        Deployment(folder, [broker], "service") as living,
+        TieredBroker(folder, ON_REQUEST, name="drill").start() as drill_broker,
+        Deployment(folder / "drill-sql", [drill_broker], "service") as drill,
+    ):
+        settings = ["commit.interval.ms=100", "session.timeout.ms=15000"]
+        servers = [living.add(*settings, f"group.instance.id=sql-{n}") for n in (1, 2)]
+        living.source("STREAM", "e", "k STRING KEY, v BIGINT", 2)
+        living.derive("TABLE", "n", COUNT)
+        assert_becomes(lambda: living.shares(servers, "n"), [1, 1], "the tasks", PATIENCE)
+        living.write("e", [f"{key}:1" for key in keys])
+        has_rows("the first counts", servers[0], [[key, 1] for key in keys])
+        broker.rows("backup", "now")
+        living.write("e", [f"{key}:1" for key in keys])
+        has_rows("the later counts", servers[0], [[key, 2] for key in keys])
+
+        (original,) = (row["folder"] for row in drill_broker.rows("backup", "clusters") if not row["note"])
+        drill_broker.rows("backup", "restore", "--from", original)
+        drill.folder.mkdir()
+        copied = [f"ksql.advertised.listener={servers[0].http.url}", "ksql.query.pull.wait.ms=100"]
+        server = drill.add(*settings, "group.instance.id=sql-1", more=copied)
+        errors = []
+
+        def counts():
+            try:
+                rows = server.sql.rows("SELECT k, c FROM n;")
+            except SqlError as error:
+                errors.append(str(error))
+                return None
+            assert all(count == 1 for _, count in rows), rows
+            return len(rows)
+
+        assert_becomes(counts, len(keys), "the number of rows", PATIENCE)
+        assert any("belongs to another cluster" in error for error in errors), "it has asked the living server"
 
 
 @pytest.mark.parametrize("is_standalone", [False, True])

@@ -69,24 +69,30 @@ std::string_view task_role_name(streams::TaskRole role) {
                                               : "restoring";
 }
 
-http::ClientRequest peer_request(const ClientCall& call, const ServiceState& state, const std::string& url,
-                                 std::string body) {
+Result<http::ClientRequest> peer_request(const ClientCall& call, const ServiceState& state,
+                                         const std::string& url, std::string body) {
+  TRY_ASSIGN(std::string cluster_id, call.engine.cluster_id());
   auto signature = service::signature_header(state.secret, call.engine.session.wall_ms(), url, body);
-  return {.method = "POST",
-          .url = url,
-          .body = std::move(body),
-          .headers = {std::move(signature)},
-          .cancelled = &call.job.stopped()};
+  return http::ClientRequest{
+      .method = "POST",
+      .url = url,
+      .body = std::move(body),
+      .headers = {std::move(signature), {service::kClusterHeader, std::move(cluster_id)}},
+      .cancelled = &call.job.stopped()};
 }
 
 Status check_peer_signature(const ClientCall& call) {
   const Result<StatePtr> state = call.engine.state();
-  if (state.ok() &&
-      service::is_signed(call.request(), (*state)->secret, call.engine.session.wall_ms(), call.engine.url))
-    return {};
-  return refusal(
-      Refusal::internal_only,
-      "This route is for the servers of one service, whose clocks must agree within five minutes.");
+  if (!state.ok() ||
+      !service::is_signed(call.request(), (*state)->secret, call.engine.session.wall_ms(), call.engine.url))
+    return refusal(
+        Refusal::internal_only,
+        "This route is for the servers of one service, whose clocks must agree within five minutes.");
+  TRY_ASSIGN(const std::string own, call.engine.cluster_id());
+  if (const std::string_view theirs = call.request().header(service::kClusterHeader);
+      !theirs.empty() && theirs != own)
+    return refusal(Refusal::internal_only, "This server belongs to another cluster.");
+  return {};
 }
 
 // There is no list of servers: they are known as the hosts of tasks. One that does not answer gets null.
@@ -104,8 +110,8 @@ Json gather_reports(const ClientCall& call) {
   const auto ask = [&](const std::string& url) -> Result<Json> {
     if (url == engine.url) return own_report(engine);
     TRY_ASSIGN(const StatePtr state, engine.state());
-    TRY_ASSIGN(const http::Response response,
-               engine.peers.send(peer_request(call, *state, url + kReportPath, "{}")));
+    TRY_ASSIGN(const http::ClientRequest request, peer_request(call, *state, url + kReportPath, "{}"));
+    TRY_ASSIGN(const http::Response response, engine.peers.send(request));
     return serde::parse_json(response.status == 200 ? response.body : "null");
   };
   Json reports = Json::object();

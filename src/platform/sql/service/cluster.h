@@ -11,9 +11,10 @@ namespace millrace::sql {
 inline constexpr char kReportPath[] = "/lag";
 inline constexpr char kForwardedPullPath[] = "/internal/pull";
 
-/// A signed POST.
-http::ClientRequest peer_request(const ClientCall& call, const ServiceState& state, const std::string& url,
-                                 std::string body);
+/// A signed POST. Errors: those of Engine::cluster_id().
+Result<http::ClientRequest> peer_request(const ClientCall& call, const ServiceState& state,
+                                         const std::string& url, std::string body);
+/// Also rejects the servers of another cluster.
 Status check_peer_signature(const ClientCall& call);
 
 /// By "host:port", for each server with tasks and for this one: an object that has `failing` and

@@ -152,11 +152,12 @@ class TablePull {
   Status read_there(const std::string& url, const std::string& statement, int32_t partition) {
     SqlSettings shared = call_.overrides;
     for (const char* key : {kStandbyReadsKey, kStandbyLagKey}) shared[key] = properties_.at(key);
-    http::ClientRequest request = peer_request(call_, state_, url + kForwardedPullPath,
-                                               serde::dump_json({{"statement", statement},
-                                                                 {"overrides", shared},
-                                                                 {"partition", partition},
-                                                                 {"result", result_name(selection_)}}));
+    const Json question = {{"statement", statement},
+                           {"overrides", shared},
+                           {"partition", partition},
+                           {"result", result_name(selection_)}};
+    TRY_ASSIGN(http::ClientRequest request,
+               peer_request(call_, state_, url + kForwardedPullPath, serde::dump_json(question)));
     const auto codec = forwarding_codec(selection_);
     std::string received;
     bool complete = false;
