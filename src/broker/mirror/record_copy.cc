@@ -15,7 +15,8 @@ constexpr int64_t kCopyFetchMs = 30'000;
 constexpr int64_t kCopyCurrentMs =
     3'000;  // the age up to which an answer shows the present state of the source
 constexpr int32_t kCopyPartitionBytes = 1 << 20;
-constexpr int64_t kCopyFetchBytes = 4 << 20;
+// With its headers, a response should fit into 4 MiB. A larger receive buffer is not reused, and its page faults cost more than the copy.
+constexpr int64_t kCopyFetchBytes = (4 << 20) - (128 << 10);
 constexpr size_t kCopyWindowBytes =
     8 << 20;  // up to twice this is uncommitted, so that the followers stay in sync
 
