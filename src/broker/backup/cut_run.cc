@@ -2,7 +2,7 @@
 
 #include "base/strings/text.h"
 #include "broker/backup/cut_participant.h"
-#include "broker/cluster/controller_channel.h"
+#include "broker/quorum/peers.h"
 #include "broker/request/view_publisher.h"
 #include "meta/coordinator_topics.h"
 #include "meta/topic_config.h"
@@ -282,8 +282,8 @@ Result<meta::TierState> state_at_cut(const meta::Image& image, const meta::TierK
 
 void commit_points(const BackupContext& context, control::CommitPoints request,
                    std::function<void(Status)> done) {
-  context.controller.ask(std::move(request), [&context, done = std::move(done)](
-                                                 const Result<control::CommitPointsReply>& reply) {
+  context.ask_to_commit(std::move(request), [&context, done = std::move(done)](
+                                                const Result<control::CommitPointsReply>& reply) {
     if (!reply)
       return done(Error(reply.code(), "the controller cannot be reached: " + reply.error().message));
     if (!reply->outcome.ok()) return done(Error(reply->outcome.error, reply->outcome.message));

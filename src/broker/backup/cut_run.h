@@ -20,12 +20,16 @@ class Peers;
 class ViewPublisher;
 
 struct BackupContext {
+  using CommitDone = std::function<void(Result<control::CommitPointsReply>)>;
+
   const BrokerEnvironment& env;
   const BrokerConfig& config;
   const ViewPublisher& views;
   ControllerChannel& controller;
   Peers& peers;
   std::function<tier::CutMessage(const tier::CutMessage&)> ask_self;
+  /// Sends the request through `controller`. Tests give the answer themselves.
+  std::function<void(control::CommitPoints, CommitDone)> ask_to_commit;
   bool stopping = false;
 };
 

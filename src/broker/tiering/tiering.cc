@@ -1,6 +1,7 @@
 #include "broker/tiering/tiering.h"
 
 #include "base/strings/hex.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/request/view_publisher.h"
 
 namespace millrace::broker {
@@ -35,7 +36,10 @@ Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Pee
       peers(*owner.env_.control_loop, store, owner.config_.node_id),
       collector(owner.env_, owner.config_, owner.views_, controller, peers),
       points({owner.env_, owner.config_, owner.views_, controller, nodes,
-              [&owner](const tier::CutMessage& request) { return owner.on_cut_request(request); }},
+              [&owner](const tier::CutMessage& request) { return owner.on_cut_request(request); },
+              [&controller](control::CommitPoints request, BackupContext::CommitDone done) {
+                controller.ask(std::move(request), std::move(done));
+              }},
              peers) {}
 
 Tiering::Tiering(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,

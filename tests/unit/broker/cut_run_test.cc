@@ -1,0 +1,89 @@
+// A broker with outdated metadata may ask a leader that was replaced and does not know it yet. Such a cut must not count.
+#include "broker/backup/cut_run.h"
+
+#include "broker/quorum/peers.h"
+#include "broker/request/view_publisher.h"
+#include "broker_rig.h"
+#include "meta/coordinator_topics.h"
+
+namespace millrace::broker {
+namespace {
+
+/// Broker 1 believes that it leads the only partitions of `orders` and of the transaction log, and both are empty.
+struct CutRig : test_rig::BrokerRig {
+  const Uuid transactions{{8}};
+  const BrokerEnvironment env = environment();
+  const BrokerConfig settings = config();
+  ViewPublisher views{[] {}};
+  Peers peers{{&loop, &connects, &clock, Trace()}, BrokerId(1)};
+  std::vector<meta::Record> unseen;  // what the broker learns with the controller's answer
+  const BackupContext backup{env,
+                             settings,
+                             views,
+                             context.controller(),
+                             peers,
+                             [this](const tier::CutMessage& request) { return answer_as_leader(request); },
+                             [this](const control::CommitPoints&, const BackupContext::CommitDone& done) {
+                               records.insert(records.end(), unseen.begin(), unseen.end());
+                               views.publish(view());
+                               done(control::CommitPointsReply{});
+                             }};
+
+  CutRig() {
+    add_partition(1);
+    const meta::Partition led = std::get<meta::PartitionRecord>(records.back()).state;
+    records.emplace_back(meta::TopicRecord{std::string(meta::kTransactionsTopic), transactions});
+    records.emplace_back(meta::PartitionRecord{transactions, PartitionId(0), led});
+    views.publish(view());
+  }
+  tier::CutMessage answer_as_leader(const tier::CutMessage& request) const {
+    tier::CutMessage reply{request.step};
+    const Uuid& asked_for = request.step == tier::CutMessage::Step::note ? topic : transactions;
+    reply.positions[{asked_for, PartitionId(0)}].cut.leader_epoch = LeaderEpoch(1);
+    return reply;
+  }
+  /// Why a cut through the whole cluster fails; empty if it succeeds.
+  std::string failure_of_cut() {
+    std::optional<std::string> failure;
+    loop.in_tick([&] {
+      make_cut(backup, {}, clock.now().mono_ms + 1'000,
+               [&](const Result<ClusterCut>& cut) { failure = cut ? "" : cut.error().message; });
+    });
+    loop.settle();
+    REQUIRE(failure);
+    return *failure;
+  }
+};
+
+TEST_CASE("cut: it counts if only its in-sync replicas have changed", "[backup]") {
+  CutRig rig;
+  rig.unseen = {meta::PartitionChangeRecord{
+      .topic_id = rig.topic, .partition = PartitionId(0), .isr = std::vector{BrokerId(1), BrokerId(2)}}};
+  CHECK(rig.failure_of_cut().empty());
+}
+
+TEST_CASE("cut: it does not count if a leader or a coordinator was replaced", "[backup]") {
+  CutRig rig;
+  const bool of_coordinator = GENERATE(false, true);
+  rig.unseen = {meta::PartitionChangeRecord{of_coordinator ? rig.transactions : rig.topic, PartitionId(0),
+                                            BrokerId(2)}};
+  CHECK(rig.failure_of_cut() == fmt::format("the leader of {}-0 has changed during the cut",
+                                            of_coordinator ? meta::kTransactionsTopic : "orders"));
+}
+
+TEST_CASE("cut: it does not count if it lacks a new topic or partition", "[backup]") {
+  CutRig rig;
+  const meta::Partition led = *rig.views.image().partition(rig.topic, PartitionId(0));
+  SECTION("a topic") {
+    rig.unseen = {meta::TopicRecord{"bills", Uuid{{9}}},
+                  meta::PartitionRecord{Uuid{{9}}, PartitionId(0), led}};
+    CHECK(rig.failure_of_cut() == "partitions of bills were created during the cut");
+  }
+  SECTION("a partition") {
+    rig.unseen = {meta::PartitionRecord{rig.topic, PartitionId(1), led}};
+    CHECK(rig.failure_of_cut() == "partitions of orders were created during the cut");
+  }
+}
+
+}  // namespace
+}  // namespace millrace::broker
