@@ -32,10 +32,9 @@ bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& 
   const bool expires = sweep_.expires && summary.offsets_expire && !suspended;
   const auto expired = [&](const CommittedOffset& o) {
     if (o.expire_timestamp_ms >= 0) return now.wall_ms >= o.expire_timestamp_ms;
-    // As in Kafka, a commit does not extend the retention in an empty classic group.
-    const int64_t since = owner.type() == GroupType::classic && summary.empty_since_ms >= 0
-                              ? summary.empty_since_ms
-                              : std::max(o.commit_timestamp_ms, summary.empty_since_ms);
+    // Unlike in Kafka, a commit also counts in an empty classic group. Otherwise an offset that a mirror or
+    // an operator has just set could expire at once.
+    const int64_t since = std::max(o.commit_timestamp_ms, summary.empty_since_ms);
     return now.wall_ms - since >= context_.limits.offsets_retention_ms;
   };
   bool all_gone = !context_.store.offsets().has_pending(group_id);

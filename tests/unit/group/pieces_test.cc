@@ -456,6 +456,24 @@ TEST_CASE("offsets of a group that has just become empty are kept", "[group]") {
   CHECK(host.shard().counters().offsets_expired == 1);
 }
 
+TEST_CASE("a commit starts the retention again in a classic group that has long been empty", "[group]") {
+  GroupLimits limits;
+  limits.offsets_retention_ms = 100'000;
+  limits.offsets_retention_check_interval_ms = 10'000;
+  ShardHost host(limits);
+  GroupMetadata m = two_members();
+  m.current_state_timestamp_ms = host.now.wall_ms - 90'000;
+  m.members.clear();
+  m.leader.reset();
+  host.log.push_back({encode_key(GroupKey{"g"}), encode_value(m)});
+  host.reload();
+  host.send(commit_request("g", 1), v(8));
+  host.advance(90'000);
+  CHECK(host.shard().counters().offsets_expired == 0);
+  host.advance(20'000);
+  CHECK(host.shard().counters().offsets_expired == 1);
+}
+
 TEST_CASE("an offset that is asked for often is told once", "[group]") {
   ShardHost host({});
   host.send(commit_request("g", 1), v(8));
