@@ -113,14 +113,17 @@ void GroupCopy::copy(const std::string& group, const Offsets& of_source, const N
 
 void GroupCopy::commit(const std::string& group, BrokerId coordinator, Offsets wanted,
                        const wire::OffsetFetchResponse& local, const Next& next) {
+  Offsets differing = wanted;
   Offsets behind = wanted;  // where the group would repeat records
   for (const auto& topic : local.topics) {
     for (const auto& p : topic.partitions) {
       const auto same = wanted.find({topic.name, p.partition_index});
-      if (same != wanted.end() && same->second.offset <= p.committed_offset) behind.erase(same->first);
-      if (same != wanted.end() && same->second.offset == p.committed_offset &&
-          same->second.metadata == p.metadata.value_or(""))
-        wanted.erase(same);
+      if (same == wanted.end()) continue;
+      if (same->second.offset <= p.committed_offset) behind.erase(same->first);
+      if (same->second.offset != p.committed_offset || same->second.metadata != p.metadata.value_or(""))
+        continue;
+      differing.erase(same->first);
+      if (!to_renew_.contains(topic.name)) wanted.erase(same);
     }
   }
   if (wanted.empty()) return next();
@@ -136,16 +139,17 @@ void GroupCopy::commit(const std::string& group, BrokerId coordinator, Offsets w
     topic.topic_id = topics_.at(topic.name).id;
     topic.mirror_phase_revision = topics_.at(topic.name).phase_revision;
   }
-  const auto committed = [this, &group, offsets, behind,
+  const auto committed = [this, &group, differing, behind,
                           next](const Result<wire::OffsetCommitResponse>& response) {
     const ErrorCode code = response ? client::first_partition_error(*response) : response.code();
     if (code == ErrorCode::unknown_member_id) {
       for (const auto& [where, offset] : behind) outcome_.changed[where.topic] = group;
-      note(fmt::format("group {} has members in this cluster, so its offsets are not copied",
-                       bounded_text(group)));
+      if (!differing.empty())
+        note(fmt::format("group {} has members in this cluster, so its offsets are not copied",
+                         bounded_text(group)));
       return next();
     }
-    for (const auto& [where, offset] : offsets) outcome_.changed[where.topic] = group;
+    for (const auto& [where, offset] : differing) outcome_.changed[where.topic] = group;
     code == ErrorCode::none || code == ErrorCode::invalid_update_version
         ? next()
         : fail("group " + group, Error(code, ""), next);

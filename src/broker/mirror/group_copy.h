@@ -18,9 +18,15 @@ class GroupCopy : public MirrorPart {
   };
   using Topics = std::map<std::string, MirroredTopicStatus>;
 
-  /// `source` must have fresh metadata of all topics, and outlive this object.
-  GroupCopy(LoopState& state, client::Client& source, group::Regex wanted, Topics topics)
-      : MirrorPart(state), source_(source), wanted_(std::move(wanted)), topics_(std::move(topics)) {}
+  /// `source` must have fresh metadata of all topics, and outlive this object. In the topics of `to_renew`,
+  /// equal offsets are committed too, so that their retention begins again.
+  GroupCopy(LoopState& state, client::Client& source, group::Regex wanted, Topics topics,
+            std::set<std::string> to_renew)
+      : MirrorPart(state),
+        source_(source),
+        wanted_(std::move(wanted)),
+        topics_(std::move(topics)),
+        to_renew_(std::move(to_renew)) {}
 
   void run(std::function<void(const Outcome&)> done);
 
@@ -37,6 +43,7 @@ class GroupCopy : public MirrorPart {
   client::Client& source_;
   const group::Regex wanted_;
   const Topics topics_;
+  const std::set<std::string> to_renew_;
   std::vector<std::string> groups_;
   Outcome outcome_;
 };

@@ -1,6 +1,7 @@
 #include "broker/mirror/mirror_agent.h"
 
 #include "base/strings/text.h"
+#include "broker/groups/group_settings.h"
 
 namespace millrace::broker {
 namespace {
@@ -89,11 +90,31 @@ void MirrorAgent::copy_groups() {
     copied_.problem.clear();
     return read_ends();
   }
-  groups_ = std::make_unique<GroupCopy>(state_, source_.client(), *wanted, std::move(usable));
-  groups_->run([this](const GroupCopy::Outcome& outcome) {
+  const std::set<std::string> to_renew = topics_to_renew(usable);
+  groups_ = std::make_unique<GroupCopy>(state_, source_.client(), *wanted, std::move(usable), to_renew);
+  groups_->run([this, to_renew](const GroupCopy::Outcome& outcome) {
     copied_ = outcome;
+    if (outcome.problem.empty()) {
+      for (const std::string& name : to_renew) renewed_ms_[name] = now().mono_ms;
+    }
     read_ends();
   });
+}
+
+// An offset that the source still keeps must not expire here just after the switch, although it has not changed for days.
+std::set<std::string> MirrorAgent::topics_to_renew(const GroupCopy::Topics& topics) {
+  constexpr int64_t kRenewalsPerRetention = 8;
+  const meta::ConfigView view(image(), state_.broker.config().node_id, *state_.broker.config().settings);
+  const int64_t due_ms = now().mono_ms - group_limits(view).offsets_retention_ms / kRenewalsPerRetention;
+  std::erase_if(renewed_ms_, [&](const auto& renewed) { return renewed.second <= due_ms; });
+  std::set<std::string> names;
+  for (const auto& [name, topic] : topics) {
+    const bool is_followed = std::ranges::all_of(
+        topic.partitions, [](const auto& partition) { return partition.source_end >= 0; });
+    if (is_followed && (!renewed_ms_.contains(name) || phase_of(topic) == MirrorPhase::finishing))
+      names.insert(name);
+  }
+  return names;
 }
 
 bool MirrorAgent::is_watched(const meta::MirroredTopic& topic) const {

@@ -30,6 +30,7 @@ class MirrorAgent : public MirrorPart {
   void follow_view();
   void finish_failovers();
   void copy_groups();
+  std::set<std::string> topics_to_renew(const GroupCopy::Topics& topics);
   void read_ends();
   bool is_watched(const meta::MirroredTopic& topic) const;
   /// What keeps the topic from being promoted; empty if nothing does.
@@ -50,6 +51,7 @@ class MirrorAgent : public MirrorPart {
   bool is_in_round_ = false;
   bool is_failing_over_ = false;
   int64_t round_ended_ms_ = INT64_MIN / 2;
+  std::map<std::string, int64_t> renewed_ms_;  // by topic: when all its offsets were last committed here
 
   // Of the current or last round.
   meta::MirrorRef mirror_;

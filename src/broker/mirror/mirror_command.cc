@@ -35,6 +35,19 @@ meta::MirrorPhase phase_after(MirrorAction action) {
   }
 }
 
+Result<std::vector<meta::Record>> mirrors_in(const Result<wire::MirrorResponse>& described) {
+  TRY(described);
+  if (described->error_code != 0)
+    return Error(error_from_wire(described->error_code), described->error_message.value_or(""));
+  return meta::decode_entry(described->state);
+}
+
+/// Null unless the record is that of a mirror whose source is `cluster`.
+const meta::MirrorRecord* as_mirror_of(std::string_view cluster, const meta::Record& record) {
+  const auto* mirror = std::get_if<meta::MirrorRecord>(&record);
+  return mirror != nullptr && mirror->state && mirror->state->source_cluster == cluster ? mirror : nullptr;
+}
+
 }  // namespace
 
 void MirrorCommand::run(const Done& done) {
@@ -134,7 +147,9 @@ void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done&
     request.mirror->state->source_cluster = source_.client().view().cluster_id();
     if (request.mirror->state->source_cluster == state_.broker.cluster_id())
       return fail(wrong_command("it has the id of this cluster"));
-    action() == MirrorAction::reverse ? reverse(request, done) : submit(std::move(request), done);
+    action() == MirrorAction::reverse || (creates() && request_.copies_acls)
+        ? ask_for_mirrors(request, done)
+        : submit(std::move(request), done);
   };
   source_.refresh(*planned.mirror->state, std::vector<std::string>(),
                   [this, reached, fail](const Status& refreshed) {
@@ -144,16 +159,20 @@ void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done&
                   });
 }
 
-void MirrorCommand::reverse(const control::ChangeMirror& planned, const Done& done) {
+void MirrorCommand::ask_for_mirrors(const control::ChangeMirror& planned, const Done& done) {
   wire::MirrorRequest question;
   question.action = static_cast<int8_t>(MirrorAction::describe);
   question.name = request_.name;
   const auto described = [this, planned, done](const Result<wire::MirrorResponse>& response) {
-    if (response.code() == ErrorCode::unsupported_version)
-      return done(wrong_command("The source is not a Millrace cluster."));
-    if (!response)
-      return done(wrong_command("The source cannot be used: " + text_of_error(response.error())));
-    Result<control::ChangeMirror> request = plan_reversal(planned, *response);
+    if (response.code() == ErrorCode::unsupported_version) {
+      return action() == MirrorAction::reverse ? done(wrong_command("The source is not a Millrace cluster."))
+                                               : submit(planned, done);
+    }
+    const Result<std::vector<meta::Record>> records = mirrors_in(response);
+    if (!records) return done(wrong_command("The source cannot be used: " + text_of_error(records.error())));
+    if (const Status checked = check_direction_of_acls(*records); !checked) return done(checked);
+    if (action() != MirrorAction::reverse) return submit(planned, done);
+    Result<control::ChangeMirror> request = plan_reversal(planned, *records);
     request ? submit(std::move(*request), done) : done(wrong_command(request.error().message));
   };
   source_.client().call<wire::MirrorRequest>(
@@ -161,18 +180,32 @@ void MirrorCommand::reverse(const control::ChangeMirror& planned, const Done& do
       [](const wire::MirrorResponse&) { return ErrorCode::none; }, guarded(described));
 }
 
+// Two mirrors that copy ACLs from each other would bring back an ACL that was revoked in one cluster.
+Status MirrorCommand::check_direction_of_acls(const std::vector<meta::Record>& of_source) const {
+  for (const meta::Record& record : of_source) {
+    const meta::MirrorRecord* theirs = as_mirror_of(state_.broker.cluster_id(), record);
+    if (request_.copies_acls && theirs != nullptr && theirs->state->copies_acls &&
+        !has_ended(theirs->state->phase))
+      return wrong_command(
+          fmt::format("The source's mirror '{}' still copies the ACLs of this cluster. Leave out --acls, or "
+                      "first promote that whole mirror.",
+                      theirs->name));
+  }
+  return {};
+}
+
 // The ids show that the source's topics are the copies of these very topics. The leaders then find out whether the logs still agree.
 Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror planned,
-                                                           const wire::MirrorResponse& described) const {
-  if (described.error_code != 0)
+                                                           const std::vector<meta::Record>& records) const {
+  const meta::MirrorRecord* theirs = nullptr;
+  for (const meta::Record& record : records) {
+    const meta::MirrorRecord* found = as_mirror_of(state_.broker.cluster_id(), record);
+    if (found != nullptr && found->name == request_.name) theirs = found;
+  }
+  if (theirs == nullptr)
     return wrong_command(fmt::format(
-        "The source must still have the mirror '{}' that copied this cluster. It answers: {}", request_.name,
-        described.error_message.value_or(std::string(error_name(error_from_wire(described.error_code))))));
-  TRY_ASSIGN(const std::vector<meta::Record> records, meta::decode_entry(described.state));
-  const auto* theirs = records.empty() ? nullptr : std::get_if<meta::MirrorRecord>(records.data());
-  if (theirs == nullptr || !theirs->state || theirs->state->source_cluster != state_.broker.cluster_id())
-    return wrong_command(
-        fmt::format("The source's mirror '{}' has copied another cluster than this one.", request_.name));
+        "The source has no mirror '{}' that has copied this cluster. It must still have that mirror.",
+        request_.name));
   meta::Mirror& mirror = *planned.mirror->state;
   mirror.topics = theirs->state->topics;
   mirror.groups = theirs->state->groups;

@@ -21,9 +21,10 @@ class MirrorCommand : public MirrorPart {
   Result<meta::Mirror> with_settings(meta::Mirror mirror) const;
   Result<control::ChangeMirror> plan_phases(meta::Mirror mirror) const;
   void try_source(const control::ChangeMirror& planned, const Done& done);
-  void reverse(const control::ChangeMirror& planned, const Done& done);
+  void ask_for_mirrors(const control::ChangeMirror& planned, const Done& done);
+  Status check_direction_of_acls(const std::vector<meta::Record>& of_source) const;
   Result<control::ChangeMirror> plan_reversal(control::ChangeMirror planned,
-                                              const wire::MirrorResponse& described) const;
+                                              const std::vector<meta::Record>& records) const;
   void submit(control::ChangeMirror planned, const Done& done);
 
   const wire::MirrorRequest request_;

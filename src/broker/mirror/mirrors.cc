@@ -183,13 +183,15 @@ wire::MirrorResponse Mirrors::report(const std::string& name, const std::string&
 
 // ACLs and the settings that the comparison does not need are left out, because reading them needs other permissions.
 wire::MirrorResponse Mirrors::describe(const std::string& name) const {
-  const meta::MirrorRef* mirror = image().mirrors().find(name);
-  if (mirror == nullptr) return mirror_response_of(no_such_mirror());
-  const meta::Mirror shown{.source_cluster = (*mirror)->source_cluster,
-                           .topics = (*mirror)->topics,
-                           .groups = (*mirror)->groups,
-                           .copies_acls = (*mirror)->copies_acls};
-  std::vector<meta::Record> records{meta::MirrorRecord{name, shown}};
+  std::vector<meta::Record> records;
+  image().mirrors().for_each([&](const std::string& mirror_name, const meta::MirrorRef& mirror) {
+    records.emplace_back(
+        meta::MirrorRecord{mirror_name, meta::Mirror{.source_cluster = mirror->source_cluster,
+                                                     .topics = mirror->topics,
+                                                     .groups = mirror->groups,
+                                                     .copies_acls = mirror->copies_acls,
+                                                     .phase = mirror->phase}});
+  });
   for (const auto& [topic_name, topic] : topics_of(name)) {
     if (!has_ended(topic->phase) || image().topic(topic->id) == nullptr) continue;
     meta::MirroredTopic state = *topic;

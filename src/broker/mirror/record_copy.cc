@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/tiering/tier_commit.h"
 #include "client/offsets.h"
 #include "log/compaction/cleaned_batch.h"
 
@@ -122,22 +123,35 @@ void RecordCopy::report_stops() {
 void RecordCopy::move_starts() {
   if (is_moving_starts_) return;
   std::vector<std::pair<PartitionRef, Offset>> moves;
+  std::vector<control::CommitTier> tiered_moves;
   std::erase_if(new_starts_, [&](const auto& wanted) {
     const Copy& copy = copies_.at(wanted.first);
     const auto offsets = copy.partition->offsets({copy.epoch});
-    if (!offsets || offsets->log_start >= wanted.second || copy.partition->config()->tiering) return true;
-    if (offsets->high_watermark >= wanted.second) moves.emplace_back(copy.partition, wanted.second);
+    if (!offsets || offsets->log_start >= wanted.second) return true;
+    if (offsets->high_watermark < wanted.second) return false;
+    moves.emplace_back(copy.partition, wanted.second);
+    if (copy.partition->config()->tiering)
+      tiered_moves.push_back({control::CommitTier::Change::move_start,
+                              {copy.topic->id, copy.key.partition, meta::TierState{.start = wanted.second}},
+                              state_.broker.config().node_id,
+                              copy.epoch});
     return false;
   });
   if (moves.empty()) return;
   is_moving_starts_ = true;
-  env().disk->run(
-      loop(),
-      [moves] {
-        for (const auto& [partition, start] : moves)
-          (void)partition->retention().delete_records(start);  // or at the next tick
-      },
-      guarded([this] { is_moving_starts_ = false; }));
+  // The start of a tiered partition is in the metadata, and moves first. What fails is repeated at the next tick.
+  const auto move_tiered = [this, tiered_moves](size_t i, const Next& next) {
+    commit_tier(state_.broker.controller(), loop(), tiered_moves[i],
+                guarded([next](const Status&) { next(); }));
+  };
+  run_all(tiered_moves.size(), move_tiered, [this, moves] {
+    env().disk->run(
+        loop(),
+        [moves] {
+          for (const auto& [partition, start] : moves) (void)partition->retention().delete_records(start);
+        },
+        guarded([this] { is_moving_starts_ = false; }));
+  });
 }
 
 bool RecordCopy::is_at_end(const Copy& copy) const {
@@ -148,11 +162,14 @@ int64_t RecordCopy::followed_ms(const Copy& copy) const {
   return std::max(copy.followed_ms, is_at_end(copy) ? copy.fetcher->asked.wall_ms : 0);
 }
 
+bool RecordCopy::had_unclean_election(const Copy& copy) const {
+  const meta::Partition* state = image().partition(copy.topic->id, copy.key.partition);
+  return state == nullptr || state->unclean_epoch != kNoLeaderEpoch;
+}
+
 bool RecordCopy::may_lack_tombstones(const Copy& copy) const {
   // After an unclean election, this log may be much older than the one that the stored time was about.
-  const meta::Partition* state = image().partition(copy.topic->id, copy.key.partition);
-  const int64_t stored_ms =
-      state != nullptr && state->unclean_epoch == kNoLeaderEpoch ? copy.topic->followed_ms : 0;
+  const int64_t stored_ms = had_unclean_election(copy) ? 0 : copy.topic->followed_ms;
   return !copy.topic->accepts_compaction &&
          now().wall_ms - std::max({followed_ms(copy), stored_ms, copy.first_fetch_ms}) >
              copy.topic->tombstone_lifetime_ms();
@@ -275,7 +292,9 @@ void RecordCopy::check_switch(Copy& copy) {
     return stop(copy,
                 fmt::format("this cluster has lost records: it ends at offset {}, and the switch was at {}",
                             local->ends.log_end.v, topic.ends[number]));
-  if (!copy.partition->config()->log.compact_policy && local->horizon.compacted_end > offsets->log_start)
+  // The gap of a repair looks like compaction, but a repaired log leads only after an unclean election.
+  const bool may_have_gaps = copy.partition->config()->log.compact_policy && !had_unclean_election(copy);
+  if (!may_have_gaps && local->horizon.compacted_end > offsets->log_start)
     return stop(copy,
                 "an earlier compaction or repair here may have deleted records that the source still has");
   read_position(copy);

@@ -80,6 +80,7 @@ class RecordCopy : public MirrorPart {
   Status append(Copy& copy, ByteView records);
   void ask_for_starts(const std::vector<Key>& keys);
   void stop(Copy& copy, std::string why);
+  bool had_unclean_election(const Copy& copy) const;
   bool may_lack_tombstones(const Copy& copy) const;
   bool is_at_end(const Copy& copy) const;
   int64_t followed_ms(const Copy& copy) const;

@@ -239,6 +239,44 @@ def test_the_way_back_notices_an_older_disk(folder, source, target, mirror):
 
 
 @pytest.mark.mirror
+def test_the_way_back_does_not_take_a_repair_for_compaction(source, target, mirror):
+    topics = {"compacted": {"cleanup.policy": "compact"}, "plain": {}}
+    for topic, settings in topics.items():
+        assert source.connect().create_topic(topic, configs=settings) == 0
+        for key in b"first", b"damaged", b"last":
+            assert source.connect().produce(topic, batch([b"v"], keys=[key]))[0] == 0
+        eventually(lambda: target.connect().fetch(topic, 0)["high"] == 3, 30, 0.2)
+    assert source.stop() == 0
+    mirror("failover", "--timeout", 60)
+    for topic in topics:
+        segment = source.segments(topic)[0]
+        segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
+        assert millrace("disk", "repair", segment.parent, "--skip-damaged", "--yes").returncode == 0
+    source.start()
+
+    back = Mirror(source.servers)
+    back("reverse", "--source", target.servers, "--yes")
+    for topic in topics:
+        back.await_problem(topic, "stopped", "compaction or repair")
+
+
+@pytest.mark.mirror
+def test_offsets_that_the_source_keeps_do_not_expire_after_the_switch(folder, source):
+    write(source.servers, "t", 1)
+    eventually(lambda: source.connect().find_coordinator("g") == 0)
+    assert source.connect().commit_offset("g", "t", 1) == 0
+    with Side(folder, "target", "offsets.retention.minutes=1", "offsets.retention.check.interval.ms=500") as target:
+        mirror = Mirror(target.start().servers)
+        mirror("create", "--source", source.servers)
+        eventually(lambda: target.connect().committed_offset("g", "t") == (0, 1, ""), 30, 0.2)
+        expiry_of_first_copy = time.monotonic() + 60
+        time.sleep(45)
+        mirror("failover", "--timeout", 60)
+        time.sleep(max(expiry_of_first_copy + 2 - time.monotonic(), 0))
+        assert target.connect().committed_offset("g", "t") == (0, 1, "")
+
+
+@pytest.mark.mirror
 def test_the_way_back_compares_a_tiered_topic_and_replaces_its_settings(folder, target):
     def settings(broker):
         resources = [{"ResourceType": 2, "ResourceName": "t", "ConfigurationKeys": list(changed)}]
@@ -258,6 +296,11 @@ def test_the_way_back_compares_a_tiered_topic_and_replaces_its_settings(folder, 
         back("reverse", "--source", target.servers, "--yes")
         back.await_copy("t")
         assert read(source.servers, "t") == values and settings(source) == settings(target)
+        for start in 2, 5:  # within the tiered records, and at the end of the log, which has a seal at offset 3
+            target.delete_records("t", start)
+            assert_becomes(lambda: offset(source, "t", EARLIEST), start, "the start of the tiered copy")
+        later = write(target.servers, "t", 1)
+        assert_becomes(lambda: read(source.servers, "t", start=5), later, "the records after the deleted ones")
 
 
 @pytest.mark.mirror
@@ -384,10 +427,16 @@ def test_logins_and_acls(folder):
 
         allow(old, "revoked")
         assert_becomes(lambda: names(new), ["both", "revoked"], "the ACLs")
+        may_describe = [rights.acl(rights.Need(rights.CLUSTER, "kafka-cluster", rights.DESCRIBE))]
+        way_back = ["--source", target.servers, "--secrets", "new", "--acls"]
+        ask(new, "CreateAcls", 3, Creations=may_describe)
+        mirror("failover", "--topics", "copied", "--timeout", 60)
+        for verb, *options in ["create"], ["reverse", "--yes"]:
+            assert "still copies the ACLs of this cluster" in back.attempt(verb, *way_back, *options).stderr
         mirror("failover", "--timeout", 60)
         ask(new, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
-        ask(new, "CreateAcls", 3, Creations=[rights.acl(rights.Need(rights.CLUSTER, "kafka-cluster", rights.DESCRIBE))])
-        back("reverse", "--source", target.servers, "--secrets", "new", "--acls", "--yes")
+        ask(new, "CreateAcls", 3, Creations=may_describe)
+        back("reverse", *way_back, "--yes")
         assert_becomes(lambda: names(old), ["kafka-cluster"], "the ACLs on the way back")
         back.await_problem("copied", "following", "does not let the mirror's user see it")
 
