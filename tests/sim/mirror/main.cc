@@ -117,7 +117,16 @@ class MirrorRun {
     request.name = "m";
     request.source = mirroring_ == &target_ ? "n1,n2,n3" : "n4,n5,n6";
     if (action != MirrorAction::status) world_.say(fmt::format("mirror action {}", static_cast<int>(action)));
-    return insist([&] { return client::ask_mirror(*mirroring_, action, request); }).value();
+    // A resync that has timed out may have taken effect, and its repetition is then rejected. The caller awaits the effect.
+    bool may_be_done = false;
+    const auto attempt = [&]() -> Result<wire::MirrorResponse> {
+      Result<wire::MirrorResponse> response = client::ask_mirror(*mirroring_, action, request);
+      if (may_be_done && response.code() == ErrorCode::invalid_request) return wire::MirrorResponse();
+      may_be_done =
+          may_be_done || (action == MirrorAction::resync && response.code() == ErrorCode::request_timed_out);
+      return response;
+    };
+    return insist(attempt).value();
   }
 
   void await_topic(const std::string& name, std::string_view what,
