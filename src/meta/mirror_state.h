@@ -47,6 +47,8 @@ struct MirroredTopic {
   std::map<std::string, std::string, std::less<>> settings{};
   /// The copy has all that the source had at this wall time, or began then. Renewed only as often as tombstone_lifetime_ms() needs.
   int64_t followed_ms = 0;
+  /// The copies of so many partitions have begun. Even if they are still empty, they must not skip records that the source deletes.
+  int32_t begun_partitions = 0;
   bool accepts_compaction = false;  ///< the user has accepted that tombstones may be missing
   /// Of each partition at the promotion or failover: its end, and the lowest leader epoch of the records that this cluster can have
   /// written itself. A topic that `reverse` has turned into a copy has the other cluster's values until it has been compared.

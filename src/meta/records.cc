@@ -565,6 +565,7 @@ void put_record(const MirroredTopicRecord& in, pb::Record& out) {
   m.set_mirror(state.mirror);
   m.set_problem(state.problem);
   m.set_followed_ms(state.followed_ms);
+  m.set_begun_partitions(state.begun_partitions);
   m.set_accepts_compaction(state.accepts_compaction);
   m.set_id(protobuf_uuid(state.id));
   m.set_source_id(protobuf_uuid(state.source_id));
@@ -586,6 +587,7 @@ Result<Record> get_record(const pb::MirroredTopic& in) {
   state.mirror = in.mirror();
   state.problem = in.problem();
   state.followed_ms = in.followed_ms();
+  state.begun_partitions = in.begun_partitions();
   state.accepts_compaction = in.accepts_compaction();
   TRY(uuid_from_pb(in.id(), state.id));
   TRY(uuid_from_pb(in.source_id(), state.source_id));

@@ -35,19 +35,6 @@ meta::MirrorPhase phase_after(MirrorAction action) {
   }
 }
 
-Result<std::vector<meta::Record>> mirrors_in(const Result<wire::MirrorResponse>& described) {
-  TRY(described);
-  if (described->error_code != 0)
-    return Error(error_from_wire(described->error_code), described->error_message.value_or(""));
-  return meta::decode_entry(described->state);
-}
-
-/// Null unless the record is that of a mirror whose source is `cluster`.
-const meta::MirrorRecord* as_mirror_of(std::string_view cluster, const meta::Record& record) {
-  const auto* mirror = std::get_if<meta::MirrorRecord>(&record);
-  return mirror != nullptr && mirror->state && mirror->state->source_cluster == cluster ? mirror : nullptr;
-}
-
 }  // namespace
 
 void MirrorCommand::run(const Done& done) {
@@ -160,79 +147,52 @@ void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done&
 }
 
 void MirrorCommand::ask_for_mirrors(const control::ChangeMirror& planned, const Done& done) {
-  wire::MirrorRequest question;
-  question.action = static_cast<int8_t>(MirrorAction::describe);
-  question.name = request_.name;
-  const auto described = [this, planned, done](const Result<wire::MirrorResponse>& response) {
-    if (response.code() == ErrorCode::unsupported_version) {
+  source_.read_opposite_mirrors([this, planned, done](const Result<OppositeMirrors>& opposite) {
+    if (opposite.code() == ErrorCode::unsupported_version) {
       return action() == MirrorAction::reverse ? done(wrong_command("The source is not a Millrace cluster."))
                                                : submit(planned, done);
     }
-    const Result<std::vector<meta::Record>> records = mirrors_in(response);
-    if (!records) return done(wrong_command("The source cannot be used: " + text_of_error(records.error())));
-    if (const Status checked = check_direction_of_acls(*records); !checked) return done(checked);
+    const Status usable = !opposite              ? opposite.error()
+                          : request_.copies_acls ? opposite->check_acls_can_be_copied()
+                                                 : Status();
+    if (!usable) return done(wrong_command("The source cannot be used: " + text_of_error(usable.error())));
     if (action() != MirrorAction::reverse) return submit(planned, done);
-    Result<control::ChangeMirror> request = plan_reversal(planned, *records);
+    Result<control::ChangeMirror> request = plan_reversal(planned, *opposite);
     request ? submit(std::move(*request), done) : done(wrong_command(request.error().message));
-  };
-  source_.client().call<wire::MirrorRequest>(
-      client::Target::any(), std::move(question), {},
-      [](const wire::MirrorResponse&) { return ErrorCode::none; }, guarded(described));
-}
-
-// Two mirrors that copy ACLs from each other would bring back an ACL that was revoked in one cluster.
-Status MirrorCommand::check_direction_of_acls(const std::vector<meta::Record>& of_source) const {
-  for (const meta::Record& record : of_source) {
-    const meta::MirrorRecord* theirs = as_mirror_of(state_.broker.cluster_id(), record);
-    if (request_.copies_acls && theirs != nullptr && theirs->state->copies_acls &&
-        !has_ended(theirs->state->phase))
-      return wrong_command(
-          fmt::format("The source's mirror '{}' still copies the ACLs of this cluster. Leave out --acls, or "
-                      "first promote that whole mirror.",
-                      theirs->name));
-  }
-  return {};
+  });
 }
 
 // The ids show that the source's topics are the copies of these very topics. The leaders then find out whether the logs still agree.
 Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror planned,
-                                                           const std::vector<meta::Record>& records) const {
-  const meta::MirrorRecord* theirs = nullptr;
-  for (const meta::Record& record : records) {
-    const meta::MirrorRecord* found = as_mirror_of(state_.broker.cluster_id(), record);
-    if (found != nullptr && found->name == request_.name) theirs = found;
-  }
-  if (theirs == nullptr)
+                                                           const OppositeMirrors& opposite) const {
+  if (!opposite.mirrors.contains(request_.name))
     return wrong_command(fmt::format(
         "The source has no mirror '{}' that has copied this cluster. It must still have that mirror.",
         request_.name));
+  const meta::Mirror& theirs = opposite.mirrors.at(request_.name);
   meta::Mirror& mirror = *planned.mirror->state;
-  mirror.topics = theirs->state->topics;
-  mirror.groups = theirs->state->groups;
+  mirror.topics = theirs.topics;
+  mirror.groups = theirs.groups;
   // The source has got all ACLs of this cluster, so one that it lacks now has been revoked.
-  if (mirror.copies_acls && theirs->state->copies_acls &&
-      image().acls().size() <= control::ChangeMirror::kAclsMax)
+  if (mirror.copies_acls && theirs.copies_acls && image().acls().size() <= control::ChangeMirror::kAclsMax)
     image().acls().for_each([&](const security::Acl& acl) { mirror.acls.insert(acl); });
   TRY_ASSIGN(mirror, with_settings(mirror));
   TRY_ASSIGN(const group::Regex wanted, group::Regex::compile(mirror.topics));
-  for (const meta::Record& record : records) {
-    const auto* topic = std::get_if<meta::MirroredTopicRecord>(&record);
-    const meta::Topic* local =
-        topic != nullptr && topic->state ? image().topic(topic->state->source_id) : nullptr;
-    if (local == nullptr || !meta::can_be_mirrored(local->name) || local->name != topic->name ||
-        !wanted.matches(local->name) || topic->state->own_epochs.empty())
+  for (const auto& [name, topic] : opposite.topics) {
+    const meta::Topic* local = image().topic(topic.source_id);
+    if (topic.mirror != request_.name || !has_ended(topic.phase) || topic.own_epochs.empty() ||
+        local == nullptr || local->name != name || !meta::can_be_mirrored(name) || !wanted.matches(name))
       continue;
-    if (const meta::MirroredTopicRef* other = image().mirrored_topics().find(local->name))
-      return wrong_command(
-          fmt::format("Topic '{}' belongs to the mirror '{}' here. Delete that mirror first.", local->name,
-                      (*other)->mirror));
-    planned.topics.push_back({local->name, meta::MirroredTopic{.mirror = request_.name,
-                                                               .id = local->id,
-                                                               .source_id = topic->state->id,
-                                                               .settings = topic->state->settings,
-                                                               .followed_ms = topic->state->followed_ms,
-                                                               .ends = topic->state->ends,
-                                                               .own_epochs = topic->state->own_epochs}});
+    if (const meta::MirroredTopicRef* other = image().mirrored_topics().find(name))
+      return wrong_command(fmt::format(
+          "Topic '{}' belongs to the mirror '{}' here. Delete that mirror first.", name, (*other)->mirror));
+    planned.topics.push_back({name, meta::MirroredTopic{.mirror = request_.name,
+                                                        .id = local->id,
+                                                        .source_id = topic.id,
+                                                        .settings = topic.settings,
+                                                        .followed_ms = topic.followed_ms,
+                                                        .ends = topic.ends,
+                                                        .own_epochs = topic.own_epochs}});
   }
   if (planned.topics.empty())
     return wrong_command("None of these topics is promoted or failed over in the source.");

@@ -22,9 +22,8 @@ class MirrorCommand : public MirrorPart {
   Result<control::ChangeMirror> plan_phases(meta::Mirror mirror) const;
   void try_source(const control::ChangeMirror& planned, const Done& done);
   void ask_for_mirrors(const control::ChangeMirror& planned, const Done& done);
-  Status check_direction_of_acls(const std::vector<meta::Record>& of_source) const;
   Result<control::ChangeMirror> plan_reversal(control::ChangeMirror planned,
-                                              const std::vector<meta::Record>& records) const;
+                                              const OppositeMirrors& opposite) const;
   void submit(control::ChangeMirror planned, const Done& done);
 
   const wire::MirrorRequest request_;

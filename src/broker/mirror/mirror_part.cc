@@ -4,8 +4,27 @@
 #include "broker/cluster/controller_channel.h"
 #include "client/addresses.h"
 #include "link/client_session.h"
+#include "wire/mirror_action.h"
 
 namespace millrace::broker {
+namespace {
+
+Result<OppositeMirrors> opposite_mirrors_in(const Result<wire::MirrorResponse>& response) {
+  TRY(response);
+  if (response->error_code != 0)
+    return Error(error_from_wire(response->error_code), response->error_message.value_or(""));
+  TRY_ASSIGN(std::vector<meta::Record> records, meta::decode_entry(response->state));
+  OppositeMirrors opposite;
+  for (meta::Record& record : records) {
+    if (auto* mirror = std::get_if<meta::MirrorRecord>(&record); mirror != nullptr && mirror->state)
+      opposite.mirrors[mirror->name] = std::move(*mirror->state);
+    if (auto* topic = std::get_if<meta::MirroredTopicRecord>(&record); topic != nullptr && topic->state)
+      opposite.topics[topic->name] = std::move(*topic->state);
+  }
+  return opposite;
+}
+
+}  // namespace
 
 std::string text_of_error(const Error& error) {
   return error.message.empty() ? std::string(error_name(error.code)) : error.message;
@@ -49,6 +68,30 @@ std::map<std::string, meta::MirroredTopicRef> MirrorPart::topics_of(const std::s
     if (topic->mirror == mirror) topics.emplace_hint(topics.end(), name, topic);
   });
   return topics;
+}
+
+Status OppositeMirrors::check_acls_can_be_copied() const {
+  for (const auto& [name, mirror] : mirrors) {
+    if (mirror.copies_acls && !has_ended(mirror.phase))
+      return Error(
+          ErrorCode::invalid_request,
+          fmt::format("the source's mirror '{}' still copies the ACLs of this cluster. Only one of the "
+                      "two can have --acls, until the other is promoted as a whole",
+                      bounded_text(name)));
+  }
+  return {};
+}
+
+void MirrorSource::read_opposite_mirrors(std::function<void(const Result<OppositeMirrors>&)> done) {
+  wire::MirrorRequest question;
+  question.action = static_cast<int8_t>(MirrorAction::describe);
+  question.source = state_.broker.cluster_id();
+  client_->call<wire::MirrorRequest>(
+      client::Target::any(), std::move(question), {},
+      [](const wire::MirrorResponse&) { return ErrorCode::none; },
+      guarded([done = std::move(done)](const Result<wire::MirrorResponse>& response) {
+        done(opposite_mirrors_in(response));
+      }));
 }
 
 void MirrorSource::refresh(const meta::Mirror& mirror, std::optional<std::vector<std::string>> topics,

@@ -57,6 +57,15 @@ class MirrorPart {
   std::shared_ptr<void> life_ = std::make_shared<char>();
 };
 
+/// The mirrors of a source that copy this cluster or have done so, and their topics, by name.
+struct OppositeMirrors {
+  std::map<std::string, meta::Mirror> mirrors;
+  std::map<std::string, meta::MirroredTopic> topics;
+
+  /// Fails if one of them copies ACLs. If ours did so too, an ACL that is revoked in one cluster could come back.
+  Status check_acls_can_be_copied() const;
+};
+
 /// A client that rejects the brokers of any other cluster than the mirror's source.
 class MirrorSource : public MirrorPart {
  public:
@@ -64,6 +73,8 @@ class MirrorSource : public MirrorPart {
 
   /// Requests the metadata of `topics`, or of all. Not while another call is running.
   void refresh(const meta::Mirror& mirror, std::optional<std::vector<std::string>> topics, Done done);
+  /// Only after refresh() has succeeded. The error is unsupported_version if the source is not a Millrace cluster.
+  void read_opposite_mirrors(std::function<void(const Result<OppositeMirrors>&)> done);
   /// Only after refresh() has succeeded.
   client::Client& client() const { return *client_; }
   /// Whether a login was rejected. The owner should start again, because the file of secrets may have a new password or token by now.

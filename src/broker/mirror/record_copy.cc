@@ -240,6 +240,13 @@ void RecordCopy::attach_due() {
 void RecordCopy::attach(Copy& copy) {
   if (copy.fetcher != nullptr || copy.must_stop || !copies_records(copy.topic->phase)) return;
   if (copy.topic->awaits_comparison()) return check_switch(copy);
+  // A repaired log leads only after an unclean election, and its horizon then reaches its end.
+  if (had_unclean_election(copy)) {
+    const auto local = log_with_horizon(copy);
+    if (!local) return wait(copy, kCopyRetryMs);
+    if (local->log_start < local->ends.log_end && local->horizon.removed_end >= local->ends.log_end)
+      return stop(copy, "the copy may lack records after a repair or an unclean election in this cluster");
+  }
   if (copy.window_bytes >= kCopyWindowBytes) {
     const auto offsets = copy.partition->offsets({copy.epoch});
     if (!offsets || offsets->high_watermark < copy.awaited)
@@ -270,6 +277,14 @@ void RecordCopy::read_position(Copy& copy) {
     copy.position = {local->ends.log_end, local->last_epoch};
 }
 
+// A log at rest does not know how far it has been compacted. The result is empty until it has been opened.
+std::optional<replica::LocalLog> RecordCopy::log_with_horizon(const Copy& copy) {
+  const auto local = copy.partition->as_follower().local_log();
+  if (!local || local->log_start == local->ends.log_end) return local;
+  if (!copy.partition->gate().wake(loop(), [](const Status&) {})) return std::nullopt;
+  return copy.partition->as_follower().local_log();
+}
+
 // After `reverse`, the log can still get markers until its transactions have ended. It must then end exactly where the source's copy of it
 // had ended: a shorter one may lack tombstones that the source has removed since.
 void RecordCopy::check_switch(Copy& copy) {
@@ -281,10 +296,7 @@ void RecordCopy::check_switch(Copy& copy) {
     return wait(copy, kCopyRetryMs, "it waits for the end of a transaction that was begun in this cluster");
   if (number >= std::min(topic.ends.size(), topic.own_epochs.size()))
     return stop(copy, "it was added here after the switch");
-  // A log at rest does not know how far it has been compacted.
-  if (offsets->log_start < offsets->log_end && !copy.partition->gate().wake(loop(), [](const Status&) {}))
-    return wait(copy, kCopyRetryMs);
-  const auto local = copy.partition->as_follower().local_log();
+  const auto local = log_with_horizon(copy);
   if (!local) return wait(copy, kCopyRetryMs);
   if (local->ends.log_end.v > topic.ends[number] || local->last_epoch.v >= topic.own_epochs[number])
     return stop(copy, reason_of_own_records(topic));
@@ -479,7 +491,7 @@ void RecordCopy::ask_for_starts(const std::vector<Key>& keys) {
               copy.position.next != next || !copies_records(copy.topic->phase))
             continue;
           const Offset start(found->second.offset);
-          if (next == Offset(0) && copy.followed_ms == 0) {
+          if (next == Offset(0) && copy.followed_ms == 0 && key.partition.v >= copy.topic->begun_partitions) {
             wait(copy, std::exchange(copy.first, start) == start ? kCopyRetryMs : 0);
           } else if (start > next) {
             stop(copy, fmt::format("the source has deleted the offsets {} to {} before they were copied",

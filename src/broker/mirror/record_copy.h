@@ -70,6 +70,7 @@ class RecordCopy : public MirrorPart {
   void attach_due();
   void attach(Copy& copy);
   static void read_position(Copy& copy);
+  std::optional<replica::LocalLog> log_with_horizon(const Copy& copy);
   void check_switch(Copy& copy);
   void put_position(Copy& copy);
   void refresh();

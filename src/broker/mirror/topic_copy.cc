@@ -26,17 +26,36 @@ int64_t number_setting(const meta::ConfigValues& settings, std::string_view key,
 void TopicCopy::run(meta::MirrorRef mirror, const GroupCopy::Topics& reports, Done done) {
   mirror_ = std::move(mirror);
   followed_ms_.clear();
+  begun_partitions_.clear();
   settled_revisions_.clear();
   for (const auto& [name, topic] : reports) {
     followed_ms_[name] =
         std::ranges::min(topic.partitions, {}, &MirroredPartitionStatus::followed_ms).followed_ms;
+    if (std::ranges::all_of(topic.partitions, [](const auto& p) { return p.end > 0 || p.source_end == 0; }))
+      begun_partitions_[topic.id] = static_cast<int32_t>(topic.partitions.size());
     if (std::ranges::all_of(topic.partitions, &MirroredPartitionStatus::is_settled))
       settled_revisions_[topic.id] = topic.phase_revision;
   }
   source_.refresh(*mirror_, std::nullopt, [this, done](const Status& refreshed) {
-    const Status chosen = refreshed ? choose_topics() : refreshed;
+    refreshed ? read_opposite_mirrors(done) : done(refreshed);
+  });
+}
+
+void TopicCopy::read_opposite_mirrors(const Done& done) {
+  source_.read_opposite_mirrors([this, done](const Result<OppositeMirrors>& opposite) {
+    // Kafka has no mirrors. A user who may not see them cannot read ACLs either, but can copy topics.
+    if (!opposite && opposite.code() != ErrorCode::unsupported_version &&
+        opposite.code() != ErrorCode::cluster_authorization_failed)
+      return done(opposite.error());
+    opposite_ = opposite ? *opposite : OppositeMirrors();
+    const Status chosen = choose_topics();
     chosen ? read_settings(done) : done(chosen);
   });
+}
+
+bool TopicCopy::is_copy_of_this_cluster(const std::string& topic) const {
+  const auto found = opposite_.topics.find(topic);
+  return found != opposite_.topics.end() && !has_ended(found->second.phase);
 }
 
 Status TopicCopy::choose_topics() {
@@ -45,9 +64,9 @@ Status TopicCopy::choose_topics() {
   topics_.clear();
   auto earlier = std::exchange(settings_, {});
   for (const auto& [name, topic] : source_.client().view().topics()) {
-    if (!own.contains(name) &&
-        !(copies_records(mirror_->phase) && meta::can_be_mirrored(name) && wanted.matches(name)))
-      continue;
+    const bool is_wanted = copies_records(mirror_->phase) && meta::can_be_mirrored(name) &&
+                           wanted.matches(name) && !is_copy_of_this_cluster(name);
+    if (!own.contains(name) && !is_wanted) continue;
     topics_[name] = topic;
     settings_.insert(earlier.extract(topic.id));
   }
@@ -213,6 +232,8 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
   if (wanted.phase == meta::MirrorPhase::stopped) return Request{.topics = {{topic.name, wanted}}};
   wanted.ends.clear();
   wanted.own_epochs.clear();
+  if (wanted.phase == meta::MirrorPhase::following && begun_partitions_.contains(wanted.id))
+    wanted.begun_partitions = std::max(wanted.begun_partitions, begun_partitions_.at(wanted.id));
 
   Request request{.topics = {{topic.name, wanted}}};
   bool differs = before == nullptr || wanted != *before;
@@ -274,6 +295,7 @@ void TopicCopy::copy_acls(const Done& done) {
     done(copied ? copied
                 : Error(copied.code(), "the ACLs cannot be copied: " + text_of_error(copied.error())));
   };
+  if (const Status allowed = opposite_.check_acls_can_be_copied(); !allowed) return finish(allowed);
   const auto described = [this, finish](const Result<wire::DescribeAclsResponse>& response) {
     const Result<std::set<security::Acl>> acls = response ? client::acls_in(*response) : response.error();
     if (acls.code() == ErrorCode::security_disabled) return finish({});

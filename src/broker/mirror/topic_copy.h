@@ -23,6 +23,8 @@ class TopicCopy : public MirrorPart {
   const std::map<std::string, client::TopicInfo>& topics() const { return topics_; }
 
  private:
+  void read_opposite_mirrors(const Done& done);
+  bool is_copy_of_this_cluster(const std::string& topic) const;
   Status choose_topics();
   void read_settings(const Done& done);
   void describe(std::span<const std::string> names, const Next& next);
@@ -40,8 +42,10 @@ class TopicCopy : public MirrorPart {
   const std::string name_;
   MirrorSource& source_;
   meta::MirrorRef mirror_;
+  OppositeMirrors opposite_;
   std::map<std::string, int64_t> followed_ms_;          // of each topic's slowest partition
   std::map<std::string, int64_t> earlier_followed_ms_;  // the same, when its settings were last compared
+  std::map<Uuid, int32_t> begun_partitions_;
   std::map<Uuid, int64_t>
       settled_revisions_;  // the phase revision of each topic whose leaders have all settled
   std::map<std::string, client::TopicInfo> topics_;

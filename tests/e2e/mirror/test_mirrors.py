@@ -239,41 +239,85 @@ def test_the_way_back_notices_an_older_disk(folder, source, target, mirror):
 
 
 @pytest.mark.mirror
-def test_the_way_back_does_not_take_a_repair_for_compaction(source, target, mirror):
+@pytest.mark.parametrize("is_way_back", [False, True])
+def test_a_repair_is_not_taken_for_compaction(source, target, mirror, is_way_back):
     topics = {"compacted": {"cleanup.policy": "compact"}, "plain": {}}
     for topic, settings in topics.items():
         assert source.connect().create_topic(topic, configs=settings) == 0
         for key in b"first", b"damaged", b"last":
             assert source.connect().produce(topic, batch([b"v"], keys=[key]))[0] == 0
         eventually(lambda: target.connect().fetch(topic, 0)["high"] == 3, 30, 0.2)
-    assert source.stop() == 0
-    mirror("failover", "--timeout", 60)
+    repaired = source if is_way_back else target
+    assert repaired.stop() == 0
     for topic in topics:
-        segment = source.segments(topic)[0]
+        segment = repaired.segments(topic)[0]
         segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
         assert millrace("disk", "repair", segment.parent, "--skip-damaged", "--yes").returncode == 0
-    source.start()
-
-    back = Mirror(source.servers)
-    back("reverse", "--source", target.servers, "--yes")
+    if is_way_back:
+        mirror("failover", "--timeout", 60)
+    copy = Mirror(repaired.start().servers)
+    if is_way_back:
+        copy("reverse", "--source", target.servers, "--yes")
     for topic in topics:
-        back.await_problem(topic, "stopped", "compaction or repair")
+        copy.await_problem(topic, "stopped", "repair")
+    copy("resync")
+    assert_becomes(lambda: repaired.connect().fetch("compacted", 1)["records"] != [], True, "the new copy")
+    copy.await_copy(*topics)
+    assert len(read(repaired.servers, "compacted")) == 3
 
 
 @pytest.mark.mirror
 def test_offsets_that_the_source_keeps_do_not_expire_after_the_switch(folder, source):
+    def offsets():
+        return [target.connect().committed_offset(group, "t")[1] for group in groups]
+
+    groups = "empty", "busy"
     write(source.servers, "t", 1)
     eventually(lambda: source.connect().find_coordinator("g") == 0)
-    assert source.connect().commit_offset("g", "t", 1) == 0
+    assert [source.connect().commit_offset(group, "t", 1) for group in groups] == [0, 0]
     with Side(folder, "target", "offsets.retention.minutes=1", "offsets.retention.check.interval.ms=500") as target:
         mirror = Mirror(target.start().servers)
         mirror("create", "--source", source.servers)
-        eventually(lambda: target.connect().committed_offset("g", "t") == (0, 1, ""), 30, 0.2)
+        assert_becomes(offsets, [1, 1], "the copied offsets")
         expiry_of_first_copy = time.monotonic() + 60
-        time.sleep(45)
+        assert target.connect().create_topic("own") == 0
+        member = Consumer({"bootstrap.servers": target.servers, "group.id": "busy"})
+        member.subscribe(["own"])
+        eventually(lambda: member.poll(0.1) or member.assignment(), 30)
+        time.sleep(max(expiry_of_first_copy - 15 - time.monotonic(), 0))
         mirror("failover", "--timeout", 60)
-        time.sleep(max(expiry_of_first_copy + 2 - time.monotonic(), 0))
-        assert target.connect().committed_offset("g", "t") == (0, 1, "")
+        time.sleep(max(expiry_of_first_copy + 12 - time.monotonic(), 0))
+        assert offsets() == [1, 1]
+        member.close()
+
+
+@pytest.mark.mirror
+def test_an_empty_copy_skips_no_deleted_records_after_a_restart(source, target):
+    mirror = Mirror(target.servers)
+    mirror("create", "--source", source.servers, "--keep-deleted")
+    mirror.await_copy("t")
+    for later in "second", "third":  # the agent has noted the first copy before it creates the last of these
+        write(source.servers, later, 1)
+        mirror.await_copy(later)
+    target.kill()
+    write(source.servers, "t", 3)
+    source.delete_records("t", 2)
+    target.start()
+    mirror.await_problem("t", "stopped", "has deleted the offsets 0 to 1")
+
+
+@pytest.mark.mirror
+def test_a_mirror_leaves_out_the_copies_of_its_own_cluster(source, target, mirror):
+    write(source.servers, "moved", 1)
+    mirror.await_copy("moved")
+    mirror("failover", "--topics", "moved", "--timeout", 60)
+    back = Mirror(source.servers)
+    back("reverse", "--source", target.servers, "--yes")
+    write(target.servers, "new", 1)
+    back.await_copy("moved", "new")
+    write(source.servers, "last", 1)
+    mirror.await_copy("last")
+    assert back.row("t") == {} == mirror.row("new")
 
 
 @pytest.mark.mirror
