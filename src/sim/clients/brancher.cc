@@ -14,7 +14,7 @@ constexpr int32_t kCopyWaitMs = 4'000;
 
 void SimBrancher::next() {
   later(dice_.skewed(200, 4'000), [this] {
-    if (!world_.producing) return;
+    if (!world_.producing || world_.is_metadata_saturated) return;
     if (dice_.percent(75)) return copy();
     wire::DeleteTopicsRequest request;
     request.timeout_ms = kCopyWaitMs;

@@ -102,6 +102,7 @@ struct World {
   bool look_now = false;                // the nodes are checked right after the current event
   bool group_expired = false;           // a group of members was removed: its generations start at 1 again
   bool healed = false;                  // the faults have ended
+  bool is_metadata_saturated = false;   // no further topics are copied
   bool producing = false;
   bool consuming = false;
   /// For each partition of the transaction log, the last time at which one of its leaders had an unconfirmed clock.

@@ -487,6 +487,10 @@ class ClusterRun {
     if (!run_until(until,
                    [&] {
                      ill = health_problem();
+                     // With one entry in each message, slow followers of the metadata log can stay behind the
+                     // uploads. There is then always a new copy of a topic that they have not heard of.
+                     world_.is_metadata_saturated = world_.knobs.metadata.append_bytes == 1 &&
+                                                    until - world_.scheduler.now_us() < kLivenessUs / 2;
                      return ill.empty() && group_settled();
                    }) &&
         !failed())
