@@ -265,10 +265,11 @@ Status LogOpener::check_may_be_empty() const {
 Status LogOpener::drop_deleted() {
   if (params_.clean_shutdown) return {};
   size_t gone = 0;
-  while (gone + 1 < bases_.size() && bases_[gone + 1] <= params_.log_start_offset) {
-    TRY(remove_leftover(file_name(bases_[gone], FileKind::log)));
-    ++gone;
-  }
+  while (gone + 1 < bases_.size() && bases_[gone + 1] <= params_.log_start_offset) ++gone;
+  if (gone == 0) return {};
+  const auto deleted = std::span(bases_).first(gone);
+  TRY(producers_.save_producers_of(deleted, bases_[gone], params_.recovery_point, params_.now.mono_ms));
+  for (const Offset base : deleted) TRY(remove_leftover(file_name(base, FileKind::log)));
   bases_.erase(bases_.begin(), bases_.begin() + static_cast<std::ptrdiff_t>(gone));
   return {};
 }

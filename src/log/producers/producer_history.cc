@@ -15,6 +15,18 @@ namespace {
 constexpr size_t kReplayWindow = 256 * 1024;
 constexpr uint64_t kRecallBytes = 1u << 20;  // searched before a snapshot, see recall_in_flight()
 
+Result<std::optional<AbortedTxn>> apply_scanned(ProducerState& state, BatchScanner& scanner,
+                                                int64_t mono_ms) {
+  const BatchHeader header = scanner.header();
+  // One flipped bit could turn an abort into a commit, or a marker into data whose transaction never ends.
+  if (header.has_producer()) TRY(scanner.verify());
+  ByteView bytes;
+  if (header.is_control() && header.has_producer()) {
+    TRY_ASSIGN(bytes, scanner.bytes());
+  }
+  return apply_batch(state, header, bytes, mono_ms);
+}
+
 }  // namespace
 
 std::optional<AbortedTxn> apply_batch(ProducerState& state, const BatchHeader& header, ByteView batch,
@@ -213,20 +225,60 @@ void ProducerHistory::recall_in_flight(Offset end, int64_t mono_ms) {
   }
 }
 
+// Returns the offset of the newest usable snapshot in [from, to], or `from` if there is none.
+Offset ProducerHistory::load_newest_snapshot(ProducerState& state, Offset from, Offset to,
+                                             int64_t mono_ms) const {
+  for (auto known = snapshots_.rbegin(); known != snapshots_.rend(); ++known) {
+    if (*known > to || *known < from) continue;
+    const Result<Bytes> content = read_snapshot(*known);
+    if (content && state.load_snapshot(*content, mono_ms)) return *known;
+  }
+  return from;
+}
+
 Result<ProducerState> ProducerHistory::producers_at(Offset at, int64_t mono_ms) {
   const ScratchGuard guard(segments_.scratch());
   ProducerState state(config_.producer_ids_max);
-  Offset from = segments_.front().base_offset();
-  for (auto known = snapshots_.rbegin(); known != snapshots_.rend(); ++known) {
-    if (*known > at || *known < from) continue;
-    const Result<Bytes> content = read_snapshot(*known);
-    if (!content || !state.load_snapshot(*content, mono_ms)) continue;
-    from = *known;
-    break;
-  }
+  const Offset from = load_newest_snapshot(state, segments_.front().base_offset(), at, mono_ms);
   const auto ignore = [](Segment&, const AbortedTxn&) { return Status(); };
   TRY(replay(state, from, at, mono_ms, ignore, nullptr));
   return state;
+}
+
+// A new log start is recorded at once, but the snapshot there is only certain once retention has run. Without it, a
+// replica would append a retry of a batch again that is still in tiered storage.
+Status ProducerHistory::save_producers_of(std::span<const Offset> bases, Offset end, Offset recovery_point,
+                                          int64_t mono_ms) {
+  ProducerState state(config_.producer_ids_max);
+  const Result<Bytes> known = read_snapshot(end);
+  Status saved;
+  if (!known || !state.load_snapshot(*known, mono_ms)) {
+    const Offset from =
+        load_newest_snapshot(state, bases.front(), std::clamp(recovery_point, bases.front(), end), mono_ms);
+    for (size_t i = 0; saved && i < bases.size(); ++i) {
+      const Offset next = i + 1 < bases.size() ? bases[i + 1] : end;
+      if (next > from) saved = replay_file(state, bases[i], from, next, mono_ms);
+    }
+  }
+  if (saved) saved = files_.disk().replace_file(snapshot_path(end), state.encode_snapshot());
+  if (saved) note_snapshot(end);
+  if (saved || saved.code() == ErrorCode::io_error) return saved;
+  files_.trace().warn("{}; the producers of deleted records may be forgotten", saved.error().message);
+  return {};
+}
+
+Status ProducerHistory::replay_file(ProducerState& state, Offset base, Offset from, Offset end,
+                                    int64_t mono_ms) {
+  const std::string path = io::join_path(files_.path(), file_name(base, FileKind::log));
+  TRY_ASSIGN(const std::shared_ptr<io::File> file, files_.disk().open(path, io::OpenMode::read));
+  TRY_ASSIGN(const uint64_t size, file->size());
+  BatchScanner scanner(*file, 0, size, segments_.scratch(), kReplayWindow);
+  for (Offset next = base; next < end; next = scanner.header().next_offset()) {
+    TRY_ASSIGN(const bool more, scanner.next());
+    if (!more) return Error(ErrorCode::corrupt, fmt::format("{} ends before offset {}", path, end.v));
+    if (scanner.header().base_offset >= from) TRY(apply_scanned(state, scanner, mono_ms));
+  }
+  return {};
 }
 
 Result<TxnIndex*> ProducerHistory::txn_index_of(size_t segment) {
@@ -273,16 +325,8 @@ Status ProducerHistory::replay(ProducerState& state, Offset from, Offset to, int
     while (true) {
       TRY_ASSIGN(const bool more, scanner.next());
       if (!more || scanner.header().base_offset >= to) break;
-      const BatchHeader header = scanner.header();
-      // One flipped bit could turn an abort into a commit, or a marker into data whose transaction never ends.
-      if (header.has_producer()) TRY(scanner.verify());
-      ByteView bytes;
-      if (header.is_control() && header.has_producer()) {
-        TRY_ASSIGN(bytes, scanner.bytes());
-      }
-      if (const std::optional<AbortedTxn> aborted = apply_batch(state, header, bytes, mono_ms)) {
-        TRY(on_aborted(segment, *aborted));
-      }
+      TRY_ASSIGN(const std::optional<AbortedTxn> aborted, apply_scanned(state, scanner, mono_ms));
+      if (aborted) TRY(on_aborted(segment, *aborted));
       if (stats != nullptr) ++stats->batches_replayed;
     }
   }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,9 @@ class ProducerHistory {
   Status rebuild(Offset snapshot_max, int64_t mono_ms, RecoveryStats* stats);
   /// The producer state at offset `at`, replayed from the batches below it. Can run on a copy of the log.
   Result<ProducerState> producers_at(Offset at, int64_t mono_ms);
+  /// For recovery, before it removes the segments with these base offsets, which are not loaded: makes the
+  /// snapshot at their `end` durable. If they are damaged, their producers are forgotten. Errors: io_error.
+  Status save_producers_of(std::span<const Offset> bases, Offset end, Offset recovery_point, int64_t mono_ms);
   /// The transaction index of the segment with this number; rebuilt if it is damaged.
   Result<TxnIndex*> txn_index_of(size_t segment);
   /// Rebuilds that index from the batches, in memory.
@@ -67,6 +71,8 @@ class ProducerHistory {
  private:
   std::string snapshot_path(Offset at) const;
   Result<Bytes> read_snapshot(Offset at) const;
+  Offset load_newest_snapshot(ProducerState& state, Offset from, Offset to, int64_t mono_ms) const;
+  Status replay_file(ProducerState& state, Offset base, Offset from, Offset end, int64_t mono_ms);
   void recall_in_flight(Offset end, int64_t mono_ms);
   Status replay(ProducerState& state, Offset from, Offset to, int64_t mono_ms,
                 const std::function<Status(Segment&, const AbortedTxn&)>& on_aborted, RecoveryStats* stats);

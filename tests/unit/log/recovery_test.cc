@@ -798,6 +798,28 @@ TEST_CASE("what is missing below the log start is no reason to cut what lies abo
   CHECK_FALSE(f.disk.exists(f.path(segments[0].base_offset, FileKind::offset_index)));
 }
 
+TEST_CASE("a recovery that removes segments below the log start keeps their producers") {
+  Fixture f;
+  f.config.segment_bytes = 10 * static_cast<int32_t>(batch({}).size());
+  f.open();
+  BatchSpec spec{.producer = ProducerId(4), .epoch = ProducerEpoch(0), .sequence = 0};
+  f.append(spec);
+  for (int i = 0; i < 24; ++i) f.append(BatchSpec{});
+  REQUIRE(f.log->sync().flush().ok());
+  f.reopen_unclean(Offset(0));
+  REQUIRE_FALSE(f.disk.exists(f.path(Offset(20), FileKind::snapshot)));
+  f.log.reset();
+  const bool is_torn = GENERATE(false, true);
+  if (is_torn) f.disk.put(f.path(Offset(10), FileKind::log), Bytes());
+  OpenParams p = f.params();
+  p.log_start_offset = Offset(20);
+  f.open(p);
+  CHECK(f.log->segments().front().base_offset == Offset(20));
+  CHECK(f.log->log_end_offset() == Offset(25));
+  // The missing batches may have had later sequence numbers, or the end of a transaction.
+  CHECK(f.append(spec).duplicate == !is_torn);
+}
+
 TEST_CASE("damage among deleted records is no torn tail, because newer records may follow") {
   const Tail tail = make_tail();
   Bytes file = tail.file;
