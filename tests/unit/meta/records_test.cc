@@ -113,6 +113,7 @@ std::vector<Record> one_of_each() {
                                                  "p",
                                                  {{"k", "v"}},
                                                  3,
+                                                 8,
                                                  true,
                                                  {4, 5},
                                                  {6, 7}}},
