@@ -130,6 +130,10 @@ void SimPipeline::all_answered() {
     for (const auto& b : batches_) b->doubtful = true;
     return later(dice_.between(1'000, 10'000), [this] { send_all(); });
   }
+  // A snapshot has only a producer's last batch. The others are read from the local log, which tiering may have deleted.
+  const auto is_local = [this](const Batch& b) {
+    return b.lowest_offset >= world_.offsets.local_starts[leader_host_][{b.topic, b.partition}];
+  };
   // An acknowledgement also proves that all batches before it are stored.
   auto rest = batches_.end();
   while (rest != batches_.begin() && !(*std::prev(rest))->acknowledged()) --rest;
@@ -140,10 +144,7 @@ void SimPipeline::all_answered() {
             fmt::format("sequence: {} was told {} for a batch to {}, and the one behind it was taken", name_,
                         error_name((*b)->answer), place));
       }
-      // A snapshot has only a producer's last batch. The others are read from the local log, which tiering may have deleted.
-      const bool is_local =
-          (*b)->lowest_offset >= world_.offsets.local_starts[leader_host_][{(*b)->topic, (*b)->partition}];
-      if (all_kept && is_local && (*b)->answer == ErrorCode::out_of_order_sequence_number) {
+      if (all_kept && is_local(**b) && (*b)->answer == ErrorCode::out_of_order_sequence_number) {
         return world_.fail(fmt::format(
             "sequence: {} repeated one of its last five batches to {}, and the broker did not recognise it",
             name_, place));
@@ -160,7 +161,9 @@ void SimPipeline::all_answered() {
   bool gap = false;
   for (const auto& b : batches_) {
     answers += fmt::format(" {}{}", error_name(b->answer), b->doubtful ? " (in doubt)" : "");
-    gap = gap || b->answer == ErrorCode::out_of_order_sequence_number;
+    // If the batch is no longer local, only the answer to a later one can tell, and that may have been lost.
+    const bool may_be_forgotten = b->doubtful && !is_local(*b) && b != batches_.back();
+    gap = gap || (b->answer == ErrorCode::out_of_order_sequence_number && !may_be_forgotten);
   }
   if (gap) {
     return world_.fail(fmt::format("sequence: {} was told of a gap in what it sent to {}, and made none:{}",
