@@ -162,7 +162,8 @@ void SimPipeline::all_answered() {
   for (const auto& b : batches_) {
     answers += fmt::format(" {}{}", error_name(b->answer), b->doubtful ? " (in doubt)" : "");
     // If the batch is no longer local, only the answer to a later one can tell, and that may have been lost.
-    const bool may_be_forgotten = b->doubtful && !is_local(*b) && b != batches_.back();
+    const bool may_be_forgotten =
+        world_.knobs.tier.tiers_topics && b->doubtful && !is_local(*b) && b != batches_.back();
     gap = gap || (b->answer == ErrorCode::out_of_order_sequence_number && !may_be_forgotten);
   }
   if (gap) {

@@ -490,6 +490,7 @@ class ClusterRun {
                      // With one entry in each message, slow followers of the metadata log can stay behind the
                      // uploads. There is then always a new copy of a topic that they have not heard of.
                      world_.is_metadata_saturated = world_.knobs.metadata.append_bytes == 1 &&
+                                                    ill.starts_with("copy") &&
                                                     until - world_.scheduler.now_us() < kLivenessUs / 2;
                      return ill.empty() && group_settled();
                    }) &&

@@ -121,7 +121,8 @@ class MirrorRun {
     bool may_be_done = false;
     const auto attempt = [&]() -> Result<wire::MirrorResponse> {
       Result<wire::MirrorResponse> response = client::ask_mirror(*mirroring_, action, request);
-      if (may_be_done && response.code() == ErrorCode::invalid_request) return wire::MirrorResponse();
+      if (may_be_done && !response && response.error().message == "None of these topics is stopped.")
+        return wire::MirrorResponse();
       may_be_done =
           may_be_done || (action == MirrorAction::resync && response.code() == ErrorCode::request_timed_out);
       return response;
