@@ -24,6 +24,14 @@ Result<ClusterView> Session::metadata(std::optional<std::vector<std::string>> to
   });
 }
 
+Result<std::string> Session::cluster_id() {
+  std::string known;
+  on_loop([&] { known = client().view().cluster_id(); });
+  if (!known.empty()) return known;
+  TRY_ASSIGN(const ClusterView view, metadata(std::vector<std::string>()));
+  return view.cluster_id();
+}
+
 Result<TopicInfo> Session::topic(const std::string& name) {
   return wait<TopicInfo>([this, name](Done<TopicInfo> done) {
     client().with_topic(name, false, timeout_ms(), std::move(done));

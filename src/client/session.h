@@ -75,6 +75,8 @@ class Session {
   }
   /// Refreshes the metadata of `topics`, or of all topics (nullopt), and returns the client's view.
   Result<ClusterView> metadata(std::optional<std::vector<std::string>> topics);
+  /// Waits for a broker only if none has answered yet, so it also works while the brokers are down. Errors: those of metadata().
+  Result<std::string> cluster_id();
   /// Metadata of one topic. Errors: unknown_topic_or_partition.
   Result<TopicInfo> topic(const std::string& name);
   /// The brokers that lead a partition of this internal topic, or all brokers if the topic is not visible.

@@ -120,15 +120,14 @@ class SourceCheck {
 }  // namespace
 
 Result<std::string> source_cluster_id(client::Session& source) {
-  const Result<client::ClusterView> view = source.metadata(std::vector<std::string>());
-  if (view) return view->cluster_id();
-  if (view.code() == ErrorCode::cancelled) return view.error();
+  Result<std::string> id = source.cluster_id();
+  if (id || id.code() == ErrorCode::cancelled) return id;
   // These two codes get no advice, which would name the options for this cluster.
-  const bool is_unreachable = exit_code_of(view.error()) == ExitCode::unreachable;
+  const bool is_unreachable = exit_code_of(id.error()) == ExitCode::unreachable;
   return Error(is_unreachable ? ErrorCode::network_exception : ErrorCode::io_error,
                fmt::format("the source cannot be used: {}. --source names its brokers, and --source-config "
                            "sets TLS and a login",
-                           view.error().message));
+                           id.error().message));
 }
 
 Status execute(const MirrorCheck& options, const CommandContext& context) {

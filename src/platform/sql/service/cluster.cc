@@ -71,7 +71,7 @@ std::string_view task_role_name(streams::TaskRole role) {
 
 Result<http::ClientRequest> peer_request(const ClientCall& call, const ServiceState& state,
                                          const std::string& url, std::string body) {
-  TRY_ASSIGN(std::string cluster_id, call.engine.cluster_id());
+  TRY_ASSIGN(std::string cluster_id, call.engine.callers.own().session().cluster_id());
   auto signature = service::signature_header(state.secret, call.engine.session.wall_ms(), url, body);
   return http::ClientRequest{
       .method = "POST",
@@ -88,7 +88,7 @@ Status check_peer_signature(const ClientCall& call) {
     return refusal(
         Refusal::internal_only,
         "This route is for the servers of one service, whose clocks must agree within five minutes.");
-  TRY_ASSIGN(const std::string own, call.engine.cluster_id());
+  TRY_ASSIGN(const std::string own, call.engine.callers.own().session().cluster_id());
   if (const std::string_view theirs = call.request().header(service::kClusterHeader);
       !theirs.empty() && theirs != own)
     return refusal(Refusal::internal_only, "This server belongs to another cluster.");

@@ -11,7 +11,7 @@ namespace millrace::sql {
 inline constexpr char kReportPath[] = "/lag";
 inline constexpr char kForwardedPullPath[] = "/internal/pull";
 
-/// A signed POST. Errors: those of Engine::cluster_id().
+/// A signed POST. Errors: those of Session::cluster_id().
 Result<http::ClientRequest> peer_request(const ClientCall& call, const ServiceState& state,
                                          const std::string& url, std::string body);
 /// Also rejects the servers of another cluster.

@@ -90,15 +90,6 @@ Result<StatePtr> Engine::current_state() {
   return state();
 }
 
-Result<std::string> Engine::cluster_id() {
-  blocking::Session& own = callers.own().session();
-  std::string known;
-  own.on_loop([&] { known = own.client().view().cluster_id(); });
-  if (!known.empty()) return known;
-  TRY_ASSIGN(const client::ClusterView view, own.metadata(std::vector<std::string>()));
-  return view.cluster_id();
-}
-
 // The first request does this, so that a server that nobody uses creates no topic.
 Status Engine::create_processing_log(const ServiceState& base) {
   const bool needs_stream = base.unused && !config.log.stream.empty();

@@ -23,9 +23,6 @@ class Engine {
   service::Health health() const;
   /// As state(), with every command that has been acknowledged anywhere.
   Result<StatePtr> current_state();
-  /// Waits for a broker only if none has answered yet, so that pull queries also work while the brokers are down. Errors: those of
-  /// Session::metadata().
-  Result<std::string> cluster_id();
   /// Stores a command that was prepared for `base`. Nothing if another command came first.
   Result<std::optional<CommandOutcome>> submit(const ServiceState& base, StoredCommand command);
   /// See StoredCommand::keeps. Errors: as submit().
