@@ -135,12 +135,10 @@ void move_tiered_starts(const std::shared_ptr<DeleteRecordsJob>& job) {
       if (offsets && p.offset == -1) p.offset = offsets->high_watermark.v;
       if (!offsets || p.offset <= 0 || p.offset > offsets->high_watermark.v) continue;
       ++*left;
-      const meta::TierRecord record{known->id, PartitionId(p.partition_index),
-                                    meta::TierState{.start = Offset(p.offset)}};
-      commit_tier(
-          job->call->broker().controller(), job->call->loop(),
-          {control::CommitTier::Change::move_start, record, job->call->broker().config().node_id, epoch},
-          on_moved);
+      commit_tier(job->call->broker().controller(), job->call->loop(),
+                  start_move(known->id, PartitionId(p.partition_index), Offset(p.offset),
+                             job->call->broker().config().node_id, epoch),
+                  on_moved);
     }
   }
   on_moved({});

@@ -131,10 +131,8 @@ void RecordCopy::move_starts() {
     if (offsets->high_watermark < wanted.second) return false;
     moves.emplace_back(copy.partition, wanted.second);
     if (copy.partition->config()->tiering)
-      tiered_moves.push_back({control::CommitTier::Change::move_start,
-                              {copy.topic->id, copy.key.partition, meta::TierState{.start = wanted.second}},
-                              state_.broker.config().node_id,
-                              copy.epoch});
+      tiered_moves.push_back(start_move(copy.topic->id, copy.key.partition, wanted.second,
+                                        state_.broker.config().node_id, copy.epoch));
     return false;
   });
   if (moves.empty()) return;

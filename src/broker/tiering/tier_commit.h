@@ -15,4 +15,13 @@ inline void commit_tier(ControllerChannel& controller, io::Loop& home, control::
       });
 }
 
+/// The request with which `leader` moves the log start of a tiered partition.
+inline control::CommitTier start_move(const Uuid& topic_id, PartitionId partition, Offset start,
+                                      BrokerId leader, LeaderEpoch epoch) {
+  return {control::CommitTier::Change::move_start,
+          {topic_id, partition, meta::TierState{.start = start}},
+          leader,
+          epoch};
+}
+
 }  // namespace millrace::broker
