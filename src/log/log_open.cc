@@ -163,6 +163,11 @@ Status LogOpener::name_the_topic() {
     }
   }
   if (!known && !is_metadata_damage(known.code())) return known.error();
+  // Only the commit file or a checkpoint names the topic of these records now, and an idle log has no next sync.
+  if (!named && known_durable() > Offset(0)) {
+    const Status replaced = write_partition_metadata(files_.disk(), files_.path(), params_.topic_id);
+    if (replaced.code() != ErrorCode::no_space) return replaced;
+  }
   TRY_ASSIGN(const std::shared_ptr<io::File> file,
              files_.disk().open(path(kPartitionMetadataName), io::OpenMode::create));
   Status written = named ? Status() : file->truncate(0);
@@ -268,8 +273,20 @@ Status LogOpener::drop_deleted() {
   while (gone + 1 < bases_.size() && bases_[gone + 1] <= params_.log_start_offset) ++gone;
   if (gone == 0) return {};
   const auto deleted = std::span(bases_).first(gone);
-  TRY(producers_.save_producers_of(deleted, bases_[gone], params_.recovery_point, params_.now.mono_ms));
+  const Result<ProducerState> producers =
+      producers_.producers_of_unloaded(deleted, bases_[gone], params_.recovery_point, params_.now.mono_ms);
+  // The new log start was recorded at once, but the snapshot there is only certain once retention has run. Without it,
+  // a replica would append a retry of a batch again that is still in tiered storage.
+  const auto save = [&] {
+    return producers ? producers_.replace_snapshot(*producers, bases_[gone]) : producers.error();
+  };
+  Status saved = save();
+  if (saved.code() == ErrorCode::io_error) return saved;
   for (const Offset base : deleted) TRY(remove_leftover(file_name(base, FileKind::log)));
+  if (saved.code() == ErrorCode::no_space) saved = save();
+  if (saved.code() == ErrorCode::io_error) return saved;
+  if (!saved)
+    files_.trace().warn("{}; the producers of deleted records may be forgotten", saved.error().message);
   bases_.erase(bases_.begin(), bases_.begin() + static_cast<std::ptrdiff_t>(gone));
   return {};
 }

@@ -245,25 +245,24 @@ Result<ProducerState> ProducerHistory::producers_at(Offset at, int64_t mono_ms) 
   return state;
 }
 
-// A new log start is recorded at once, but the snapshot there is only certain once retention has run. Without it, a
-// replica would append a retry of a batch again that is still in tiered storage.
-Status ProducerHistory::save_producers_of(std::span<const Offset> bases, Offset end, Offset recovery_point,
-                                          int64_t mono_ms) {
+Result<ProducerState> ProducerHistory::producers_of_unloaded(std::span<const Offset> bases, Offset end,
+                                                             Offset recovery_point, int64_t mono_ms) {
   ProducerState state(config_.producer_ids_max);
   const Result<Bytes> known = read_snapshot(end);
-  Status saved;
-  if (!known || !state.load_snapshot(*known, mono_ms)) {
-    const Offset from =
-        load_newest_snapshot(state, bases.front(), std::clamp(recovery_point, bases.front(), end), mono_ms);
-    for (size_t i = 0; saved && i < bases.size(); ++i) {
-      const Offset next = i + 1 < bases.size() ? bases[i + 1] : end;
-      if (next > from) saved = replay_file(state, bases[i], from, next, mono_ms);
-    }
+  if (known && state.load_snapshot(*known, mono_ms)) return state;
+  const Offset from =
+      load_newest_snapshot(state, bases.front(), std::clamp(recovery_point, bases.front(), end), mono_ms);
+  for (size_t i = 0; i < bases.size(); ++i) {
+    const Offset next = i + 1 < bases.size() ? bases[i + 1] : end;
+    if (next > from) TRY(replay_file(state, bases[i], from, next, mono_ms));
   }
-  if (saved) saved = files_.disk().replace_file(snapshot_path(end), state.encode_snapshot());
-  if (saved) note_snapshot(end);
-  if (saved || saved.code() == ErrorCode::io_error) return saved;
-  files_.trace().warn("{}; the producers of deleted records may be forgotten", saved.error().message);
+  return state;
+}
+
+// A sync of an existing file would not do, because after a failed sync the page cache shows bytes that no later sync writes.
+Status ProducerHistory::replace_snapshot(const ProducerState& state, Offset at) {
+  TRY(files_.disk().replace_file(snapshot_path(at), state.encode_snapshot()));
+  note_snapshot(at);
   return {};
 }
 

@@ -60,9 +60,12 @@ class ProducerHistory {
   Status rebuild(Offset snapshot_max, int64_t mono_ms, RecoveryStats* stats);
   /// The producer state at offset `at`, replayed from the batches below it. Can run on a copy of the log.
   Result<ProducerState> producers_at(Offset at, int64_t mono_ms);
-  /// For recovery, before it removes the segments with these base offsets, which are not loaded: makes the
-  /// snapshot at their `end` durable. If they are damaged, their producers are forgotten. Errors: io_error.
-  Status save_producers_of(std::span<const Offset> bases, Offset end, Offset recovery_point, int64_t mono_ms);
+  /// For recovery: the producer state at the `end` of the segments with these base offsets, which are not loaded.
+  /// Errors: corrupt, io_error.
+  Result<ProducerState> producers_of_unloaded(std::span<const Offset> bases, Offset end,
+                                              Offset recovery_point, int64_t mono_ms);
+  /// Writes the snapshot at offset `at` durably. Errors: no_space, io_error.
+  Status replace_snapshot(const ProducerState& state, Offset at);
   /// The transaction index of the segment with this number; rebuilt if it is damaged.
   Result<TxnIndex*> txn_index_of(size_t segment);
   /// Rebuilds that index from the batches, in memory.

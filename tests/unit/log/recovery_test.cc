@@ -111,6 +111,26 @@ TEST_CASE("an opening that finds no room half-way leaves nothing that is taken f
   CHECK(f.log->log_end_offset() == Offset(3));
 }
 
+TEST_CASE("a damaged partition.metadata of a log with synced records is mended durably") {
+  Fixture f;
+  OpenParams p = f.params();
+  p.topic_id = Uuid::from_random({1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16});
+  f.open(p);
+  f.append(BatchSpec{.count = 3});
+  REQUIRE(f.log->sync().flush().ok());
+  f.log.reset();
+  f.disk.put(io::join_path(kDirectory, kPartitionMetadataName), Bytes(45));
+  f.disk.settle();
+  p.durable_end = Offset(3);
+  f.open(p);
+  f.log.reset();
+  f.disk.crash();
+  const Result<std::optional<PartitionMetadata>> known = read_partition_metadata(f.disk, kDirectory);
+  REQUIRE(known.ok());
+  REQUIRE(known->has_value());
+  CHECK((*known)->topic_id == p.topic_id);
+}
+
 TEST_CASE("half a partition.metadata, for which there was no room, does not stay") {
   Fixture f;
   OpenParams p = f.params();
@@ -811,6 +831,8 @@ TEST_CASE("a recovery that removes segments below the log start keeps their prod
   f.log.reset();
   const bool is_torn = GENERATE(false, true);
   if (is_torn) f.disk.put(f.path(Offset(10), FileKind::log), Bytes());
+  const bool is_full = GENERATE(false, true);
+  if (is_full) f.disk.capacity = f.disk.used();
   OpenParams p = f.params();
   p.log_start_offset = Offset(20);
   f.open(p);
