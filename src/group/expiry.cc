@@ -37,15 +37,10 @@ bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& 
     const int64_t since = std::max(o.commit_timestamp_ms, summary.empty_since_ms);
     return now.wall_ms - since >= context_.limits.offsets_retention_ms;
   };
-  // A mirror cannot renew the offsets of a group that has members here.
-  const auto is_held_for_mirror = [&](const std::string& topic) {
-    return !summary.empty && context_.cluster.image &&
-           context_.cluster.image->mirrored_topics().contains(topic);
-  };
   bool all_gone = !context_.store.offsets().has_pending(group_id);
   if (const OffsetStore::Topics* topics = context_.store.offsets().topics_of(group_id)) {
     for (const auto& [topic, partitions] : *topics) {
-      const bool may_expire = expires && !owner.is_subscribed(group_id, topic) && !is_held_for_mirror(topic);
+      const bool may_expire = expires && !owner.is_subscribed(group_id, topic);
       const Uuid* id = nullptr;  // of the previous offset; the next one nearly always has the same
       bool gone = false;
       for (const auto& [partition, offset] : partitions) {

@@ -101,7 +101,27 @@ void GroupShard::handle(Token token, const OffsetCommitRequest& request, const C
         request.retention_time_ms < 0 ? -1 : saturating_add(now.wall_ms, request.retention_time_ms);
     append_offsets(request, response, expires, now, out);
   }
+  if (code == ErrorCode::unknown_member_id) renew_for_mirror(request, now, out);
   out.reply(token, std::move(response));
+}
+
+// A mirror may not change the offsets of a group with members. But the source still has them, so they must not expire here.
+void GroupShard::renew_for_mirror(const OffsetCommitRequest& request, Now now, Output& out) {
+  const OffsetStore& offsets = context_.store.offsets();
+  for (const auto& topic : request.topics) {
+    if (topic.mirror_phase_revision == 0) continue;
+    for (const auto& partition : topic.partitions) {
+      const OffsetKey key{request.group_id, topic.name, partition.partition_index};
+      const CommittedOffset* stored = offsets.find(request.group_id, topic.name, partition.partition_index);
+      // A later record would win over the offset of an open transaction.
+      if (stored == nullptr || offsets.has_pending(request.group_id, topic.name, partition.partition_index))
+        continue;
+      if (out.records.size() == context_.limits.offsets_per_commit_max) return;
+      CommittedOffset renewed = *stored;
+      renewed.commit_timestamp_ms = now.wall_ms;
+      out.records.push_back({encode_key(key), encode_value(renewed)});
+    }
+  }
 }
 
 void GroupShard::handle(Token token, const TxnOffsetCommitRequest& request, const ClientContext& client,

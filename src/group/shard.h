@@ -123,6 +123,7 @@ class GroupShard {
   /// `response`.
   template <class Request, class Response>
   void append_offsets(const Request& request, Response& response, int64_t expires_ms, Now now, Output& out);
+  void renew_for_mirror(const OffsetCommitRequest& request, Now now, Output& out);
 
   // admin.cc
   ErrorCode delete_group(const std::string& group_id, Output& out);

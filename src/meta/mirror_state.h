@@ -32,6 +32,8 @@ struct Mirror {
   /// That of the last command for all topics. New topics and ACLs are copied only if copies_records(phase).
   MirrorPhase phase = MirrorPhase::following;
   std::set<security::Acl> acls{};  ///< those that this mirror has added, and so may remove
+  std::set<std::string>
+      upstream_clusters{};  ///< the ids of all clusters whose ACLs reach this one through the mirror
   bool operator==(const Mirror&) const = default;
 };
 
@@ -47,15 +49,23 @@ struct MirroredTopic {
   std::map<std::string, std::string, std::less<>> settings{};
   /// The copy has all that the source had at this wall time, or began then. Renewed only as often as tombstone_lifetime_ms() needs.
   int64_t followed_ms = 0;
-  /// The copies of so many partitions have begun. Even if they are still empty, they must not skip records that the source deletes.
-  int32_t begun_partitions = 0;
   bool accepts_compaction = false;  ///< the user has accepted that tombstones may be missing
   /// Of each partition at the promotion or failover: its end, and the lowest leader epoch of the records that this cluster can have
   /// written itself. A topic that `reverse` has turned into a copy has the other cluster's values until it has been compared.
   std::vector<int64_t> ends{};
   std::vector<int32_t> own_epochs{};
+  /// The end of each partition in the source when the mirror first saw it, or -1. A copy may begin after records that the source has
+  /// deleted only if they are older than that.
+  std::vector<int64_t> initial_ends{};
+  std::set<std::string>
+      upstream_clusters{};  ///< the ids of the source, and of the clusters from which the source has its copy
   bool operator==(const MirroredTopic&) const = default;
 
+  /// kNoOffset until it is known.
+  Offset initial_end(PartitionId partition) const {
+    const auto number = static_cast<size_t>(partition.v);
+    return number < initial_ends.size() ? Offset(initial_ends[number]) : kNoOffset;
+  }
   /// After `reverse`, until it is known that the source continues the topic's logs. Nothing is copied before that.
   bool awaits_comparison() const { return !own_epochs.empty() && phase < MirrorPhase::sealing; }
   /// How long the source keeps tombstones and transaction markers, if it compacts the topic now or later.

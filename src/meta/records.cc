@@ -532,6 +532,7 @@ void put_record(const MirrorRecord& in, pb::Record& out) {
   m.set_bytes_per_second(state.bytes_per_second);
   m.set_phase(static_cast<uint32_t>(state.phase));
   for (const security::Acl& acl : state.acls) put_record(AclRecord{acl}, *m.add_acls());
+  for (const std::string& cluster : state.upstream_clusters) m.add_upstream_clusters(cluster);
 }
 
 Result<Record> get_record(const pb::Mirror& in) {
@@ -546,6 +547,7 @@ Result<Record> get_record(const pb::Mirror& in) {
   state.copies_acls = in.copies_acls();
   state.follows_start = in.follows_start();
   state.bytes_per_second = in.bytes_per_second();
+  state.upstream_clusters = {in.upstream_clusters().begin(), in.upstream_clusters().end()};
   TRY_ASSIGN(state.phase, phase_from_pb(in.phase()));
   for (const pb::Record& entry : in.acls()) {
     TRY_ASSIGN(const Record acl, get_record(entry.acl()));
@@ -565,13 +567,14 @@ void put_record(const MirroredTopicRecord& in, pb::Record& out) {
   m.set_mirror(state.mirror);
   m.set_problem(state.problem);
   m.set_followed_ms(state.followed_ms);
-  m.set_begun_partitions(state.begun_partitions);
   m.set_accepts_compaction(state.accepts_compaction);
   m.set_id(protobuf_uuid(state.id));
   m.set_source_id(protobuf_uuid(state.source_id));
   m.set_phase(static_cast<uint32_t>(state.phase));
   m.mutable_ends()->Add(state.ends.begin(), state.ends.end());
   m.mutable_own_epochs()->Add(state.own_epochs.begin(), state.own_epochs.end());
+  m.mutable_initial_ends()->Add(state.initial_ends.begin(), state.initial_ends.end());
+  for (const std::string& cluster : state.upstream_clusters) m.add_upstream_clusters(cluster);
   for (const auto& [key, value] : state.settings) {
     pb::MirroredTopic::Setting& setting = *m.add_settings();
     setting.set_key(key);
@@ -587,13 +590,14 @@ Result<Record> get_record(const pb::MirroredTopic& in) {
   state.mirror = in.mirror();
   state.problem = in.problem();
   state.followed_ms = in.followed_ms();
-  state.begun_partitions = in.begun_partitions();
   state.accepts_compaction = in.accepts_compaction();
   TRY(uuid_from_pb(in.id(), state.id));
   TRY(uuid_from_pb(in.source_id(), state.source_id));
   TRY_ASSIGN(state.phase, phase_from_pb(in.phase()));
   state.ends.assign(in.ends().begin(), in.ends().end());
   state.own_epochs.assign(in.own_epochs().begin(), in.own_epochs().end());
+  state.initial_ends.assign(in.initial_ends().begin(), in.initial_ends().end());
+  state.upstream_clusters = {in.upstream_clusters().begin(), in.upstream_clusters().end()};
   for (const auto& setting : in.settings()) state.settings[setting.key()] = setting.value();
   return Record(MirroredTopicRecord{in.name(), std::move(state)});
 }

@@ -25,7 +25,7 @@ enum class MirrorAction : int8_t {
   failover,
   resync,
   reverse,  ///< as `create`, and the local topics that the source's mirror of this name had copied become copies
-  describe,  ///< returns in `State` the mirrors of the cluster whose id is in `Source`, with their topics
+  describe,  ///< returns in `State` all mirrors and their topics
 };
 
 }  // namespace millrace

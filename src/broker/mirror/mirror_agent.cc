@@ -43,7 +43,7 @@ void MirrorAgent::tick(const meta::MirrorRef& mirror) {
   gather_(guarded([this](const GroupCopy::Topics& reports) {
     reports_ = reports;
     topics_.run(mirror_, reports_,
-                [this](const Status& copied) { copied ? copy_groups() : end_round(copied); });
+                [this](const Status& copied) { copied ? copy_acls() : end_round(copied); });
   }));
 }
 
@@ -74,6 +74,14 @@ void MirrorAgent::finish_failovers() {
     is_failing_over_ = !request.topics.empty();
     if (is_failing_over_) change(std::move(request), [this](const Status&) { is_failing_over_ = false; });
   }));
+}
+
+// A failure holds back a promotion, but not the offsets, which a failover needs.
+void MirrorAgent::copy_acls() {
+  topics_.copy_acls([this](const Status& copied) {
+    acls_ = copied;
+    copy_groups();
+  });
 }
 
 void MirrorAgent::copy_groups() {
@@ -169,6 +177,7 @@ std::string MirrorAgent::obstacle(const MirroredTopicStatus& topic, const Ends& 
 void MirrorAgent::plan_promotion(const Ends& ends, control::ChangeMirror& request) {
   const bool is_for_all = mirror_->phase == MirrorPhase::draining;
   obstacle_ = is_for_all && !topics_.is_complete() ? "not all topics of the source are mirrored yet" : "";
+  if (!acls_) obstacle_ = acls_.error().message;
   std::map<std::string, std::vector<int64_t>> local_ends;
   for (const auto& [name, topic] : topics_of(name_)) {
     if (is_for_all && !is_promoting(topic->phase) && !has_ended(topic->phase))
@@ -227,8 +236,12 @@ void MirrorAgent::plan_alarms(const Ends& ends, control::ChangeMirror& request) 
 void MirrorAgent::end_round(const Status& outcome) {
   is_in_round_ = false;
   round_ended_ms_ = now().mono_ms;
-  problem_ = outcome || outcome.code() == ErrorCode::invalid_update_version ? copied_.problem
-                                                                            : text_of_error(outcome.error());
+  const auto lasts = [](const Status& status) {
+    return !status && status.code() != ErrorCode::invalid_update_version;
+  };
+  problem_ = lasts(outcome) ? text_of_error(outcome.error())
+             : lasts(acls_) ? acls_.error().message
+                            : copied_.problem;
 }
 
 void MirrorAgent::report(MirrorStatus& out) const {

@@ -29,6 +29,7 @@ class MirrorAgent : public MirrorPart {
 
   void follow_view();
   void finish_failovers();
+  void copy_acls();
   void copy_groups();
   std::set<std::string> topics_to_renew(const GroupCopy::Topics& topics);
   void read_ends();
@@ -56,6 +57,7 @@ class MirrorAgent : public MirrorPart {
   // Of the current or last round.
   meta::MirrorRef mirror_;
   GroupCopy::Topics reports_;
+  Status acls_;
   GroupCopy::Outcome copied_;
   std::string problem_;
   std::string obstacle_;

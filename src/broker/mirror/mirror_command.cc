@@ -69,6 +69,7 @@ Result<meta::Mirror> MirrorCommand::with_settings(meta::Mirror mirror) const {
   if (!request_.secrets.empty()) mirror.secrets = request_.secrets;
   if (!request_.topics.empty()) mirror.topics = request_.topics;
   if (!request_.groups.empty()) mirror.groups = request_.groups;
+  if (request_.leaves_out_acls) mirror.copies_acls = false;
   if (request_.bytes_per_second >= 0) mirror.bytes_per_second = request_.bytes_per_second;
   if (const auto parsed = client::parse_bootstrap(mirror.bootstrap); !parsed)
     return wrong_command(parsed.error().message);
@@ -147,29 +148,36 @@ void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done&
 }
 
 void MirrorCommand::ask_for_mirrors(const control::ChangeMirror& planned, const Done& done) {
-  source_.read_opposite_mirrors([this, planned, done](const Result<OppositeMirrors>& opposite) {
-    if (opposite.code() == ErrorCode::unsupported_version) {
+  source_.read_mirrors([this, planned, done](const Result<SourceMirrors>& of_source) {
+    if (of_source.code() == ErrorCode::unsupported_version) {
       return action() == MirrorAction::reverse ? done(wrong_command("The source is not a Millrace cluster."))
                                                : submit(planned, done);
     }
-    const Status usable = !opposite              ? opposite.error()
-                          : request_.copies_acls ? opposite->check_acls_can_be_copied()
-                                                 : Status();
-    if (!usable) return done(wrong_command("The source cannot be used: " + text_of_error(usable.error())));
-    if (action() != MirrorAction::reverse) return submit(planned, done);
-    Result<control::ChangeMirror> request = plan_reversal(planned, *opposite);
+    const auto fail = [&](const Error& why) {
+      done(wrong_command("The source cannot be used: " + text_of_error(why)));
+    };
+    if (!of_source) return fail(of_source.error());
+    control::ChangeMirror checked = planned;
+    if (request_.copies_acls) {
+      const auto upstream = of_source->upstream_of_acls(state_.broker.cluster_id());
+      if (!upstream) return fail(upstream.error());
+      checked.mirror->state->upstream_clusters = *upstream;
+    }
+    if (action() != MirrorAction::reverse) return submit(checked, done);
+    Result<control::ChangeMirror> request = plan_reversal(checked, *of_source);
     request ? submit(std::move(*request), done) : done(wrong_command(request.error().message));
   });
 }
 
 // The ids show that the source's topics are the copies of these very topics. The leaders then find out whether the logs still agree.
 Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror planned,
-                                                           const OppositeMirrors& opposite) const {
-  if (!opposite.mirrors.contains(request_.name))
+                                                           const SourceMirrors& of_source) const {
+  const auto found = of_source.mirrors.find(request_.name);
+  if (found == of_source.mirrors.end() || found->second.source_cluster != state_.broker.cluster_id())
     return wrong_command(fmt::format(
         "The source has no mirror '{}' that has copied this cluster. It must still have that mirror.",
         request_.name));
-  const meta::Mirror& theirs = opposite.mirrors.at(request_.name);
+  const meta::Mirror& theirs = found->second;
   meta::Mirror& mirror = *planned.mirror->state;
   mirror.topics = theirs.topics;
   mirror.groups = theirs.groups;
@@ -178,7 +186,7 @@ Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror
     image().acls().for_each([&](const security::Acl& acl) { mirror.acls.insert(acl); });
   TRY_ASSIGN(mirror, with_settings(mirror));
   TRY_ASSIGN(const group::Regex wanted, group::Regex::compile(mirror.topics));
-  for (const auto& [name, topic] : opposite.topics) {
+  for (const auto& [name, topic] : of_source.topics) {
     const meta::Topic* local = image().topic(topic.source_id);
     if (topic.mirror != request_.name || !has_ended(topic.phase) || topic.own_epochs.empty() ||
         local == nullptr || local->name != name || !meta::can_be_mirrored(name) || !wanted.matches(name))
@@ -192,7 +200,9 @@ Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror
                                                         .settings = topic.settings,
                                                         .followed_ms = topic.followed_ms,
                                                         .ends = topic.ends,
-                                                        .own_epochs = topic.own_epochs}});
+                                                        .own_epochs = topic.own_epochs,
+                                                        .initial_ends = topic.ends,
+                                                        .upstream_clusters = {of_source.source_cluster}}});
   }
   if (planned.topics.empty())
     return wrong_command("None of these topics is promoted or failed over in the source.");

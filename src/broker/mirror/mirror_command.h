@@ -23,7 +23,7 @@ class MirrorCommand : public MirrorPart {
   void try_source(const control::ChangeMirror& planned, const Done& done);
   void ask_for_mirrors(const control::ChangeMirror& planned, const Done& done);
   Result<control::ChangeMirror> plan_reversal(control::ChangeMirror planned,
-                                              const OppositeMirrors& opposite) const;
+                                              const SourceMirrors& of_source) const;
   void submit(control::ChangeMirror planned, const Done& done);
 
   const wire::MirrorRequest request_;

@@ -9,19 +9,19 @@
 namespace millrace::broker {
 namespace {
 
-Result<OppositeMirrors> opposite_mirrors_in(const Result<wire::MirrorResponse>& response) {
+Result<SourceMirrors> mirrors_in(const Result<wire::MirrorResponse>& response, std::string source_cluster) {
   TRY(response);
   if (response->error_code != 0)
     return Error(error_from_wire(response->error_code), response->error_message.value_or(""));
   TRY_ASSIGN(std::vector<meta::Record> records, meta::decode_entry(response->state));
-  OppositeMirrors opposite;
+  SourceMirrors of_source{std::move(source_cluster)};
   for (meta::Record& record : records) {
     if (auto* mirror = std::get_if<meta::MirrorRecord>(&record); mirror != nullptr && mirror->state)
-      opposite.mirrors[mirror->name] = std::move(*mirror->state);
+      of_source.mirrors[mirror->name] = std::move(*mirror->state);
     if (auto* topic = std::get_if<meta::MirroredTopicRecord>(&record); topic != nullptr && topic->state)
-      opposite.topics[topic->name] = std::move(*topic->state);
+      of_source.topics[topic->name] = std::move(*topic->state);
   }
-  return opposite;
+  return of_source;
 }
 
 }  // namespace
@@ -70,27 +70,39 @@ std::map<std::string, meta::MirroredTopicRef> MirrorPart::topics_of(const std::s
   return topics;
 }
 
-Status OppositeMirrors::check_acls_can_be_copied() const {
-  for (const auto& [name, mirror] : mirrors) {
-    if (mirror.copies_acls && !has_ended(mirror.phase))
-      return Error(
-          ErrorCode::invalid_request,
-          fmt::format("the source's mirror '{}' still copies the ACLs of this cluster. Only one of the "
-                      "two can have --acls, until the other is promoted as a whole",
-                      bounded_text(name)));
-  }
-  return {};
+SourceMirrors::Clusters SourceMirrors::upstream_of_topic(const std::string& name) const {
+  const auto copy = topics.find(name);
+  Clusters clusters;
+  if (copy != topics.end() && !has_ended(copy->second.phase)) clusters = copy->second.upstream_clusters;
+  clusters.insert(source_cluster);
+  return clusters;
 }
 
-void MirrorSource::read_opposite_mirrors(std::function<void(const Result<OppositeMirrors>&)> done) {
+Result<SourceMirrors::Clusters> SourceMirrors::upstream_of_acls(const std::string& own_cluster) const {
+  Clusters clusters{source_cluster};
+  for (const auto& [name, mirror] : mirrors) {
+    if (!mirror.copies_acls || has_ended(mirror.phase)) continue;
+    clusters.insert(mirror.source_cluster);
+    clusters.insert(mirror.upstream_clusters.begin(), mirror.upstream_clusters.end());
+    if (clusters.contains(own_cluster))
+      return Error(
+          ErrorCode::invalid_request,
+          fmt::format(
+              "the source's mirror '{}' still copies the ACLs of this cluster, so a revoked ACL "
+              "could come back. End one of the mirrors, or run `millrace mirror alter --no-acls` for it",
+              bounded_text(name)));
+  }
+  return clusters;
+}
+
+void MirrorSource::read_mirrors(std::function<void(const Result<SourceMirrors>&)> done) {
   wire::MirrorRequest question;
   question.action = static_cast<int8_t>(MirrorAction::describe);
-  question.source = state_.broker.cluster_id();
   client_->call<wire::MirrorRequest>(
       client::Target::any(), std::move(question), {},
       [](const wire::MirrorResponse&) { return ErrorCode::none; },
-      guarded([done = std::move(done)](const Result<wire::MirrorResponse>& response) {
-        done(opposite_mirrors_in(response));
+      guarded([this, done = std::move(done)](const Result<wire::MirrorResponse>& response) {
+        done(mirrors_in(response, client_->view().cluster_id()));
       }));
 }
 

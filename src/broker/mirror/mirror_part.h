@@ -57,13 +57,19 @@ class MirrorPart {
   std::shared_ptr<void> life_ = std::make_shared<char>();
 };
 
-/// The mirrors of a source that copy this cluster or have done so, and their topics, by name.
-struct OppositeMirrors {
-  std::map<std::string, meta::Mirror> mirrors;
-  std::map<std::string, meta::MirroredTopic> topics;
+/// The mirrors that a source has itself, and their topics, by name. Each copy names the clusters that it has passed through, as the path
+/// of a route does in BGP. A cluster takes nothing that names itself, because what is deleted there would come back.
+struct SourceMirrors {
+  using Clusters = std::set<std::string>;
 
-  /// Fails if one of them copies ACLs. If ours did so too, an ACL that is revoked in one cluster could come back.
-  Status check_acls_can_be_copied() const;
+  std::string source_cluster;
+  std::map<std::string, meta::Mirror> mirrors{};
+  std::map<std::string, meta::MirroredTopic> topics{};
+
+  /// The source, and the clusters from which it is copying this topic.
+  Clusters upstream_of_topic(const std::string& name) const;
+  /// The source, and the clusters whose ACLs it is copying. Fails if `own_cluster` is one of them.
+  Result<Clusters> upstream_of_acls(const std::string& own_cluster) const;
 };
 
 /// A client that rejects the brokers of any other cluster than the mirror's source.
@@ -74,7 +80,7 @@ class MirrorSource : public MirrorPart {
   /// Requests the metadata of `topics`, or of all. Not while another call is running.
   void refresh(const meta::Mirror& mirror, std::optional<std::vector<std::string>> topics, Done done);
   /// Only after refresh() has succeeded. The error is unsupported_version if the source is not a Millrace cluster.
-  void read_opposite_mirrors(std::function<void(const Result<OppositeMirrors>&)> done);
+  void read_mirrors(std::function<void(const Result<SourceMirrors>&)> done);
   /// Only after refresh() has succeeded.
   client::Client& client() const { return *client_; }
   /// Whether a login was rejected. The owner should start again, because the file of secrets may have a new password or token by now.

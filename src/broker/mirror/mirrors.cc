@@ -139,7 +139,7 @@ void Mirrors::serve(const wire::MirrorRequest& request, const Reply& reply) {
   if (is_closed_) return reply(mirror_response_of(ErrorCode::broker_not_available));
   if (action == MirrorAction::report) return reply(report(request.name, request.topics));
   if (action == MirrorAction::status) return gather(request.name, request.topics, reply);
-  if (action == MirrorAction::describe) return reply(describe(request.source));
+  if (action == MirrorAction::describe) return reply(describe());
   if (commands_.size() == kMirrorCommandsMax)
     return reply(mirror_response_of(
         Error(ErrorCode::policy_violation, "This broker works on too many commands for mirrors at once.")));
@@ -182,17 +182,20 @@ wire::MirrorResponse Mirrors::report(const std::string& name, const std::string&
 }
 
 // ACLs and the settings that the comparison does not need are left out, because reading them needs other permissions.
-wire::MirrorResponse Mirrors::describe(const std::string& source_cluster) const {
+wire::MirrorResponse Mirrors::describe() const {
   std::vector<meta::Record> records;
   image().mirrors().for_each([&](const std::string& name, const meta::MirrorRef& mirror) {
-    if (mirror->source_cluster != source_cluster) return;
-    records.emplace_back(meta::MirrorRecord{name, meta::Mirror{.topics = mirror->topics,
-                                                               .groups = mirror->groups,
-                                                               .copies_acls = mirror->copies_acls,
-                                                               .phase = mirror->phase}});
+    records.emplace_back(
+        meta::MirrorRecord{name, meta::Mirror{.source_cluster = mirror->source_cluster,
+                                              .topics = mirror->topics,
+                                              .groups = mirror->groups,
+                                              .copies_acls = mirror->copies_acls,
+                                              .phase = mirror->phase,
+                                              .upstream_clusters = mirror->upstream_clusters}});
     for (const auto& [topic_name, topic] : topics_of(name)) {
       if (image().topic(topic->id) == nullptr) continue;
       meta::MirroredTopic state = *topic;
+      state.initial_ends.clear();
       std::erase_if(state.settings, [](const auto& setting) {
         return setting.first != "delete.retention.ms" && setting.first != "min.compaction.lag.ms";
       });

@@ -41,7 +41,7 @@ class Mirrors : public MirrorPart {
   std::vector<BrokerId> live_brokers() const;
   /// Empty texts choose all mirrors and topics.
   wire::MirrorResponse report(const std::string& name, const std::string& topics = "") const;
-  wire::MirrorResponse describe(const std::string& source_cluster) const;
+  wire::MirrorResponse describe() const;
   void gather(const std::string& name, const std::string& topics, const Reply& reply);
   void publish();
   void register_metrics();

@@ -241,8 +241,9 @@ void RecordCopy::attach(Copy& copy) {
   // A repaired log leads only after an unclean election, and its horizon then reaches its end.
   if (had_unclean_election(copy)) {
     const auto local = log_with_horizon(copy);
-    if (!local) return wait(copy, kCopyRetryMs);
-    if (local->log_start < local->ends.log_end && local->horizon.removed_end >= local->ends.log_end)
+    const auto offsets = copy.partition->offsets({copy.epoch});
+    if (!local || !offsets) return wait(copy, kCopyRetryMs);
+    if (offsets->log_start < local->ends.log_end && local->horizon.removed_end >= local->ends.log_end)
       return stop(copy, "the copy may lack records after a repair or an unclean election in this cluster");
   }
   if (copy.window_bytes >= kCopyWindowBytes) {
@@ -265,6 +266,8 @@ void RecordCopy::attach(Copy& copy) {
     if (code != ErrorCode::none) problem = fmt::format("the source answers {}", error_name(code));
     return wait(copy, 1, source_problem_.empty() ? problem : source_problem_);
   }
+  if (copy.position.next == Offset(0) && copy.topic->initial_end(copy.key.partition) == kNoOffset)
+    return wait(copy, kCopyRetryMs, "the source has not said yet where it ends");
   copy.source_epoch = known->leader_epoch;
   copy.fetcher = &fetchers_.try_emplace(known->leader, Fetcher{known->leader}).first->second;
   put_position(copy);
@@ -278,7 +281,8 @@ void RecordCopy::read_position(Copy& copy) {
 // A log at rest does not know how far it has been compacted. The result is empty until it has been opened.
 std::optional<replica::LocalLog> RecordCopy::log_with_horizon(const Copy& copy) {
   const auto local = copy.partition->as_follower().local_log();
-  if (!local || local->log_start == local->ends.log_end) return local;
+  const auto offsets = copy.partition->offsets({copy.epoch});  // its start includes the tiered records
+  if (!local || (offsets && offsets->log_start == local->ends.log_end)) return local;
   if (!copy.partition->gate().wake(loop(), [](const Status&) {})) return std::nullopt;
   return copy.partition->as_follower().local_log();
 }
@@ -489,7 +493,7 @@ void RecordCopy::ask_for_starts(const std::vector<Key>& keys) {
               copy.position.next != next || !copies_records(copy.topic->phase))
             continue;
           const Offset start(found->second.offset);
-          if (next == Offset(0) && copy.followed_ms == 0 && key.partition.v >= copy.topic->begun_partitions) {
+          if (next == Offset(0) && start <= copy.topic->initial_end(key.partition)) {
             wait(copy, std::exchange(copy.first, start) == start ? kCopyRetryMs : 0);
           } else if (start > next) {
             stop(copy, fmt::format("the source has deleted the offsets {} to {} before they were copied",

@@ -26,36 +26,28 @@ int64_t number_setting(const meta::ConfigValues& settings, std::string_view key,
 void TopicCopy::run(meta::MirrorRef mirror, const GroupCopy::Topics& reports, Done done) {
   mirror_ = std::move(mirror);
   followed_ms_.clear();
-  begun_partitions_.clear();
   settled_revisions_.clear();
   for (const auto& [name, topic] : reports) {
     followed_ms_[name] =
         std::ranges::min(topic.partitions, {}, &MirroredPartitionStatus::followed_ms).followed_ms;
-    if (std::ranges::all_of(topic.partitions, [](const auto& p) { return p.end > 0 || p.source_end == 0; }))
-      begun_partitions_[topic.id] = static_cast<int32_t>(topic.partitions.size());
     if (std::ranges::all_of(topic.partitions, &MirroredPartitionStatus::is_settled))
       settled_revisions_[topic.id] = topic.phase_revision;
   }
   source_.refresh(*mirror_, std::nullopt, [this, done](const Status& refreshed) {
-    refreshed ? read_opposite_mirrors(done) : done(refreshed);
+    refreshed ? read_mirrors(done) : done(refreshed);
   });
 }
 
-void TopicCopy::read_opposite_mirrors(const Done& done) {
-  source_.read_opposite_mirrors([this, done](const Result<OppositeMirrors>& opposite) {
+void TopicCopy::read_mirrors(const Done& done) {
+  source_.read_mirrors([this, done](const Result<SourceMirrors>& of_source) {
     // Kafka has no mirrors. A user who may not see them cannot read ACLs either, but can copy topics.
-    if (!opposite && opposite.code() != ErrorCode::unsupported_version &&
-        opposite.code() != ErrorCode::cluster_authorization_failed)
-      return done(opposite.error());
-    opposite_ = opposite ? *opposite : OppositeMirrors();
+    if (!of_source && of_source.code() != ErrorCode::unsupported_version &&
+        of_source.code() != ErrorCode::cluster_authorization_failed)
+      return done(of_source.error());
+    source_mirrors_ = of_source ? *of_source : SourceMirrors{mirror_->source_cluster};
     const Status chosen = choose_topics();
     chosen ? read_settings(done) : done(chosen);
   });
-}
-
-bool TopicCopy::is_copy_of_this_cluster(const std::string& topic) const {
-  const auto found = opposite_.topics.find(topic);
-  return found != opposite_.topics.end() && !has_ended(found->second.phase);
 }
 
 Status TopicCopy::choose_topics() {
@@ -65,7 +57,8 @@ Status TopicCopy::choose_topics() {
   auto earlier = std::exchange(settings_, {});
   for (const auto& [name, topic] : source_.client().view().topics()) {
     const bool is_wanted = copies_records(mirror_->phase) && meta::can_be_mirrored(name) &&
-                           wanted.matches(name) && !is_copy_of_this_cluster(name);
+                           wanted.matches(name) &&
+                           !source_mirrors_.upstream_of_topic(name).contains(state_.broker.cluster_id());
     if (!own.contains(name) && !is_wanted) continue;
     topics_[name] = topic;
     settings_.insert(earlier.extract(topic.id));
@@ -88,11 +81,11 @@ void TopicCopy::read_settings(const Done& done) {
     describe(rest.first(std::min(rest.size(), kDescribedAtOnce)), next);
   };
   run_all((names.size() + kDescribedAtOnce - 1) / kDescribedAtOnce, describe_part, [this, done] {
-    if (!std::exchange(has_new_settings_, false)) return compare_logs(done);
+    if (!std::exchange(has_new_settings_, false)) return read_initial_ends(done);
     // Settings are read by name. The retention of a topic that was just recreated must not reach the copy of the old one.
     source_.refresh(*mirror_, std::nullopt, [this, done](const Status& refreshed) {
       const Status chosen = refreshed ? choose_topics() : refreshed;
-      chosen ? compare_logs(done) : done(chosen);
+      chosen ? read_initial_ends(done) : done(chosen);
     });
   });
 }
@@ -126,6 +119,26 @@ void TopicCopy::describe(std::span<const std::string> names, const Next& next) {
   };
   source_.client().call<wire::DescribeConfigsRequest>(client::Target::any(), std::move(request), {}, nullptr,
                                                       guarded(described));
+}
+
+// A partition without an answer is asked for again in the next pass, and its copy waits for that.
+void TopicCopy::read_initial_ends(const Done& done) {
+  initial_ends_.clear();
+  std::map<client::TopicPartition, int64_t> wanted;
+  for (const auto& [name, topic] : topics_) {
+    const meta::MirroredTopic* state = image().mirrored(name);
+    if (state == nullptr ? image().topic(name) != nullptr : state->mirror != name_) continue;
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      if (partition.leader >= 0 &&
+          (state == nullptr || state->initial_end(PartitionId(partition.id)) == kNoOffset))
+        wanted[{name, partition.id}] = client::kLatest;
+    }
+  }
+  if (wanted.empty()) return compare_logs(done);
+  client::list_offsets(source_.client(), wanted, false, 0, guarded([this, done](const auto& ends) {
+                         if (ends) initial_ends_ = *ends;
+                         compare_logs(done);
+                       }));
 }
 
 void TopicCopy::compare_logs(const Done& done) {
@@ -180,7 +193,7 @@ void TopicCopy::apply(const Done& done) {
   };
   run_all(requests.size(), send, [this, problems, done] {
     problems_ = std::move(*problems);
-    copy_acls(done);
+    done({});
   });
 }
 
@@ -232,8 +245,13 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
   if (wanted.phase == meta::MirrorPhase::stopped) return Request{.topics = {{topic.name, wanted}}};
   wanted.ends.clear();
   wanted.own_epochs.clear();
-  if (wanted.phase == meta::MirrorPhase::following && begun_partitions_.contains(wanted.id))
-    wanted.begun_partitions = std::max(wanted.begun_partitions, begun_partitions_.at(wanted.id));
+  wanted.upstream_clusters = source_mirrors_.upstream_of_topic(topic.name);
+  wanted.initial_ends.resize(std::max(wanted.initial_ends.size(), topic.partitions.size()), kNoOffset.v);
+  for (int32_t number = 0; int64_t& end : wanted.initial_ends) {
+    const auto read = initial_ends_.find({topic.name, number++});
+    if (end < 0 && read != initial_ends_.end() && read->second.error == ErrorCode::none)
+      end = read->second.offset;
+  }
 
   Request request{.topics = {{topic.name, wanted}}};
   bool differs = before == nullptr || wanted != *before;
@@ -295,19 +313,22 @@ void TopicCopy::copy_acls(const Done& done) {
     done(copied ? copied
                 : Error(copied.code(), "the ACLs cannot be copied: " + text_of_error(copied.error())));
   };
-  if (const Status allowed = opposite_.check_acls_can_be_copied(); !allowed) return finish(allowed);
-  const auto described = [this, finish](const Result<wire::DescribeAclsResponse>& response) {
+  const auto upstream = source_mirrors_.upstream_of_acls(state_.broker.cluster_id());
+  if (!upstream) return finish(upstream.error());
+  const auto described = [this, finish,
+                          clusters = *upstream](const Result<wire::DescribeAclsResponse>& response) {
     const Result<std::set<security::Acl>> acls = response ? client::acls_in(*response) : response.error();
     if (acls.code() == ErrorCode::security_disabled) return finish({});
     if (!acls) return finish(acls.error());
     if (acls->size() > control::ChangeMirror::kAclsMax)
       return finish(Error(ErrorCode::policy_violation,
                           fmt::format("there are more than {}", control::ChangeMirror::kAclsMax)));
-    if (std::ranges::includes(*acls, mirror_->acls) &&
+    if (clusters == mirror_->upstream_clusters && std::ranges::includes(*acls, mirror_->acls) &&
         std::ranges::all_of(*acls, [this](const auto& acl) { return image().acls().contains(acl); }))
       return finish({});
     meta::Mirror wanted = *mirror_;
     wanted.acls = *acls;
+    wanted.upstream_clusters = clusters;
     change({.mirror = {{name_, std::move(wanted)}}, .sets_acls = true}, finish);
   };
   source_.client().call<wire::DescribeAclsRequest>(client::Target::any(), client::request_for_acls({}), {},

@@ -13,6 +13,8 @@ class TopicCopy : public MirrorPart {
 
   /// One pass, which begins with fresh metadata of the source. `reports` are those of the local leaders.
   void run(meta::MirrorRef mirror, const GroupCopy::Topics& reports, Done done);
+  /// After a pass that has succeeded.
+  void copy_acls(const Done& done);
   /// Whether the last pass has found nothing to change in this topic, or with an empty name in any topic.
   bool is_complete(const std::string& topic = "") const {
     return topic.empty() ? unfinished_.empty() : !unfinished_.contains(topic);
@@ -23,11 +25,11 @@ class TopicCopy : public MirrorPart {
   const std::map<std::string, client::TopicInfo>& topics() const { return topics_; }
 
  private:
-  void read_opposite_mirrors(const Done& done);
-  bool is_copy_of_this_cluster(const std::string& topic) const;
+  void read_mirrors(const Done& done);
   Status choose_topics();
   void read_settings(const Done& done);
   void describe(std::span<const std::string> names, const Next& next);
+  void read_initial_ends(const Done& done);
   void compare_logs(const Done& done);
   void apply(const Done& done);
   /// Without topics if nothing is to be changed.
@@ -37,15 +39,14 @@ class TopicCopy : public MirrorPart {
                                               const meta::ConfigValues& theirs) const;
   void track_tombstones(const std::string& name, const meta::MirroredTopic& before,
                         meta::MirroredTopic& wanted) const;
-  void copy_acls(const Done& done);
 
   const std::string name_;
   MirrorSource& source_;
   meta::MirrorRef mirror_;
-  OppositeMirrors opposite_;
+  SourceMirrors source_mirrors_;
   std::map<std::string, int64_t> followed_ms_;          // of each topic's slowest partition
   std::map<std::string, int64_t> earlier_followed_ms_;  // the same, when its settings were last compared
-  std::map<Uuid, int32_t> begun_partitions_;
+  std::map<client::TopicPartition, client::OffsetAt> initial_ends_;  // those that this pass has read
   std::map<Uuid, int64_t>
       settled_revisions_;  // the phase revision of each topic whose leaders have all settled
   std::map<std::string, client::TopicInfo> topics_;

@@ -55,7 +55,10 @@ void add_mirror_verb(CommandTable& table, CLI::App& family, MirrorAction action,
       ->type_name("REGEX");
   add_mirror_rate(c, "--throttle", request.bytes_per_second,
                   "Limit what each broker fetches, such as 50MB; 0 removes the limit");
-  if (action == alter) return;
+  if (action == alter) {
+    c->add_flag("--no-acls", request.leaves_out_acls, "Stop copying ACLs; those that were copied stay");
+    return;
+  }
   c->add_flag("--acls", request.copies_acls, "Also copy all ACLs");
   c->add_flag("--keep-deleted", request.keeps_deleted,
               "Keep the old records that the source deletes, until you set a retention here");

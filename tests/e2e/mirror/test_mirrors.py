@@ -267,6 +267,27 @@ def test_a_repair_is_not_taken_for_compaction(source, target, mirror, is_way_bac
 
 
 @pytest.mark.mirror
+def test_a_repair_is_noticed_when_all_records_are_tiered(folder, source):
+    with TieredBroker(folder).start() as target:
+        mirror = Mirror(target.servers)
+        mirror("create", "--source", source.servers)
+        for value in b"first", b"damaged", b"last":
+            assert source.connect().produce("t", batch([value]))[0] == 0
+        eventually(lambda: target.connect().fetch("t", 0)["high"] == 3, 30, 0.2)
+        mirror("pause")
+        assert target.stop() == 0
+        segment = target.segments("t")[0]
+        segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
+        assert millrace("disk", "repair", segment.parent, "--skip-damaged", "--yes").returncode == 0
+        assert target.start().connect().alter_config("t", {"remote.storage.enable": "true", "local.retention.ms": "100"}) == 0
+        await_local_start(target, "t", 3)
+        assert target.stop() == 0
+        target.start()
+        mirror("resume")
+        mirror.await_problem("t", "stopped", "repair")
+
+
+@pytest.mark.mirror
 def test_offsets_that_the_source_keeps_do_not_expire_after_the_switch(folder, source):
     def offsets():
         return [target.connect().committed_offset(group, "t")[1] for group in groups]
@@ -286,6 +307,7 @@ def test_offsets_that_the_source_keeps_do_not_expire_after_the_switch(folder, so
         eventually(lambda: member.poll(0.1) or member.assignment(), 30)
         time.sleep(max(expiry_of_first_copy - 15 - time.monotonic(), 0))
         mirror("failover", "--timeout", 60)
+        mirror("delete")
         time.sleep(max(expiry_of_first_copy + 12 - time.monotonic(), 0))
         assert offsets() == [1, 1]
         member.close()
@@ -296,9 +318,6 @@ def test_an_empty_copy_skips_no_deleted_records_after_a_restart(source, target):
     mirror = Mirror(target.servers)
     mirror("create", "--source", source.servers, "--keep-deleted")
     mirror.await_copy("t")
-    for later in "second", "third":  # the agent has noted the first copy before it creates the last of these
-        write(source.servers, later, 1)
-        mirror.await_copy(later)
     target.kill()
     write(source.servers, "t", 3)
     source.delete_records("t", 2)
@@ -318,6 +337,23 @@ def test_a_mirror_leaves_out_the_copies_of_its_own_cluster(source, target, mirro
     write(source.servers, "last", 1)
     mirror.await_copy("last")
     assert back.row("t") == {} == mirror.row("new")
+
+
+@pytest.mark.mirror
+def test_nothing_is_copied_around_a_ring_of_three_clusters(folder, source, target):
+    with Side(folder, "third").start() as third:
+        first, second, last = Mirror(target.servers), Mirror(third.servers), Mirror(source.servers)
+        first("create", "--source", source.servers, "--acls")
+        second("create", "--source", target.servers, "--acls")
+        assert "still copies the ACLs of this cluster" in last.attempt("create", "--source", third.servers, "--acls").stderr
+        first("alter", "--no-acls")
+        second("alter", "--no-acls")
+        last("create", "--source", third.servers, "--acls")
+        second.await_copy("t")
+        source.tool("topic", "delete", "t", "--yes").check_returncode()
+        write(target.servers, "own", 1)
+        last.await_copy("own")
+        assert last.row("t") == {}
 
 
 @pytest.mark.mirror
@@ -483,6 +519,31 @@ def test_logins_and_acls(folder):
         back("reverse", *way_back, "--yes")
         assert_becomes(lambda: names(old), ["kafka-cluster"], "the ACLs on the way back")
         back.await_problem("copied", "following", "does not let the mirror's user see it")
+
+
+@pytest.mark.mirror
+def test_acls_that_cannot_be_copied_hold_back_the_promotion_but_not_the_offsets(folder):
+    secured = [*users.secured(folder, "admin=admin-password\nann=ann-password\n"), f"mirror.secrets.dir={folder}"]
+    with Side(folder, "source", *secured) as source, Side(folder, "target", f"mirror.secrets.dir={folder}") as target:
+        old = users.session(source.start(), "admin")
+        login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanisms=SCRAM-SHA-256\nsasl.username=ann\nsasl.password=ann-password"
+        (folder / "old.properties").write_text(f"bootstrap.servers={source.servers}\n{login}")
+        cluster = rights.Need(rights.CLUSTER, "kafka-cluster", rights.DESCRIBE)
+        others = [rights.Need(rights.TOPIC, "t", right) for right in (rights.READ, rights.DESCRIBE_CONFIGS)]
+        others.append(rights.Need(rights.GROUP, "g", rights.DESCRIBE))
+        ask(old, "CreateAcls", 3, Creations=[rights.acl(need) for need in (cluster, *others)])
+        assert old.create_topic("t") == 0 == old.produce("t", batch([b"a"]))[0]
+        mirror = Mirror(target.start().servers)
+        mirror("create", "--source", source.servers, "--secrets", "old", "--acls")
+        of_cluster = {**users.ALL_ACLS, "ResourceTypeFilter": rights.CLUSTER}
+        ask(old, "DeleteAcls", 3, Filters=[of_cluster])
+        eventually(lambda: "the ACLs cannot be copied" in mirror.attempt("status").stdout, 30, 0.2)
+        eventually(lambda: old.find_coordinator("g") == 0)
+        assert old.commit_offset("g", "t", 1) == 0
+        assert_becomes(lambda: target.connect().committed_offset("g", "t")[1], 1, "the group's offset")
+        assert "the ACLs cannot be copied" in mirror.attempt("promote", "--timeout", 8).stderr
+        mirror("alter", "--no-acls")
+        mirror("promote", "--timeout", 60)
 
 
 @pytest.mark.mirror

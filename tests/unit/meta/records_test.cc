@@ -102,7 +102,8 @@ std::vector<Record> one_of_each() {
                                    false,
                                    2,
                                    MirrorPhase::paused,
-                                   {{security::ResourceType::topic, "t"}}}},
+                                   {{security::ResourceType::topic, "t"}},
+                                   {"c", "d"}}},
           MirrorRecord{"m"},
           MirroredTopicRecord{"t", MirroredTopic{2,
                                                  1,
@@ -113,10 +114,11 @@ std::vector<Record> one_of_each() {
                                                  "p",
                                                  {{"k", "v"}},
                                                  3,
-                                                 8,
                                                  true,
                                                  {4, 5},
-                                                 {6, 7}}},
+                                                 {6, 7},
+                                                 {8, -1},
+                                                 {"c", "d"}}},
           MirroredTopicRecord{"t"}};
 }
 
