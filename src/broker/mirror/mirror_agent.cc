@@ -78,6 +78,12 @@ void MirrorAgent::finish_failovers() {
 
 // A failure holds back a promotion, but not the offsets, which a failover needs.
 void MirrorAgent::copy_acls() {
+  // Single topics of a paused mirror can be promoted, too.
+  const bool is_active = copies_records(mirror_->phase) || std::ranges::any_of(phases_, is_promoting);
+  if (!mirror_->copies_acls || !is_active) {
+    acls_ = {};
+    return copy_groups();
+  }
   topics_.copy_acls([this](const Status& copied) {
     acls_ = copied;
     copy_groups();

@@ -41,7 +41,8 @@ void MirrorCommand::run(const Done& done) {
   const Result<control::ChangeMirror> planned = plan();
   if (!planned) return done(planned.error());
   const bool sets_source =
-      creates() || (action() == MirrorAction::alter && !(request_.source + request_.secrets).empty());
+      creates() || (action() == MirrorAction::alter &&
+                    (request_.copies_acls || !(request_.source + request_.secrets).empty()));
   sets_source ? try_source(*planned, done) : submit(*planned, done);
 }
 
@@ -56,10 +57,7 @@ Result<control::ChangeMirror> MirrorCommand::plan() const {
     return Error(ErrorCode::resource_not_found, fmt::format("There is no mirror '{}'.", request_.name));
   if (action() == MirrorAction::remove) return control::ChangeMirror{.mirror = {{request_.name}}};
   if (!creates() && action() != MirrorAction::alter) return plan_phases(**known);
-  const meta::Mirror fresh{.topics = ".*",
-                           .groups = ".*",
-                           .copies_acls = request_.copies_acls,
-                           .follows_start = !request_.keeps_deleted};
+  const meta::Mirror fresh{.topics = ".*", .groups = ".*", .follows_start = !request_.keeps_deleted};
   TRY_ASSIGN(meta::Mirror mirror, with_settings(known == nullptr ? fresh : **known));
   return control::ChangeMirror{.mirror = {{request_.name, std::move(mirror)}}};
 }
@@ -69,7 +67,7 @@ Result<meta::Mirror> MirrorCommand::with_settings(meta::Mirror mirror) const {
   if (!request_.secrets.empty()) mirror.secrets = request_.secrets;
   if (!request_.topics.empty()) mirror.topics = request_.topics;
   if (!request_.groups.empty()) mirror.groups = request_.groups;
-  if (request_.leaves_out_acls) mirror.copies_acls = false;
+  mirror.copies_acls = (mirror.copies_acls || request_.copies_acls) && !request_.leaves_out_acls;
   if (request_.bytes_per_second >= 0) mirror.bytes_per_second = request_.bytes_per_second;
   if (const auto parsed = client::parse_bootstrap(mirror.bootstrap); !parsed)
     return wrong_command(parsed.error().message);
@@ -94,11 +92,12 @@ Result<control::ChangeMirror> MirrorCommand::plan_phases(meta::Mirror mirror) co
                                            : wanted == paused && !meta::may_become(topic->phase, paused)))
       continue;
     if (!meta::may_become(topic->phase, wanted))
-      return wrong_command(fmt::format("Topic '{}' is {}. {}", name, name_of(topic->phase),
-                                       wanted == resyncing
-                                           ? "Pause it first."
-                                           : "Use `millrace mirror failover` to keep it as it is, or "
-                                             "`millrace mirror resync` to copy it again."));
+      return wrong_command(fmt::format(
+          "Topic '{}' is {}. {}", name, name_of(topic->phase),
+          wanted == resyncing
+              ? "Pause it first."
+              : "Name it with --topics in `millrace mirror resume` to check it again, in `millrace mirror "
+                "failover` to keep it as it is, or in `millrace mirror resync` to copy it again."));
     if (wanted == resyncing && (!copies_records(mirror.phase) || !mirrored.matches(name)))
       return wrong_command(fmt::format(
           "Topic '{}' would not be copied again, because the mirror is paused or no longer includes it.",
@@ -135,9 +134,8 @@ void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done&
     request.mirror->state->source_cluster = source_.client().view().cluster_id();
     if (request.mirror->state->source_cluster == state_.broker.cluster_id())
       return fail(wrong_command("it has the id of this cluster"));
-    action() == MirrorAction::reverse || (creates() && request_.copies_acls)
-        ? ask_for_mirrors(request, done)
-        : submit(std::move(request), done);
+    action() == MirrorAction::reverse || request_.copies_acls ? ask_for_mirrors(request, done)
+                                                              : submit(std::move(request), done);
   };
   source_.refresh(*planned.mirror->state, std::vector<std::string>(),
                   [this, reached, fail](const Status& refreshed) {

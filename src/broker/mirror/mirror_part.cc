@@ -85,12 +85,11 @@ Result<SourceMirrors::Clusters> SourceMirrors::upstream_of_acls(const std::strin
     clusters.insert(mirror.source_cluster);
     clusters.insert(mirror.upstream_clusters.begin(), mirror.upstream_clusters.end());
     if (clusters.contains(own_cluster))
-      return Error(
-          ErrorCode::invalid_request,
-          fmt::format(
-              "the source's mirror '{}' still copies the ACLs of this cluster, so a revoked ACL "
-              "could come back. End one of the mirrors, or run `millrace mirror alter --no-acls` for it",
-              bounded_text(name)));
+      return Error(ErrorCode::invalid_request,
+                   fmt::format("the source's mirror '{0}' still copies the ACLs of this cluster, so a "
+                               "revoked ACL could come back. Promote that mirror, or run `millrace mirror "
+                               "alter {0} --no-acls` with -b for the source",
+                               bounded_text(name)));
   }
   return clusters;
 }

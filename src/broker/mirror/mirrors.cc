@@ -195,7 +195,6 @@ wire::MirrorResponse Mirrors::describe() const {
     for (const auto& [topic_name, topic] : topics_of(name)) {
       if (image().topic(topic->id) == nullptr) continue;
       meta::MirroredTopic state = *topic;
-      state.initial_ends.clear();
       std::erase_if(state.settings, [](const auto& setting) {
         return setting.first != "delete.retention.ms" && setting.first != "min.compaction.lag.ms";
       });

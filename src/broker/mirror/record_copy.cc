@@ -20,6 +20,8 @@ constexpr int32_t kCopyPartitionBytes = 1 << 20;
 constexpr int64_t kCopyFetchBytes = (4 << 20) - (128 << 10);
 constexpr size_t kCopyWindowBytes =
     8 << 20;  // up to twice this is uncommitted, so that the followers stay in sync
+constexpr char kMayLackRecords[] =
+    "the copy may lack records after a repair or an unclean election in this cluster";
 
 std::string reason_of_own_records(const meta::MirroredTopic& topic) {
   constexpr size_t kListedEndsMax = 100;
@@ -244,7 +246,7 @@ void RecordCopy::attach(Copy& copy) {
     const auto offsets = copy.partition->offsets({copy.epoch});
     if (!local || !offsets) return wait(copy, kCopyRetryMs);
     if (offsets->log_start < local->ends.log_end && local->horizon.removed_end >= local->ends.log_end)
-      return stop(copy, "the copy may lack records after a repair or an unclean election in this cluster");
+      return stop(copy, kMayLackRecords);
   }
   if (copy.window_bytes >= kCopyWindowBytes) {
     const auto offsets = copy.partition->offsets({copy.epoch});
@@ -493,7 +495,9 @@ void RecordCopy::ask_for_starts(const std::vector<Key>& keys) {
               copy.position.next != next || !copies_records(copy.topic->phase))
             continue;
           const Offset start(found->second.offset);
-          if (next == Offset(0) && start <= copy.topic->initial_end(key.partition)) {
+          if (next == Offset(0) && had_unclean_election(copy)) {
+            stop(copy, kMayLackRecords);  // it may have had the records that the source has deleted
+          } else if (next == Offset(0) && start <= copy.topic->initial_end(key.partition)) {
             wait(copy, std::exchange(copy.first, start) == start ? kCopyRetryMs : 0);
           } else if (start > next) {
             stop(copy, fmt::format("the source has deleted the offsets {} to {} before they were copied",

@@ -141,6 +141,17 @@ void TopicCopy::read_initial_ends(const Done& done) {
                        }));
 }
 
+// A source that is a copy itself may still be empty, and begin later at any offset up to its own initial end.
+Offset TopicCopy::initial_end_of(const client::TopicPartition& where) const {
+  const auto read = initial_ends_.find(where);
+  if (read == initial_ends_.end() || read->second.error != ErrorCode::none) return kNoOffset;
+  const Offset end(read->second.offset);
+  const auto copy = source_mirrors_.topics.find(where.topic);
+  const bool may_begin_later =
+      end == Offset(0) && copy != source_mirrors_.topics.end() && !has_ended(copy->second.phase);
+  return may_begin_later ? copy->second.initial_end(PartitionId(where.partition)) : end;
+}
+
 void TopicCopy::compare_logs(const Done& done) {
   std::vector<LogComparison::Topic> wanted;
   for (const auto& [name, state] : topics_of(name_)) {
@@ -248,9 +259,8 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
   wanted.upstream_clusters = source_mirrors_.upstream_of_topic(topic.name);
   wanted.initial_ends.resize(std::max(wanted.initial_ends.size(), topic.partitions.size()), kNoOffset.v);
   for (int32_t number = 0; int64_t& end : wanted.initial_ends) {
-    const auto read = initial_ends_.find({topic.name, number++});
-    if (end < 0 && read != initial_ends_.end() && read->second.error == ErrorCode::none)
-      end = read->second.offset;
+    if (end < 0) end = initial_end_of({topic.name, number}).v;
+    ++number;
   }
 
   Request request{.topics = {{topic.name, wanted}}};
@@ -308,7 +318,6 @@ void TopicCopy::track_tombstones(const std::string& name, const meta::MirroredTo
 }
 
 void TopicCopy::copy_acls(const Done& done) {
-  if (!mirror_->copies_acls || !copies_records(mirror_->phase)) return done({});
   const auto finish = [done](const Status& copied) {
     done(copied ? copied
                 : Error(copied.code(), "the ACLs cannot be copied: " + text_of_error(copied.error())));
@@ -318,18 +327,18 @@ void TopicCopy::copy_acls(const Done& done) {
   const auto described = [this, finish,
                           clusters = *upstream](const Result<wire::DescribeAclsResponse>& response) {
     const Result<std::set<security::Acl>> acls = response ? client::acls_in(*response) : response.error();
-    if (acls.code() == ErrorCode::security_disabled) return finish({});
-    if (!acls) return finish(acls.error());
-    if (acls->size() > control::ChangeMirror::kAclsMax)
+    if (!acls && acls.code() != ErrorCode::security_disabled) return finish(acls.error());
+    if (acls && acls->size() > control::ChangeMirror::kAclsMax)
       return finish(Error(ErrorCode::policy_violation,
                           fmt::format("there are more than {}", control::ChangeMirror::kAclsMax)));
-    if (clusters == mirror_->upstream_clusters && std::ranges::includes(*acls, mirror_->acls) &&
-        std::ranges::all_of(*acls, [this](const auto& acl) { return image().acls().contains(acl); }))
-      return finish({});
+    const auto is_here = [this](const security::Acl& acl) { return image().acls().contains(acl); };
+    const bool differ =
+        acls && !(std::ranges::includes(*acls, mirror_->acls) && std::ranges::all_of(*acls, is_here));
+    if (!differ && clusters == mirror_->upstream_clusters) return finish({});
     meta::Mirror wanted = *mirror_;
-    wanted.acls = *acls;
+    if (differ) wanted.acls = *acls;
     wanted.upstream_clusters = clusters;
-    change({.mirror = {{name_, std::move(wanted)}}, .sets_acls = true}, finish);
+    change({.mirror = {{name_, std::move(wanted)}}, .sets_acls = differ}, finish);
   };
   source_.client().call<wire::DescribeAclsRequest>(client::Target::any(), client::request_for_acls({}), {},
                                                    nullptr, guarded(described));

@@ -30,6 +30,8 @@ class TopicCopy : public MirrorPart {
   void read_settings(const Done& done);
   void describe(std::span<const std::string> names, const Next& next);
   void read_initial_ends(const Done& done);
+  /// kNoOffset if this pass has not found out.
+  Offset initial_end_of(const client::TopicPartition& where) const;
   void compare_logs(const Done& done);
   void apply(const Done& done);
   /// Without topics if nothing is to be changed.

@@ -123,7 +123,8 @@ Status execute(const MirrorVerb& options, const CommandContext& context) {
   if (options.action == MirrorAction::status) return print_mirrors(response, context.output);
   if (options.no_wait ||
       (options.action != MirrorAction::promote && options.action != MirrorAction::failover)) {
-    complain("done; `millrace mirror status` shows the state");
+    complain(options.action == MirrorAction::remove ? "done"
+                                                    : "done; `millrace mirror status` shows the state");
     return {};
   }
   TRY_ASSIGN(const wire::MirrorResponse ended, await_writable(*session, options, context.wait_ms));

@@ -55,11 +55,12 @@ void add_mirror_verb(CommandTable& table, CLI::App& family, MirrorAction action,
       ->type_name("REGEX");
   add_mirror_rate(c, "--throttle", request.bytes_per_second,
                   "Limit what each broker fetches, such as 50MB; 0 removes the limit");
+  CLI::Option* acls = c->add_flag("--acls", request.copies_acls, "Also copy all ACLs");
   if (action == alter) {
-    c->add_flag("--no-acls", request.leaves_out_acls, "Stop copying ACLs; those that were copied stay");
+    c->add_flag("--no-acls", request.leaves_out_acls, "Stop copying ACLs; those that were copied stay")
+        ->excludes(acls);
     return;
   }
-  c->add_flag("--acls", request.copies_acls, "Also copy all ACLs");
   c->add_flag("--keep-deleted", request.keeps_deleted,
               "Keep the old records that the source deletes, until you set a retention here");
 }
@@ -85,7 +86,8 @@ void add_mirror(CommandTable& table) {
   };
   add(MirrorAction::create, "create", "Begin to copy topics, their settings and the offsets of groups");
   add(MirrorAction::status, "status", "Show the state and the lag of mirrored topics");
-  add(MirrorAction::alter, "alter", "Change the addresses, the login, the filters or the throttle");
+  add(MirrorAction::alter, "alter",
+      "Change the addresses, login, filters, throttle or ACL copying; the rest stays");
   add(MirrorAction::pause, "pause", "Suspend copying");
   add(MirrorAction::resume, "resume", "Continue copying, or cancel a promotion");
   add(MirrorAction::promote, "promote",

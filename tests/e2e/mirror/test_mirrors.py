@@ -267,6 +267,40 @@ def test_a_repair_is_not_taken_for_compaction(source, target, mirror, is_way_bac
 
 
 @pytest.mark.mirror
+def test_a_copy_that_a_repair_has_emptied_does_not_begin_at_a_later_start(source, target):
+    assert source.connect().produce("t", batch([b"damaged"]))[0] == 0
+    mirror = Mirror(target.servers)
+    mirror("create", "--source", source.servers, "--keep-deleted")
+    mirror.await_copy("t")
+    assert target.stop() == 0
+    source.delete_records("t", 1)
+    segment = target.segments("t")[0]
+    segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
+    assert millrace("disk", "repair", segment.parent, "--drop-from-damage", "--yes").returncode == 0
+    target.start()
+    mirror.await_problem("t", "stopped", "repair")
+
+
+@pytest.mark.mirror
+def test_the_copy_of_an_empty_copy_begins_where_that_begins(folder, source, target):
+    values = write(source.servers, "t", 3)
+    source.delete_records("t", 2)
+    write(source.servers, "large", 20, 100_000)
+    with Side(folder, "third").start() as third:
+        first, second = Mirror(target.servers), Mirror(third.servers)
+        first("create", "--source", source.servers, "--topics", "large", "--throttle", 100)
+        eventually(lambda: first.row("large").get("lag_records"), 30, 0.2)  # the first fetch has used up the throttle
+        first("alter", "--topics", ".*")
+        eventually(lambda: first.row("t"), 30, 0.2)
+        second("create", "--source", target.servers)
+        second.await_copy("t")
+        assert target.connect().fetch("t", 0)["high"] == 0, "the throttle holds it back"
+        first("alter", "--throttle", 0)
+        assert_becomes(lambda: offset(third, "t", EARLIEST), 2, "the start of the last copy")
+        assert_becomes(lambda: read(third.servers, "t", start=2), values[2:], "its records")
+
+
+@pytest.mark.mirror
 def test_a_repair_is_noticed_when_all_records_are_tiered(folder, source):
     with TieredBroker(folder).start() as target:
         mirror = Mirror(target.servers)
@@ -347,8 +381,8 @@ def test_nothing_is_copied_around_a_ring_of_three_clusters(folder, source, targe
         second("create", "--source", target.servers, "--acls")
         assert "still copies the ACLs of this cluster" in last.attempt("create", "--source", third.servers, "--acls").stderr
         first("alter", "--no-acls")
-        second("alter", "--no-acls")
-        last("create", "--source", third.servers, "--acls")
+        eventually(lambda: last.attempt("create", "--source", third.servers, "--acls").returncode == 0, 30, 0.5)
+        assert "still copies the ACLs of this cluster" in first.attempt("alter", "--acls").stderr
         second.await_copy("t")
         source.tool("topic", "delete", "t", "--yes").check_returncode()
         write(target.servers, "own", 1)
@@ -505,8 +539,13 @@ def test_logins_and_acls(folder):
         ask(old, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
         assert_becomes(lambda: names(new), ["both"], "the ACLs")
 
+        assert old.create_topic("first") == 0
+        mirror.await_copy("first")
+        mirror("pause")
         allow(old, "revoked")
-        assert_becomes(lambda: names(new), ["both", "revoked"], "the ACLs")
+        mirror("promote", "--topics", "first", "--timeout", 60)
+        assert names(new) == ["both", "revoked"], "a promotion needs the ACLs, even if the mirror is paused"
+        mirror("resume")
         may_describe = [rights.acl(rights.Need(rights.CLUSTER, "kafka-cluster", rights.DESCRIBE))]
         way_back = ["--source", target.servers, "--secrets", "new", "--acls"]
         ask(new, "CreateAcls", 3, Creations=may_describe)
