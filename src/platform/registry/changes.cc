@@ -13,6 +13,11 @@ constexpr int64_t kProbeMs = 2'000;
 constexpr int64_t kForwardMs = 5'000;
 
 // Asks each time, so that a registry whose cluster has been replaced forwards nothing.
+Result<std::string> cluster_id_of(blocking::Session& session) {
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>()));
+  return view.cluster_id();
+}
+
 /// Whoever receives a signature can test guesses of the password with it, so each guess is made slow.
 std::string password_key(const blocking::Session& session, const std::string& topic) {
   constexpr int32_t kIterations = 4096;
@@ -92,7 +97,7 @@ http::Response Changes::execute_forwarded(const http::Request& request) {
   if (!change)
     return response_of(Refusal{Code::not_signed, "This route is for the instances of one registry."});
   if (const std::string_view theirs = request.header(service::kClusterHeader); !theirs.empty()) {
-    const Result<std::string> own = session_.cluster_id();
+    const Result<std::string> own = cluster_id_of(session_);
     if (!own.ok() || *own != theirs)
       return response_of(Refusal{Code::not_signed, "This registry belongs to another cluster."});
   }
@@ -199,7 +204,7 @@ std::optional<Changes::Attempt> Changes::forward(const WriterClaim& claim, const
                            .body = encode_forwarded(endpoint, changed_subject(endpoint, call), call.request),
                            .content_type = "application/octet-stream",
                            .cancelled = &cancelled_};
-  const Result<std::string> cluster_id = session_.cluster_id();
+  const Result<std::string> cluster_id = cluster_id_of(session_);
   if (!cluster_id.ok()) return after_error(cluster_id.error(), true);
   copy.headers = {
       service::signature_header(claim.nonce + password_key_, session_.wall_ms(), copy.url, copy.body),
