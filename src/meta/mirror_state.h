@@ -29,11 +29,11 @@ struct Mirror {
   bool copies_acls = false;
   bool follows_start = true;
   int64_t bytes_per_second = 0;  ///< for each broker; 0: no limit
-  /// That of the last command for all topics. New topics and ACLs are copied only if copies_records(phase).
+  /// That of the last command for all topics. New topics are copied only if copies_records(phase).
   MirrorPhase phase = MirrorPhase::following;
   std::set<security::Acl> acls{};  ///< those that this mirror has added, and so may remove
-  std::set<std::string>
-      upstream_clusters{};  ///< the ids of all clusters whose ACLs reach this one through the mirror
+  /// The ids of all clusters whose ACLs reach this one through the mirror.
+  std::set<std::string> upstream_clusters{};
   bool operator==(const Mirror&) const = default;
 };
 
@@ -57,8 +57,8 @@ struct MirroredTopic {
   /// The end of each partition in the source when the mirror first saw it, or -1. A copy may begin after records that the source has
   /// deleted only if they are older than that.
   std::vector<int64_t> initial_ends{};
-  std::set<std::string>
-      upstream_clusters{};  ///< the ids of the source, and of the clusters from which the source has its copy
+  /// The ids of the source, and of the clusters from which the source has its copy.
+  std::set<std::string> upstream_clusters{};
   bool operator==(const MirroredTopic&) const = default;
 
   /// kNoOffset until it is known.
