@@ -179,6 +179,7 @@ void Broker::build_replication() {
   e.clock = env_.clock;
   e.trace = env_.trace.named("replication");
   e.self = config_.node_id;
+  e.cluster_id = [this] { return cluster_id(); };
   e.address = [this](BrokerId broker) -> std::optional<io::Endpoint> {
     if (!config_.internal) return std::nullopt;
     const meta::Endpoint* at = endpoint_of(views_->image(), broker, config_.internal->name);

@@ -60,6 +60,9 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
   if (api == ledger::kRaftApi) {
     Result<raft::Message> message = ledger::decode_raft_message(request.body, broker_.quorum().id());
     if (!message.ok()) return refuse(message.error().message);
+    // The sender expects no answer, so it would never notice an outdated DNS entry. Its next connection asks DNS again.
+    if (message->to != broker_.config().node_id)
+      return refuse(fmt::format("it is meant for node {}, whose address leads here", message->to.v));
     request.responder.no_reply();
     broker_.quorum().on_raft_message(std::move(*message));
   } else if (api == ledger::kHelloApi) {

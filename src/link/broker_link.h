@@ -41,6 +41,10 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     /// attempt. This costs a Metadata request, because few brokers can compare the id in ApiVersions (KIP-1242).
     std::function<Status(const std::string& cluster_id)> check_cluster{};
   };
+  struct Addressee {
+    std::string cluster_id;
+    int32_t node_id = -1;
+  };
   struct Options {
     std::string client_id;
     int64_t connect_timeout_ms = 5'000;
@@ -61,6 +65,9 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     /// The connection is for the private APIs of nodes. Only such a connection begins with SaslHandshake, by
     /// which the other node recognizes it; all others send ApiVersions before they log in.
     bool private_apis = false;
+    /// A connection that has reached another broker, for example through an outdated DNS entry, is closed (KIP-1242). Requests do
+    /// not wait for that check. Only without `negotiation` and `private_apis`.
+    std::optional<Addressee> addressee{};
   };
 
   BrokerLink(io::Loop& loop, io::Network& network, const io::Clock& clock, io::Endpoint endpoint,
@@ -95,6 +102,7 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
   void connect();
   void connected(Result<std::unique_ptr<io::Stream>> stream);
   void negotiate(int16_t version);
+  void check_addressee();
   void log_in();
   void identify_cluster();
   void finish(const Status& outcome, bool refused = false);

@@ -116,6 +116,8 @@ void Discovery::probe(const io::Endpoint& at, int64_t gap_ms) {
   Probe& p = probes_[to_string(at)];
   const int64_t now_ms = env_.clock->now().mono_ms;
   if (p.asking || now_ms - p.asked_ms < gap_ms) return;
+  // The name may lead to the right node by now, but an open connection stays with the wrong one.
+  if (p.reply && is_wrong_node(at, *p.reply)) peers_.release(at);
   p.at = at;
   p.asking = true;
   p.asked_ms = now_ms;
@@ -268,6 +270,13 @@ const Discovery::Probe* Discovery::find(const io::Endpoint& at) const {
 
 bool Discovery::is_member(const ledger::HelloReply& reply) const {
   return reply.founding && reply.founding->quorum_id() == identity_.founding().quorum_id();
+}
+
+bool Discovery::is_wrong_node(const io::Endpoint& at, const ledger::HelloReply& reply) const {
+  if (!reply.founding) return false;  // it is starting
+  return !is_member(reply) || std::ranges::any_of(peers_.addresses(), [&](const ledger::NodeAddress& a) {
+    return a.node != reply.node && ledger::same_address(a.endpoint, at);
+  });
 }
 
 const ledger::HelloReply* Discovery::reply_of(BrokerId node, const io::Endpoint& at,

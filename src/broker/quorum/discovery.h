@@ -100,6 +100,7 @@ class Discovery {
 
   const Probe* find(const io::Endpoint& at) const;
   bool is_member(const ledger::HelloReply& reply) const;
+  bool is_wrong_node(const io::Endpoint& at, const ledger::HelloReply& reply) const;
   /// The last reply from `at`, if it came from `node` of this quorum within `age_ms_max`.
   const ledger::HelloReply* reply_of(BrokerId node, const io::Endpoint& at,
                                      int64_t age_ms_max = INT64_MAX) const;

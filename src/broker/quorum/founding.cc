@@ -12,6 +12,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kRoundMs = 250;
+constexpr int64_t kConnectionKeptMs = 5'000;
 
 bool is_own_address(const BrokerConfig& config, const io::Endpoint& at) {
   return config.internal && ledger::same_address(at, {config.internal->host, config.internal->port});
@@ -98,6 +99,10 @@ void QuorumFounding::round() {
   answers_.clear();
   silent_.clear();
   echoes_ = 0;
+  // A connection that an outdated DNS entry has led to the wrong node would stay there.
+  if (++rounds_ % (kConnectionKeptMs / kRoundMs) == 0) {
+    for (const io::Endpoint& at : asked_) peers_.release(at);
+  }
   const Bytes body = ledger::encode(ledger::HelloRequest{config_.node_id, params_.directory});
   for (const io::Endpoint& at : asked_) {
     peers_.ask_address(at, ledger::kHelloApi, body, config_.quorum_request_timeout_ms,

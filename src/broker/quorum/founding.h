@@ -92,7 +92,8 @@ class QuorumFounding {
   std::vector<Answer> answers_;      // of other processes
   std::vector<std::string> silent_;  // each: an address, and why it gave no answer
   size_t echoes_ = 0;                // answers that came from this process
-  std::vector<BrokerId> founders_;   // see HelloReply::founders
+  int64_t rounds_ = 0;
+  std::vector<BrokerId> founders_;  // see HelloReply::founders
   std::string obstacle_;
   io::TimerId timer_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import subprocess
+import time
 
 import pytest
 
@@ -14,6 +15,7 @@ from lib.clients.recorded_clients import clock
 from lib.clients.traffic import Traffic, abort_hanging_transactions
 from lib.clusters.cluster_under_test import Node
 from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, reason, restore, restore_and_accept
+from lib.faults.relay import Relay
 from lib.harness import batch, eventually, free_ports, poll_until
 
 SECTIONS = {}
@@ -693,6 +695,39 @@ def test_moved(site):
     site.up()
     site.has_all("with new addresses")
     site.judge_traffic()
+
+
+def test_a_name_that_has_led_to_the_wrong_node(site):
+    """The relay stands for a name with an outdated DNS entry: open connections stay where they are when it is corrected."""
+    one, two, three = site.nodes.values()
+    with Relay(two.internal) as name:
+        site.voters = site.voters.replace(f":{three.internal}", f":{name.port}")
+        three.own.append(f"advertised.listeners=PLAINTEXT://{three.address},CONTROLLER://127.0.0.1:{name.port}")
+        for node in one, two, three:
+            node.spawn()
+        site.says(one, "have the node.id 1, 2, not 1, 2, 3")
+        name.target_port = three.internal
+        site.up()
+
+        site.down()
+        name.target_port = two.internal
+        site.up(one, two)
+        name.target_port = three.internal
+        site.up(three)
+
+        assert eventually(lambda: three.create("t", 3, 3) in (0, 36), PATIENCE, 0.1)
+        (partition,) = eventually(lambda: [p for p, leader in three.leaders("t").items() if leader == 3], PATIENCE, 0.1)
+        name.cut()
+        name.target_port, earlier = two.internal, len(name.clients)
+        time.sleep(2)  # for the followers to connect again
+        assert len(name.clients) > earlier
+        name.target_port = three.internal
+
+        def has_record(node):
+            return any(b"later" in segment.read_bytes() for segment in (node.directory / f"t-{partition}").glob("*.log"))
+
+        assert three.connect().produce("t", batch([b"later"]), partition=partition, acks=1)[0] == 0
+        eventually(lambda: has_record(one) and has_record(two), 30, 0.2)
 
 
 @section("Another cluster answers")
