@@ -424,11 +424,20 @@ class ClusterRun {
     if (!world_.knobs.faults.accidents) return true;
     pass(kCalmUs);  // processes that were restarted reach each other again
     for (int tries = 0; tries < 10 && !accidents_->in_progress(); ++tries) accidents_->make_one();
-    return await([this] {
+    return await([this, until = world_.scheduler.now_us() + kLivenessUs] {
       if (accidents_->in_progress()) return std::string("a mistake does not end");
       const bool in_doubt = world_.scheduler.now_us() < world_.votes_in_doubt_until_us;
-      return in_doubt ? std::string("the voters still change") : health_problem();
+      return in_doubt ? std::string("the voters still change") : health_problem_until(until);
     });
+  }
+
+  /// For a wait that ends at `until_us`. With one entry in each message, slow followers of the metadata log can stay behind
+  /// the uploads. There is then always a new copy of a topic that they have not heard of, so copies end after half the time.
+  std::string health_problem_until(int64_t until_us) {
+    std::string ill = health_problem();
+    world_.is_metadata_saturated = world_.knobs.metadata.append_bytes == 1 && ill.starts_with("copy") &&
+                                   until_us - world_.scheduler.now_us() < kLivenessUs / 2;
+    return ill;
   }
 
   bool clients_idle() const {
@@ -486,12 +495,7 @@ class ClusterRun {
     until = world_.scheduler.now_us() + kLivenessUs;
     if (!run_until(until,
                    [&] {
-                     ill = health_problem();
-                     // With one entry in each message, slow followers of the metadata log can stay behind the
-                     // uploads. There is then always a new copy of a topic that they have not heard of.
-                     world_.is_metadata_saturated = world_.knobs.metadata.append_bytes == 1 &&
-                                                    ill.starts_with("copy") &&
-                                                    until - world_.scheduler.now_us() < kLivenessUs / 2;
+                     ill = health_problem_until(until);
                      return ill.empty() && group_settled();
                    }) &&
         !failed())
