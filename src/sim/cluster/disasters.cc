@@ -50,7 +50,7 @@ class Disaster {
       restore_snapshots();
     }
     heal();
-    drill_.await([this] { return tier_problem(world_.object_store, nodes_); });
+    drill_.await([this] { return tier_problem(world_.object_store, nodes_, true); });
     if (!drill_.failed()) judge();
   }
 

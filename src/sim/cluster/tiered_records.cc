@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "base/contains.h"
+#include "broker/cluster/cluster_clock.h"
 #include "sim/world/log_files.h"
 #include "tier/block.h"
 #include "tier/manifest.h"
@@ -109,12 +110,19 @@ std::optional<meta::Image> image_of_point(const SimObjectStore& store, const met
   return meta::decode_snapshot(object->second.bytes.view()).value();
 }
 
-std::string tier_problem(const SimObjectStore& store, const std::vector<std::unique_ptr<SimNode>>& nodes) {
+std::string tier_problem(const SimObjectStore& store, const std::vector<std::unique_ptr<SimNode>>& nodes,
+                         bool has_gone_back) {
   const std::shared_ptr<const meta::Image> image = newest_image(nodes);
   const tier::RestorePoints points = tier::finished_points(*image);
   const std::optional<meta::Image> root =
       points.empty() ? *image : image_of_point(store, points.begin()->second);
-  if (!root) return "the oldest restore point is missing";
+  // Older metadata can name a point that had expired. Only the first broker lets it expire again, and only with a trusted clock.
+  const auto suspends_expiry = [&] {
+    const auto first = std::ranges::find_if(nodes, [](const auto& node) { return node->plan().is_broker; });
+    const broker::ClusterClock& clock = *(*first)->broker().environment().cluster_clock;
+    return !clock.trusted(clock.now());
+  };
+  if (!root && !(has_gone_back && suspends_expiry())) return "the oldest restore point is missing";
   std::string problem;
   image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     if (!problem.empty()) return;
@@ -126,7 +134,7 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
       if (problem.empty() && replica != nullptr)
         problem = difference(*node, **replica, *state, records.batches);
     }
-    if (problem.empty()) problem = garbage_in(store, *root, key);
+    if (problem.empty() && root) problem = garbage_in(store, *root, key);
     if (!problem.empty())
       problem =
           fmt::format("the objects of {}-{}: {}", topic != nullptr ? topic->name : key.topic_id.to_string(),

@@ -30,6 +30,8 @@ Offset deleted_end(const partition::Partition& replica, const std::vector<std::u
 std::optional<meta::Image> image_of_point(const SimObjectStore& store, const meta::RestorePoint& point);
 
 /// Empty if each uploaded partition has all its objects and no garbage, and its batches lead to those of every replica. All nodes must run.
-std::string tier_problem(const SimObjectStore& store, const std::vector<std::unique_ptr<SimNode>>& nodes);
+/// `has_gone_back`: a disaster may have restored older metadata.
+std::string tier_problem(const SimObjectStore& store, const std::vector<std::unique_ptr<SimNode>>& nodes,
+                         bool has_gone_back = false);
 
 }  // namespace millrace::sim
