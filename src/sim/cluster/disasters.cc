@@ -35,6 +35,7 @@ class Disaster {
     const auto voting_replicas =
         std::ranges::count_if(replicas_, [this](SimNode* node) { return is_voter(*node); });
     const uint64_t kind = dice_.below(10);
+    bool has_gone_back = false;
     if (kind < 3 && all_.size() > 1) {
       lose_quorum();
     } else if (kind < 5 && replicas_.size() == 3 &&
@@ -48,9 +49,10 @@ class Disaster {
       restore_by_file_copy();
     } else {
       restore_snapshots();
+      has_gone_back = true;
     }
     heal();
-    drill_.await([this] { return tier_problem(world_.object_store, nodes_, true); });
+    drill_.await([this, has_gone_back] { return tier_problem(world_.object_store, nodes_, has_gone_back); });
     if (!drill_.failed()) judge();
   }
 
