@@ -12,6 +12,10 @@ Error wrong_command(std::string why) {
   return Error(ErrorCode::invalid_request, std::move(why));
 }
 
+Error unusable_source(const Error& why) {
+  return wrong_command("The source cannot be used: " + text_of_error(why));
+}
+
 // The name of secrets becomes part of a path.
 bool is_plain_name(std::string_view name) {
   constexpr size_t kPlainNameMax = 100;
@@ -121,9 +125,7 @@ Result<control::ChangeMirror> MirrorCommand::plan_phases(meta::Mirror mirror) co
 }
 
 void MirrorCommand::try_source(const control::ChangeMirror& planned, const Done& done) {
-  const auto fail = [done](const Error& why) {
-    done(wrong_command("The source cannot be used: " + text_of_error(why)));
-  };
+  const auto fail = [done](const Error& why) { done(unusable_source(why)); };
   const auto reached = [this, planned, done, fail](const Result<client::Link>& link) {
     if (!link) return fail(link.error());
     // By name, the records of a recreated topic would arrive without any sign.
@@ -151,14 +153,11 @@ void MirrorCommand::ask_for_mirrors(const control::ChangeMirror& planned, const 
       return action() == MirrorAction::reverse ? done(wrong_command("The source is not a Millrace cluster."))
                                                : submit(planned, done);
     }
-    const auto fail = [&](const Error& why) {
-      done(wrong_command("The source cannot be used: " + text_of_error(why)));
-    };
-    if (!of_source) return fail(of_source.error());
+    if (!of_source) return done(unusable_source(of_source.error()));
     control::ChangeMirror checked = planned;
     if (request_.copies_acls) {
       const auto upstream = of_source->upstream_of_acls(state_.broker.cluster_id());
-      if (!upstream) return fail(upstream.error());
+      if (!upstream) return done(unusable_source(upstream.error()));
       checked.mirror->state->upstream_clusters = *upstream;
     }
     if (action() != MirrorAction::reverse) return submit(checked, done);
