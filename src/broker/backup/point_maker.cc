@@ -41,6 +41,15 @@ Result<meta::Image> image_at_cut(meta::Image image, const ClusterCut& cut) {
   return image;
 }
 
+// A broker with a wrong clock deletes nothing by age, so the next one takes its place.
+bool is_first_with_right_clock(BrokerId self, const meta::Image& image, const ClusterClock& clock) {
+  std::optional<BrokerId> first;
+  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
+    if (!first && !broker->fenced && !clock.is_skewed(id)) first = id;
+  });
+  return first == self;
+}
+
 }  // namespace
 
 int64_t PointMaker::setting(std::string_view key) const {
@@ -67,9 +76,9 @@ void PointMaker::step() {
   const meta::Image& image = c_.views.image();
   const tier::RestorePoints points = tier::finished_points(image);
   note_newest(points);
-  const bool is_first = peers_.is_first_of_live(image);
-  if (is_first && !is_expiring_) expire(points);
-  if (!is_first || !makes_backups(c_.config, image)) return void(failures_ = 0);
+  if (!is_expiring_ && is_first_with_right_clock(c_.config.node_id, image, *c_.env.cluster_clock))
+    expire(points);
+  if (!peers_.is_first_of_live(image) || !makes_backups(c_.config, image)) return void(failures_ = 0);
   const int64_t now_ms = c_.env.clock->now().mono_ms;
   const int64_t interval_ms = setting("backup.interval.ms");
   if (is_making_ || now_ms < retry_at_ms_ || (!points.empty() && age_ms() < interval_ms)) return;

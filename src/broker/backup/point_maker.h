@@ -1,5 +1,5 @@
 // Makes restore points and removes the expired ones. The live broker with the lowest id does that regularly, and any broker on
-// request. Runs on the control loop.
+// request. For the removal, brokers with a wrong clock do not count. Runs on the control loop.
 #pragma once
 
 #include "broker/backup/cut_run.h"

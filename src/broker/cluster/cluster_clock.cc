@@ -96,6 +96,12 @@ void ClusterClock::compare(std::span<const BrokerId> others) {
   compare_with(answers, machine);
 }
 
+bool ClusterClock::is_skewed(BrokerId node) const {
+  const auto found = samples_.find(node);
+  return found != samples_.end() && found->second.machine_offset_ms &&
+         !agree(*found->second.machine_offset_ms, offset_ms_);
+}
+
 void ClusterClock::compare_with(std::span<const Sample> samples, Now machine) {
   settled_ms_ = machine.mono_ms;
   const int64_t own = wall_offset_ms(machine);

@@ -38,6 +38,8 @@ class ClusterClock final : public io::Clock {
   /// Compares the machine's clock with those of `others`, which is empty in a cluster of one node. Call it at
   /// least once a second.
   void compare(std::span<const BrokerId> others);
+  /// Whether a recent answer of `node` shows that its machine's clock disagrees with now().
+  bool is_skewed(BrokerId node) const;
 
   /// Why deletion by age is suspended, as text for the operator. Empty if it is not, and in the first seconds
   /// of waiting for other nodes.

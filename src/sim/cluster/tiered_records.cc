@@ -116,13 +116,13 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
   const tier::RestorePoints points = tier::finished_points(*image);
   const std::optional<meta::Image> root =
       points.empty() ? *image : image_of_point(store, points.begin()->second);
-  // Older metadata can name a point that had expired. Only the first broker lets it expire again, and only with a trusted clock.
-  const auto suspends_expiry = [&] {
-    const auto first = std::ranges::find_if(nodes, [](const auto& node) { return node->plan().is_broker; });
-    const broker::ClusterClock& clock = *(*first)->broker().environment().cluster_clock;
-    return !clock.trusted(clock.now());
+  // Older metadata can name a point that had expired. Only a broker with a trusted clock lets it expire again.
+  const auto may_expire = [](const auto& node) {
+    const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
+    return node->plan().is_broker && clock.trusted(clock.now());
   };
-  if (!root && !(has_gone_back && suspends_expiry())) return "the oldest restore point is missing";
+  if (!root && (!has_gone_back || std::ranges::any_of(nodes, may_expire)))
+    return "the oldest restore point is missing";
   std::string problem;
   image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     if (!problem.empty()) return;

@@ -66,8 +66,11 @@ TEST_CASE("a clock that jumps is distrusted at once, and the time of the cluster
       CHECK(m[1].trusted());
     }
     CHECK_FALSE(m[0].clock.problem().empty());
+    CHECK(m[1].clock.is_skewed(BrokerId(0)));
+    CHECK_FALSE(m[1].clock.is_skewed(BrokerId(2)));
     m[0].skew_ms = 0;
     m.pass(1);
+    CHECK_FALSE(m[1].clock.is_skewed(BrokerId(0)));
     CHECK(m[0].trusted());
     CHECK(m[0].clock.problem().empty());
   }
