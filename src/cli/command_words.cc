@@ -252,7 +252,9 @@ std::string about_unknown_word(const CommandTree& program, const std::vector<std
   for (const std::string& name : similar_names(word, names))
     meant.push_back(fmt::format("\"{} {}\"", prefix, name));
   if (meant.empty()) add_command_paths(program, program.name, word, meant);
-  if (meant.size() > 3) return fmt::format("the subject comes before \"{}\", as in {}", word, meant.front());
+  if (meant.size() > 3 && path.empty())
+    return fmt::format("the subject comes before \"{}\", as in {}", word, meant.front());
+  if (meant.size() > 3) meant.clear();
   return fmt::format(
       "\"{}\" has no command \"{}\"{}", prefix, word,
       meant.empty() ? fmt::format("; it has {}", fmt::join(names, ", ")) : did_you_mean(meant));

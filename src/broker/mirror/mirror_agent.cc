@@ -252,6 +252,10 @@ void MirrorAgent::end_round(const Status& outcome) {
 
 void MirrorAgent::report(MirrorStatus& out) const {
   out.notes = copied_.notes;
+  if (mirror_ && mirror_->copies_acls && !state_.broker.config().authorizer.enabled)
+    out.notes.insert(
+        out.notes.begin(),
+        "this cluster does not enforce the copied ACLs, because authorizer.class.name is not set");
   const auto phase = static_cast<MirrorPhase>(out.phase);
   const bool promotes = phase == MirrorPhase::draining || std::ranges::any_of(phases_, is_promoting);
   // Otherwise the source may have been shut down on purpose.

@@ -61,6 +61,9 @@ Result<control::ChangeMirror> MirrorCommand::plan() const {
     return Error(ErrorCode::resource_not_found, fmt::format("There is no mirror '{}'.", request_.name));
   if (action() == MirrorAction::remove) return control::ChangeMirror{.mirror = {{request_.name}}};
   if (!creates() && action() != MirrorAction::alter) return plan_phases(**known);
+  if (known != nullptr && request_.copies_acls && has_ended((*known)->phase))
+    return wrong_command(
+        fmt::format("The mirror copies nothing any more: it is {}.", name_of((*known)->phase)));
   const meta::Mirror fresh{.topics = ".*", .groups = ".*", .follows_start = !request_.keeps_deleted};
   TRY_ASSIGN(meta::Mirror mirror, with_settings(known == nullptr ? fresh : **known));
   return control::ChangeMirror{.mirror = {{request_.name, std::move(mirror)}}};
@@ -99,13 +102,16 @@ Result<control::ChangeMirror> MirrorCommand::plan_phases(meta::Mirror mirror) co
       return wrong_command(fmt::format(
           "Topic '{}' is {}. {}", name, name_of(topic->phase),
           wanted == resyncing
-              ? "Pause it first."
+              ? "Pause it first with `millrace mirror pause --topics`."
               : "Name it with --topics in `millrace mirror resume` to check it again, in `millrace mirror "
                 "failover` to keep it as it is, or in `millrace mirror resync` to copy it again."));
     if (wanted == resyncing && (!copies_records(mirror.phase) || !mirrored.matches(name)))
-      return wrong_command(fmt::format(
-          "Topic '{}' would not be copied again, because the mirror is paused or no longer includes it.",
-          name));
+      return wrong_command(
+          fmt::format("Topic '{}' would not be copied again, because {}.", name,
+                      !mirrored.matches(name) ? "the mirror's --topics no longer includes it"
+                      : mirror.phase == paused
+                          ? "the whole mirror is paused. Resume it, and pause only this topic with --topics"
+                          : "the mirror has ended"));
     meta::MirroredTopic next = *topic;
     next.phase = wanted;
     next.problem.clear();

@@ -181,15 +181,19 @@ wire::MirrorResponse Mirrors::report(const std::string& name, const std::string&
   return response;
 }
 
-// ACLs and the settings that the comparison does not need are left out, because reading them needs other permissions.
+// ACLs and the topics' settings that the comparison does not need are left out, because reading them needs other permissions.
 wire::MirrorResponse Mirrors::describe() const {
   std::vector<meta::Record> records;
   image().mirrors().for_each([&](const std::string& name, const meta::MirrorRef& mirror) {
     records.emplace_back(
-        meta::MirrorRecord{name, meta::Mirror{.source_cluster = mirror->source_cluster,
+        meta::MirrorRecord{name, meta::Mirror{.bootstrap = mirror->bootstrap,
+                                              .secrets = mirror->secrets,
+                                              .source_cluster = mirror->source_cluster,
                                               .topics = mirror->topics,
                                               .groups = mirror->groups,
                                               .copies_acls = mirror->copies_acls,
+                                              .follows_start = mirror->follows_start,
+                                              .bytes_per_second = mirror->bytes_per_second,
                                               .phase = mirror->phase,
                                               .upstream_clusters = mirror->upstream_clusters}});
     for (const auto& [topic_name, topic] : topics_of(name)) {

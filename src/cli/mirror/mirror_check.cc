@@ -12,6 +12,7 @@
 #include "client/admin/log_dirs.h"
 #include "client/admin/users.h"
 #include "meta/config_view.h"
+#include "security/acls/authorizer.h"
 
 namespace millrace::cli {
 namespace {
@@ -103,7 +104,10 @@ class SourceCheck {
       const std::string value = config.value.value_or("");
       const bool names_class =
           config.name.find(".class") != std::string::npos || config.name.ends_with(".reporters");
-      if (names_class && !value.empty() && !value.starts_with("org.apache.kafka.") &&
+      const bool is_built_in =
+          value.starts_with("org.apache.kafka.") ||
+          (config.name == "authorizer.class.name" && security::parse_authorizer_config(value, "", false));
+      if (names_class && !value.empty() && !is_built_in &&
           config.config_source != static_cast<int8_t>(meta::ConfigSource::default_config))
         add(fmt::format("{}={}", config.name, value), "no", "Millrace runs no Java plug-ins");
     }

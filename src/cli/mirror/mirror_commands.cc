@@ -5,7 +5,7 @@
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
-#include "meta/mirror_state.h"
+#include "meta/records.h"
 
 namespace millrace::cli {
 namespace {
@@ -26,6 +26,7 @@ Status print_mirrors(const wire::MirrorResponse& response, Output output) {
                {"lag_ms", "BEHIND", Column::Unit::ms},
                {"problem", "PROBLEM"}});
   size_t problems = 0;
+  bool has_stopped = false;
   const auto counted_problem = [&](const std::string& text) {
     problems += text.empty() ? 0u : 1u;
     return text.empty() ? Cell() : Cell(text);
@@ -42,6 +43,7 @@ Status print_mirrors(const wire::MirrorResponse& response, Output output) {
     for (const MirroredTopic& topic : mirror.topics) {
       const MirrorLag lag(topic);
       const bool copies = copies_records(phase_in(topic));
+      has_stopped = has_stopped || phase_in(topic) == meta::MirrorPhase::stopped;
       table.add({mirror.name, topic.name, std::string(name_of(phase_in(topic))), std::ssize(topic.partitions),
                  copies && lag.unknown == 0 ? Cell(lag.records) : Cell(), copies ? Cell(lag.ms) : Cell(),
                  counted_problem(copies ? lag.problem : topic.problem)});
@@ -49,8 +51,37 @@ Status print_mirrors(const wire::MirrorResponse& response, Output output) {
     for (const std::string& note : mirror.notes) complain(note);
   }
   TRY(print_table(table, output, "there is no mirror"));
+  if (has_stopped)
+    complain(
+        "a stopped topic keeps its records. `millrace mirror failover` makes it writable as it is. `millrace "
+        "mirror resync` "
+        "copies it again, so first save any records that only this cluster has. Both take the mirror's name "
+        "and --topics");
   return problems == 0 ? Status()
                        : Error(ErrorCode::io_error, "the table shows " + counted(problems, "problem"));
+}
+
+Status print_settings(const wire::MirrorResponse& response, Output output) {
+  Table table({{"mirror", "MIRROR"},
+               {"state", "STATE"},
+               {"source", "SOURCE"},
+               {"secrets", "SECRETS"},
+               {"topics", "TOPICS"},
+               {"groups", "GROUPS"},
+               {"acls", "ACLS"},
+               {"keep_deleted", "KEEP DELETED"},
+               {"throttle", "THROTTLE", Column::Unit::bytes}});
+  TRY_ASSIGN(const std::vector<meta::Record> records, meta::decode_entry(response.state));
+  for (const meta::Record& record : records) {
+    const auto* found = std::get_if<meta::MirrorRecord>(&record);
+    if (found == nullptr || !found->state) continue;
+    const meta::Mirror& mirror = *found->state;
+    table.add({found->name, std::string(name_of(mirror.phase)), mirror.bootstrap,
+               mirror.secrets.empty() ? Cell() : Cell(mirror.secrets), mirror.topics, mirror.groups,
+               mirror.copies_acls, !mirror.follows_start,
+               mirror.bytes_per_second > 0 ? Cell(mirror.bytes_per_second) : Cell()});
+  }
+  return print_table(table, output, "there is no mirror");
 }
 
 Status print_failover(const wire::MirrorResponse& response, Output output) {
@@ -91,25 +122,39 @@ Result<std::string> awaited_by(const MirrorVerb& options, const wire::MirrorResp
   return !mirror.problem.empty() ? mirror.problem : !mirror.notes.empty() ? mirror.notes.back() : awaited;
 }
 
-Result<wire::MirrorResponse> await_writable(Session& session, const MirrorVerb& options, int64_t wait_ms) {
+Result<ExitCode> await_writable(Session& session, const MirrorVerb& options, const CommandContext& context) {
   constexpr int64_t kMirrorLookMs = 200;
-  for (const int64_t deadline_ms = session.mono_ms() + wait_ms;;) {
+  const bool promotes = options.action == MirrorAction::promote;
+  for (const int64_t deadline_ms = session.mono_ms() + context.wait_ms;;) {
     TRY(session.pause(kMirrorLookMs));
-    TRY_ASSIGN(wire::MirrorResponse response,
+    TRY_ASSIGN(const wire::MirrorResponse response,
                client::ask_mirror(session, MirrorAction::status, options.request));
     if (response.mirrors.empty()) return ErrorCode::corrupt;
     TRY_ASSIGN(const std::string awaited, awaited_by(options, response.mirrors[0]));
     progress(awaited);
-    if (awaited.empty()) return response;
-    if (session.mono_ms() > deadline_ms)
-      return Error(ErrorCode::io_error,
-                   "the topics are not writable yet, and the brokers keep trying; " + awaited);
+    if (awaited.empty())
+      return finish(promotes ? print_mirrors(response, context.output)
+                             : print_failover(response, context.output));
+    if (session.mono_ms() <= deadline_ms) continue;
+    complain("the topics are not writable yet, and the brokers keep trying; " + awaited);
+    if (promotes)
+      complain(
+          "`millrace mirror resume` cancels the promotion. If the source is lost, use `millrace mirror "
+          "failover`");
+    return ExitCode::unfinished;
   }
+}
+
+bool names_a_change(const wire::MirrorRequest& request) {
+  return !(request.source + request.secrets + request.topics + request.groups).empty() ||
+         request.bytes_per_second >= 0 || request.copies_acls || request.leaves_out_acls;
 }
 
 }  // namespace
 
-Status execute(const MirrorVerb& options, const CommandContext& context) {
+Result<ExitCode> execute(const MirrorVerb& options, const CommandContext& context) {
+  if (options.action == MirrorAction::alter && !names_a_change(options.request))
+    return Error(ErrorCode::invalid_argument, "specify what to change; --help lists the options");
   if (options.action == MirrorAction::failover)
     TRY(confirm(options.yes, "a failover gives up the records that are not yet copied"));
   if (options.action == MirrorAction::resync)
@@ -120,16 +165,16 @@ Status execute(const MirrorVerb& options, const CommandContext& context) {
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY_ASSIGN(const wire::MirrorResponse response,
              client::ask_mirror(*session, options.action, options.request));
-  if (options.action == MirrorAction::status) return print_mirrors(response, context.output);
+  if (options.action == MirrorAction::status) return finish(print_mirrors(response, context.output));
+  if (options.action == MirrorAction::describe) return finish(print_settings(response, context.output));
   if (options.no_wait ||
       (options.action != MirrorAction::promote && options.action != MirrorAction::failover)) {
-    complain(options.action == MirrorAction::remove ? "done"
-                                                    : "done; `millrace mirror status` shows the state");
-    return {};
+    complain(options.action == MirrorAction::remove  ? "done"
+             : options.action == MirrorAction::alter ? "done; `millrace mirror list` shows the settings"
+                                                     : "done; `millrace mirror status` shows the state");
+    return ExitCode::ok;
   }
-  TRY_ASSIGN(const wire::MirrorResponse ended, await_writable(*session, options, context.wait_ms));
-  return options.action == MirrorAction::promote ? print_mirrors(ended, context.output)
-                                                 : print_failover(ended, context.output);
+  return await_writable(*session, options, context);
 }
 
 }  // namespace millrace::cli

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/context.h"
+#include "cli/exit_codes.h"
 #include "client/admin/mirrors.h"
 
 namespace millrace::cli {
@@ -27,7 +28,7 @@ struct MirrorVerify {
 /// Reads the id of the source cluster. Its errors name the options for the source, and not those for this cluster.
 Result<std::string> source_cluster_id(client::Session& source);
 
-Status execute(const MirrorVerb& options, const CommandContext& context);
+Result<ExitCode> execute(const MirrorVerb& options, const CommandContext& context);
 Status execute(const MirrorCheck& options, const CommandContext& context);
 Status execute(const MirrorVerify& options, const CommandContext& context);
 

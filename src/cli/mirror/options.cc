@@ -36,6 +36,7 @@ void add_mirror_verb(CommandTable& table, CLI::App& family, MirrorAction action,
   const bool waits = action == promote || action == failover;
   CLI::App* c = waits ? table.waiting_command(family, name, what, options)
                       : table.broker_command(family, name, what, options);
+  if (action == describe) return;
   c->add_option("name", request.name, "The name of the mirror")
       ->type_name("MIRROR")
       ->required(action != status);
@@ -85,6 +86,7 @@ void add_mirror(CommandTable& table) {
     add_mirror_verb(table, *mirror, action, name, what);
   };
   add(MirrorAction::create, "create", "Begin to copy topics, their settings and the offsets of groups");
+  add(MirrorAction::describe, "list", "Show the mirrors with their settings");
   add(MirrorAction::status, "status", "Show the state and the lag of mirrored topics");
   add(MirrorAction::alter, "alter",
       "Change the addresses, login, filters, throttle or ACL copying; the rest stays");

@@ -533,6 +533,8 @@ def test_logins_and_acls(folder):
         assert old.create_topic("copied") == 0 == old.produce("copied", batch([b"a"]))[0]
         eventually(lambda: old.find_coordinator("g") == 0)
         assert old.commit_offset("g", "copied", 1) == 0
+        checked = millrace("mirror", "check", "--source", source.servers, "--source-config", folder / "old.properties").stdout
+        assert "user ann" in checked and "plug-ins" not in checked
         mirror("create", "--source", source.servers, "--secrets", "old", "--acls")
         eventually(lambda: ann.fetch("copied", 0)["records"], 30)
         assert_becomes(lambda: new.committed_offset("g", "copied"), (0, 1, ""), "the group's offset")
@@ -580,9 +582,17 @@ def test_acls_that_cannot_be_copied_hold_back_the_promotion_but_not_the_offsets(
         eventually(lambda: old.find_coordinator("g") == 0)
         assert old.commit_offset("g", "t", 1) == 0
         assert_becomes(lambda: target.connect().committed_offset("g", "t")[1], 1, "the group's offset")
-        assert "the ACLs cannot be copied" in mirror.attempt("promote", "--timeout", 8).stderr
-        mirror("alter", "--no-acls")
+        assert "does not enforce the copied ACLs" in mirror.attempt("status").stderr
+        waiting = mirror.attempt("promote", "--timeout", 8)
+        assert waiting.returncode == 7 and "the ACLs cannot be copied" in waiting.stderr
+        assert "specify what to change" in mirror.attempt("alter").stderr
+        mirror("alter", "--no-acls", "--groups", "g", "--throttle", 1000000)
+        assert json.loads(target.tool("mirror", "list", "--json").stdout) == [
+            {"mirror": "m", "state": "promoting", "source": source.servers, "secrets": "old", "topics": ".*", "groups": "g"}
+            | {"acls": False, "keep_deleted": False, "throttle": 1000000}
+        ]
         mirror("promote", "--timeout", 60)
+        assert "copies nothing any more" in mirror.attempt("alter", "--acls").stderr
 
 
 @pytest.mark.mirror

@@ -84,6 +84,7 @@ def test_mistyped_words():
         "topic list --interal": '"millrace topic list" has no option --interal; did you mean --internal?',
         "--bootstrap-sever h topic list": "did you mean --bootstrap-server?",
         "-b h": "-b needs a command",
+        "dev list": '"millrace dev" has no command "list"; it has',
         "list topics": 'the subject comes before "list"',
         "server --confg x": "did you mean --config?",
         "topic create --partitons 3": "did you mean --partitions?",
