@@ -184,8 +184,8 @@ Result<control::ChangeMirror> MirrorCommand::plan_reversal(control::ChangeMirror
   meta::Mirror& mirror = *planned.mirror->state;
   mirror.topics = theirs.topics;
   mirror.groups = theirs.groups;
-  // The source has got all ACLs of this cluster, so one that it lacks now has been revoked.
-  if (mirror.copies_acls && theirs.copies_acls && image().acls().size() <= control::ChangeMirror::kAclsMax)
+  // The source has got all ACLs of this cluster, so one that it lacks now has been revoked. That also holds after a later `alter --acls`.
+  if (theirs.copies_acls && image().acls().size() <= control::ChangeMirror::kAclsMax)
     image().acls().for_each([&](const security::Acl& acl) { mirror.acls.insert(acl); });
   TRY_ASSIGN(mirror, with_settings(mirror));
   TRY_ASSIGN(const group::Regex wanted, group::Regex::compile(mirror.topics));

@@ -504,7 +504,8 @@ def test_doctor_checks_the_files_with_secrets(folder):
 
 
 @pytest.mark.mirror
-def test_logins_and_acls(folder):
+@pytest.mark.parametrize("at_once", [True, False])
+def test_logins_and_acls(folder, at_once):
     def names(c):
         return sorted(found(ask(c, "DescribeAcls", 3, **users.ALL_ACLS), "ResourceName"))
 
@@ -557,7 +558,9 @@ def test_logins_and_acls(folder):
         mirror("failover", "--timeout", 60)
         ask(new, "DeleteAcls", 3, Filters=[users.ALL_ACLS])
         ask(new, "CreateAcls", 3, Creations=may_describe)
-        back("reverse", *way_back, "--yes")
+        back("reverse", *way_back[:-1], *["--acls"] * at_once, "--yes")
+        if not at_once:
+            back("alter", "--acls")
         assert_becomes(lambda: names(old), ["kafka-cluster"], "the ACLs on the way back")
         back.await_problem("copied", "following", "does not let the mirror's user see it")
 
@@ -565,9 +568,10 @@ def test_logins_and_acls(folder):
 @pytest.mark.mirror
 def test_acls_that_cannot_be_copied_hold_back_the_promotion_but_not_the_offsets(folder):
     secured = [*users.secured(folder, "admin=admin-password\nann=ann-password\n"), f"mirror.secrets.dir={folder}"]
+    secured += ["sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN", "sasl.plain.allow.cleartext=true"]
     with Side(folder, "source", *secured) as source, Side(folder, "target", f"mirror.secrets.dir={folder}") as target:
         old = users.session(source.start(), "admin")
-        login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanisms=SCRAM-SHA-256\nsasl.username=ann\nsasl.password=ann-password"
+        login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanisms=PLAIN\nsasl.username=ann\nsasl.password=ann-password"
         (folder / "old.properties").write_text(f"bootstrap.servers={source.servers}\n{login}")
         cluster = rights.Need(rights.CLUSTER, "kafka-cluster", rights.DESCRIBE)
         others = [rights.Need(rights.TOPIC, "t", right) for right in (rights.READ, rights.DESCRIBE_CONFIGS)]
