@@ -317,6 +317,11 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
     request.responder.close_connection();
     return;
   }
+  // Other nodes send their requests without waiting for the answer to ApiVersions.
+  if (context->is_misrouted && api->key != wire::ApiKey::api_versions) {
+    complain(api->name, "is meant for another broker, whose address leads here");
+    return request.responder.close_connection();
+  }
   // A connection that has an authorizer has passed this check before. ApiVersions may precede the login.
   if (state.checks_acls && !context->authorizer && api->key != wire::ApiKey::api_versions &&
       is_barred(broker_.config(), *context)) {

@@ -7,6 +7,7 @@
 #include "broker/cluster/controller_channel.h"
 #include "broker/cluster/safe_stop.h"
 #include "broker/forwarding.h"
+#include "broker/quorum/peers.h"
 #include "broker/quorum/quorum.h"
 #include "broker/request/authorization.h"
 #include "broker/tiering/tiering.h"
@@ -57,6 +58,8 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     return refuse("its principal is not in super.users");
   }
   if (request.header.request_api_version != 0) return refuse("unknown version of the internal protocol");
+  if (is_for_another(request.header.client_id.value_or(""), broker_.config().node_id, broker_.quorum().id()))
+    return refuse("it is meant for another node or cluster, whose address leads here");
   if (api == ledger::kRaftApi) {
     Result<raft::Message> message = ledger::decode_raft_message(request.body, broker_.quorum().id());
     if (!message.ok()) return refuse(message.error().message);

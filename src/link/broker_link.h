@@ -66,7 +66,7 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     /// which the other node recognizes it; all others send ApiVersions before they log in.
     bool private_apis = false;
     /// A connection that has reached another broker, for example through an outdated DNS entry, is closed (KIP-1242). Requests do
-    /// not wait for that check. Only without `negotiation` and `private_apis`.
+    /// not wait for that check, because the other broker serves none after it. Only without `negotiation` and `private_apis`.
     std::optional<Addressee> addressee{};
   };
 

@@ -81,9 +81,12 @@ void ClientConnection::release_requests() {
 }
 
 void ClientConnection::send_bytes(wire::ApiKey api, int16_t version, ByteView body, int64_t timeout_ms,
-                                  std::function<void(Result<MutableByteView>)> done) {
+                                  std::function<void(Result<MutableByteView>)> done,
+                                  std::string_view id_suffix) {
+  wire::RequestHeader extended = header(api, version);
+  extended.client_id = client_id_ + std::string(id_suffix);
   wire::Writer writer;
-  wire::encode_request_header(writer, header(api, version));
+  wire::encode_request_header(writer, extended);
   writer.write_raw(body);
   send_frame(api, version, writer.take_framed(), timeout_ms, std::move(done));
 }

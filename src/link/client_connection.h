@@ -45,9 +45,9 @@ class ClientConnection final : public io::StreamHandler,
                });
   }
   /// Sends a private request with the encoded `body` (protobuf, on the internal listener). `done` gets the
-  /// encoded body of the response, which is valid during the callback only.
+  /// encoded body of the response, which is valid during the callback only. `id_suffix` extends the client id of this request.
   void send_bytes(wire::ApiKey api, int16_t version, ByteView body, int64_t timeout_ms,
-                  std::function<void(Result<MutableByteView>)> done);
+                  std::function<void(Result<MutableByteView>)> done, std::string_view id_suffix = {});
   /// Like send_bytes(), for a request that gets no response.
   void send_bytes_only(wire::ApiKey api, int16_t version, ByteView body);
   /// Sends a request that gets no response (Produce with acks=0).

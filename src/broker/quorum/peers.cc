@@ -20,11 +20,23 @@ constexpr size_t kUnsentBytesMax = size_t{32} << 20;
 constexpr size_t kEarlyMax = 16;
 constexpr size_t kWaitingMax = 1'000;  // requests that wait for a connection
 
+constexpr std::string_view kAddresseeMark = " to node-";
+
+// A node that has taken over the address of a lost one closes the connections that are meant for that one. So the two must not share one.
 std::string peer_key(BrokerId node, const io::Endpoint& at) {
-  return (node == kNoBroker ? "?" : "") + to_string(at);
+  return fmt::format("{}@{}", node.v, to_string(at));
+}
+
+std::string addressee_text(BrokerId node, const Uuid& quorum) {
+  return fmt::format("{}{} of {}", kAddresseeMark, node.v, quorum.to_string());
 }
 
 }  // namespace
+
+bool is_for_another(std::string_view client_id, BrokerId node, const Uuid& quorum) {
+  const size_t mark = client_id.find(kAddresseeMark);
+  return mark != std::string_view::npos && client_id.substr(mark) != addressee_text(node, quorum);
+}
 
 struct Peers::Peer {
   struct Question {
@@ -49,8 +61,7 @@ Peers::~Peers() {
 void Peers::set_address(BrokerId node, const io::Endpoint& at) {
   if (node == self_) return;
   const io::Endpoint old = std::exchange(addresses_[node], at);
-  if (const auto known = peers_.find(to_string(at)); known != peers_.end()) known->second->node = node;
-  if (!ledger::same_address(old, at)) close_peer(to_string(old));
+  if (!ledger::same_address(old, at)) close_peer(peer_key(node, old));
 }
 
 const io::Endpoint* Peers::address_of(BrokerId node) const {
@@ -59,7 +70,7 @@ const io::Endpoint* Peers::address_of(BrokerId node) const {
 }
 
 void Peers::forget(BrokerId node) {
-  if (const auto old = addresses_.extract(node)) close_peer(to_string(old.mapped()));
+  if (const auto old = addresses_.extract(node)) close_peer(peer_key(node, old.mapped()));
 }
 
 void Peers::release(const io::Endpoint& at) {
@@ -85,6 +96,7 @@ const std::shared_ptr<Peers::Peer>& Peers::peer_at(BrokerId node, const io::Endp
   std::shared_ptr<Peer>& peer = peers_[peer_key(node, at)];
   if (!peer) {
     peer = std::make_shared<Peer>();
+    peer->node = node;
     link::BrokerLink::Options o;
     o.client_id = fmt::format("node-{}", self_.v);
     o.connect_timeout_ms = env_.connect_timeout_ms;
@@ -101,7 +113,6 @@ const std::shared_ptr<Peers::Peer>& Peers::peer_at(BrokerId node, const io::Endp
       if (of->node != kNoBroker && news_) news_(of->node, news);
     });
   }
-  if (node != kNoBroker) peer->node = node;
   return peer;
 }
 
@@ -145,10 +156,7 @@ void Peers::ask_address(const io::Endpoint& at, wire::ApiKey api, Bytes body, in
 
 void Peers::ask_peer(const std::shared_ptr<Peer>& peer, wire::ApiKey api, Bytes body, int64_t timeout_ms,
                      Answer done) {
-  if (peer->link->ready()) {
-    peer->link->connection()->send_bytes(api, 0, body, timeout_ms, std::move(done));
-    return;
-  }
+  if (peer->link->ready()) return transmit(*peer, api, body, timeout_ms, std::move(done));
   if (peer->waiting.size() >= kWaitingMax || !peer->link->may_connect()) {
     // Answered later, not within this call: a caller that asks again at once must not spin.
     env_.loop->post([done = std::move(done), to = peer->link->name()] {
@@ -160,9 +168,17 @@ void Peers::ask_peer(const std::shared_ptr<Peer>& peer, wire::ApiKey api, Bytes 
   peer->waiting.push_back({api, std::move(body), env_.clock->now().mono_ms + timeout_ms, std::move(done)});
 }
 
+// The answer to a request to join tells the operator which cluster was reached.
+void Peers::transmit(const Peer& peer, wire::ApiKey api, ByteView body, int64_t timeout_ms,
+                     Answer done) const {
+  const bool is_for_anyone = peer.node == kNoBroker || api == ledger::kJoinApi;
+  peer.link->connection()->send_bytes(api, 0, body, timeout_ms, std::move(done),
+                                      is_for_anyone ? "" : addressee_text(peer.node, quorum_));
+}
+
 size_t Peers::unsent_bytes(BrokerId node) const {
   const auto at = addresses_.find(node);
-  const auto found = at == addresses_.end() ? peers_.end() : peers_.find(to_string(at->second));
+  const auto found = at == addresses_.end() ? peers_.end() : peers_.find(peer_key(node, at->second));
   if (found == peers_.end()) return 0;
   const Peer& peer = *found->second;
   size_t bytes = peer.link->ready() ? peer.link->connection()->unsent_bytes() : 0;
@@ -196,7 +212,7 @@ void Peers::flush(Peer& peer, const Status& connected) {
       q.done(Error(ErrorCode::timed_out, "no connection in time"));
       continue;
     }
-    peer.link->connection()->send_bytes(q.api, 0, q.body, q.deadline_ms - now_ms, std::move(q.done));
+    transmit(peer, q.api, q.body, q.deadline_ms - now_ms, std::move(q.done));
   }
 }
 

@@ -20,6 +20,10 @@
 
 namespace millrace::broker {
 
+/// Whether the client id of a private request names an addressee, and that is not `node` of `quorum`. The addressee is in the header so
+/// that one check covers all APIs, and earlier releases ignore it.
+bool is_for_another(std::string_view client_id, BrokerId node, const Uuid& quorum);
+
 class Peers {
  public:
   struct Environment {
@@ -50,12 +54,13 @@ class Peers {
   /// Closes the connection that ask_address() uses for `at`.
   void release(const io::Endpoint& at);
 
-  /// Sets the quorum id that all Raft messages carry from now on.
+  /// Sets the quorum id that all Raft messages and requests carry from now on.
   void set_quorum(const Uuid& id) { quorum_ = id; }
   /// Sends the messages that can be sent now; the others are dropped, as Raft allows.
   void send(const std::vector<raft::Message>& messages);
   /// Sends one request of a private API. `done` is called once: with the body of the response (a view that is
-  /// valid during the call), or with closed (refused or lost), timed_out or not_found (no address known).
+  /// valid during the call), or with closed (refused or lost), timed_out or not_found (no address known). Any other process that
+  /// the address leads to closes the connection; only a request to join gets an answer from it.
   void ask(BrokerId node, wire::ApiKey api, Bytes body, int64_t timeout_ms, Answer done);
   /// Like ask(), for an address whose node id is not known. It has a connection of its own, without a pause
   /// after a failure: a timeout ends a connection, and responses wait for those before them.
@@ -75,6 +80,7 @@ class Peers {
   void close_peer(const std::string& key);
   void ask_peer(const std::shared_ptr<Peer>& peer, wire::ApiKey api, Bytes body, int64_t timeout_ms,
                 Answer done);
+  void transmit(const Peer& peer, wire::ApiKey api, ByteView body, int64_t timeout_ms, Answer done) const;
   void await_connection(const std::shared_ptr<Peer>& peer);
   void flush(Peer& peer, const Status& connected);
 
@@ -82,7 +88,7 @@ class Peers {
   const BrokerId self_;
   Uuid quorum_;
   std::map<BrokerId, io::Endpoint> addresses_;
-  std::map<std::string, std::shared_ptr<Peer>> peers_;  // by address
+  std::map<std::string, std::shared_ptr<Peer>> peers_;  // by node and address
   std::function<void(BrokerId, link::PeerNews)> news_;
   bool closed_ = false;
 };

@@ -1,6 +1,7 @@
 """The accidents of docs/operating/recovery.md with real processes: one function for each section of that page, each on a cluster of its
 own."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -17,6 +18,7 @@ from lib.clusters.cluster_under_test import Node
 from lib.clusters.site import PATIENCE, Site, back_up, back_up_stopped, internal, offline, reason, restore, restore_and_accept
 from lib.faults.relay import Relay
 from lib.harness import batch, eventually, free_ports, poll_until
+from lib.protocol.messages import ask
 
 SECTIONS = {}
 
@@ -728,6 +730,38 @@ def test_a_name_that_has_led_to_the_wrong_node(site):
 
         assert three.connect().produce("t", batch([b"later"]), partition=partition, acks=1)[0] == 0
         eventually(lambda: has_record(one) and has_record(two), 30, 0.2)
+
+
+def test_requests_for_the_controller_do_not_run_in_another_cluster(site):
+    """The address of the leader is reused while its followers still believe in it."""
+    with contextlib.ExitStack() as relays:
+        names = {number: relays.enter_context(Relay(node.internal)) for number, node in site.nodes.items()}
+        for number, node in site.nodes.items():
+            site.voters = site.voters.replace(f":{node.internal}", f":{names[number].port}")
+            node.own.append(f"advertised.listeners=PLAINTEXT://{node.address},CONTROLLER://127.0.0.1:{names[number].port}")
+            node.own.append("controller.quorum.fetch.timeout.ms=5000")
+        site.up()
+        site.write()
+        leader, follower, _ = site.roles()
+        stranger = site.extra(leader.number, "stranger", settings=["controller.quorum.voters="])
+        site.up(stranger)
+        assert stranger.create("t", 1, 1) == 0
+        names[leader.number].cut()
+        names[leader.number].target_port = stranger.internal
+        ask(follower.connect(60), "DeleteTopics", 5, TopicNames=["t"], TimeoutMs=30_000)
+        assert stranger.create("t", 1, 1) == 36, "the other cluster keeps its topic"
+
+
+def test_a_new_node_at_the_address_of_a_lost_voter(site):
+    site.up()
+    site.write()
+    lost = site.nodes.pop(3)
+    site.down(lost)
+    heir = site.nodes[4] = site.extra(4, "heir", "broker", [f"controller.quorum.voters={site.voters.rpartition(',')[0]}"])
+    heir.internal = lost.internal
+    site.up(heir)
+    site.write("later")
+    site.in_sync("later")
 
 
 @section("Another cluster answers")

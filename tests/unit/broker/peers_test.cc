@@ -128,6 +128,19 @@ TEST_CASE("a request to an address does not use the connection to the node there
   CHECK_FALSE(r.peers.knows(BrokerId(1)));
 }
 
+TEST_CASE("two nodes with one address do not share a connection", "[peers]") {
+  PeersRig r;
+  for (const BrokerId node : {BrokerId(2), BrokerId(3)}) r.peers.set_address(node, r.at(7000));
+  const std::optional<ErrorCode>& of_lost = r.ask(BrokerId(2));
+  const auto refusing = r.accept();
+  const std::optional<ErrorCode>& of_heir = r.ask(BrokerId(3));
+  const auto serving = r.accept();
+  r.loop.in_tick([&] { refusing->hang_up(); });
+  r.loop.settle();
+  CHECK(of_lost == ErrorCode::closed);
+  CHECK_FALSE(of_heir);
+}
+
 TEST_CASE("a node that has moved is not gone", "[peers]") {
   PeersRig r;
   r.peers.set_address(BrokerId(2), r.at(7000));
