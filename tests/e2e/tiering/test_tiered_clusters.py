@@ -20,7 +20,7 @@ from lib.platform.sql_client import Sql, SqlError
 from lib.protocol.messages import ask
 from lib.services import Service
 from lib.targets.object_stores import Garage, MinIO, SeaweedFS
-from lib.tiering import EARLIEST_LOCAL, LATEST, TIERED, await_local_start, in_bucket, in_folder, offset, read, write
+from lib.tiering import EARLIEST_LOCAL, LATEST, ON_REQUEST, TIERED, await_local_start, in_bucket, in_folder, offset, read, write
 
 pytestmark = [pytest.mark.tiering, pytest.mark.timeout(400)]
 
@@ -246,3 +246,11 @@ def test_a_destroyed_cluster_is_restored_and_its_pipeline_continues(folder, serv
                 assert_becomes(counted, dict(counts), "the counts", 120)
         finally:
             new.stop()
+
+
+def test_the_backup_command_passes_over_a_broker_that_was_just_lost(folder):
+    with tiered_cluster(folder, [*in_folder(folder / "store"), ON_REQUEST]) as cluster:
+        eventually(lambda: cluster.tool("backup", "now")[0] == 0, 60, 0.5)
+        cluster.nodes[1].kill()
+        done = subprocess.run([BINARY, "backup", "list", "-b", cluster.nodes[2].address], capture_output=True, text=True)
+        assert done.returncode == 0, done.stderr
