@@ -179,7 +179,7 @@ void Broker::build_replication() {
   e.clock = env_.clock;
   e.trace = env_.trace.named("replication");
   e.self = config_.node_id;
-  e.cluster_id = [this] { return cluster_id(); };
+  e.quorum = [this] { return quorum_->id(); };
   e.address = [this](BrokerId broker) -> std::optional<io::Endpoint> {
     if (!config_.internal) return std::nullopt;
     const meta::Endpoint* at = endpoint_of(views_->image(), broker, config_.internal->name);
@@ -316,6 +316,7 @@ void Broker::discover(std::function<void()> then) {
 void Broker::on_leader(BrokerId leader) {
   auto view = std::make_shared<View>(views_->newest());
   view->controller = leader;
+  view->quorum = quorum_->id();
   safe_stop_->on_leader();
   leader_changed_ms_ = env_.clock->now().mono_ms;
   views_->publish(std::move(view));

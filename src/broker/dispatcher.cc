@@ -12,6 +12,7 @@
 #include "broker/request/throttling.h"
 #include "broker/shares/share_sessions.h"
 #include "broker/unserved.h"
+#include "link/addressee.h"
 #include "wire/messages/add_offsets_to_txn.h"
 #include "wire/messages/add_partitions_to_txn.h"
 #include "wire/messages/add_raft_voter.h"
@@ -317,9 +318,12 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
     request.responder.close_connection();
     return;
   }
-  // Other nodes send their requests without waiting for the answer to ApiVersions.
-  if (context->is_misrouted && api->key != wire::ApiKey::api_versions) {
-    complain(api->name, "is meant for another broker, whose address leads here");
+  if (api->key == wire::ApiKey::api_versions &&
+      link::Addressee{broker_.config().node_id, state.view->quorum}.differs_from(
+          request.header.client_id.value_or("")))
+    context->is_misrouted = true;
+  if (context->is_misrouted) {
+    complain(api->name, "is meant for another node or cluster, whose address leads here");
     return request.responder.close_connection();
   }
   // A connection that has an authorizer has passed this check before. ApiVersions may precede the login.

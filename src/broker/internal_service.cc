@@ -7,12 +7,12 @@
 #include "broker/cluster/controller_channel.h"
 #include "broker/cluster/safe_stop.h"
 #include "broker/forwarding.h"
-#include "broker/quorum/peers.h"
 #include "broker/quorum/quorum.h"
 #include "broker/request/authorization.h"
 #include "broker/tiering/tiering.h"
 #include "ledger/quorum_messages.h"
 #include "ledger/raft_codec.h"
+#include "link/addressee.h"
 #include "wire/headers.h"
 #include "wire/writer.h"
 
@@ -32,7 +32,7 @@ void answer(link::Responder& responder, const wire::RequestHeader& header, const
 bool begins_private(ByteView first_bytes) {
   if (first_bytes.size() < kFirstBytes) return false;
   const auto api = static_cast<wire::ApiKey>(load_be<int16_t>(&first_bytes[4]));
-  // See link::BrokerLink::Options::private_apis.
+  // See link::BrokerLink::Options::addressee.
   return wire::is_private_api(api) || api == wire::ApiKey::sasl_handshake;
 }
 
@@ -58,7 +58,8 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     return refuse("its principal is not in super.users");
   }
   if (request.header.request_api_version != 0) return refuse("unknown version of the internal protocol");
-  if (is_for_another(request.header.client_id.value_or(""), broker_.config().node_id, broker_.quorum().id()))
+  if (link::Addressee{broker_.config().node_id, broker_.quorum().id()}.differs_from(
+          request.header.client_id.value_or("")))
     return refuse("it is meant for another node or cluster, whose address leads here");
   if (api == ledger::kRaftApi) {
     Result<raft::Message> message = ledger::decode_raft_message(request.body, broker_.quorum().id());

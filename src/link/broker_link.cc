@@ -51,30 +51,11 @@ void BrokerLink::connected(Result<std::unique_ptr<io::Stream>> stream) {
   connection_ = ClientConnection::create(loop_, std::move(stream).value(), options_.client_id,
                                          options_.frame_bytes_max);
   if (options_.negotiation) return negotiate(kFirstApiVersionsVersion);
-  if (options_.addressee) {
-    check_addressee();
-  } else if (options_.login && !options_.private_apis) {
-    connection_->send_bytes(wire::ApiKey::api_versions, 0, {}, kLoginRequestTimeoutMs,
-                            [](Result<MutableByteView>) {});
-  }
+  if (options_.addressee)
+    connection_->send_bytes(
+        wire::ApiKey::api_versions, 0, {}, kLoginRequestTimeoutMs, [](Result<MutableByteView>) {},
+        options_.addressee->id_suffix());
   log_in();
-}
-
-// An earlier release answers with unsupported_version, which does not end the connection.
-void BrokerLink::check_addressee() {
-  constexpr int16_t kFirstVersionWithNodeId = 5;
-  wire::ApiVersionsRequest request;
-  request.client_software_name = "millrace";
-  request.client_software_version = "node";
-  request.cluster_id = options_.addressee->cluster_id;
-  request.node_id = options_.addressee->node_id;
-  const auto answered = [weak = std::weak_ptr(connection_),
-                         address = name()](const Result<wire::ApiVersionsResponse>& response) {
-    const auto connection = weak.lock();
-    if (connection && response && error_from_wire(response->error_code) == ErrorCode::rebootstrap_required)
-      connection->fail(Error(ErrorCode::closed, "another broker answers at " + address));
-  };
-  connection_->send(kFirstVersionWithNodeId, request, kLoginRequestTimeoutMs, answered);
 }
 
 void BrokerLink::negotiate(int16_t version) {

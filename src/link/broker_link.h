@@ -15,6 +15,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/network.h"
+#include "link/addressee.h"
 #include "link/api_ranges.h"
 #include "link/client_connection.h"
 
@@ -41,10 +42,6 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     /// attempt. This costs a Metadata request, because few brokers can compare the id in ApiVersions (KIP-1242).
     std::function<Status(const std::string& cluster_id)> check_cluster{};
   };
-  struct Addressee {
-    std::string cluster_id;
-    int32_t node_id = -1;
-  };
   struct Options {
     std::string client_id;
     int64_t connect_timeout_ms = 5'000;
@@ -62,11 +59,9 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     std::optional<Negotiation> negotiation{};
     /// Logs in by SASL before the link is ready. Null: no login.
     std::shared_ptr<const security::ClientLogin> login{};
-    /// The connection is for the private APIs of nodes. Only such a connection begins with SaslHandshake, by
-    /// which the other node recognizes it; all others send ApiVersions before they log in.
-    bool private_apis = false;
-    /// A connection that has reached another broker, for example through an outdated DNS entry, is closed (KIP-1242). Requests do
-    /// not wait for that check, because the other broker serves none after it. Only without `negotiation` and `private_apis`.
+    /// Each connection begins with an ApiVersions request that names it. Later requests need not wait, because any other broker serves
+    /// none of them. A connection with neither this nor `negotiation` is for the private APIs of nodes: only such a one begins with
+    /// SaslHandshake, by which the other node recognizes it.
     std::optional<Addressee> addressee{};
   };
 
@@ -102,7 +97,6 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
   void connect();
   void connected(Result<std::unique_ptr<io::Stream>> stream);
   void negotiate(int16_t version);
-  void check_addressee();
   void log_in();
   void identify_cluster();
   void finish(const Status& outcome, bool refused = false);

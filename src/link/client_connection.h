@@ -62,8 +62,6 @@ class ClientConnection final : public io::StreamHandler,
   bool open() const { return !closed_; }
   /// Closes the connection; unanswered requests fail with `closed`.
   void close();
-  /// The same, but they fail with `why`.
-  void fail(const Error& why);
   /// `f` is called once when the connection is lost or closed.
   void on_lost(std::function<void()> f) { lost_ = std::move(f); }
   size_t outstanding() const { return waiting_.size() + held_waiting_.size(); }
@@ -93,6 +91,7 @@ class ClientConnection final : public io::StreamHandler,
   void hold_requests() { holding_ = true; }
   void release_requests();
   void cancel_timers();
+  void fail(const Error& why);
 
   io::Loop& loop_;
   std::unique_ptr<io::Stream> stream_;

@@ -36,7 +36,7 @@ struct ConnectionContext {
   // From ApiVersions v3+ (KIP-511). Empty before that request, and always with older clients.
   std::string software_name;
   std::string software_version;
-  /// The last ApiVersions request has named another broker or cluster (KIP-1242), so no other request is served.
+  /// ApiVersions has named another addressee (addressee.h). The requests that were sent behind it are not served.
   bool is_misrouted = false;
   /// True once the client has sent a Metadata request that names topics. The broker may briefly delay later
   /// Metadata requests to wait for a metadata change.

@@ -28,7 +28,7 @@ class Replication {
     const io::Clock* clock = nullptr;
     Trace trace;
     BrokerId self = kNoBroker;
-    std::function<std::string()> cluster_id;
+    std::function<Uuid()> quorum;                              // the id of the metadata quorum
     std::shared_ptr<partition::ReplicationThrottle> throttle;  // follower.replication.throttled.rate
     /// The address of a broker's internal listener, if it is known.
     std::function<std::optional<io::Endpoint>(BrokerId)> address;

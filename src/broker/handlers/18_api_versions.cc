@@ -72,9 +72,7 @@ wire::ApiVersionsResponse unsupported_api_versions() {
 void handle(Call call, wire::ApiVersionsRequest& request) {
   wire::ApiVersionsResponse r;
   if (call.version() >= 3) {
-    const ErrorCode checked = check_client(request, call.broker());
-    call.connection().is_misrouted = checked == ErrorCode::rebootstrap_required;
-    r.error_code = static_cast<int16_t>(checked);
+    r.error_code = static_cast<int16_t>(check_client(request, call.broker()));
     if (r.error_code != 0) return call.reply(r);
     call.connection().software_name = bounded_text(request.client_software_name);
     call.connection().software_version = bounded_text(request.client_software_version);

@@ -20,23 +20,12 @@ constexpr size_t kUnsentBytesMax = size_t{32} << 20;
 constexpr size_t kEarlyMax = 16;
 constexpr size_t kWaitingMax = 1'000;  // requests that wait for a connection
 
-constexpr std::string_view kAddresseeMark = " to node-";
-
 // A node that has taken over the address of a lost one closes the connections that are meant for that one. So the two must not share one.
 std::string peer_key(BrokerId node, const io::Endpoint& at) {
   return fmt::format("{}@{}", node.v, to_string(at));
 }
 
-std::string addressee_text(BrokerId node, const Uuid& quorum) {
-  return fmt::format("{}{} of {}", kAddresseeMark, node.v, quorum.to_string());
-}
-
 }  // namespace
-
-bool is_for_another(std::string_view client_id, BrokerId node, const Uuid& quorum) {
-  const size_t mark = client_id.find(kAddresseeMark);
-  return mark != std::string_view::npos && client_id.substr(mark) != addressee_text(node, quorum);
-}
 
 struct Peers::Peer {
   struct Question {
@@ -107,7 +96,6 @@ const std::shared_ptr<Peers::Peer>& Peers::peer_at(BrokerId node, const io::Endp
       o.reconnects = true;
     }
     o.login = env_.login;
-    o.private_apis = true;
     peer->link = std::make_shared<link::BrokerLink>(*env_.loop, *env_.network, *env_.clock, at, std::move(o));
     peer->link->on_news([this, of = peer.get()](link::PeerNews news) {
       if (of->node != kNoBroker && news_) news_(of->node, news);
@@ -173,7 +161,7 @@ void Peers::transmit(const Peer& peer, wire::ApiKey api, ByteView body, int64_t 
                      Answer done) const {
   const bool is_for_anyone = peer.node == kNoBroker || api == ledger::kJoinApi;
   peer.link->connection()->send_bytes(api, 0, body, timeout_ms, std::move(done),
-                                      is_for_anyone ? "" : addressee_text(peer.node, quorum_));
+                                      is_for_anyone ? "" : link::Addressee{peer.node, quorum_}.id_suffix());
 }
 
 size_t Peers::unsent_bytes(BrokerId node) const {

@@ -20,10 +20,6 @@
 
 namespace millrace::broker {
 
-/// Whether the client id of a private request names an addressee, and that is not `node` of `quorum`. The addressee is in the header so
-/// that one check covers all APIs, and earlier releases ignore it.
-bool is_for_another(std::string_view client_id, BrokerId node, const Uuid& quorum);
-
 class Peers {
  public:
   struct Environment {

@@ -10,6 +10,7 @@ import subprocess
 import time
 
 import pytest
+from confluent_kafka import Producer
 
 from lib import harness
 from lib.clients.recorded_clients import clock
@@ -732,8 +733,9 @@ def test_a_name_that_has_led_to_the_wrong_node(site):
         eventually(lambda: has_record(one) and has_record(two), 30, 0.2)
 
 
-def test_requests_for_the_controller_do_not_run_in_another_cluster(site):
-    """The address of the leader is reused while its followers still believe in it."""
+@pytest.fixture
+def names(site):
+    """For each node number, a relay that stands for the DNS name of its internal listener. The site is up."""
     with contextlib.ExitStack() as relays:
         names = {number: relays.enter_context(Relay(node.internal)) for number, node in site.nodes.items()}
         for number, node in site.nodes.items():
@@ -742,14 +744,50 @@ def test_requests_for_the_controller_do_not_run_in_another_cluster(site):
             node.own.append("controller.quorum.fetch.timeout.ms=5000")
         site.up()
         site.write()
-        leader, follower, _ = site.roles()
-        stranger = site.extra(leader.number, "stranger", settings=["controller.quorum.voters="])
-        site.up(stranger)
-        assert stranger.create("t", 1, 1) == 0
-        names[leader.number].cut()
-        names[leader.number].target_port = stranger.internal
-        ask(follower.connect(60), "DeleteTopics", 5, TopicNames=["t"], TimeoutMs=30_000)
-        assert stranger.create("t", 1, 1) == 36, "the other cluster keeps its topic"
+        yield names
+
+
+def start_twin(site, node):
+    """A cluster of one node with the same cluster id and node id."""
+    twin = site.extra(node.number, "twin", settings=["controller.quorum.voters=", f"cluster.id={node.metadata()['cluster']}"])
+    site.up(twin)
+    return twin
+
+
+def test_requests_for_the_controller_do_not_run_in_another_cluster(site, names):
+    """The address of the leader is reused while its followers still believe in it."""
+    leader, follower, _ = site.roles()
+    twin = start_twin(site, leader)
+    assert twin.create("t", 1, 1) == 0
+    names[leader.number].cut()
+    names[leader.number].target_port = twin.internal
+    ask(follower.connect(60), "DeleteTopics", 5, TopicNames=["t"], TimeoutMs=30_000)
+    assert twin.create("t", 1, 1) == 36, "the other cluster keeps its topic"
+
+
+def test_transaction_markers_do_not_reach_another_cluster(site, names):
+    one = site.nodes[1]
+    producer = Producer({"bootstrap.servers": one.address, "transactional.id": "x"})
+    producer.init_transactions(PATIENCE)
+    assert one.create("u", 3, 3) == 0
+    coordinator = one.leaders("__transaction_state")[0]
+    partition, number = eventually(lambda: [(p, n) for p, n in one.leaders("u").items() if n not in (-1, coordinator)])[0]
+    twin = start_twin(site, site.nodes[number])
+    assert twin.create("u", 3, 1) == 0
+    producer.begin_transaction()
+    producer.produce("u", b"committed", partition=partition)
+    assert producer.flush(PATIENCE) == 0
+    names[number].cut()
+    names[number].target_port = twin.internal
+    producer.commit_transaction(PATIENCE)
+
+    def end_in(node):
+        return node.connect().fetch("u", 0, partition=partition)["high"]
+
+    eventually(lambda: "WriteTxnMarkers" in twin.log() or end_in(twin) > 0, PATIENCE, 0.1)
+    assert end_in(twin) == 0, "the other cluster has got no marker"
+    names[number].target_port = site.nodes[number].internal
+    eventually(lambda: any(end_in(node) >= 2 for node in site.nodes.values()), PATIENCE, 0.2)
 
 
 def test_a_new_node_at_the_address_of_a_lost_voter(site):

@@ -161,9 +161,6 @@ def test_misrouted(c):
     assert [error(ours, 1), error(None, -1)] == [0, 0], "ApiVersions 5 for this node, or for any"
     assert [error(ours, 2), error("other", 1)] == [REBOOTSTRAP_REQUIRED] * 2, "for another node or cluster"
     assert [error(ours, -1), error(None, 1)] == [INVALID_REQUEST] * 2, "with only one of the two"
-    assert error("other", 1) == REBOOTSTRAP_REQUIRED
-    with pytest.raises(EOFError):
-        c.create_topic("meant-for-another-cluster")
 
 
 def test_features(c):

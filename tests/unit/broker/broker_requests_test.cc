@@ -24,11 +24,6 @@ struct RequestsRig : test_rig::LedPartitionsRig {
   }
 };
 
-/// To the first request of a connection, and without any API.
-Bytes api_versions_response(ErrorCode code) {
-  return {0, 0, 0, 12, 0, 0, 0, 1, 0, static_cast<uint8_t>(code), 1, 0, 0, 0, 0, 0};
-}
-
 TEST_CASE("a broker writes its own markers without a socket; a slow partition fails alone") {
   RequestsRig r;
   r.send_marker(1);
@@ -52,8 +47,8 @@ TEST_CASE("requests to another broker do not wait for each other, and each ends 
   const auto peer = std::make_shared<test::ScriptedPeer>(r.loop);
   r.loop.in_tick([&] {
     r.connects.attempts[1].done(peer->stream());
-    peer->feed(api_versions_response(ErrorCode::none));
-    peer->feed(Bytes{0, 0, 0, 7, 0, 0, 0, 2, 0, 1, 0});  // a response without markers
+    peer->feed(Bytes{0, 0, 0, 10, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0});  // to ApiVersions
+    peer->feed(Bytes{0, 0, 0, 7, 0, 0, 0, 2, 0, 1, 0});            // a response without markers
   });
   r.send_marker(9);
   REQUIRE(r.answers.size() == 2);
@@ -65,21 +60,6 @@ TEST_CASE("requests to another broker do not wait for each other, and each ends 
   r.loop.settle();
   CHECK(r.answers.size() == BrokerRequests::kConnectionsMax + 3);
   CHECK(r.answers.back().code() == ErrorCode::timed_out);
-}
-
-TEST_CASE("a connection that has reached another broker is replaced") {
-  RequestsRig r;
-  r.send_marker(2);
-  const auto peer = std::make_shared<test::ScriptedPeer>(r.loop);
-  r.loop.in_tick([&] {
-    r.connects.attempts.at(0).done(peer->stream());
-    peer->feed(api_versions_response(ErrorCode::rebootstrap_required));
-  });
-  r.loop.settle();
-  REQUIRE(r.answers.size() == 1);
-  CHECK(r.answers[0].code() == ErrorCode::closed);
-  r.send_marker(2);
-  CHECK(r.connects.attempts.size() == 2);
 }
 
 }  // namespace

@@ -178,8 +178,7 @@ TEST_CASE_METHOD(LoginRig, "login: a link pauses after a refused login") {
       .backoff_ms = 50,
       .backoff_max_ms = 50,
       .reconnects = true,
-      .login = test::login_of({security::SaslMechanism::scram_sha_256, "user", "pen"}),
-      .private_apis = true};
+      .login = test::login_of({security::SaslMechanism::scram_sha_256, "user", "pen"})};
   const auto link = std::make_shared<BrokerLink>(loop, network, clock, io::Endpoint{"host", 1}, options);
   Status outcome;
   link->when_ready([&](const Status& s) { outcome = s; });
