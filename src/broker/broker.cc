@@ -276,7 +276,12 @@ void Broker::on_directories_open(const Status& status) {
 
 void Broker::on_identity_found(const Status& status) {
   if (!status.ok()) return started(status);
-  const auto start_log = [this] { quorum_->start(); };
+  const auto start_log = [this] {
+    auto view = std::make_shared<View>(views_->newest());
+    view->quorum = quorum_->id();
+    views_->publish(std::move(view));
+    quorum_->start();
+  };
   // What the other nodes know may still refuse a node that has an identity, so its files stay as they are until then.
   if (identity_->recorded()) return discover([this, start_log] { recover(start_log); });
   recover([this, start_log] { discover(start_log); });
@@ -316,7 +321,6 @@ void Broker::discover(std::function<void()> then) {
 void Broker::on_leader(BrokerId leader) {
   auto view = std::make_shared<View>(views_->newest());
   view->controller = leader;
-  view->quorum = quorum_->id();
   safe_stop_->on_leader();
   leader_changed_ms_ = env_.clock->now().mono_ms;
   views_->publish(std::move(view));

@@ -53,10 +53,9 @@ Status print_mirrors(const wire::MirrorResponse& response, Output output) {
   TRY(print_table(table, output, "there is no mirror"));
   if (has_stopped)
     complain(
-        "a stopped topic keeps its records. `millrace mirror failover` makes it writable as it is. `millrace "
-        "mirror resync` "
-        "copies it again, so first save any records that only this cluster has. Both take the mirror's name "
-        "and --topics");
+        "a stopped topic keeps its records. `millrace mirror failover` makes it writable as it is. "
+        "`millrace mirror resync` copies it again, so first save any records that only this cluster has. "
+        "Both take the mirror's name and --topics");
   return problems == 0 ? Status()
                        : Error(ErrorCode::io_error, "the table shows " + counted(problems, "problem"));
 }
