@@ -179,7 +179,7 @@ void Broker::build_replication() {
   e.clock = env_.clock;
   e.trace = env_.trace.named("replication");
   e.self = config_.node_id;
-  e.quorum = [this] { return quorum_->id(); };
+  e.quorum = [this] { return quorum_->settled_id(); };
   e.address = [this](BrokerId broker) -> std::optional<io::Endpoint> {
     if (!config_.internal) return std::nullopt;
     const meta::Endpoint* at = endpoint_of(views_->image(), broker, config_.internal->name);
@@ -276,12 +276,7 @@ void Broker::on_directories_open(const Status& status) {
 
 void Broker::on_identity_found(const Status& status) {
   if (!status.ok()) return started(status);
-  const auto start_log = [this] {
-    auto view = std::make_shared<View>(views_->newest());
-    view->quorum = quorum_->id();
-    views_->publish(std::move(view));
-    quorum_->start();
-  };
+  const auto start_log = [this] { quorum_->start(); };
   // What the other nodes know may still refuse a node that has an identity, so its files stay as they are until then.
   if (identity_->recorded()) return discover([this, start_log] { recover(start_log); });
   recover([this, start_log] { discover(start_log); });

@@ -81,7 +81,7 @@ std::shared_ptr<BrokerRequests::Connection> BrokerRequests::connection_to(Broker
   options.backoff_max_ms = kReconnectMaxMs;
   const BrokerEnvironment& env = state_.broker.environment();
   options.login = env.login;
-  options.addressee = {to, state_.view->quorum};
+  options.addressee = [to, &broker = state_.broker] { return link::Addressee{to, broker.quorum_id()}; };
   pool.push_back(std::make_shared<Connection>());
   pool.back()->link = std::make_shared<link::BrokerLink>(
       *state_.loop, *env.network, *env.clock, io::Endpoint{at->host, at->port}, std::move(options));

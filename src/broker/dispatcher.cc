@@ -319,7 +319,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
     return;
   }
   if (api->key == wire::ApiKey::api_versions &&
-      link::Addressee{broker_.config().node_id, state.view->quorum}.differs_from(
+      link::Addressee{broker_.config().node_id, state.broker.quorum_id()}.differs_from(
           request.header.client_id.value_or("")))
     context->is_misrouted = true;
   if (context->is_misrouted) {

@@ -50,6 +50,10 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
           *env.metrics)),
       fetch_session_slots_(config.setting_int(views.image(), "max.incremental.fetch.session.cache.slots")) {}
 
+Uuid HandlerContext::quorum_id() const {
+  return quorum_.settled_id();
+}
+
 const std::string& HandlerContext::cluster_id() const {
   return host_.data_directories().cluster_id();
 }

@@ -54,7 +54,7 @@ void BrokerLink::connected(Result<std::unique_ptr<io::Stream>> stream) {
   if (options_.addressee)
     connection_->send_bytes(
         wire::ApiKey::api_versions, 0, {}, kLoginRequestTimeoutMs, [](Result<MutableByteView>) {},
-        options_.addressee->id_suffix());
+        options_.addressee().id_suffix());
   log_in();
 }
 

@@ -59,10 +59,10 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     std::optional<Negotiation> negotiation{};
     /// Logs in by SASL before the link is ready. Null: no login.
     std::shared_ptr<const security::ClientLogin> login{};
-    /// Each connection begins with an ApiVersions request that names it. Later requests need not wait, because any other broker serves
+    /// Each connection begins with an ApiVersions request that names the result. Later requests need not wait, because any other broker serves
     /// none of them. A connection with neither this nor `negotiation` is for the private APIs of nodes: only such a one begins with
     /// SaslHandshake, by which the other node recognizes it.
-    std::optional<Addressee> addressee{};
+    std::function<Addressee()> addressee{};
   };
 
   BrokerLink(io::Loop& loop, io::Network& network, const io::Clock& clock, io::Endpoint endpoint,

@@ -42,7 +42,7 @@ std::shared_ptr<partition::ReplicaFetcher> Replication::fetcher_of(BrokerId lead
                                                    if (*alive && !closed_) env_.on_news(node, news);
                                                  });
                                                },
-                                               env_.login, env_.quorum()},
+                                               env_.login, env_.quorum},
         leader, *at, env_.settings());
     fetcher->set_broker_epoch(broker_epoch_);
   }

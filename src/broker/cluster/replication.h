@@ -28,7 +28,7 @@ class Replication {
     const io::Clock* clock = nullptr;
     Trace trace;
     BrokerId self = kNoBroker;
-    std::function<Uuid()> quorum;                              // the id of the metadata quorum
+    std::function<Uuid()> quorum;  // the id of the metadata quorum; from any thread
     std::shared_ptr<partition::ReplicationThrottle> throttle;  // follower.replication.throttled.rate
     /// The address of a broker's internal listener, if it is known.
     std::function<std::optional<io::Endpoint>(BrokerId)> address;

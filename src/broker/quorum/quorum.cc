@@ -117,6 +117,10 @@ void Quorum::hand_over(std::function<void()> done) {
   env_.control_loop->call_after(kHandOverStepMs, [wait] { (*wait)(); });
 }
 
+Uuid Quorum::settled_id() const {
+  return identity_.settled_quorum();
+}
+
 Uuid Quorum::id() const {
   return identity_.known() ? identity_.founding().quorum_id() : Uuid();
 }

@@ -43,6 +43,8 @@ class Quorum {
 
   /// Zero until the quorum is known.
   Uuid id() const;
+  /// The same from any thread, but zero until discover(). It changes when this node moves to a recovered quorum.
+  Uuid settled_id() const;
   /// The leader of the metadata log, or kNoBroker.
   BrokerId leader() const { return leader_; }
   const Discovery& discovery() const { return discovery_; }

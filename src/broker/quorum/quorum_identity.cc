@@ -215,6 +215,13 @@ void QuorumIdentity::settle() {
   identity_->begun = true;
   finding_->settled(identity_->founding);
   peers_.set_quorum(identity_->founding.quorum_id());
+  const std::lock_guard lock(settled_mutex_);
+  settled_quorum_ = identity_->founding.quorum_id();
+}
+
+Uuid QuorumIdentity::settled_quorum() const {
+  const std::lock_guard lock(settled_mutex_);
+  return settled_quorum_;
 }
 
 void QuorumIdentity::stop() {

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -57,6 +58,8 @@ class QuorumIdentity {
   Status record() const;
   /// From now on hello() names the quorum, and Raft messages carry its id.
   void settle();
+  /// The id of the quorum as of the last settle(). From any thread.
+  Uuid settled_quorum() const;
   /// Ends a running find() without calling its `done`.
   void stop();
 
@@ -113,6 +116,8 @@ class QuorumIdentity {
   std::vector<ledger::NodeAddress> stored_addresses_;
   std::unique_ptr<QuorumFounding> finding_;
   bool rewriting_ = false;
+  mutable std::mutex settled_mutex_;
+  Uuid settled_quorum_;
   bool registered_ = false;
   bool registered_as_restored_ = false;
   TraceLimit not_noted_;

@@ -48,6 +48,8 @@ class HandlerContext {
   const BrokerEnvironment& environment() const { return env_; }
   const BrokerConfig& config() const { return config_; }
   const std::string& cluster_id() const;
+  /// The id of the metadata quorum, which a recovery changes.
+  Uuid quorum_id() const;
   /// The state of a data loop. Other loops may use only its member `loop`, to post work there.
   LoopState& loop_state(size_t loop_index) const;
   /// This broker's session with the controller, and which replicas fetch from it.

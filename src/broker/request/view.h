@@ -33,7 +33,6 @@ struct View {
   std::shared_ptr<const meta::Image> image;
   std::shared_ptr<const Coordinators> coordinators;  // null until metadata is applied
   BrokerId controller = kNoBroker;                   // leader of the metadata log, as far as known here
-  Uuid quorum;  // the id of the metadata quorum; set before any metadata are applied
   struct Gone {
     BrokerId id = kNoBroker;
     BrokerEpoch epoch{-1};        // of its last registration

@@ -21,7 +21,7 @@ ReplicaFetcher::ReplicaFetcher(Environment environment, BrokerId leader, io::End
   link::BrokerLink::Options o;
   o.client_id = "replica-" + std::to_string(env_.self.v);
   o.login = env_.login;
-  o.addressee = {leader_, env_.quorum};
+  o.addressee = [node = leader_, quorum = env_.quorum] { return link::Addressee{node, quorum()}; };
   o.connect_timeout_ms = kConnectTimeoutMs;
   o.frame_bytes_max = static_cast<size_t>(settings_.response_bytes_max) + kResponseSlack;
   o.backoff_ms = kConnectBackoffMs;

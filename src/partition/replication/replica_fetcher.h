@@ -42,7 +42,7 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
     /// Called on the loop when the connection is established, lost or refused.
     std::function<void(BrokerId leader, link::PeerNews)> on_news;
     std::shared_ptr<const security::ClientLogin> login{};
-    Uuid quorum{};  ///< the id of the metadata quorum
+    std::function<Uuid()> quorum = [] { return Uuid(); };  ///< the present id of the metadata quorum
   };
   struct Settings {
     int64_t wait_max_ms = 500;                      // replica.fetch.wait.max.ms
