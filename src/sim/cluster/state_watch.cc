@@ -262,7 +262,9 @@ void StateWatch::look_at_partitions(SimNode& node) {
       const Place place{id, partition->name().topic, static_cast<int32_t>(i)};
       if (partition->name().topic == SimRetained::kTopic) {
         int64_t& start = world_.offsets.starts[{partition->name().topic, static_cast<int32_t>(i)}];
-        start = std::max(start, deleted_end(*partition, nodes_).v);
+        // After an outage, the nodes that run may all have older metadata than those that were seen.
+        const Offset deleted = deleted_end(*partition, *newest_image(nodes_));
+        start = std::max(start, (image_ ? std::min(deleted, deleted_end(*partition, *image_)) : deleted).v);
       }
       if (partition->config()->tiering) {
         int64_t& start =

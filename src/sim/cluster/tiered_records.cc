@@ -93,14 +93,14 @@ bool is_start_of_copy(const meta::Image& image, const partition::Partition& repl
          high_watermark <= (replica.config()->tiering ? state->covered_end() : state->start);
 }
 
-Offset deleted_end(const partition::Partition& replica, const std::vector<std::unique_ptr<SimNode>>& nodes) {
+Offset deleted_end(const partition::Partition& replica, const meta::Image& image) {
   const auto config = replica.config();
   const partition::Partition::Usage usage = replica.usage();
   const Offset shown = usage.offsets.log_start;
   if (!config->tiering || (config->tier && !config->tier->empty()) ||
       usage.role == partition::Partition::Role::leader)
     return shown;
-  const meta::TierRef newest = newest_image(nodes)->tier(replica.topic_id(), replica.name().partition);
+  const meta::TierRef newest = image.tier(replica.topic_id(), replica.name().partition);
   return newest && shown <= newest->end ? std::min(shown, newest->start) : shown;
 }
 

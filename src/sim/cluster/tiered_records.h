@@ -23,8 +23,8 @@ struct TieredRecords {
 bool is_start_of_copy(const meta::Image& image, const partition::Partition& replica, Offset high_watermark);
 
 /// The replica's log start. But a follower takes its leader's local start, and shows that until its metadata have the first upload. It sends
-/// consumers of earlier offsets to the leader, so the start of the tier counts then.
-Offset deleted_end(const partition::Partition& replica, const std::vector<std::unique_ptr<SimNode>>& nodes);
+/// consumers of earlier offsets to the leader, so the start of the tier in `image` counts then.
+Offset deleted_end(const partition::Partition& replica, const meta::Image& image);
 
 /// nullopt if its object is missing.
 std::optional<meta::Image> image_of_point(const SimObjectStore& store, const meta::RestorePoint& point);

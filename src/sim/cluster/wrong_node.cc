@@ -74,7 +74,7 @@ void WrongNode::look() {
       if (!world_.topics.contains(topic) || world_.compacted.names.contains(topic) || p->offline()) continue;
       const auto deleted = world_.offsets.deleted_to.find({topic, p->name().partition.v});
       const int64_t allowed = deleted == world_.offsets.deleted_to.end() ? 0 : deleted->second;
-      const int64_t start = deleted_end(*p, nodes_).v;
+      const int64_t start = deleted_end(*p, *newest_image(nodes_)).v;
       if (start <= allowed) continue;
       return world_.fail(
           fmt::format("retention: {} begins at {} on node {}, but only the records below {} may be deleted",
