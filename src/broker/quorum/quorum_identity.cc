@@ -214,14 +214,13 @@ Status QuorumIdentity::record() const {
 void QuorumIdentity::settle() {
   identity_->begun = true;
   finding_->settled(identity_->founding);
-  peers_.set_quorum(identity_->founding.quorum_id());
-  const std::lock_guard lock(settled_mutex_);
-  settled_quorum_ = identity_->founding.quorum_id();
+  const Uuid id = identity_->founding.quorum_id();
+  peers_.set_quorum(id);
+  if (id != quorum_ids_.back()) settled_quorum_ = &quorum_ids_.emplace_back(id);
 }
 
 Uuid QuorumIdentity::settled_quorum() const {
-  const std::lock_guard lock(settled_mutex_);
-  return settled_quorum_;
+  return *settled_quorum_;
 }
 
 void QuorumIdentity::stop() {

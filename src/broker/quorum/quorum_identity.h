@@ -4,9 +4,10 @@
 // pool.
 #pragma once
 
+#include <atomic>
 #include <functional>
+#include <list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -116,8 +117,9 @@ class QuorumIdentity {
   std::vector<ledger::NodeAddress> stored_addresses_;
   std::unique_ptr<QuorumFounding> finding_;
   bool rewriting_ = false;
-  mutable std::mutex settled_mutex_;
-  Uuid settled_quorum_;
+  // Each recovery adds an id. The earlier ones stay, because another thread may be reading them.
+  std::list<Uuid> quorum_ids_{Uuid()};
+  std::atomic<const Uuid*> settled_quorum_{&quorum_ids_.back()};
   bool registered_ = false;
   bool registered_as_restored_ = false;
   TraceLimit not_noted_;
