@@ -262,7 +262,8 @@ void StateWatch::look_at_partitions(SimNode& node) {
       const Place place{id, partition->name().topic, static_cast<int32_t>(i)};
       if (partition->name().topic == SimRetained::kTopic) {
         int64_t& start = world_.offsets.starts[{partition->name().topic, static_cast<int32_t>(i)}];
-        // After an outage, the nodes that run may all have older metadata than those that were seen.
+        // After an outage, the nodes that run may all have older metadata than those that were seen. A
+        // disaster sets the metadata back for good, but the client that judges this start has ended by then.
         const Offset deleted = deleted_end(*partition, *newest_image(nodes_));
         start = std::max(start, (image_ ? std::min(deleted, deleted_end(*partition, *image_)) : deleted).v);
       }

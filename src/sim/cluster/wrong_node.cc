@@ -67,6 +67,7 @@ void WrongNode::restore_defaults() {
 
 void WrongNode::look() {
   if (!active_) return;
+  const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
   for (const auto& node : nodes_) {
     if (node->state() != SimNode::State::serving) continue;
     for (const broker::PartitionRef& p : node->view().hosted_partitions()) {
@@ -74,7 +75,7 @@ void WrongNode::look() {
       if (!world_.topics.contains(topic) || world_.compacted.names.contains(topic) || p->offline()) continue;
       const auto deleted = world_.offsets.deleted_to.find({topic, p->name().partition.v});
       const int64_t allowed = deleted == world_.offsets.deleted_to.end() ? 0 : deleted->second;
-      const int64_t start = deleted_end(*p, *newest_image(nodes_)).v;
+      const int64_t start = deleted_end(*p, *image).v;
       if (start <= allowed) continue;
       return world_.fail(
           fmt::format("retention: {} begins at {} on node {}, but only the records below {} may be deleted",
