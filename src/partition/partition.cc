@@ -352,6 +352,11 @@ void Partition::keep_house(Now now, bool urgent, log::RetentionScope scope) {
   if (idle) rest_.lay_to_rest();
 }
 
+bool Partition::damaged() const {
+  const std::lock_guard lock(local_.mutex());
+  return log_.damaged();
+}
+
 Partition::Usage Partition::usage() const {
   const std::lock_guard lock(local_.mutex());
   Usage u;

@@ -187,8 +187,8 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   void keep_house(Now now, bool urgent = false, log::RetentionScope scope = log::RetentionScope::all);
   /// Whether the directory has failed: the partition is offline whatever the metadata say. Any thread.
   bool offline() const { return log_.offline(); }
-  /// Whether any read has found damage in the log. Any thread, without a lock.
-  bool damaged() const { return log_.damaged(); }
+  /// Whether damage was found in the log, and has not been deleted since. Any thread.
+  bool damaged() const;
 
   struct Usage {
     uint64_t bytes = 0;

@@ -1,5 +1,6 @@
 #include "partition/partition_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "log/segment/file_names.h"
@@ -40,6 +41,11 @@ void PartitionLog::set_write_options() {
 
 void PartitionLog::mark_damaged() {
   damaged_.store(true, std::memory_order_relaxed);
+  if (home().state) home().state->note_damage();
+}
+
+void PartitionLog::mark_damaged_below(Offset end) {
+  damage_end_ = std::max(damage_end_, end);
   if (home().state) home().state->note_damage();
 }
 

@@ -60,13 +60,19 @@ class PartitionLog {
   bool offline() const { return home().state && home().state->failed(); }
   Status usable() const { return home().state ? home().state->usable() : Status(); }
   bool at_rest() const { return resting_.load(std::memory_order_acquire); }
-  /// Whether any read has found damage in the log.
-  bool damaged() const { return damaged_.load(std::memory_order_relaxed) || unreadable(); }
+  /// Whether damage was found in the log, and has not been deleted since. Needs the lock.
+  bool damaged() const {
+    return damaged_.load(std::memory_order_relaxed) || start() < damage_end_ || unreadable();
+  }
   /// Whether one of its files has an unreadable sector.
   bool unreadable() const {
     return home().state && home().state->damaged() && home().state->is_unreadable(directory_name());
   }
+  /// For damage whose place is not known: it counts as long as this log exists.
   void mark_damaged();
+  /// For damage below the offset `end`: it counts until the log starts there. Needs the lock. A mark that outlasted its
+  /// segment would keep the controller from rebuilding another, really damaged replica from this one.
+  void mark_damaged_below(Offset end);
 
   // --- the log ---
   explicit operator bool() const { return log_ != nullptr; }
@@ -146,6 +152,7 @@ class PartitionLog {
   uint64_t cuts_ = 0;
   std::atomic<bool> resting_;
   std::atomic<bool> damaged_ = false;
+  Offset damage_end_{0};
   bool exchanging_ = false;
   bool removed_ = false;
   bool came_back_failed_ = false;  // in put_back(): after half a truncation, its durable end may be too high

@@ -20,9 +20,11 @@ std::optional<log::ScrubTarget> PartitionScrub::target(Offset from) {
 
 bool PartitionScrub::note_damage(log::DamagedRange range, const std::shared_ptr<const io::File>& file) {
   const std::lock_guard lock(local_.mutex());
-  const bool noted = log_ && log_->damage().note_damage(std::move(range), file);
-  if (noted) log_.mark_damaged();
-  return noted;
+  const Offset base = range.segment;
+  if (!log_ || !log_->damage().note_damage(std::move(range), file)) return false;
+  const log::SegmentList& segments = log_->segment_list();
+  log_.mark_damaged_below(segments[segments.index_of(base) + 1].base_offset());  // only closed ones are noted
+  return true;
 }
 
 // Reads the whole segment from a copy of the log. The index files are replaced only if the segment has not

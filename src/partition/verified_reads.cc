@@ -115,7 +115,7 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
     offsets.removals = log_.cuts();
   }
   Result<log::ReadResult> read = read_for(isolation, *log_, from, bytes_max, bound, at_least_one, mode);
-  if (!read.ok() && read.code() == ErrorCode::corrupt) return damaged_locked(read.error().message);
+  if (!read.ok() && read.code() == ErrorCode::corrupt) return damaged_locked(from, read.error().message);
   return read;
 }
 
@@ -157,7 +157,7 @@ Result<std::vector<log::AbortedTxn>> VerifiedReads::finish_scan(log::TxnScan& sc
     const std::lock_guard lock(local_.mutex());
     if (!log_ || log_->version() != copy.version()) return ErrorCode::not_leader_or_follower;
     if (reads_more) log_.take_over(copy);
-    if (!read.ok()) return damaged_locked(read.error().message);
+    if (!read.ok()) return damaged_locked(scan.end(), read.error().message);
     if (log_.cuts() == cuts) log_.aborts().add(scan);
   }
   if (wrong) {
@@ -171,11 +171,12 @@ Result<std::vector<log::AbortedTxn>> VerifiedReads::finish_scan(log::TxnScan& sc
   return aborted;
 }
 
-// Each damaged place is logged once; the partition continues to serve its healthy records.
-Error VerifiedReads::damaged_locked(const std::string& what) {
+// Each damaged place is logged once; the partition continues to serve its healthy records. The damage may lie
+// behind the offset `at`. If that offset is deleted first, the next read or scrub finds the damage again.
+Error VerifiedReads::damaged_locked(Offset at, const std::string& what) {
+  log_.mark_damaged_below(at + 1);
   if (damages_.size() < kDamagesMax && damages_.insert(what).second) {
     if (log_.home().sync.damages != nullptr) log_.home().sync.damages->add();
-    log_.mark_damaged();
     local_.env().trace.error("{}: damaged: {}; fetches of it return KAFKA_STORAGE_ERROR", log_.name().text(),
                              what);
   }
@@ -254,7 +255,7 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
     if (!log_ || log_->version() != version) return ErrorCode::not_leader_or_follower;
     log_.take_over(*copy);
     if (found.code() == ErrorCode::corrupt || (!found.ok() && log_.unreadable()))
-      return damaged_locked(found.error().message);
+      return damaged_locked(from, found.error().message);
     TRY(found);
     if (scans && !read.empty() && log_.cuts() == cuts && knows_aborted_locked(read)) {
       TRY_ASSIGN(aborted, aborted_locked(read));
@@ -315,14 +316,15 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
       return known != kNoLeaderEpoch && known != edge.epoch;
     });
     if (wrong != edges.end() && isolation == Isolation::replica)
-      return damaged_locked(region.file->path() + ": wrong leader epoch at offset " +
-                            std::to_string(wrong->offset.v));
+      return damaged_locked(wrong->offset, region.file->path() + ": wrong leader epoch at offset " +
+                                               std::to_string(wrong->offset.v));
     if (healthy > 0 && !from_copy && wrong == edges.end()) log_.verified().add(read.base_offset, expected);
     drops = finishes_evicted_chunk(*log_, read);
     if (drops) log_.forget_verified();  // the probe loads a page from the disk
     if (!damage.empty()) {
-      const Error error = damaged_locked(region.file->path() + ": " + damage + " at position " +
-                                         std::to_string(region.position + healthy));
+      const Error error =
+          damaged_locked(std::max(from, expected), region.file->path() + ": " + damage + " at position " +
+                                                       std::to_string(region.position + healthy));
       if (healthy == 0 || (scans && scan.end() != expected)) return error;
     }
   }

@@ -55,7 +55,7 @@ class VerifiedReads {
   bool knows_aborted_locked(const log::ReadResult& read) const;
   Result<std::vector<log::AbortedTxn>> aborted_locked(const log::ReadResult& read);
   Result<std::vector<log::AbortedTxn>> finish_scan(log::TxnScan& scan, log::Log& copy, uint64_t cuts);
-  Error damaged_locked(const std::string& what);
+  Error damaged_locked(Offset at, const std::string& what);
 
   LocalReplica& local_;
   PartitionLog& log_;

@@ -157,6 +157,34 @@ TEST_CASE("a batch with a wrong checksum is never given out; the others are", "[
   CHECK(r.append().base_offset == Offset(3));
 }
 
+TEST_CASE("damage counts until it is deleted", "[cold]") {
+  ColdRig r;
+  r.config.log.segment_bytes = 1'500;
+  r.lead();
+  for (int i = 0; i < 6; ++i) {
+    (void)r.append({.value_bytes = 500});
+    r.run_all();
+  }
+  r.restart();
+  const size_t batch = r.files.content(r.log_file()).size() / 2;
+  r.files.flip_bit(r.log_file(), batch + batch / 2, 4);
+  SECTION("found by a read") {
+    r.cold = true;
+    CHECK(r.fetch_cold(Offset(1)).code() == ErrorCode::kafka_storage_error);
+    r.cold = false;
+  }
+  SECTION("found by the scrub") {
+    const auto target = r.partition->scrub().target(Offset(0));
+    REQUIRE(target);
+    CHECK(r.partition->scrub().note_damage({Offset(0), batch, 2 * batch, "damaged"}, target->file));
+  }
+  CHECK(r.partition->damaged());
+  REQUIRE(r.partition->retention().delete_records(Offset(1)).ok());
+  CHECK(r.partition->damaged());
+  REQUIRE(r.partition->retention().delete_records(Offset(2)).ok());
+  CHECK_FALSE(r.partition->damaged());
+}
+
 TEST_CASE("what was verified and comes from the medium again is verified again", "[cold]") {
   ColdRig r;
   r.lead();
