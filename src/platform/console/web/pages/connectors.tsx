@@ -71,7 +71,8 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
   ];
   const body = { config: Object.fromEntries(given) };
   const declared = keys.data?.filter((k) => !k.name.endsWith("*") && !["name", "connector.class"].includes(k.name)) ?? [];
-  const undeclared = Object.keys(config).filter(
+  // While the keys load, every setting would seem undeclared, and its field would be replaced under the user's hands.
+  const undeclared = Object.keys(keys.data || keys.error ? config : {}).filter(
     (key) => !["name", "connector.class"].includes(key) && !declared.some((k) => k.name === key),
   );
   const problemOf = (key: string) =>
