@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import time
 
 import pytest
 
@@ -62,11 +63,14 @@ def test_a_restore_under_a_running_connector_can_start_a_new_snapshot(capture, s
 
 
 @ALL
-def test_the_same_file_with_another_transaction_is_recognized(capture, server):
+@pytest.mark.parametrize("arrival", ["stream", "snapshot"])
+def test_the_same_file_with_another_transaction_is_recognized(capture, server, arrival):
     """As after the restore of a virtual machine with its memory. Here it is the offset that has another history."""
     capture.run(TABLE)
-    capture.start()
+    if arrival == "stream":
+        capture.start()
     insert(server, 1, 2)
+    capture.start()
     capture.catch_up()
     capture.stop()
     offset = capture.offset()
@@ -196,6 +200,7 @@ def test_a_replica_of_a_restored_primary_is_refused(pair):
     capture.catch_up()
     capture.stop()
     restore(primary)
+    time.sleep(1)  # a replica may log other bytes, so only the time tells the two apart, and MariaDB logs whole seconds
     insert(primary, 2000, 60)
     replica.run("START REPLICA")
     await_rows(replica, 60)

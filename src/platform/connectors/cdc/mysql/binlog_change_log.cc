@@ -64,6 +64,8 @@ class BinlogChangeLog final : public ChangeLog {
     unix_micros_ = context_.wall_ms() * 1000;
     if (!start.is_exact && starts_by_gtid_) TRY(locate_start());
     TRY(identify_start());
+    // A virtual machine that is restored with its memory goes on in the same file.
+    TRY_ASSIGN(lineage_.last, last_transaction_before(*server_, position_));
     return load_catalog({});
   }
 

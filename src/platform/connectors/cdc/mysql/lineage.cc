@@ -5,6 +5,11 @@
 namespace millrace::connectors::cdc::mysql {
 namespace {
 
+TransactionParser parser_without_rows(const Server& server) {
+  return TransactionParser({.is_mariadb = server.is_mariadb(),
+                            .captures = [](std::string_view, std::string_view) { return false; }});
+}
+
 class LineageCheck {
  public:
   LineageCheck(Server& server, const Lineage& lineage, const Position& position)
@@ -121,8 +126,7 @@ class LineageCheck {
     GtidSet domain;
     domain.add(wanted);
     TRY_ASSIGN(const std::unique_ptr<Dump> dump, Dump::open(server_, request));
-    TransactionParser parser({.is_mariadb = server_.is_mariadb(),
-                              .captures = [](std::string_view, std::string_view) { return false; }});
+    TransactionParser parser = parser_without_rows(server_);
     while (true) {
       TRY_ASSIGN(const Event* event, dump->await());
       if (event == nullptr) return std::optional<TransactionMark>();
@@ -193,6 +197,32 @@ Result<uint32_t> creation_of(const Server& server, const std::string& file) {
     if (event == nullptr) return malformed("the beginning of " + file);
   }
   return dump->file_created();
+}
+
+Result<std::optional<TransactionMark>> last_transaction_before(Server& server, const Position& position) {
+  Lineage found;
+  const Status read = [&]() -> Status {
+    const Position first{position.file, kFirstPosition};
+    std::optional<GtidSet> before;
+    if (server.is_mariadb()) {
+      TRY_ASSIGN(before, server.gtids_at(first));
+    }
+    TRY_ASSIGN(const std::unique_ptr<Dump> dump, Dump::open(server, {.start = first}));
+    TransactionParser parser = parser_without_rows(server);
+    while (dump->position() < position) {
+      TRY_ASSIGN(const Event* event, dump->await());
+      if (event == nullptr) break;
+      TRY_ASSIGN(const bool has_ended, parser.add(*event, dump->position().file));
+      if (!has_ended) continue;
+      found.mark(parser.transaction(), before ? &*before : nullptr);
+      if (before) before->add(found.last->gtid);
+    }
+    return {};
+  }();
+  // What precedes a snapshot is not captured, so it must not prevent one.
+  if (read.code() == ErrorCode::invalid_record) return std::optional<TransactionMark>();
+  TRY(read);
+  return found.last;
 }
 
 Result<bool> check_lineage(Server& server, const Lineage& lineage, const Position& position,

@@ -38,6 +38,10 @@ struct Lineage {
 /// When the server created a file of its log, in Unix seconds. Errors: those of Dump.
 Result<uint32_t> creation_of(const Server& server, const std::string& file);
 
+/// The last transaction before `position` in its file, which is read from its beginning. Nothing if the file has none
+/// there, or has an event that the parser refuses. Errors: those of Dump, except invalid_record.
+Result<std::optional<TransactionMark>> last_transaction_before(Server& server, const Position& position);
+
 /// Checks that the server's log continues the history of an offset. `gtids` is null if the stream starts at `position`.
 /// Returns false if the server has this history in other files, as after a failover.
 ///
