@@ -78,6 +78,11 @@ tier::CutPositions CutParticipant::positions_of(const std::vector<Uuid>& topics)
       const Result<partition::Offsets> offsets = partition->offsets({epoch});
       if (!offsets || !offsets->end_known) continue;
       const Offset end = offsets->high_watermark;
+      // After a recovery with older metadata, the last record is in neither tier until the leader has reconciled them
+      // with the store. A cut with a guess at its epoch would wait in vain for an upload of that history.
+      if (const meta::TierRef tier = partition->config()->tier;
+          tier && !tier->empty() && tier->end < end && end <= offsets->local_start)
+        continue;
       const LeaderEpoch last_epoch =
           end > offsets->log_start ? partition->lookup().epoch_of(end - 1) : kNoLeaderEpoch;
       positions[{id, partition->name().partition}] = {offsets->log_start,
