@@ -57,32 +57,17 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
     excess -= std::min(excess, segment.size_bytes());
     out.end = is_active ? segments_.log_end_offset() : segments_[i + 1].base_offset();
   }
-  if (out.empty() || producers_.has_snapshot_at(out.end)) return out;
-  // The last batch of each producer is enough to know its state, unless compaction has removed batches or a
-  // transaction was open there. A snapshot must have that transaction: after a crash, the segments below it may
-  // still be served.
-  const bool compacted = config_.compact_policy || compactor_.cleaned_end() > segments_.front().base_offset();
-  out.may_derive = !compacted && !may_split_aborted(out.end);
   return out;
 }
 
-bool LogRetention::may_split_aborted(Offset at) {
-  const auto began_before = [at](const AbortedTxn& txn) { return txn.first_offset < at; };
-  return std::ranges::any_of(segments_, [&](const auto& segment) {
-    if (segment->next_offset() <= at) return false;
-    const Result<TxnIndex*> index = segment->txn_index();
-    return !index.ok() || std::ranges::any_of((*index)->entries(), began_before);
-  });
-}
-
-bool LogRetention::derive_producers(ExpiredSegments& expired) const {
-  const bool rolls = expired.end == segments_.log_end_offset();  // which writes a snapshot
-  if (expired.empty() || rolls || producers_.has_snapshot_at(expired.end)) return true;
-  if (expired.may_derive) expired.producers = producers_.state().last_seen_below(expired.end);
-  return expired.producers.has_value();
-}
-
-Status LogRetention::replay_producers(ExpiredSegments& expired, Now now) {
+// The present state cannot stand in for the one at the end of the expired segments. It does not show which transactions were
+// open there, nor the earlier sequence of a producer whose later batches may still be lost in a crash or a truncation.
+Status LogRetention::read_producers(ExpiredSegments& expired, Now now) {
+  const bool rolls = expired.end == segments_.log_end_offset() && !segments_.active().empty();
+  if (expired.empty() || rolls) return {};  // a roll writes a snapshot
+  expired.producers = producers_.load_snapshot(expired.end, now.mono_ms);
+  if (expired.producers) return {};
+  expired.replayed = true;
   Result<ProducerState> replayed = producers_.producers_at(expired.end, now.mono_ms);
   if (!replayed && (replayed.code() == ErrorCode::corrupt || replayed.code() == ErrorCode::limit_exceeded)) {
     // Every later pass would fail, too, until the disk is full. The batches before the damage are not used: a
@@ -108,10 +93,10 @@ Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, N
   if (count == 0) return out;
   // Saves the producer state at the new log start, because the batches that it follows from will be deleted.
   const Offset front = segments_[count].base_offset();
-  if (!producers_.has_snapshot_at(front)) {
-    if (!expired.producers || front != expired.end) return out;  // retried next time
-    TRY(producers_.write_snapshot_of(*expired.producers, front));
-  }
+  if (front != expired.end) return out;  // retried next time
+  // An existing snapshot is written again: an earlier process may have ended before it was synced, or its sync may have failed.
+  if (expired.producers) TRY(producers_.write_snapshot_of(*expired.producers, front));
+  if (!producers_.has_snapshot_at(front)) return out;
   out.log_start = std::max(segments_.log_start_offset(), front);
   out.generation = segments_.generation();
   out.reason = expired.reason;
@@ -122,7 +107,7 @@ Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, N
 Result<Retention> LogRetention::plan_retention(Now now, Offset high_watermark) {
   TRY(files_.usable());
   TRY_ASSIGN(ExpiredSegments expired, find_expired(now, high_watermark));
-  if (!derive_producers(expired)) TRY(replay_producers(expired, now));
+  TRY(read_producers(expired, now));
   return plan_retention(expired, now);
 }
 

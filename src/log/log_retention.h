@@ -33,8 +33,8 @@ struct ExpiredSegments {
   Offset end = kNoOffset;  // the segments below this offset have expired
   uint64_t generation = 0;
   std::string reason;                      // "retention.ms", ...: for the trace line
-  std::optional<ProducerState> producers;  // the state at `end`, if no snapshot exists there
-  bool may_derive = false;                 // the segments do not rule out deriving it from the present state
+  std::optional<ProducerState> producers;  // the state at `end`, unless a roll is going to write it
+  bool replayed = false;                   // segments were read for it
   bool empty() const { return end == kNoOffset; }
 };
 
@@ -72,12 +72,9 @@ class LogRetention {
   /// durable segments below the high watermark are found. Changes nothing, so it can run on a Log::copy().
   Result<ExpiredSegments> find_expired(Now now, Offset high_watermark,
                                        RetentionScope scope = RetentionScope::all);
-  /// Derives `expired.producers` from the present state, if they are needed. Returns false if that is not
-  /// possible: the caller must then use replay_producers().
-  bool derive_producers(ExpiredSegments& expired) const;
-  /// Reads `expired.producers` from the expired segments. If those are damaged, no producer is remembered from
-  /// them. Blocks, and can run on a Log::copy(). Errors: io_error.
-  Status replay_producers(ExpiredSegments& expired, Now now);
+  /// Reads `expired.producers` from their snapshot. If that is missing or damaged, the expired segments are replayed; if those
+  /// are damaged too, no producer is remembered from them. Blocks, and can run on a Log::copy(). Errors: io_error.
+  Status read_producers(ExpiredSegments& expired, Now now);
   /// Prepares the deletion of the `expired` segments, except those that have changed since find_expired().
   /// Rolls the active segment if it is one of them. The log start advances at once. Two steps must precede
   /// retire_below(). Record the new log start durably, because a log that begins after its recorded start
@@ -105,8 +102,6 @@ class LogRetention {
   int64_t written_by(const Segment& segment) const;
 
  private:
-  bool may_split_aborted(Offset at);
-
   const LogDirectory& files_;
   const LogConfig& config_;
   SegmentList& segments_;

@@ -70,20 +70,18 @@ Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& n
     copy = log_->copy();
   }
   TRY_ASSIGN(log::ExpiredSegments expired, copy->retention().find_expired(now, deletable_end, scope));
-  bool replay = false;
   {
     const std::lock_guard lock(local_.mutex());
     if (!log_) return {};
     log_.take_over(*copy);
     if (expired.empty()) return {};
-    replay = !log_->retention().derive_producers(expired);
   }
-  if (replay) TRY(copy->retention().replay_producers(expired, now));
+  TRY(copy->retention().read_producers(expired, now));
   log::Retention retention;
   log::Log::Version version;
   {
     const std::lock_guard lock(local_.mutex());
-    if (replay) log_.forget_verified();
+    if (expired.replayed) log_.forget_verified();
     if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_.exchanging()) return {};
     version = log_->version();
     if (version != copy->version()) return {};

@@ -69,6 +69,14 @@ Result<Bytes> ProducerHistory::read_snapshot(Offset at) const {
   return files_.disk().read_file(snapshot_path(at), kSnapshotBytesMax);
 }
 
+std::optional<ProducerState> ProducerHistory::load_snapshot(Offset at, int64_t mono_ms) const {
+  if (!has_snapshot_at(at)) return std::nullopt;
+  ProducerState state(config_.producer_ids_max);
+  const Result<Bytes> content = read_snapshot(at);
+  if (!content || !state.load_snapshot(*content, mono_ms)) return std::nullopt;
+  return state;
+}
+
 void ProducerHistory::note_snapshot(Offset at) {
   const auto place = std::lower_bound(snapshots_.begin(), snapshots_.end(), at);
   if (place == snapshots_.end() || *place != at) snapshots_.insert(place, at);
@@ -82,8 +90,7 @@ bool ProducerHistory::has_snapshot_at_end() const {
   return !snapshots_.empty() && snapshots_.back() == segments_.log_end_offset();
 }
 
-// An existing snapshot at this offset has the same content and may already be on disk. Writing it again in
-// place could tear it.
+// An existing snapshot at this offset has the same content, and is on disk or part of the next sync.
 Status ProducerHistory::write_snapshot() {
   if (has_snapshot_at_end()) return {};
   // This segment needs the snapshot at its beginning, the newest one and, until that is on disk, the one
@@ -97,8 +104,10 @@ Status ProducerHistory::write_snapshot() {
 Status ProducerHistory::write_snapshot_of(const ProducerState& state, Offset at) {
   const std::string path = snapshot_path(at);
   TRY_ASSIGN(const std::shared_ptr<io::File> file, files_.disk().open(path, io::OpenMode::create));
-  Status written = file->truncate(0);
-  if (written.ok()) written = file->write_at(0, state.encode_snapshot());
+  // Writing the same bytes over an existing snapshot needs no free space, and cannot tear it.
+  const Bytes content = state.encode_snapshot();
+  Status written = file->write_at(0, content);
+  if (written.ok()) written = file->truncate(content.size());
   if (!written.ok()) {
     std::erase(snapshots_, at);
     (void)files_.disk().remove(path);  // an incomplete snapshot would count as damage
@@ -122,14 +131,14 @@ void ProducerHistory::remove_snapshots(Offset from, Offset below) {
 }
 
 // The previous process may have written snapshots without syncing them. Later recovery points rely on the
-// last one, and truncation relies on the one at the log's beginning.
+// last one, and truncation relies on the one at the log's beginning. Those between them stay, so that
+// retention need not replay each segment that it deletes. It checks and syncs them before it relies on them.
 Status ProducerHistory::sync_snapshots() {
   if (snapshots_.empty()) return {};
-  // Of the other snapshots only the one at the log's beginning is useful, and it has not been checked yet.
   const Offset used = snapshots_.back();
   const Offset front = segments_.front().base_offset();
-  remove_snapshots(front + 1, used);
   for (const Offset at : std::vector(snapshots_)) {
+    if (at > front && at < used) continue;
     const Result<Bytes> content = read_snapshot(at);
     const bool sound = content && ProducerState::decode_snapshot(*content);
     if (!sound && at != used) {

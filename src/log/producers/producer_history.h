@@ -45,6 +45,8 @@ class ProducerHistory {
   const std::vector<Offset>& snapshots() const { return snapshots_; }
   bool has_snapshot_at(Offset at) const;
   bool has_snapshot_at_end() const;
+  /// The state in the snapshot at `at`; nullopt if that is missing, damaged or cannot be read. Blocks.
+  std::optional<ProducerState> load_snapshot(Offset at, int64_t mono_ms) const;
   /// Writes (without sync) the snapshot at the log end, and removes the snapshots that it makes unnecessary.
   Status write_snapshot();
   /// Writes (without sync) `state` as the snapshot at offset `at`. Errors (no file is left): no_space,
@@ -52,7 +54,8 @@ class ProducerHistory {
   Status write_snapshot_of(const ProducerState& state, Offset at);
   /// Removes the snapshots in [from, below).
   void remove_snapshots(Offset from, Offset below);
-  /// After an unclean stop: removes useless snapshots and adds the others to the next sync. Blocks.
+  /// After an unclean stop: adds the first and the last snapshot to the next sync, or removes the first if it is damaged.
+  /// Blocks.
   Status sync_snapshots();
 
   // --- replay; these calls block ---

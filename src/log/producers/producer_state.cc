@@ -164,18 +164,6 @@ void ProducerState::restore_completed(const std::vector<CompletedTxn>& txns) {
   for (const CompletedTxn& txn : txns) completed_txns_.emplace(txn.first_offset, txn);
 }
 
-std::optional<ProducerState> ProducerState::last_seen_below(Offset at) const {
-  ProducerState out(entries_max_);
-  for (const auto& [id, entry] : entries_) {
-    if (entry.in_transaction() && entry.txn_first_offset < at) return std::nullopt;
-    if (entry.last_offset() >= at) continue;
-    // The offset of its last marker is not known.
-    if (entry.coordinator_epoch != kNoCoordinatorEpoch) return std::nullopt;
-    out.entries_.emplace(id, entry);
-  }
-  return out;
-}
-
 ProducerState ProducerState::sequences_below(Offset at) const {
   ProducerState out(entries_max_);
   for (auto [id, entry] : entries_) {

@@ -103,9 +103,6 @@ class ProducerState {
   std::vector<CompletedTxn> completed_below(Offset end) const;
   void restore_completed(const std::vector<CompletedTxn>& txns);
 
-  /// The producers whose last batch lies below `at`: a replay from `at` on does not find them. nullopt if a
-  /// transaction is open that began below `at`, or if one of these producers may have ended its own after `at`.
-  std::optional<ProducerState> last_seen_below(Offset at) const;
   /// What is remembered of the batches below `at`, without transactions. It lets a log that begins there detect retries of them.
   ProducerState sequences_below(Offset at) const;
   /// True if a transaction is open that began below `at`.

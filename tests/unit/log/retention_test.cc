@@ -154,6 +154,37 @@ TEST_CASE("the snapshot at a new log start has the transaction that was open the
   CHECK(entries->front().txn_first_offset == Offset(0));
 }
 
+TEST_CASE("the snapshot at a new log start has a producer whose later batch is then lost") {
+  Fixture f;
+  f.config.segment_bytes = 10 * static_cast<int32_t>(batch({}).size());
+  f.config.retention_ms = 1000;
+  f.open();
+  const ProducerId producer(4);
+  BatchSpec spec{.producer = producer, .epoch = ProducerEpoch(0), .sequence = 0};
+  for (int i = 0; i < 10; ++i, ++spec.sequence) f.append(spec, 0);
+  for (int i = 0; i < 25; ++i) f.append(BatchSpec{.timestamp = kT0 + 5000}, 5000);
+  REQUIRE(f.log->sync().flush().ok());
+  const Offset recovery_point(GENERATE(0, 35));
+  const bool damaged = GENERATE(false, true);
+  if (damaged) f.disk.flip_bit(f.path(Offset(10), FileKind::snapshot), 20, 0);
+  f.reopen_unclean(recovery_point);
+  REQUIRE(f.log->sync().flush().ok());
+  spec.timestamp = kT0 + 5000;
+  f.append(spec, 5000);
+
+  // A segment below the recovery point is read only if its snapshot is damaged.
+  Result<ExpiredSegments> expired = f.log->retention().find_expired(at_ms(2000), Offset(35));
+  REQUIRE(f.log->retention().read_producers(*expired, at_ms(2000)).ok());
+  CHECK(expired->replayed == (damaged || recovery_point == Offset(0)));
+
+  REQUIRE(f.log->retention().delete_old_segments(at_ms(2000), Offset(35))->log_start_offset == Offset(10));
+  REQUIRE(f.log->sync().flush().ok());
+  REQUIRE(f.log->truncate_to(Offset(15), at_ms(5000)).ok());
+  const ProducerEntry* const known = f.log->producers().find(producer);
+  REQUIRE(known != nullptr);
+  CHECK(known->last_sequence() == 9);
+}
+
 TEST_CASE("an expired segment is deleted although the producers cannot be read from it") {
   Fixture f;
   const size_t batch_bytes = batch({}).size();
