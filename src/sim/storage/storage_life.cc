@@ -378,8 +378,9 @@ void StorageSim::open_slot(Slot& slot) {
     };
     if (slot.model.promised <= slot.model.log_start && std::ranges::any_of(roots_, is_blamed)) return;
     // Until the commit file has an entry for a new log, that log cannot be told from one that was moved here.
+    // The same holds when damage to the commit file has taken that entry.
     const bool seems_moved = plan.error().message.starts_with(slot.path + " seems to have been moved here") &&
-                             slot.first_sync_may_be_unrecorded &&
+                             (slot.first_sync_may_be_unrecorded || slot.allowed.forgotten_end) &&
                              faults_.recorded_end(slot, io::parent_path(slot.path)) == 0;
     if (!faults_.excused(slot, plan.error(), at_home && !seems_moved ? std::vector{slot.path} : roots_))
       report_.fail("{}: no plan: {}", slot.name(), plan.error().message);
