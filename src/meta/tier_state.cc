@@ -3,6 +3,7 @@
 namespace millrace::meta {
 
 LeaderEpoch TierState::epoch_of(Offset offset) const {
+  if (offset >= end) return kNoLeaderEpoch;  // another leader may have written it
   const auto next = std::ranges::upper_bound(epochs, offset, {}, &Epoch::start);
   return next == epochs.begin() ? kNoLeaderEpoch : std::prev(next)->epoch;
 }

@@ -82,7 +82,7 @@ struct TierState {
   bool empty() const { return start >= end; }
   /// No replica needs to keep the records below this offset.
   Offset covered_end() const { return std::max(start, end); }
-  /// kNoLeaderEpoch if it is not known.
+  /// kNoLeaderEpoch if it is not known, as for a record that has not been uploaded.
   LeaderEpoch epoch_of(Offset offset) const;
   /// Whether the manifest has all records below the cut that are not deleted, and of the same history.
   bool reaches(const Cut& at) const;
