@@ -316,8 +316,8 @@ bool ImageApplier::is_expendable(const meta::Partition& state) const {
 // earlier epochs.
 bool ImageApplier::may_put_aside(const partition::Partition& partition, const meta::Partition& state) const {
   const LeaderEpoch took_part_in = partition.leader_epoch();
-  return partition.damaged() && is_expendable(state) && took_part_in != kNoLeaderEpoch &&
-         took_part_in < state.leader_epoch;
+  return is_expendable(state) && took_part_in != kNoLeaderEpoch && took_part_in < state.leader_epoch &&
+         partition.damaged();  // last, because it takes the partition's lock
 }
 
 std::string ImageApplier::keep_moved(const std::string& path) const {
