@@ -132,19 +132,19 @@ void ProducerHistory::remove_snapshots(Offset from, Offset below) {
 
 // The previous process may have written snapshots without syncing them. Later recovery points rely on the
 // last one, and truncation relies on the one at the log's beginning. Those between them stay, so that
-// retention need not replay each segment that it deletes. It checks and syncs them before it relies on them.
+// retention need not replay each segment that it deletes. It syncs them before it relies on them.
 Status ProducerHistory::sync_snapshots() {
   if (snapshots_.empty()) return {};
   const Offset used = snapshots_.back();
   const Offset front = segments_.front().base_offset();
   for (const Offset at : std::vector(snapshots_)) {
-    if (at > front && at < used) continue;
     const Result<Bytes> content = read_snapshot(at);
     const bool sound = content && ProducerState::decode_snapshot(*content);
     if (!sound && at != used) {
       remove_snapshots(at, at + 1);
       continue;
     }
+    if (at > front && at < used) continue;
     TRY_ASSIGN(std::shared_ptr<io::File> file, files_.disk().open(snapshot_path(at), io::OpenMode::write));
     // After a failed sync the page cache shows bytes that no later sync writes. So they are written again.
     if (sound) TRY(file->write_at(0, *content));

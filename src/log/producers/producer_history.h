@@ -54,8 +54,7 @@ class ProducerHistory {
   Status write_snapshot_of(const ProducerState& state, Offset at);
   /// Removes the snapshots in [from, below).
   void remove_snapshots(Offset from, Offset below);
-  /// After an unclean stop: adds the first and the last snapshot to the next sync, or removes the first if it is damaged.
-  /// Blocks.
+  /// After an unclean stop: removes torn snapshots, and adds the first and the last one to the next sync. Blocks.
   Status sync_snapshots();
 
   // --- replay; these calls block ---
