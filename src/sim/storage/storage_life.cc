@@ -12,6 +12,14 @@ namespace {
 
 constexpr int kStartsMax = 12;  // in a row that may be disturbed by faults
 
+// Whether the broker waits for segments that a power cut has taken from `path`.
+bool awaits_lost_segments(const SimDisk& disk, const Slot& slot, const std::string& path,
+                          const Error& error) {
+  const auto is_segment = [](const std::string& file) { return file.ends_with(log::kLogSuffix); };
+  return error.message.find("has their newest records") != std::string::npos && slot.cut_unseen &&
+         std::ranges::none_of(disk.files_under(path), is_segment);
+}
+
 }  // namespace
 
 // --- failures, crashes and stops ---
@@ -39,7 +47,10 @@ void StorageSim::on_storage_failure(const std::string& path, const Error& why) {
 }
 
 void StorageSim::promise(Slot& slot, int64_t end) {
-  if (slot.model.promised == 0) slot.synced_since_us = scheduler_.now_us();
+  // If a follower's first sync was never recorded, its next one takes that place.
+  const bool repeats_first =
+      end > 0 && slot.follows && std::exchange(slot.first_sync_may_be_unrecorded, false);
+  if (slot.model.promised == 0 || repeats_first) slot.synced_since_us = scheduler_.now_us();
   slot.model.promise(end);
 }
 
@@ -377,6 +388,10 @@ void StorageSim::open_slot(Slot& slot) {
              faults_.was_damaged(io::join_path(path, log::kPartitionMetadataName));
     };
     if (slot.model.promised <= slot.model.log_start && std::ranges::any_of(roots_, is_blamed)) return;
+    // A log that begins above 0 has a recorded end before its first sync. If a power cut takes its segments, they seem to be elsewhere.
+    if (slot.model.log_start > 0 && slot.model.promised <= slot.model.log_start &&
+        awaits_lost_segments(disk_, slot, slot.path, plan.error()))
+      return;
     // Until the commit file has an entry for a new log, that log cannot be told from one that was moved here.
     // The same holds when damage to the commit file has taken that entry.
     const bool seems_moved = plan.error().message.starts_with(slot.path + " seems to have been moved here") &&
@@ -435,11 +450,8 @@ void StorageSim::open_slot(Slot& slot) {
         return;
       }
       // A power cut has taken the segments of a log that was never synced. After a move they seem to be elsewhere.
-      const auto is_segment = [](const std::string& file) { return file.ends_with(log::kLogSuffix); };
-      const bool awaits_segments =
-          opened.error().message.find("has their newest records") != std::string::npos && slot.cut_unseen &&
-          !slot.moved_from.is_zero() && slot.model.promised == 0 &&
-          std::ranges::none_of(disk_.files_under(plan->path), is_segment);
+      const bool awaits_segments = !slot.moved_from.is_zero() && slot.model.promised == 0 &&
+                                   awaits_lost_segments(disk_, slot, plan->path, opened.error());
       plan->stale.push_back(plan->path);
       if (!awaits_segments && !faults_.excused(slot, opened.error(), plan->stale))
         report_.fail("{}: does not open: {}", slot.name(), opened.error().message);

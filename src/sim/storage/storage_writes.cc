@@ -146,7 +146,10 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
       }
       return;
     }
-    if (code == ErrorCode::request_timed_out) report_.saw("append in doubt: a write failed");
+    if (code == ErrorCode::request_timed_out) {
+      report_.saw("append in doubt: a write failed");
+      slot.model.may_appear(m);  // if a power cut undoes its truncation
+    }
     (void)faults_.judge_error(slot, result.error(), "append");
     return;
   }
