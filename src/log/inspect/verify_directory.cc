@@ -135,6 +135,13 @@ void check_agreement(DirectoryVerdict& out) {
       return d.topic == key.topic && d.partition == key.partition;
     });
   };
+  // The next start ignores the entries of an earlier topic of the same name.
+  const auto is_outdated = [&](const TopicPartition& key) {
+    if (!out.topic_ids || !out.topic_ids->contains(key)) return false;
+    return std::ranges::none_of(out.partitions, [&](const PartitionDirectory& d) {
+      return d.topic_id == out.topic_ids->at(key) && d.partition == key.partition;
+    });
+  };
   const std::string points = io::join_path(out.path, kRecoveryPointCheckpoint);
   for (const auto& [key, point] : out.recovery_points) {
     if (point > Offset(0) && !known(key)) {
@@ -145,7 +152,7 @@ void check_agreement(DirectoryVerdict& out) {
                         fmt::format("{}-{} has no directory here", key.topic, key.partition.v)});
     }
     const auto start = out.log_starts.find(key);
-    if (start != out.log_starts.end() && start->second > point && out.clean) {
+    if (start != out.log_starts.end() && start->second > point && out.clean && !is_outdated(key)) {
       out.findings.add({Severity::damage,
                         points,
                         {},
