@@ -418,6 +418,7 @@ Result<std::optional<Place>> Segment::locate(Offset offset, Bytes& scratch, int3
     bool rebuild = false;
     std::optional<uint64_t> misplaced;  // position of the first batch with impossible offsets
     std::optional<uint64_t> before;     // position of the last batch that ends below `offset`
+    Offset floor = base_offset_;        // no batch may begin below the end of that one
     while (true) {
       Result<bool> more = scanner.next();
       if (scanner.would_block()) {
@@ -436,7 +437,7 @@ Result<std::optional<Place>> Segment::locate(Offset offset, Bytes& scratch, int3
       }
       check_entry = false;
       if (!more) return std::move(more).error();
-      if (*more && scanner.header().next_offset() > next_offset_) {
+      if (*more && (scanner.header().base_offset < floor || scanner.header().next_offset() > next_offset_)) {
         // The base offset is not covered by the checksum. The batches after this one may still be found.
         if (!misplaced) misplaced = scanner.position();
         continue;
@@ -448,6 +449,7 @@ Result<std::optional<Place>> Segment::locate(Offset offset, Bytes& scratch, int3
       }
       if (*more && !found) {
         before = scanner.position();
+        floor = scanner.header().next_offset();
         continue;
       }
       std::optional<Place> place;

@@ -104,6 +104,25 @@ TEST_CASE("records whose sync failed are written again by the next start") {
   CHECK(f.disk.content(segment) == written);
 }
 
+TEST_CASE("a read does not pass over a batch whose base offset has become too low") {
+  Fixture f;
+  const size_t batch_bytes = batch({}).size();
+  f.config.segment_bytes = 5 * static_cast<int32_t>(batch_bytes);
+  f.open();
+  for (int i = 0; i < 12; ++i) f.append(BatchSpec{});
+  REQUIRE(f.log->sync().flush().ok());
+  const Offset victim(GENERATE(5, 7, 9));  // the first, a middle and the last batch of the second segment
+  constexpr size_t kBaseOffsetLowAt = 7;
+  f.disk.flip_bit(f.path(Offset(5), FileKind::log),
+                  static_cast<size_t>(victim.v - 5) * batch_bytes + kBaseOffsetLowAt, 0);
+
+  const auto read = [&](Offset from) {
+    return f.log->reader().read(from, 1, Offset(12), true, ReadMode::may_block);
+  };
+  CHECK(read(victim).code() == ErrorCode::corrupt);
+  CHECK(read(victim + 1)->base_offset == victim + 1);
+}
+
 TEST_CASE("a truncation does not trust a damaged index entry") {
   Fixture f;
   f.config.index_interval_bytes = 1;
