@@ -311,6 +311,7 @@ Status LogOpener::scan_segments() {
                              .wall_ms = params_.now.wall_ms,
                              .index_interval_bytes = params_.config.index_interval_bytes,
                              .stop_at = is_active ? Offset(INT64_MAX) : next_base,
+                             .recorded_end = is_active ? horizon_.recorded_end(known_durable()) : kNoOffset,
                              .trust_index_below = !whole},
                             segments_.scratch(), last_epoch, note_epoch));
     last_epoch = scan.last_epoch;

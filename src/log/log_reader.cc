@@ -143,12 +143,19 @@ Result<Place> LogReader::end_of_read(size_t segment, const Place& start, size_t 
   const uint64_t position = s.near_position(limit, start.position, segments_.scratch(), mode);
   BatchScanner scanner(*s.file(), position, end.position, segments_.scratch(), kReadWindow, mode);
   Place last = start;
-  while (true) {
+  for (Offset floor = start.offset;;) {
     TRY_ASSIGN(const bool more, scanner.next());
+    // The first batch was located, or confirmed by the index.
+    const bool is_first = scanner.position() == position;
+    if (more && is_first) floor = scanner.header().base_offset;
+    const Status placed = more ? scanner.check_offsets(floor, end.offset) : Status();
     if (scanner.would_block()) {
       would_block = true;
       return start;
     }
+    // The records before a batch with a wrong offset may be served. The read that begins with it reports the damage.
+    if (placed.code() == ErrorCode::corrupt && !is_first) return last;
+    TRY(placed);
     if (!more) break;
     const bool fits = scanner.next_position() <= limit;
     if (!fits && !(at_least_one && scanner.position() == start.position)) {
@@ -250,9 +257,10 @@ Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, 
   if (!place) return Found();
   BatchScanner scanner(*segment.file(), place->position, segment.size_bytes(), segments_.scratch(),
                        kReadWindow);
-  while (true) {
+  for (Offset floor = place->offset;;) {
     TRY_ASSIGN(const bool more, next_verified(scanner));
     if (!more) return Found();
+    TRY(scanner.check_offsets(floor, segment.next_offset()));
     const BatchHeader header = scanner.header();
     // Compaction leaves batches without records.
     if (header.record_count == 0 || header.max_timestamp < timestamp || header.last_offset() < from) continue;

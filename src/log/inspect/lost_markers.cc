@@ -25,9 +25,10 @@ class MarkerSearch {
     }
     const std::vector<Offset>& bases = plan_.segments;
     for (size_t i = 0; i < bases.size(); ++i) {
-      const Offset limit = i + 1 < bases.size() ? bases[i + 1] : Offset(INT64_MAX);
-      TRY(walk_segment(disk_, segment_path(bases[i]), bases[i], limit,
-                       [this](const WalkedBatch& batch) { add(batch); }));
+      const bool last = i + 1 == bases.size();
+      TRY(walk_segment(
+          disk_, segment_path(bases[i]), bases[i], last ? Offset(INT64_MAX) : bases[i + 1],
+          [this](const WalkedBatch& batch) { add(batch); }, last ? plan_.recorded_end : kNoOffset));
     }
     for (const auto& [producer, runs] : open_) decide(runs, Outcome::open, Offset(INT64_MAX));
     std::ranges::sort(plan_.markers, {}, &RestoredMarker::offset);

@@ -187,7 +187,8 @@ Result<Survey> survey_segments(io::Disk& disk, const RepairPlan& plan, const Nam
     const std::string path = io::join_path(plan.directory, file_name(base, FileKind::log));
     const bool last = i + 1 == names.segments.size();
     const Offset limit = last ? Offset(INT64_MAX) : names.segments[i + 1];
-    TRY_ASSIGN(SegmentWalk walk, walk_segment(disk, path, base, limit, nullptr));
+    TRY_ASSIGN(SegmentWalk walk,
+               walk_segment(disk, path, base, limit, nullptr, last ? plan.recorded_end : kNoOffset));
     const Offset earlier_end = out.end;
     if (walk.batches > 0) out.end = walk.end;
     const bool ends_intact = walk.damaged.empty() || walk.damaged.back().next != kNoOffset;
@@ -236,8 +237,9 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
   plan.mode = mode;
   plan.segments = names.segments;
   plan.start = names.segments.empty() ? recorded_start : std::max(recorded_start, names.segments.front());
-  TRY_ASSIGN(Survey survey, survey_segments(disk, plan, names, check));
   const Offset reached = std::max(check.recovery_point, check.durable_end);
+  plan.recorded_end = names.horizon.recorded_end(reached);
+  TRY_ASSIGN(Survey survey, survey_segments(disk, plan, names, check));
   add_lost_tail(survey.damage, survey.end, reached);
   plan.zeros = std::move(survey.zeros);
   plan.end = survey.end;

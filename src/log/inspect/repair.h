@@ -56,6 +56,7 @@ struct RepairPlan {
   std::vector<Loss> losses;  // ascending; empty: nothing is damaged
   Offset start;
   Offset end;                                           // of the batches that stay
+  Offset recorded_end = kNoOffset;                      // see walk_segment()
   std::vector<Offset> segments;                         // base offsets before the repair
   std::vector<std::pair<std::string, uint64_t>> zeros;  // written ahead: path of the segment, and position
   std::vector<RestoredMarker> markers;                  // ascending

@@ -95,16 +95,13 @@ Result<bool> SegmentScrub::step(size_t bytes_max) {
       } else if (!*more) {
         break;
       } else {
-        const BatchHeader& h = scanner.header();
-        TRY_ASSIGN(const bool sound, scanner.crc_matches());
-        if (!sound) {
-          wrong = fmt::format("{}: checksum does not match at position {}", target_.file->path(), position_);
-        } else if (h.base_offset < expected_ || h.next_offset() > target_.next_base) {
-          wrong = fmt::format("{}: offsets {} to {} do not belong at position {}", target_.file->path(),
-                              h.base_offset.v, h.last_offset().v, position_);
+        Status sound = scanner.verify();
+        if (sound) sound = scanner.check_offsets(expected_, target_.next_base);
+        if (sound.code() == ErrorCode::corrupt) {
+          wrong = sound.error().message;
         } else {
-          see(h, position_);
-          expected_ = h.next_offset();
+          TRY(sound);
+          see(scanner.header(), position_);
           position_ = scanner.next_position();
         }
       }

@@ -104,7 +104,7 @@ class PartitionVerifier {
   void finish_indexes(const SegmentWalk& walk, bool closed, Indexes& indexes, size_t findings_before);
   void report_damage(size_t at, const SegmentWalk& walk);
   void note_hole(const std::string& path, Offset from, Offset to, bool is_damage);
-  bool may_be_compacted(Offset at) const { return !check_.holes_are_damage || at < compacted_end_; }
+  bool may_be_compacted(Offset at) const { return !check_.holes_are_damage || at < horizon_.compacted_end; }
   void compare_snapshots(Offset up_to);
   void compare_snapshot(Offset at);
   void check_ends();
@@ -117,7 +117,7 @@ class PartitionVerifier {
   std::vector<Offset> snapshots_;
   size_t next_snapshot_ = 0;
   std::vector<LostRange> lost_;
-  Offset compacted_end_{0};  // the topic may have had another policy once
+  CompactionHorizon horizon_;  // the topic may have had another policy once
   std::optional<EpochCache> epochs_;
   std::set<int32_t> epochs_told_;
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
@@ -151,7 +151,7 @@ Status PartitionVerifier::list_names() {
       if (const std::optional<LostRange> lost = parse_lost_name(entry.name)) {
         lost_.push_back(*lost);
       } else if (const auto horizon = parse_horizon_name(entry.name)) {
-        compacted_end_ = std::max(compacted_end_, horizon->compacted_end);
+        horizon_ = horizon_.raised_to(*horizon);
       } else if (entry.name.ends_with(".tmp")) {
         note(path, "left by an interrupted replacement; removed at the next start");
       }
@@ -230,9 +230,10 @@ Status PartitionVerifier::walk_one(size_t at) {
   end_ = base;
   end_position_ = 0;
   const size_t damages_before = verdict_.findings.damages;
-  TRY_ASSIGN(const SegmentWalk walk,
-             walk_segment(disk_, path, base, closed ? bases_[at + 1] : Offset(INT64_MAX),
-                          [&](const WalkedBatch& batch) { see_batch(batch, indexes); }));
+  TRY_ASSIGN(const SegmentWalk walk, walk_segment(
+                                         disk_, path, base, closed ? bases_[at + 1] : Offset(INT64_MAX),
+                                         [&](const WalkedBatch& batch) { see_batch(batch, indexes); },
+                                         closed ? kNoOffset : horizon_.recorded_end(known_durable())));
   end_ = walk.end;
   ++verdict_.segments;
   verdict_.batches += walk.batches;

@@ -81,9 +81,10 @@ struct SegmentWalk {
 };
 
 /// Reads a segment file. After damage it continues at the next batch with a correct checksum and offsets in
-/// [end so far, `limit`). Errors: not_found, io_error.
+/// [end so far, `limit`). `recorded_end`: for the last segment, see CompactionHorizon. Errors: not_found, io_error.
 Result<SegmentWalk> walk_segment(io::Disk& disk, const std::string& path, Offset base, Offset limit,
-                                 const std::function<void(const WalkedBatch&)>& each);
+                                 const std::function<void(const WalkedBatch&)>& each,
+                                 Offset recorded_end = kNoOffset);
 
 /// Position of the first valid batch after `position` with offsets in [expected, limit); `end` if there is
 /// none. If the damaged bytes at `position` still have a correct batch length, the search uses it. Errors:

@@ -281,9 +281,10 @@ Status ProducerHistory::replay_file(ProducerState& state, Offset base, Offset fr
   TRY_ASSIGN(const std::shared_ptr<io::File> file, files_.disk().open(path, io::OpenMode::read));
   TRY_ASSIGN(const uint64_t size, file->size());
   BatchScanner scanner(*file, 0, size, segments_.scratch(), kReplayWindow);
-  for (Offset next = base; next < end; next = scanner.header().next_offset()) {
+  for (Offset next = base; next < end;) {
     TRY_ASSIGN(const bool more, scanner.next());
     if (!more) return Error(ErrorCode::corrupt, fmt::format("{} ends before offset {}", path, end.v));
+    TRY(scanner.check_offsets(next, end));
     if (scanner.header().base_offset >= from) TRY(apply_scanned(state, scanner, mono_ms));
   }
   return {};
@@ -330,8 +331,9 @@ Status ProducerHistory::replay(ProducerState& state, Offset from, Offset to, int
     if (!place) continue;
     BatchScanner scanner(*segment.file(), place->position, segment.size_bytes(), segments_.scratch(),
                          kReplayWindow);
-    while (true) {
+    for (Offset next = place->offset; next < to;) {
       TRY_ASSIGN(const bool more, scanner.next());
+      if (more) TRY(scanner.check_offsets(next, segment.next_offset()));
       if (!more || scanner.header().base_offset >= to) break;
       TRY_ASSIGN(const std::optional<AbortedTxn> aborted, apply_scanned(state, scanner, mono_ms));
       if (aborted) TRY(on_aborted(segment, *aborted));

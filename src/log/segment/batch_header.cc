@@ -134,6 +134,24 @@ Status BatchScanner::verify() {
                file_.path() + ": checksum does not match at position " + std::to_string(current_));
 }
 
+Status BatchScanner::check_offsets(Offset& floor, Offset limit) {
+  bool fits = header_.base_offset >= floor && header_.next_offset() <= limit;
+  if (fits && header_.base_offset > floor && end_ - position_ >= record::kBatchHeaderSize) {
+    TRY_ASSIGN(const ByteView bytes, fill(position_, record::kBatchHeaderSize));
+    if (bytes.size() < record::kBatchHeaderSize) return {};  // would_block(), or next() reports it
+    // If this batch would not fit before the next one even without the gap, that one is wrong.
+    const Result<BatchHeader> next = BatchHeader::decode(bytes);
+    fits = !next || next->base_offset >= header_.next_offset() ||
+           next->base_offset <= floor + header_.last_offset_delta;
+  }
+  if (!fits) {
+    return Error(ErrorCode::corrupt,
+                 file_.path() + ": offset out of order at position " + std::to_string(current_));
+  }
+  floor = header_.next_offset();
+  return {};
+}
+
 Result<ByteView> BatchScanner::bytes() {
   if (header_.size > kBatchBytesMax) {
     return Error(ErrorCode::limit_exceeded,

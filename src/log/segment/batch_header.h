@@ -38,6 +38,11 @@ struct BatchHeader {
   int64_t indexed_timestamp() const { return record_count > 0 ? max_timestamp : -1; }
   bool has_producer() const { return producer_id != kNoProducerId; }
   int32_t last_sequence() const;
+  /// Whether there is a gap between `floor` and this batch, without which the batch would end exactly at `next`. If `next` is
+  /// known to be the offset after the batch, its base offset is then damaged: no checksum covers that field.
+  bool is_moved_up(Offset floor, Offset next) const {
+    return base_offset > floor && next == floor + last_offset_delta + 1;
+  }
 
   static BatchHeader of(const record::BatchView& batch);
   /// Decodes a header from at least kBatchHeaderSize bytes. Errors: corrupt (impossible length, delta or
@@ -82,6 +87,10 @@ class BatchScanner {
   Result<bool> crc_matches();
   /// Like crc_matches(), but a wrong checksum is an error. Errors: corrupt (with position), io_error.
   Status verify();
+  /// Checks the current batch's base offset, which no checksum covers, against its neighbours. `floor` is the end of the batch
+  /// before, and advances to the end of this one. No batch may reach beyond `limit`. After a gap, this reads the next header too:
+  /// a batch that was moved up overlaps it. Errors: corrupt (with position; the scan can continue), io_error.
+  Status check_offsets(Offset& floor, Offset limit);
   /// The whole current batch; valid until the next call. Errors: limit_exceeded (kBatchBytesMax), io_error.
   Result<ByteView> bytes();
   bool would_block() const { return would_block_; }

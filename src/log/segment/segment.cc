@@ -88,16 +88,12 @@ Status Segment::truncate_to(Offset offset, Bytes& scratch) {
     position = static_cast<uint64_t>(entry->position);
   BatchScanner scanner(*file_, position, size_bytes_, scratch);
   Offset end = base_offset_;
-  if (position == 0 && offset <= base_offset_) {
-    end = base_offset_;
-  } else {
-    while (true) {
-      TRY_ASSIGN(const bool more, scanner.next());
-      // A compacted segment may have no batch at `offset` or later. It then ends with its last batch.
-      if (!more || scanner.header().last_offset() >= offset) break;
-      end = scanner.header().next_offset();
-      position = scanner.next_position();
-    }
+  while (position > 0 || offset > base_offset_) {
+    TRY_ASSIGN(const bool more, scanner.next());
+    // A compacted segment may have no batch at `offset` or later. It then ends with its last batch.
+    if (!more || scanner.header().last_offset() >= offset) break;
+    TRY(scanner.check_offsets(end, next_offset_));
+    position = scanner.next_position();
   }
   TRY(file_->truncate(position));
   dirty = true;
@@ -298,18 +294,13 @@ Status Segment::rebuild_indexes(Bytes& scratch, int32_t index_interval_bytes) {
 Status Segment::index_whole_file(Bytes& scratch, int32_t index_interval_bytes) {
   clear_indexes();
   BatchScanner scanner(*file_, 0, size_bytes_, scratch, kScanWindow);
-  while (true) {
+  const Offset limit = base_offset_ + std::min<int64_t>(next_offset_ - base_offset_, int64_t{INT32_MAX} + 1);
+  for (Offset floor = base_offset_;;) {
     TRY_ASSIGN(const bool more, scanner.next());
     if (!more) break;
-    const BatchHeader& h = scanner.header();
-    if (h.base_offset < base_offset_ || h.last_offset() - base_offset_ > INT32_MAX ||
-        h.next_offset() > next_offset_) {
-      return Error(ErrorCode::corrupt,
-                   fmt::format("{}: batch with offset {} at position {} does not belong here", file_->path(),
-                               h.base_offset.v, scanner.position()));
-    }
     TRY(scanner.verify());  // retention and searches by time would trust a damaged timestamp
-    index_batch(h, scanner.position(), index_interval_bytes);
+    TRY(scanner.check_offsets(floor, limit));
+    index_batch(scanner.header(), scanner.position(), index_interval_bytes);
   }
   finish_time_index();
   return {};
@@ -416,9 +407,9 @@ Result<std::optional<Place>> Segment::locate(Offset offset, Bytes& scratch, int3
                          8192, mode);
     bool check_entry = entry.has_value();
     bool rebuild = false;
-    std::optional<uint64_t> misplaced;  // position of the first batch with impossible offsets
-    std::optional<uint64_t> before;     // position of the last batch that ends below `offset`
-    Offset floor = base_offset_;        // no batch may begin below the end of that one
+    Status misplaced;                // the first batch with impossible offsets
+    std::optional<uint64_t> before;  // position of the last batch that ends below `offset`
+    Offset floor = base_offset_;     // the end of that one
     while (true) {
       Result<bool> more = scanner.next();
       if (scanner.would_block()) {
@@ -435,21 +426,22 @@ Result<std::optional<Place>> Segment::locate(Offset offset, Bytes& scratch, int3
         rebuild = true;
         break;
       }
-      check_entry = false;
       if (!more) return std::move(more).error();
-      if (*more && (scanner.header().base_offset < floor || scanner.header().next_offset() > next_offset_)) {
-        // The base offset is not covered by the checksum. The batches after this one may still be found.
-        if (!misplaced) misplaced = scanner.position();
+      if (std::exchange(check_entry, false)) floor = std::max(floor, scanner.header().base_offset);
+      const Status placed = *more ? scanner.check_offsets(floor, next_offset_) : Status();
+      if (scanner.would_block()) {
+        would_block = true;
+        return std::optional<Place>();
+      }
+      if (placed.code() == ErrorCode::corrupt) {  // the batches after this one may still be found
+        if (misplaced.ok()) misplaced = placed;
         continue;
       }
+      TRY(placed);
       const bool found = *more && scanner.header().last_offset() >= offset;
-      if (misplaced && (!*more || (found && scanner.header().base_offset > offset))) {
-        return Error(ErrorCode::corrupt,
-                     fmt::format("{}: offset out of order at position {}", file_->path(), *misplaced));
-      }
+      if (!*more || (found && scanner.header().base_offset > offset)) TRY(misplaced);
       if (*more && !found) {
         before = scanner.position();
-        floor = scanner.header().next_offset();
         continue;
       }
       std::optional<Place> place;
@@ -725,6 +717,10 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
     const bool older_content = h.next_offset() > params.checksums_from && h.leader_epoch < epoch;
     return older_content ? "leader epoch goes backwards" : "";
   };
+  // The gap before the batch at `start` is not known, but an index entry has confirmed that one.
+  const auto is_last_moved = [&](Offset next) {
+    return last && (start == 0 || size_bytes_ > start) && last->is_moved_up(next_offset_, next);
+  };
   BatchScanner scanner(*file_, start, file_bytes, scratch, kScanWindow);
   while (!result.damaged && !result.overrun) {
     Result<bool> more = scanner.next();
@@ -737,9 +733,7 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
     if (!*more) break;
     const BatchHeader& h = scanner.header();
     const bool unsynced = h.next_offset() > params.checksums_from;
-    // The checksum does not cover the base offset. It is wrong if the next batch continues without its gap.
-    if (last && last->base_offset > next_offset_ && (start == 0 || size_bytes_ > start) &&
-        h.base_offset == next_offset_ + (last->next_offset() - last->base_offset)) {
+    if (is_last_moved(h.base_offset)) {
       last.reset();
       damaged_at(size_bytes_, "offset out of order");
     } else if (const std::string_view fault = fault_of(h); !fault.empty()) {
@@ -762,6 +756,11 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
     last.reset();
     result.overrun = false;
     damaged_at(size_bytes_, "checksum does not match");
+  }
+  if (is_last_moved(params.recorded_end)) {
+    last.reset();
+    result.overrun = false;
+    damaged_at(size_bytes_, "offset out of order");
   }
   accept_last();
   return result;

@@ -145,8 +145,9 @@ class Segment {
     Offset checksums_from;  // a wrong checksum ends the scan if its batch ends beyond this offset
     int64_t wall_ms = 0;    // now; an earlier batch with a wrong checksum counts as at least this new
     int32_t index_interval_bytes = 4096;
-    Offset stop_at{INT64_MAX};      // base of the next segment: a batch that reaches it does not belong here
-    bool trust_index_below = true;  // begin at the last valid index entry below checksums_from
+    Offset stop_at{INT64_MAX};  // base of the next segment: a batch that reaches it does not belong here
+    Offset recorded_end = kNoOffset;  // see CompactionHorizon::recorded_end()
+    bool trust_index_below = true;    // begin at the last valid index entry below checksums_from
   };
   struct ScanResult {
     bool damaged = false;  // the segment then ends before the damage; the file is unchanged

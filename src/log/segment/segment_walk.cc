@@ -81,7 +81,7 @@ Result<uint64_t> next_sound_batch(const io::File& file, uint64_t position, uint6
 }
 
 Result<SegmentWalk> walk_segment(io::Disk& disk, const std::string& path, Offset base, Offset limit,
-                                 const std::function<void(const WalkedBatch&)>& each) {
+                                 const std::function<void(const WalkedBatch&)>& each, Offset recorded_end) {
   TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::read));
   SegmentWalk walk;
   TRY_ASSIGN(walk.file_bytes, file->size());
@@ -107,18 +107,22 @@ Result<SegmentWalk> walk_segment(io::Disk& disk, const std::string& path, Offset
         wrong = fmt::format("a batch of {} bytes", h.size);
         break;
       }
+      const bool follows_damage = from > 0 && wrong_at == from;
       TRY_ASSIGN(const bool crc_matches, scanner.crc_matches());
       if (!crc_matches) {
         wrong = "checksum does not match";
-      } else if (h.base_offset < walk.end) {
-        wrong = fmt::format("offset {} is not beyond {}", h.base_offset.v, walk.end.v - 1);
       } else if (h.next_offset() > limit) {
         wrong = fmt::format("offset {} reaches into the next segment, which begins at {}", h.last_offset().v,
                             limit.v);
+      } else if (!follows_damage && h.is_moved_up(walk.end, recorded_end)) {
+        wrong = fmt::format("offset {} lies beyond the end of the log, which is {}", h.last_offset().v,
+                            recorded_end.v);
+      } else if (const Status placed = scanner.check_offsets(walk.end, limit); !placed) {
+        if (placed.code() != ErrorCode::corrupt) return placed.error();
+        wrong = reason_of(placed.error(), path);
       } else {
         ++walk.batches;
         walk.records += static_cast<uint64_t>(h.record_count);
-        walk.end = h.next_offset();
         if (each) {
           TRY_ASSIGN(const ByteView bytes, scanner.bytes());
           each({h, scanner.position(), bytes});

@@ -1,6 +1,7 @@
 // Damage to one file costs no more than that file had.
 #include "log/directory/checked_file.h"
 
+#include "log/inspect/repair.h"
 #include "log_fixture.h"
 
 namespace millrace::log {
@@ -121,6 +122,40 @@ TEST_CASE("a read does not pass over a batch whose base offset has become too lo
   };
   CHECK(read(victim).code() == ErrorCode::corrupt);
   CHECK(read(victim + 1)->base_offset == victim + 1);
+}
+
+TEST_CASE("a batch whose base offset has become too high is blamed, and not its neighbour") {
+  Fixture f;
+  f.config.index_interval_bytes = GENERATE(1, 4'096);
+  f.open();
+  for (int64_t i = 0; i < 5; ++i) f.append(BatchSpec{.timestamp = kT0 + i});
+  REQUIRE(f.log->sync().flush().ok());
+  const bool is_clean = GENERATE(false, true);
+  REQUIRE(f.log->close(is_clean).ok());
+  const int64_t victim = GENERATE(2, 4);  // only the durable end shows that the newest batch is wrong
+  const size_t position = static_cast<size_t>(victim) * batch({}).size();
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), position + sizeof(int64_t) - 1, GENERATE(0, 3));
+
+  PartitionCheck check;
+  check.durable_end = Offset(5);
+  CHECK(verify_partition(f.disk, kDirectory, check)->findings.damages > 0);
+  const Result<RepairPlan> plan = plan_repair(f.disk, kDirectory, RepairMode::skip_damaged, check);
+  REQUIRE(plan.ok());
+  REQUIRE_FALSE(plan->losses.empty());
+  CHECK(plan->losses.front().position == position);
+  CHECK(plan->losses.front().bytes == batch({}).size());
+  CHECK(plan->losses.back().to == Offset(victim + 1));
+
+  OpenParams params = f.params();
+  params.create = false;
+  params.clean_shutdown = is_clean;
+  params.recovery_point = Offset(5);
+  // A start reads only from the last index entry on.
+  if (const Status opened = f.try_open(params); victim == 4 || !opened) {
+    CHECK(opened.code() == ErrorCode::corrupt);
+  } else {
+    CHECK(f.log->reader().offset_for_timestamp(kT0 + victim, Offset(5)).code() == ErrorCode::corrupt);
+  }
 }
 
 TEST_CASE("a truncation does not trust a damaged index entry") {

@@ -157,6 +157,88 @@ TEST_CASE("a batch with a wrong checksum is never given out; the others are", "[
   CHECK(r.append().base_offset == Offset(3));
 }
 
+/// Three segments of batches with one to three records, and one flipped bit in the base offset of one batch.
+struct MovedBatch : ColdRig {
+  static constexpr size_t kBatches = 15;
+  struct Written {
+    std::string path;
+    size_t position = 0;
+    Offset base;
+    Bytes bytes;
+  };
+  std::vector<Written> written;
+  Offset end;
+
+  MovedBatch(int32_t index_interval_bytes, size_t victim, int bit) {
+    config.log.segment_bytes = 1'000;
+    config.log.index_interval_bytes = index_interval_bytes;
+    lead();
+    for (size_t i = 0; i < kBatches; ++i) {
+      (void)append({.count = i % 4 == 3 ? 3 : 1, .value_bytes = 60 + i});
+      run_all();
+    }
+    restart();
+    while (written.size() < kBatches) {
+      const Offset from = written.empty() ? Offset(0) : end;
+      const Bytes bytes = fetch_cold(from, 1)->verified;
+      const auto region = try_fetch(from, 1)->regions.at(0);
+      written.push_back({region->file->path(), region->position, from, bytes});
+      end = record::BatchView::parse(bytes)->next_offset();
+    }
+    restart();
+    files.flip_bit(written[victim].path, written[victim].position + sizeof(int64_t) - 1, bit);
+  }
+
+  void scrub() {
+    for (auto target = partition->scrub().target(Offset(0)); target;
+         target = partition->scrub().target(target->next_base)) {
+      log::SegmentScrub run(files, *target);
+      REQUIRE(*run.step(kPlenty));
+      for (const log::DamagedRange& range : run.damaged())
+        partition->scrub().note_damage(range, target->file);
+    }
+  }
+
+  /// As a fetch does it. Empty after an error.
+  Bytes read(Offset from, size_t bytes_max) {
+    Result<Fetched> fetched = try_fetch(from, bytes_max);
+    if (fetched && fetched->cold) fetched = fetch_cold(from, bytes_max);
+    if (!fetched) {
+      CHECK(fetched.code() == ErrorCode::kafka_storage_error);
+      return {};
+    }
+    for (const auto& region : fetched->regions) {
+      const Bytes& file = files.content(region->file->path());
+      return to_bytes(ByteView(file).subspan(region->position, region->length));
+    }
+    return fetched->verified;
+  }
+};
+
+TEST_CASE("no fetch skips or moves a record after any low bit of a base offset has flipped", "[cold]") {
+  const int32_t index_interval_bytes = GENERATE(1, 300, 4'096);
+  const bool is_scrubbed = GENERATE(false, true);
+  const size_t bytes_max = GENERATE(size_t{1}, size_t{400}, kPlenty);
+  for (size_t victim = 0; victim < MovedBatch::kBatches; ++victim) {
+    for (int bit = 0; bit < 6; ++bit) {
+      MovedBatch r(index_interval_bytes, victim, bit);
+      if (is_scrubbed) r.scrub();
+      // The second pass meets what the first has cached: verified ranges, positions and rebuilt indexes.
+      for (size_t turn = 0; turn < 2 * MovedBatch::kBatches; ++turn) {
+        const size_t first = turn % MovedBatch::kBatches;
+        CAPTURE(index_interval_bytes, is_scrubbed, bytes_max, victim, bit, turn);
+        const Bytes got = r.read(r.written[first].base, bytes_max);
+        Bytes expected;
+        for (size_t i = first; i < MovedBatch::kBatches && expected.size() < got.size(); ++i)
+          expected.insert(expected.end(), r.written[i].bytes.begin(), r.written[i].bytes.end());
+        REQUIRE(got == expected);
+        if (r.written[first].path != r.written[victim].path) REQUIRE_FALSE(got.empty());
+      }
+      CHECK(r.partition->damaged());
+    }
+  }
+}
+
 TEST_CASE("damage counts until it is deleted", "[cold]") {
   ColdRig r;
   r.config.log.segment_bytes = 1'500;
