@@ -75,6 +75,8 @@ Result<client::TopicInfo> led_topic(const PerfLoad& options, Session& session) {
   for (;;) {
     TRY(session.metadata(std::vector<std::string>{options.topic}));
     const Result<client::TopicInfo> topic = session.topic(options.topic);
+    if (topic.code() == ErrorCode::unknown_topic_or_partition && options.create_partitions == 0)
+      return Error(topic.code(), topic.error().message + "; --create-partitions N creates it");
     const bool complete =
         topic.ok() && static_cast<int32_t>(topic->partitions.size()) >= options.create_partitions &&
         !topic->partitions.empty() &&

@@ -184,7 +184,7 @@ def test_refusals(broker):
     with broker.connect() as c:
         c.create_topic("p", 4)
     code, _, err = perf(broker, "produce", "--topic", "nowhere", "--timeout", "1")
-    assert code == 4 and "nowhere" in err, f"a topic that is not there: {(code, err)}"
+    assert code == 4 and "nowhere; --create-partitions" in err, f"a topic that is not there: {(code, err)}"
     code, _, err = perf(broker, "produce", "--topic", "p", "--idempotent", "--acks", "1")
     assert code == 2, f"idempotence without acks=all: {(code, err)}"
     code, _, err = perf(broker, "produce", "--topic", "p", "--congestion", "none-such")
