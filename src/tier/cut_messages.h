@@ -21,6 +21,7 @@ struct CutMessage {
     note,     ///< the reply has the positions of the led partitions of `topics`
     release,  ///< refused if the hold has ended before
     upload,   ///< the leader is to upload the records below `positions`
+    renew,  ///< the backups of the partitions in `positions` have lost an object, so the leader is to upload them again
   };
   Step step = Step::refused;
   uint64_t id = 0;  ///< of the hold

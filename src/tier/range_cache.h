@@ -20,6 +20,11 @@ namespace millrace::tier {
 
 inline constexpr ErrorCode kPending = ErrorCode::operation_not_attempted;
 
+/// Whether a read has failed because the object is missing or damaged, and not because of the store or the network.
+constexpr bool is_lost(ErrorCode code) {
+  return code == ErrorCode::not_found || code == ErrorCode::corrupt;
+}
+
 /// Whether `bytes` are those that `range` refers to. Error: corrupt.
 Status verify_range(const meta::ObjectRange& range, const Slice& bytes);
 

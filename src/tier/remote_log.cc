@@ -55,7 +55,7 @@ Result<Extent> RemoteLog::block_at(Offset offset) const {
 Result<Batches> RemoteLog::read(Offset from, size_t bytes_max, bool at_least_one) const {
   TRY_ASSIGN(const Extent extent, block_at(from));
   const auto cached = storage_.blocks->get(extent.range, waiter_);
-  if (cached.code() == ErrorCode::not_found || cached.code() == ErrorCode::corrupt) {
+  if (is_lost(cached.code())) {
     const Error lost(cached.code(), fmt::format("{} (that part of it has the records before offset {})",
                                                 cached.error().message, extent.end.v));
     storage_.blocks->report(lost);

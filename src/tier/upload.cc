@@ -108,8 +108,7 @@ class Upload final : public Change {
   /// As then(), but a backup whose manifest or page is lost is replaced.
   std::function<void(Status)> after_reading(std::function<void()> next) {
     return [this, next = then(std::move(next))](const Status& status) {
-      const bool is_lost = status.code() == ErrorCode::not_found || status.code() == ErrorCode::corrupt;
-      is_lost && !leader_.is_tiered ? replace() : next(status);
+      is_lost(status.code()) && !leader_.is_tiered ? replace() : next(status);
     };
   }
 

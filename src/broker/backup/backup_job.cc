@@ -331,13 +331,52 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     };
     tier::retry_while_pending(loop(), kVerifyBlockMs, read,
                               [this, self = shared_from_this()](const Status& status) {
-                                if (!status) {
-                                  response_.topics[topic_].problem =
-                                      fmt::format("partition {}: {}", partition_, status.error().message);
-                                  offset_ = Offset(INT64_MAX);
-                                }
-                                loop().post([self] { self->verify_next(); });
+                                if (status) return loop().post([self] { self->verify_next(); });
+                                response_.topics[topic_].problem =
+                                    fmt::format("partition {}: {}", partition_, status.error().message);
+                                check_current_backup();
                               });
+  }
+
+  // Each later point would lack the same object, although the brokers still have its records. The point that was verified may be
+  // an old one, so the leader uploads again only if its current backup is damaged too.
+  void check_current_backup() {
+    const meta::Image& image = c_.views.image();
+    const meta::TierKey key{verified_.topic(response_.topics[topic_].name)->id,
+                            PartitionId(static_cast<int32_t>(partition_))};
+    const meta::Topic* topic = image.topic(key.topic_id);
+    const meta::TierRef state = image.tier(key.topic_id, key.partition);
+    if (!is_own_cluster() || topic == nullptr || meta::is_tiered(image, topic->name) || !state ||
+        std::max(offset_, state->start) >= state->end)
+      return skip_partition();
+    const auto read = [this, state](const tier::WaiterRef& waiter) -> Status {
+      TRY(tier::RemoteLog(*c_.env.remote, *state, state->end, waiter)
+              .read(std::max(offset_, state->start), 1, true));
+      return {};
+    };
+    tier::retry_while_pending(loop(), kVerifyBlockMs, read,
+                              [this, self = shared_from_this(), key](const Status& status) {
+                                tier::is_lost(status.code()) ? renew_backup(key) : skip_partition();
+                              });
+  }
+
+  void renew_backup(const meta::TierKey& key) {
+    const meta::Partition* partition = c_.views.image().partition(key.topic_id, key.partition);
+    if (partition == nullptr || partition->leader == kNoBroker) return skip_partition();
+    const tier::CutMessage request{.step = tier::CutMessage::Step::renew, .positions = {{key, {}}}};
+    ask_participant(c_, partition->leader, request,
+                    [this, self = shared_from_this()](const Result<tier::CutMessage>& reply) {
+                      if (reply && reply->step == tier::CutMessage::Step::renew)
+                        response_.topics[topic_].problem +=
+                            ". Its leader is uploading the records again; run `millrace backup now`, and "
+                            "verify the new point";
+                      skip_partition();
+                    });
+  }
+
+  void skip_partition() {
+    offset_ = Offset(INT64_MAX);
+    loop().post([self = shared_from_this()] { self->verify_next(); });
   }
 
   // --- branches ---

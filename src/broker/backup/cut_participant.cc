@@ -25,6 +25,8 @@ tier::CutMessage CutParticipant::on_request(const tier::CutMessage& request) {
     update_holds();
   } else if (request.step == Step::upload) {
     reply.problem = uploads_.hurry(request.positions);
+  } else if (request.step == Step::renew) {
+    if (!uploads_.renew(request.positions)) return {};
   }
   return reply;
 }
@@ -73,7 +75,7 @@ tier::CutPositions CutParticipant::positions_of(const std::vector<Uuid>& topics)
     const HostedTopic* hosted = views_.newest().hosted_topic(id);
     if (hosted == nullptr) continue;
     for (const PartitionRef& partition : hosted->partitions) {
-      if (!partition) continue;
+      if (!partition || uploads_.is_renewing({id, partition->name().partition})) continue;
       const LeaderEpoch epoch = partition->leader_epoch();
       const Result<partition::Offsets> offsets = partition->offsets({epoch});
       if (!offsets || !offsets->end_known) continue;

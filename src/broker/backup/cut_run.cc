@@ -75,17 +75,6 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     return {};
   }
 
-  void ask(BrokerId broker, const tier::CutMessage& request,
-           std::function<void(Result<tier::CutMessage>)> done) {
-    if (broker == c_.config.node_id)
-      return c_.env.control_loop->post(
-          [reply = c_.ask_self(request), done = std::move(done)] { done(reply); });
-    c_.peers.ask(broker, ledger::kCutApi, request.encode(), kCutRequestMs,
-                 [done = std::move(done)](const Result<MutableByteView>& reply) {
-                   reply ? done(tier::CutMessage::decode(*reply)) : done(reply.error());
-                 });
-  }
-
   /// Asks each of the leaders' brokers once. Adds the positions that are of the expected leader epochs to `found`.
   void ask_all(const Leaders& leaders, const tier::CutMessage& request, tier::CutPositions& found,
                std::function<void(Status)> done) {
@@ -98,7 +87,8 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     };
     const auto round = std::make_shared<Round>(Round{brokers.size()});
     for (const BrokerId broker : brokers) {
-      ask(broker, request,
+      ask_participant(
+          c_, broker, request,
           [this, self = shared_from_this(), &leaders, &found, broker, round,
            done](const Result<tier::CutMessage>& reply) {
             if (!reply) {
@@ -139,18 +129,18 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   void note() {
     const size_t number = next_stage_++;
     if (number == kStages) return release({});
-    ask_all(
-        stages_[number].leaders, {CutStep::note, id_, stages_[number].topics}, cut_.positions,
-        [this, number](const Status& asked) {
-          if (!asked) return release(asked);
-          for (const auto& [key, leader] : stages_[number].leaders) {
-            if (!cut_.positions.contains(key))
-              return release(Error(ErrorCode::leader_not_available,
-                                   "the leader of " + partition_text(before(), key) + " does not serve yet"));
-          }
-          const int64_t pause_ms = c_.config.tier_sizes.cut_pause_ms;
-          pause_ms > 0 ? after(pause_ms, &CutRun::note) : note();
-        });
+    ask_all(stages_[number].leaders, {CutStep::note, id_, stages_[number].topics}, cut_.positions,
+            [this, number](const Status& asked) {
+              if (!asked) return release(asked);
+              for (const auto& [key, leader] : stages_[number].leaders) {
+                if (!cut_.positions.contains(key))
+                  return release(Error(ErrorCode::leader_not_available,
+                                       "the leader of " + partition_text(before(), key) +
+                                           " does not serve yet, or is replacing a damaged backup"));
+              }
+              const int64_t pause_ms = c_.config.tier_sizes.cut_pause_ms;
+              pause_ms > 0 ? after(pause_ms, &CutRun::note) : note();
+            });
   }
 
   void release(const Status& noted) {
@@ -216,9 +206,10 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     if (!requests.empty()) hurry_at_ms_ = now_ms() + kHurryAgainMs;
     // The metadata show the result.
     for (const auto& [leader, request] : requests) {
-      ask(leader, request, [self = shared_from_this()](const Result<tier::CutMessage>& reply) {
-        if (reply && !reply->problem.empty()) self->upload_problem_ = reply->problem;
-      });
+      ask_participant(c_, leader, request,
+                      [self = shared_from_this()](const Result<tier::CutMessage>& reply) {
+                        if (reply && !reply->problem.empty()) self->upload_problem_ = reply->problem;
+                      });
     }
     after(std::clamp((now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax), &CutRun::await_uploads);
   }
@@ -252,6 +243,17 @@ bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::stri
   const std::string texts = config.setting(image, key).value_or("");
   return std::ranges::any_of(split_list(texts),
                              [&](std::string_view text) { return topic.find(text) != topic.npos; });
+}
+
+void ask_participant(const BackupContext& context, BrokerId broker, const tier::CutMessage& request,
+                     std::function<void(Result<tier::CutMessage>)> done) {
+  if (broker == context.config.node_id)
+    return context.env.control_loop->post(
+        [reply = context.ask_self(request), done = std::move(done)] { done(reply); });
+  context.peers.ask(broker, ledger::kCutApi, request.encode(), kCutRequestMs,
+                    [done = std::move(done)](const Result<MutableByteView>& reply) {
+                      reply ? done(tier::CutMessage::decode(*reply)) : done(reply.error());
+                    });
 }
 
 void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,

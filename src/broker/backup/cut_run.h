@@ -43,6 +43,10 @@ struct ClusterCut {
 bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::string_view key,
                  const std::string& topic);
 
+/// Sends `request` to the CutParticipant of `broker`, which may be this one. `done` runs later.
+void ask_participant(const BackupContext& context, BrokerId broker, const tier::CutMessage& request,
+                     std::function<void(Result<tier::CutMessage>)> done);
+
 /// `topics` is empty for all that are backed up. `deadline_ms` is monotonic. `done` runs later; an error says what the cut waited for.
 void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,
               std::function<void(Result<ClusterCut>)> done);

@@ -107,6 +107,21 @@ std::string Uploads::hurry(const tier::CutPositions& positions) {
   return all.problem;
 }
 
+bool Uploads::renew(const tier::CutPositions& positions) {
+  for (const auto& [key, position] : positions) {
+    const auto found = led_.find(key);
+    if (found == led_.end() || found->second->use != Use::backup) return false;
+    found->second->has_lost_object = true;
+  }
+  step();
+  return true;
+}
+
+bool Uploads::is_renewing(const meta::TierKey& key) const {
+  const auto found = led_.find(key);
+  return found != led_.end() && found->second->has_lost_object;
+}
+
 bool Uploads::delays_compaction(const partition::Partition& partition) const {
   const auto found = led_.find({partition.topic_id(), partition.name().partition});
   if (found == led_.end() || !found->second->problem.empty()) return false;
@@ -131,7 +146,7 @@ Result<Uploads::Progress> Uploads::progress_of(const Led& led) const {
   const bool is_bloated = now.backlog.horizon.compacted_end > Offset(0) &&
                           state->bytes > 2 * now.backlog.local_bytes + config_.tier_sizes.block_bytes;
   // A restored log is uploaded again, so that its backup does not depend on the source's.
-  now.must_replace = !continues || is_bloated || state->cut;
+  now.must_replace = !continues || is_bloated || state->cut || led.has_lost_object;
   if (now.must_replace) now.backlog = led.partition->lookup().upload_backlog(Offset(0));
   return now;
 }
@@ -290,7 +305,11 @@ Status Uploads::run(const LedRef& led) {
     const tier::UploadKind kind = progress.must_replace ? tier::UploadKind::replace
                                   : is_due              ? tier::UploadKind::next
                                                         : tier::UploadKind::none;
-    tier::upload(std::move(leader), kind, now.wall_ms, on_uploaded);
+    tier::upload(std::move(leader), kind, now.wall_ms,
+                 [led, kind, on_uploaded](const Result<tier::Uploaded>& done) {
+                   if (done && kind == tier::UploadKind::replace) led->has_lost_object = false;
+                   on_uploaded(done);
+                 });
   }
   return {};
 }

@@ -41,6 +41,10 @@ class Uploads {
   std::map<std::string, TieredTopic> step();
   /// Makes the records below these cuts due, for the next seconds. Returns the problem of one of the partitions, if any has one.
   std::string hurry(const tier::CutPositions& positions);
+  /// Replaces the backups of these partitions by new uploads of their logs. False if one is tiered, or is not led by this broker.
+  bool renew(const tier::CutPositions& positions);
+  /// True from renew() until the first part of the new backup is committed. A restore point would get the damaged one.
+  bool is_renewing(const meta::TierKey& key) const;
   /// True while a new compaction could remove records that a restore point waits for, or disturb an upload.
   bool delays_compaction(const partition::Partition& partition) const;
   void begin_stop() { stopping_ = true; }
@@ -57,6 +61,7 @@ class Uploads {
     bool is_queued = false;  // or running
     bool is_reconciled = false;
     bool knows_oldest = false;
+    bool has_lost_object = false;  // see renew()
     std::optional<tier::Extent> oldest{};
     int64_t retention_due_ms = 0;
 
@@ -81,7 +86,8 @@ class Uploads {
     meta::TierRef known;  // null: the metadata have no state
     partition::Offsets offsets;
     partition::Backlog backlog;
-    bool must_replace = false;  // the backup cannot be continued, or is much larger than the compacted log
+    bool must_replace =
+        false;  // the backup is damaged, cannot be continued, or is much larger than the compacted log
   };
 
   Use use_of(const std::string& topic) const;

@@ -115,11 +115,10 @@ Status create_copies(Session& session, BackupAction action, wire::BackupRequest 
        !response.topics.empty() && i < std::min(request.offsets.size(), response.topics[0].ends.size());
        ++i) {
     if (const int64_t end = response.topics[0].ends[i]; end < request.offsets[i])
-      complain(
-          fmt::format("partition {} ends before offset {} instead of {}, because its source ends there, or a "
-                      "branch has only whole "
-                      "batches",
-                      i, end, request.offsets[i]));
+      complain(fmt::format(
+          "partition {} ends before offset {} instead of {}: a branch takes only the whole batches that "
+          "its source has below that offset",
+          i, end, request.offsets[i]));
   }
   if (!request.offsets.empty() && !response.topics.empty() && std::ranges::max(response.topics[0].ends) == 0)
     complain("the branch is empty, because its source has no complete batch before that position");

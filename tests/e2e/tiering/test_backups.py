@@ -252,6 +252,22 @@ def test_a_missing_object_stops_a_restore_until_it_is_back(folder):
 
 
 @pytest.mark.tiering
+@pytest.mark.parametrize("kind", ["piece", "manifest"])
+def test_a_backup_that_has_lost_an_object_is_uploaded_again(folder, kind):
+    with backed_up(folder, t={}) as broker:
+        values = write(broker.servers, "t", 10)
+        (damaged,) = broker.rows("backup", "now")
+        broker.objects(kind)[-1].unlink()
+        assert "uploading the records again" in broker.tool("backup", "verify").stdout
+        broker.rows("backup", "now")
+        broker.rows("backup", "verify")
+        old = broker.tool("backup", "verify", "--at", damaged["time"])
+        assert old.returncode == 1 and "uploading" not in old.stdout, "an old point does not cause another upload"
+        broker.rows("topic", "restore", "t", "--as", "r")
+        assert read(broker.servers, "r") == values
+
+
+@pytest.mark.tiering
 def test_a_point_that_the_store_prevents_fails_with_the_reason(folder):
     with backed_up(folder, "backup.interval.ms=200", t={}) as broker:
         broker.rows("backup", "now")

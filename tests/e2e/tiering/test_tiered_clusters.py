@@ -248,6 +248,17 @@ def test_a_destroyed_cluster_is_restored_and_its_pipeline_continues(folder, serv
             new.stop()
 
 
+def test_no_point_takes_a_backup_that_is_known_to_be_damaged(folder):
+    with tiered_cluster(folder, [*in_folder(folder / "store"), ON_REQUEST]) as cluster:
+        assert cluster.create("plain", 3, replicas=3) is None  # so that other brokers lead some of the partitions
+        for partition in "012":
+            subprocess.run(cluster.command("produce", "plain", "--partition", partition), input=b"a\n", check=True)
+        eventually(lambda: cluster.tool("backup", "now")[0] == 0, 60, 0.5)
+        for piece in folder.glob("store/*/t/*/*/*.piece"):
+            piece.unlink()
+        assert [cluster.tool("backup", verb)[0] for verb in ("verify", "now", "verify")] == [1, 0, 0]
+
+
 def test_the_backup_command_passes_over_a_broker_that_was_just_lost(folder):
     with tiered_cluster(folder, [*in_folder(folder / "store"), ON_REQUEST]) as cluster:
         eventually(lambda: cluster.tool("backup", "now")[0] == 0, 60, 0.5)
