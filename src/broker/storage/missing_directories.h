@@ -28,7 +28,7 @@ class MissingDirectories {
   /// of the missing directories.
   std::vector<Uuid> ids_to_register() const;
   /// Checks whether a partition that was not found on disk may start with an empty log.
-  /// `in_offline_directory`: an offline directory is known to have records of it. Error: kafka_storage_error;
+  /// `in_offline_directory`: there is a reason to look for its records in an offline directory. Error: kafka_storage_error;
   /// the partition is then missed.
   Status check_may_create(const OpenPlan& plan, bool in_offline_directory);
   /// Checks a partition that was found while a directory is missing. It may be an older copy;
@@ -42,11 +42,11 @@ class MissingDirectories {
   }
   /// The partition is not missed any more: it was found or removed.
   void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }
+  /// The paths of the directories that could not be opened, separated by commas.
+  std::string unreadable_paths() const;
 
  private:
   Error keep_offline(const OpenPlan& plan, std::string_view why);
-  /// The paths of the directories that could not be opened, separated by commas.
-  std::string unreadable_paths() const;
 
   const DataDirectories& directories_;
   std::vector<Uuid> missing_ids_;                          // registered, but not there

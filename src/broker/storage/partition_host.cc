@@ -170,9 +170,10 @@ Status PartitionHost::complete(OpenPlan& plan) {
     plan.create = true;
     plan.clean = directories_.files(plan.directory)->was_clean();
     recorded_.fill_in_lost(plan);
-    // All its records were deleted, so it would open. But it may have been moved away with newer ones.
+    // All its records were deleted, so it would open. But it may have been moved away with newer ones, also to a directory
+    // that was offline at the last registration.
     if (plan.durable_end <= plan.log_start) {
-      TRY(missing_.check_may_create(plan, false));
+      TRY(missing_.check_may_create(plan, !missing_.unreadable_paths().empty()));
       TRY(moved_.check_none_pending(spec));
     }
   } else {
