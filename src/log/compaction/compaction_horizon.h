@@ -38,7 +38,7 @@ struct CompactionHorizon {
   /// The durable end of a log shows whether the base offset of its newest batch is damaged (BatchHeader::is_moved_up()).
   /// Returns kNoOffset instead if it may be the end of a batch that compaction or a repair has removed.
   Offset recorded_end(Offset durable_end) const {
-    return durable_end > compacted_end ? durable_end : kNoOffset;
+    return durable_end >= compacted_end ? durable_end : kNoOffset;
   }
   bool operator==(const CompactionHorizon&) const = default;
 };

@@ -134,19 +134,31 @@ Status BatchScanner::verify() {
                file_.path() + ": checksum does not match at position " + std::to_string(current_));
 }
 
+Result<std::optional<BatchHeader>> BatchScanner::peek(uint64_t position) {
+  if (position + record::kBatchHeaderSize > end_) return std::optional<BatchHeader>();
+  TRY_ASSIGN(const ByteView bytes, fill(position, record::kBatchHeaderSize));
+  if (bytes.size() < record::kBatchHeaderSize) return std::optional<BatchHeader>();
+  const Result<BatchHeader> header = BatchHeader::decode(bytes);
+  return header ? std::optional(*header) : std::nullopt;
+}
+
 Status BatchScanner::check_offsets(Offset& floor, Offset limit) {
-  bool fits = header_.base_offset >= floor && header_.next_offset() <= limit;
-  if (fits && header_.base_offset > floor && end_ - position_ >= record::kBatchHeaderSize) {
-    TRY_ASSIGN(const ByteView bytes, fill(position_, record::kBatchHeaderSize));
-    if (bytes.size() < record::kBatchHeaderSize) return {};  // would_block(), or next() reports it
-    // If this batch would not fit before the next one even without the gap, that one is wrong.
-    const Result<BatchHeader> next = BatchHeader::decode(bytes);
-    fits = !next || next->base_offset >= header_.next_offset() ||
-           next->base_offset <= floor + header_.last_offset_delta;
-  }
-  if (!fits) {
+  const auto out_of_order = [this] {
     return Error(ErrorCode::corrupt,
                  file_.path() + ": offset out of order at position " + std::to_string(current_));
+  };
+  if (header_.base_offset < floor || header_.next_offset() > limit) return out_of_order();
+  if (header_.base_offset > floor) {
+    TRY_ASSIGN(const std::optional<BatchHeader> next, peek(position_));
+    if (next && header_.is_moved_up(floor, next->base_offset)) {
+      // If compaction has left this gap, the successor may have been moved down instead. It would then have a gap behind it.
+      TRY_ASSIGN(const std::optional<BatchHeader> third, peek(position_ + next->size));
+      const bool is_next_right =
+          third ? next->next_offset() == third->base_offset
+                : next->next_offset() == limit || next->base_offset == floor + header_.last_offset_delta + 1;
+      if (!is_next_right) floor = next->base_offset + 1;
+      return out_of_order();
+    }
   }
   floor = header_.next_offset();
   return {};

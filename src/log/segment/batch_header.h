@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/bytes.h"
 #include "base/ids.h"
@@ -38,10 +39,10 @@ struct BatchHeader {
   int64_t indexed_timestamp() const { return record_count > 0 ? max_timestamp : -1; }
   bool has_producer() const { return producer_id != kNoProducerId; }
   int32_t last_sequence() const;
-  /// Whether there is a gap between `floor` and this batch, without which the batch would end exactly at `next`. If `next` is
-  /// known to be the offset after the batch, its base offset is then damaged: no checksum covers that field.
+  /// Whether this batch reaches beyond `next`, but would fit between `floor` and `next`. If it is known to lie between these, its
+  /// base offset has become too high: no checksum covers that field.
   bool is_moved_up(Offset floor, Offset next) const {
-    return base_offset > floor && next == floor + last_offset_delta + 1;
+    return next_offset() > next && floor + last_offset_delta < next;
   }
 
   static BatchHeader of(const record::BatchView& batch);
@@ -88,8 +89,9 @@ class BatchScanner {
   /// Like crc_matches(), but a wrong checksum is an error. Errors: corrupt (with position), io_error.
   Status verify();
   /// Checks the current batch's base offset, which no checksum covers, against its neighbours. `floor` is the end of the batch
-  /// before, and advances to the end of this one. No batch may reach beyond `limit`. After a gap, this reads the next header too:
-  /// a batch that was moved up overlaps it. Errors: corrupt (with position; the scan can continue), io_error.
+  /// before, and advances to the end of this one. No batch may reach beyond `limit`. After a gap, this reads the next headers too,
+  /// because a batch that was moved up overlaps its successor. If either of the two may be wrong, `floor` also advances far enough
+  /// to reject the successor. Errors: corrupt (with position; the scan can continue), io_error.
   Status check_offsets(Offset& floor, Offset limit);
   /// The whole current batch; valid until the next call. Errors: limit_exceeded (kBatchBytesMax), io_error.
   Result<ByteView> bytes();
@@ -98,6 +100,8 @@ class BatchScanner {
  private:
   /// Makes [position, position + count) available in the scratch buffer; fewer bytes at the end of the file.
   Result<ByteView> fill(uint64_t position, size_t count);
+  /// nullopt if there is no valid header at `position`, or if would_block().
+  Result<std::optional<BatchHeader>> peek(uint64_t position);
 
   const io::File& file_;
   uint64_t position_;

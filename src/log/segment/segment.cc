@@ -733,7 +733,7 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
     if (!*more) break;
     const BatchHeader& h = scanner.header();
     const bool unsynced = h.next_offset() > params.checksums_from;
-    if (is_last_moved(h.base_offset)) {
+    if (is_last_moved(h.base_offset) && h.base_offset == next_offset_ + last->last_offset_delta + 1) {
       last.reset();
       damaged_at(size_bytes_, "offset out of order");
     } else if (const std::string_view fault = fault_of(h); !fault.empty()) {

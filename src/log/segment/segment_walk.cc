@@ -92,6 +92,7 @@ Result<SegmentWalk> walk_segment(io::Disk& disk, const std::string& path, Offset
     BatchScanner scanner(*file, from, walk.file_bytes, scratch, kWalkWindow);
     std::string wrong;
     uint64_t wrong_at = 0;
+    Offset floor = walk.end;  // beyond it if the next batch is in doubt, too
     while (wrong.empty()) {
       const Result<bool> more = scanner.next();
       if (!more) {
@@ -117,12 +118,13 @@ Result<SegmentWalk> walk_segment(io::Disk& disk, const std::string& path, Offset
       } else if (!follows_damage && h.is_moved_up(walk.end, recorded_end)) {
         wrong = fmt::format("offset {} lies beyond the end of the log, which is {}", h.last_offset().v,
                             recorded_end.v);
-      } else if (const Status placed = scanner.check_offsets(walk.end, limit); !placed) {
+      } else if (const Status placed = scanner.check_offsets(floor, limit); !placed) {
         if (placed.code() != ErrorCode::corrupt) return placed.error();
         wrong = reason_of(placed.error(), path);
       } else {
         ++walk.batches;
         walk.records += static_cast<uint64_t>(h.record_count);
+        walk.end = floor;
         if (each) {
           TRY_ASSIGN(const ByteView bytes, scanner.bytes());
           each({h, scanner.position(), bytes});
@@ -130,7 +132,7 @@ Result<SegmentWalk> walk_segment(io::Disk& disk, const std::string& path, Offset
       }
     }
     if (wrong.empty()) break;
-    TRY_ASSIGN(const uint64_t resume, next_sound_batch(*file, wrong_at, walk.file_bytes, walk.end, limit));
+    TRY_ASSIGN(const uint64_t resume, next_sound_batch(*file, wrong_at, walk.file_bytes, floor, limit));
     DamagedSpan span{wrong_at, resume - wrong_at, walk.end, kNoOffset, wrong};
     if (resume < walk.file_bytes) {
       BatchScanner found(*file, resume, walk.file_bytes, scratch, record::kBatchHeaderSize);

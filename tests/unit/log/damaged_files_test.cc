@@ -158,6 +158,46 @@ TEST_CASE("a batch whose base offset has become too high is blamed, and not its 
   }
 }
 
+TEST_CASE("a wrong base offset is found beside a gap that is legitimate") {
+  Fixture f;
+  f.open();
+  for (const int64_t offset : {0, 10, 11, 12, 13, 20}) {
+    Bytes bytes = batch({});
+    store_be(bytes.data(), offset);
+    REQUIRE(f.log->append_as_follower(bytes, at_ms(0)).ok());
+  }
+  f.reopen_clean();
+  const size_t batch_bytes = batch({}).size();
+  const auto flip = [&](size_t index, int bit) {
+    f.disk.flip_bit(f.path(Offset(0), FileKind::log), index * batch_bytes + sizeof(int64_t) - 1, bit);
+  };
+  PartitionCheck check;
+  check.durable_end = Offset(21);
+  const auto first_loss = [&] {
+    return plan_repair(f.disk, kDirectory, RepairMode::skip_damaged, check)->losses.at(0);
+  };
+
+  SECTION("either of two batches may be the wrong one") {
+    flip(2, 0);
+    CHECK(f.log->reader().read(Offset(10), 1, Offset(21), true).code() == ErrorCode::corrupt);
+    CHECK(f.read(Offset(12), 1).base_offset == Offset(12));
+    CHECK(first_loss().bytes == 2 * batch_bytes);
+    CHECK(first_loss().to == Offset(12));
+  }
+  SECTION("the batch after the gap was moved up") {
+    flip(1, 0);
+    CHECK(f.read(Offset(11), 1).regions.at(0).position == 2 * batch_bytes);
+    CHECK(first_loss().bytes == batch_bytes);
+  }
+  SECTION("the newest batch") {
+    flip(5, 6);
+    CHECK(first_loss().position == 5 * batch_bytes);
+    OpenParams params = f.params();
+    params.durable_end = Offset(21);
+    CHECK(f.try_open(params).code() == ErrorCode::corrupt);
+  }
+}
+
 TEST_CASE("a truncation does not trust a damaged index entry") {
   Fixture f;
   f.config.index_interval_bytes = 1;
