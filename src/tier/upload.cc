@@ -93,7 +93,7 @@ class Upload final : public Change {
       : Change(std::move(leader)), kind_(kind), now_ms_(now_ms), done_(std::move(done)) {}
 
   void start() {
-    if (kind_ == UploadKind::replace) return replace();
+    if (kind_ == UploadKind::replace || kind_ == UploadKind::renew) return replace();
     if (leader_.is_tiered && !leader_.state.empty() && leader_.state.end < leader_.local_start) {
       return finish(
           Error(ErrorCode::corrupt,
@@ -179,7 +179,7 @@ class Upload final : public Change {
   const int64_t now_ms_;
   const std::function<void(Result<Uploaded>)> done_;
   // Until the seal is in the store, a new leader may need the records of the cut.
-  bool takes_all_ = leader_.state.cut.has_value();
+  bool takes_all_ = leader_.state.cut.has_value() || kind_ == UploadKind::renew;
   NewObject piece_{new_key(kPieceSuffix)};
   uint64_t bytes_ = 0;
 };

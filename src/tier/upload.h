@@ -54,6 +54,7 @@ enum class UploadKind : uint8_t {
   none,     ///< only applies the retention
   next,     ///< continues the manifest
   replace,  ///< begins a new manifest at the local start; not for a tiered topic
+  renew,    ///< the same, but the old manifest stays until all stable records are uploaded
 };
 
 /// Applies the retention, and uploads one piece. It uploads all stable records instead if no prefix of them would be a valid copy: after

@@ -302,14 +302,17 @@ Status Uploads::run(const LedRef& led) {
     tier::copy_borrowed(std::move(leader), tier::cluster_folder(views_.image().cluster_id()), on_uploaded);
   } else {
     led->retention_due_ms = now.mono_ms + setting("log.retention.check.interval.ms");
-    const tier::UploadKind kind = progress.must_replace ? tier::UploadKind::replace
-                                  : is_due              ? tier::UploadKind::next
-                                                        : tier::UploadKind::none;
-    tier::upload(std::move(leader), kind, now.wall_ms,
-                 [led, kind, on_uploaded](const Result<tier::Uploaded>& done) {
-                   if (done && kind == tier::UploadKind::replace) led->has_lost_object = false;
-                   on_uploaded(done);
-                 });
+    const tier::UploadKind kind = led->has_lost_object    ? tier::UploadKind::renew
+                                  : progress.must_replace ? tier::UploadKind::replace
+                                  : is_due                ? tier::UploadKind::next
+                                                          : tier::UploadKind::none;
+    tier::upload(
+        std::move(leader), kind, now.wall_ms, [led, kind, on_uploaded](const Result<tier::Uploaded>& done) {
+          // If the log is damaged too, the old backup may have the only copy of some records, and restore points continue with it.
+          if (kind == tier::UploadKind::renew && (done || done.code() == ErrorCode::kafka_storage_error))
+            led->has_lost_object = false;
+          on_uploaded(done);
+        });
   }
   return {};
 }

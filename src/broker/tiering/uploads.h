@@ -43,7 +43,7 @@ class Uploads {
   std::string hurry(const tier::CutPositions& positions);
   /// Replaces the backups of these partitions by new uploads of their logs. False if one is tiered, or is not led by this broker.
   bool renew(const tier::CutPositions& positions);
-  /// True from renew() until the first part of the new backup is committed. A restore point would get the damaged one.
+  /// True from renew() until the new backup is committed, or cannot be read from the log. A restore point would get the damaged one.
   bool is_renewing(const meta::TierKey& key) const;
   /// True while a new compaction could remove records that a restore point waits for, or disturb an upload.
   bool delays_compaction(const partition::Partition& partition) const;

@@ -268,6 +268,25 @@ def test_a_backup_that_has_lost_an_object_is_uploaded_again(folder, kind):
 
 
 @pytest.mark.tiering
+def test_a_damaged_log_does_not_replace_its_backup(folder):
+    with backed_up(folder, t={"segment.bytes": str(8 << 20)}) as broker:
+        values = write(broker.servers, "t", 100, 500_000)  # more than one piece
+        broker.rows("backup", "now")
+        broker.stop()
+        with sorted(broker.directory.glob("t-0/*.log"))[-2].open("r+b") as segment:
+            segment.seek(1000)
+            segment.write(b"damaged")
+        broker.start()
+        piece = broker.objects("piece")[0]
+        piece.rename(folder / "piece")
+        assert "uploading the records again" in broker.tool("backup", "verify").stdout
+        (folder / "piece").rename(piece)
+        eventually(lambda: broker.tool("backup", "now").returncode == 0, 30, 0.5)
+        broker.rows("topic", "restore", "t", "--as", "r")
+        assert read(broker.servers, "r") == values
+
+
+@pytest.mark.tiering
 def test_a_point_that_the_store_prevents_fails_with_the_reason(folder):
     with backed_up(folder, "backup.interval.ms=200", t={}) as broker:
         broker.rows("backup", "now")
