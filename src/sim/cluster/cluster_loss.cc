@@ -60,7 +60,7 @@ void ClusterLoss::found_new_cluster(Drill& drill, const Drill::Problem& health_p
     node->disk().replace_all();
     if (node->plan().is_controller) voters.push_back({node->plan().host, SimNode::kInternalPort});
   }
-  drill.pass(1'000);  // for the last requests to the store
+  drill.pass(1'000);
   world_.object_store.go_back_to(left_);
   for (const auto& node : nodes_) {
     node->plan().voters.clear();

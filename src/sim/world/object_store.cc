@@ -17,7 +17,9 @@ void SimObjectStore::serve(io::Loop& home, Done<T> done, std::function<Result<T>
   const auto result = std::make_shared<Result<T>>(Error(ErrorCode::closed, "HTTP 503"));
   if (!(is_faulty && now_us < outage_until_us_) && !fault(2)) {
     const int64_t effect_us = fault(2) ? dice_.between(0, 20'000'000) : dice_.between(0, answer_ms * 500);
-    scheduler_.at(now_us + effect_us, kStoreEvent, [result, effect] { *result = effect(); });
+    scheduler_.at(now_us + effect_us, kStoreEvent, [this, generation = generation_, result, effect] {
+      if (generation == generation_) *result = effect();
+    });
   }
   home.call_after(answer_ms, [result, done] { done(*result); });
 }

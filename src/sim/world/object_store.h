@@ -27,7 +27,11 @@ class SimObjectStore final : public io::ObjectStore {
   };
   using Objects = std::map<std::string, Object>;
   const Objects& objects() const { return objects_; }
-  void go_back_to(const Objects& earlier) { objects_ = earlier; }
+  /// Requests that have not taken effect yet never will.
+  void go_back_to(const Objects& earlier) {
+    objects_ = earlier;
+    ++generation_;
+  }
 
   bool is_faulty = false;
   uint64_t gets = 0;
@@ -44,6 +48,7 @@ class SimObjectStore final : public io::ObjectStore {
   Objects objects_;
   std::map<std::string, uint32_t> written_;  // the checksum of every put
   int64_t outage_until_us_ = 0;
+  uint64_t generation_ = 0;
 };
 
 }  // namespace millrace::sim
