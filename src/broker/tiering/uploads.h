@@ -86,8 +86,8 @@ class Uploads {
     meta::TierRef known;  // null: the metadata have no state
     partition::Offsets offsets;
     partition::Backlog backlog;
-    bool must_replace =
-        false;  // the backup is damaged, cannot be continued, or is much larger than the compacted log
+    /// The backup is damaged, cannot be continued, or is much larger than the compacted log.
+    bool must_replace = false;
   };
 
   Use use_of(const std::string& topic) const;
