@@ -145,9 +145,9 @@ Result<Place> LogReader::end_of_read(size_t segment, const Place& start, size_t 
   Place last = start;
   for (Offset floor = start.offset;;) {
     TRY_ASSIGN(const bool more, scanner.next());
-    // The first batch was located, or confirmed by the index.
+    // The index has confirmed the offset of the batch that it leads to. `start` may be a remembered place, whose batch was not read.
     const bool is_first = scanner.position() == position;
-    if (more && is_first) floor = scanner.header().base_offset;
+    if (more && is_first && position > start.position) floor = std::max(floor, scanner.header().base_offset);
     const Status placed = more ? scanner.check_offsets(floor, end.offset) : Status();
     if (scanner.would_block()) {
       would_block = true;

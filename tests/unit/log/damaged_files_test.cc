@@ -124,6 +124,17 @@ TEST_CASE("a read does not pass over a batch whose base offset has become too lo
   CHECK(read(victim + 1)->base_offset == victim + 1);
 }
 
+TEST_CASE("a read that begins at a remembered place checks the base offset there") {
+  Fixture f;
+  f.open();
+  for (int i = 0; i < 8; ++i) f.append(BatchSpec{});
+  REQUIRE(f.log->sync().flush().ok());
+  const size_t batch_bytes = batch({}).size();
+  REQUIRE(f.read(Offset(4), batch_bytes).next_offset == Offset(5));
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), 5 * batch_bytes + sizeof(int64_t) - 1, GENERATE(0, 1, 2));
+  CHECK(f.log->reader().read(Offset(5), 1, Offset(8), true).code() == ErrorCode::corrupt);
+}
+
 TEST_CASE("a batch whose base offset has become too high is blamed, and not its neighbour") {
   Fixture f;
   f.config.index_interval_bytes = GENERATE(1, 4'096);
