@@ -6,6 +6,7 @@
 #include "broker/tiering/tier_commit.h"
 #include "meta/retention_defaults.h"
 #include "meta/topic_config.h"
+#include "record/batch_iterator.h"
 #include "tier/object_names.h"
 
 namespace millrace::broker {
@@ -20,6 +21,28 @@ bool has_objects(const meta::TierRef& state) {
   return state && (state->cut || !state->manifest.key.empty());
 }
 
+// No checksum covers the leader epoch of a batch. With a wrong one, the store would seem to have another history than the log, and
+// a backup would be replaced again and again. `batches` lie in [from, end). Returns the offset of one that was corrected.
+std::optional<Offset> correct_epochs(MutableByteView batches, const partition::LogLookup& log, Offset from,
+                                     Offset end) {
+  const LeaderEpoch oldest = log.epoch_of(from);
+  const bool has_one_epoch = oldest == log.epoch_of(end - 1);
+  std::optional<Offset> corrected;
+  record::BatchIterator all(batches);
+  for (auto next = all.next(); next && *next; next = all.next()) {
+    const record::BatchView& batch = **next;
+    const LeaderEpoch epoch = batch.leader_epoch();
+    if (epoch == kNoLeaderEpoch || (has_one_epoch && epoch == oldest)) continue;
+    // A batch without records may span epochs.
+    const LeaderEpoch lowest = log.epoch_of(batch.base_offset());
+    const LeaderEpoch highest = log.epoch_of(batch.next_offset() - 1);
+    if (highest == kNoLeaderEpoch || (lowest <= epoch && epoch <= highest)) continue;
+    record::set_leader_epoch(batches.subspan(all.position() - batch.size()), highest);
+    corrected = batch.base_offset();
+  }
+  return corrected;
+}
+
 void read_stable(const BrokerEnvironment& env, const PartitionRef& partition, LeaderEpoch epoch, Offset from,
                  size_t bytes_max, std::function<void(Result<tier::LocalBatches>)> done) {
   const auto read = std::make_shared<Result<tier::LocalBatches>>(ErrorCode::unknown_server_error);
@@ -28,6 +51,15 @@ void read_stable(const BrokerEnvironment& env, const PartitionRef& partition, Le
     TRY_ASSIGN(
         partition::Fetched fetched,
         partition->fetch_cold(from, bytes_max, true, partition::Isolation::read_committed, {epoch}, offsets));
+    if (const auto at = correct_epochs(fetched.verified, partition->lookup(), from, offsets.last_stable)) {
+      // The epochs were looked up after the read, so the log must still have these records.
+      TRY_ASSIGN(const partition::Offsets present, partition->offsets({epoch}));
+      if (present.local_start > from) return ErrorCode::offset_out_of_range;
+      env.trace.warn(
+          "{}: the batch at offset {} has a wrong leader epoch on the disk; it is uploaded with the right "
+          "one",
+          partition->name().text(), at->v);
+    }
     const partition::Backlog after = partition->lookup().upload_backlog(from);
     return tier::LocalBatches{
         {Slice(std::move(fetched.verified)), std::move(fetched.aborted)}, after.horizon, after.removals};

@@ -17,6 +17,7 @@ from lib.tiering import EARLIEST, EARLIEST_LOCAL, LATEST, ON_REQUEST, TIERED, Ti
 
 LIST, MAKE_POINT, VERIFY, RESTORE_CLUSTER, RESTORE_TOPIC, BRANCH = range(6)
 TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
+LAST_BYTE_OF_EPOCH = 15  # in the header of a batch
 
 
 @contextlib.contextmanager
@@ -284,6 +285,26 @@ def test_a_damaged_log_does_not_replace_its_backup(folder):
         eventually(lambda: broker.tool("backup", "now").returncode == 0, 30, 0.5)
         broker.rows("topic", "restore", "t", "--as", "r")
         assert read(broker.servers, "r") == values
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("victim", [0, 1, 2])
+def test_a_wrong_leader_epoch_on_the_disk_is_not_uploaded(folder, victim):
+    values = [b"a", b"b", b"c"]
+    with backed_up(folder, t={}) as broker:
+        for value in values:
+            assert broker.connect().produce("t", batch([value]))[0] == 0
+        broker.stop()
+        with broker.segments("t")[0].open("r+b") as segment:
+            segment.seek(victim * len(batch([b"a"])) + LAST_BYTE_OF_EPOCH)
+            segment.write(b"\x08")
+        broker.start()
+        assert broker.connect().produce("t", batch([b"d"]))[0] == 0
+        broker.rows("backup", "now", "--wait", "20")
+        assert len(broker.objects("manifest")) < 10
+        assert f"offset {victim} has a wrong leader epoch" in broker.log()
+        broker.rows("topic", "restore", "t", "--as", "r")
+        assert read(broker.servers, "r") == [*values, b"d"]
 
 
 @pytest.mark.tiering
