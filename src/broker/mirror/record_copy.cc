@@ -22,6 +22,8 @@ constexpr size_t kCopyWindowBytes =
     8 << 20;  // up to twice this is uncommitted, so that the followers stay in sync
 constexpr char kMayLackRecords[] =
     "the copy may lack records after a repair or an unclean election in this cluster";
+constexpr char kCopyIsDamaged[] =
+    "the copy is damaged, and the source may have the only intact records. Pause this topic and resync it";
 
 std::string reason_of_own_records(const meta::MirroredTopic& topic) {
   constexpr size_t kListedEndsMax = 100;
@@ -199,9 +201,12 @@ void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& o
 
     const bool is_quiet = is_current && time.wall_ms - copy.target_ms > kCopyCurrentMs &&
                           offsets->high_watermark == offsets->log_end;
-    const std::string_view problem = is_quiet && copy.is_source_stable && !is_stable
-                                         ? "the source has ended a transaction whose marker it no longer has"
-                                         : std::string_view(copy.problem);
+    std::string_view problem = copy.problem;
+    if (is_quiet && copy.is_source_stable && !is_stable)
+      problem = "the source has ended a transaction whose marker it no longer has";
+    // This holds back a promotion. A failover has no better copy.
+    if (topic.phase != meta::MirrorPhase::sealing && !has_ended(topic.phase) && copy.partition->damaged())
+      problem = kCopyIsDamaged;
     if (out.problem.empty() && !problem.empty())
       out.problem = fmt::format("partition {}: {}", copy.key.partition.v, problem);
   }

@@ -267,6 +267,33 @@ def test_a_repair_is_not_taken_for_compaction(source, target, mirror, is_way_bac
 
 
 @pytest.mark.mirror
+def test_a_damaged_copy_is_not_promoted_but_can_fail_over(source, target, mirror):
+    values = [b"first", b"damaged", b"x" * 5000, b"last", b"very last"]
+    topics = "t", "other"
+    assert source.connect().create_topic("other") == 0
+    for topic in topics:
+        for value in values:
+            assert source.connect().produce(topic, batch([value]))[0] == 0
+        eventually(lambda: target.connect().fetch(topic, 0)["high"] == len(values), 30, 0.2)
+    assert target.stop() == 0
+    for topic in topics:
+        segment = target.segments(topic)[0]
+        segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
+    target.start()
+    assert mirror.attempt("verify").returncode != 0
+    for topic in topics:
+        mirror.await_problem(topic, "following", "the copy is damaged")
+    refused = mirror.attempt("promote", "--topics", "t", "--timeout", 10)
+    assert refused.returncode != 0 and "the copy is damaged" in refused.stdout + refused.stderr
+    mirror("pause", "--topics", "t")
+    mirror("resync", "--topics", "t")
+    mirror.await_copy("t")
+    mirror("promote", "--topics", "t", "--timeout", 60)
+    assert read(target.servers, "t") == values
+    mirror("failover", "--topics", "other", "--timeout", 60)
+
+
+@pytest.mark.mirror
 def test_a_copy_that_a_repair_has_emptied_does_not_begin_at_a_later_start(source, target):
     assert source.connect().produce("t", batch([b"damaged"]))[0] == 0
     mirror = Mirror(target.servers)
