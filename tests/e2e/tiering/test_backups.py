@@ -302,7 +302,7 @@ def test_a_wrong_leader_epoch_on_the_disk_is_not_uploaded(folder, victim):
         assert broker.connect().produce("t", batch([b"d"]))[0] == 0
         broker.rows("backup", "now", "--wait", "20")
         assert len(broker.objects("manifest")) < 10
-        assert f"offset {victim} has a wrong leader epoch" in broker.log()
+        assert f"offset {victim} does not have the leader epoch" in broker.log()
         broker.rows("topic", "restore", "t", "--as", "r")
         assert read(broker.servers, "r") == [*values, b"d"]
 
