@@ -22,8 +22,9 @@ constexpr size_t kCopyWindowBytes =
     8 << 20;  // up to twice this is uncommitted, so that the followers stay in sync
 constexpr char kMayLackRecords[] =
     "the copy may lack records after a repair or an unclean election in this cluster";
-constexpr char kCopyIsDamaged[] =
-    "the copy is damaged, and the source may have the only intact records. Pause this topic and resync it";
+constexpr char kCopyIsDamaged[] = "the copy is damaged on a disk of this cluster";
+constexpr int64_t kDamageCheckMs = 1'000;
+constexpr int64_t kDamagedLeaderMs = 10'000;  // an intact replica would have taken over by then
 
 std::string reason_of_own_records(const meta::MirroredTopic& topic) {
   constexpr size_t kListedEndsMax = 100;
@@ -42,6 +43,7 @@ void RecordCopy::tick(meta::MirrorRef mirror) {
   for (const Key& key : std::exchange(to_seal_, {})) {
     if (copies_.contains(key)) seal(copies_.at(key));
   }
+  stop_damaged();
   report_stops();
   move_starts();
   attach_due();
@@ -109,6 +111,30 @@ void RecordCopy::stop(Copy& copy, std::string why) {
   copy.problem = std::move(why);
   copy.must_stop = true;
   to_stop_.insert(copy.key);
+}
+
+// A failover has no better copy, and a resync is about to delete this one.
+bool RecordCopy::has_damage_that_matters(const Copy& copy) {
+  const meta::MirrorPhase phase = copy.topic->phase;
+  return (copies_records(phase) || is_promoting(phase) || phase == meta::MirrorPhase::paused) &&
+         copy.partition->damaged();
+}
+
+// A broker forgets damage when it restarts, and would then promote the copy.
+void RecordCopy::stop_damaged() {
+  const int64_t now_ms = now().mono_ms;
+  if (now_ms < next_damage_check_ms_) return;
+  next_damage_check_ms_ = now_ms + kDamageCheckMs;
+  for (auto& [key, copy] : copies_) {
+    if (!has_damage_that_matters(copy)) {
+      copy.damaged_since_ms.reset();
+      continue;
+    }
+    if (!copy.damaged_since_ms) copy.damaged_since_ms = now_ms;
+    const meta::Partition* state = image().partition(copy.topic->id, key.partition);
+    const bool is_alone = state != nullptr && state->replicas.size() == 1;
+    if (is_alone || now_ms - *copy.damaged_since_ms >= kDamagedLeaderMs) stop(copy, kCopyIsDamaged);
+  }
 }
 
 // The reason goes into the metadata, because the evidence may disappear when the source grows again.
@@ -204,9 +230,8 @@ void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& o
     std::string_view problem = copy.problem;
     if (is_quiet && copy.is_source_stable && !is_stable)
       problem = "the source has ended a transaction whose marker it no longer has";
-    // This holds back a promotion. A failover has no better copy.
-    if (topic.phase != meta::MirrorPhase::sealing && !has_ended(topic.phase) && copy.partition->damaged())
-      problem = kCopyIsDamaged;
+    // This holds back a promotion until another replica leads, or the topic is stopped.
+    if (has_damage_that_matters(copy)) problem = kCopyIsDamaged;
     if (out.problem.empty() && !problem.empty())
       out.problem = fmt::format("partition {}: {}", copy.key.partition.v, problem);
   }

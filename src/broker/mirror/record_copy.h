@@ -54,14 +54,17 @@ class RecordCopy : public MirrorPart {
     Offset awaited{0};           // must be committed before `window_bytes` starts again
     size_t window_bytes = 0;
 
-    bool is_at_switch = false;         // after `reverse`: it can be compared with the source
-    std::optional<int32_t> aborted{};  // set by the seal
+    bool is_at_switch = false;                  // after `reverse`: it can be compared with the source
+    std::optional<int32_t> aborted{};           // set by the seal
+    std::optional<int64_t> damaged_since_ms{};  // a monotonic time
     std::string problem{};
     bool must_stop = false;  // because of `problem`
   };
 
   void follow_view();
   void seal(Copy& copy);
+  static bool has_damage_that_matters(const Copy& copy);
+  void stop_damaged();
   void report_stops();
   void move_starts();
 
@@ -96,6 +99,7 @@ class RecordCopy : public MirrorPart {
   std::map<Key, Offset> new_starts_;
   std::set<std::string> outdated_topics_;
   int64_t next_refresh_ms_ = 0;
+  int64_t next_damage_check_ms_ = 0;
   int64_t throttled_until_us_ = 0;
   bool has_metadata_ = false;
   bool has_short_wait_ = false;

@@ -157,7 +157,8 @@ Result<ExitCode> execute(const MirrorVerb& options, const CommandContext& contex
   if (options.action == MirrorAction::failover)
     TRY(confirm(options.yes, "a failover gives up the records that are not yet copied"));
   if (options.action == MirrorAction::resync)
-    TRY(confirm(options.yes, "this deletes the copies, with any records that the source has lost"));
+    TRY(confirm(options.yes,
+                "this deletes the copies, with any records that the source has deleted or lost"));
   if (options.action == MirrorAction::reverse)
     TRY(confirm(options.yes,
                 "this makes the topics of this cluster read-only, and overwrites the offsets of its groups"));

@@ -8,6 +8,7 @@ import pytest
 from confluent_kafka import Consumer, Producer
 
 from lib.certificates import Authority
+from lib.clusters.cluster_under_test import Cluster, Loopback
 from lib.harness import Broker, assert_becomes, batch, eventually
 from lib.mirrors import ONE_PARTITION_EACH, Mirror, millrace
 from lib.protocol import authorization_rows as rights
@@ -282,15 +283,58 @@ def test_a_damaged_copy_is_not_promoted_but_can_fail_over(source, target, mirror
     target.start()
     assert mirror.attempt("verify").returncode != 0
     for topic in topics:
-        mirror.await_problem(topic, "following", "the copy is damaged")
+        mirror.await_problem(topic, "stopped", "the copy is damaged")
+    target.kill()  # the broker forgets the damage
+    target.start()
     refused = mirror.attempt("promote", "--topics", "t", "--timeout", 10)
-    assert refused.returncode != 0 and "the copy is damaged" in refused.stdout + refused.stderr
-    mirror("pause", "--topics", "t")
+    assert refused.returncode != 0 and "Topic 't' is stopped" in refused.stderr
+    assert "first save any records that only this cluster has" in mirror.attempt("status").stderr
     mirror("resync", "--topics", "t")
     mirror.await_copy("t")
     mirror("promote", "--topics", "t", "--timeout", 60)
     assert read(target.servers, "t") == values
     mirror("failover", "--topics", "other", "--timeout", 60)
+
+
+@pytest.mark.mirror
+@pytest.mark.parametrize("damaged_replicas", [1, 3])
+def test_a_damaged_copy_stops_only_if_no_replica_is_intact(folder, source, damaged_replicas):
+    values = [b"first", b"damaged", b"x" * 5000, b"last", b"very last"]
+    for value in values:
+        assert source.connect().produce("t", batch([value]))[0] == 0
+    cluster = Cluster(folder, Loopback(), 3, [*ONE_PARTITION_EACH, "default.replication.factor=3"])
+    try:
+        cluster.start()
+        assert cluster.ready()
+        mirror = Mirror(cluster.servers)
+        mirror("create", "--source", source.servers)
+        mirror.await_copy("t")
+        assert cluster.wait_full("t")
+        _, replicas, _ = cluster.placed("t")[0]
+        victims = [cluster.nodes[number] for number in replicas[:damaged_replicas]]
+        assert [node.terminate() for node in cluster.nodes.values()] == [0, 0, 0]
+        for node in victims:
+            segment = node.segments("t")[0]
+            segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
+        for node in cluster.nodes.values():
+            node.spawn()
+        assert cluster.ready()
+
+        def read_as_preferred_leader():
+            cluster.tool("partition", "elect", "t:0")
+            mirror.attempt("verify")
+
+        if damaged_replicas == 1:
+            eventually(lambda: read_as_preferred_leader() or list(victims[0].directory.glob("t-0.*.stray")), 60, 0.5)
+        else:
+            eventually(lambda: read_as_preferred_leader() or mirror.row("t").get("state") == "stopped", 60, 0.5)
+            mirror.await_problem("t", "stopped", "the copy is damaged")
+            mirror("resync", "--topics", "t")
+        mirror.await_copy("t")
+        assert read(cluster.servers, "t") == values
+        mirror("promote", "--timeout", 60)
+    finally:
+        cluster.stop()
 
 
 @pytest.mark.mirror
