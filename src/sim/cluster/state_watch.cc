@@ -39,10 +39,9 @@ std::string described(const meta::Partition& p) {
 
 bool is_unlocated(const meta::Image& was, const meta::Image& is, const meta::Partition& before,
                   const meta::Partition& now) {
-  const BrokerId only = before.replicas.front();
-  if (before.replicas.size() > 1 || !before.directory_of(only).is_zero() || !now.isr.empty() ||
-      !now.elr.empty())
-    return false;
+  if (before.isr.size() + before.elr.size() != 1 || !now.isr.empty() || !now.elr.empty()) return false;
+  const BrokerId only = before.isr.empty() ? before.elr.front() : before.isr.front();
+  if (!before.directory_of(only).is_zero()) return false;
   return was.broker(only) != nullptr && is.broker(only) != nullptr &&
          is.broker(only)->log_dirs.size() < was.broker(only)->log_dirs.size();
 }

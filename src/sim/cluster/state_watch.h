@@ -33,8 +33,8 @@ class StateWatch {
       : world_(world), nodes_(nodes), members_(std::move(members)) {}
 
   void look();
-  /// Whether the only replica of the partition TOPIC-N registered without one of its data directories before the controller
-  /// knew which of them has it, and the partition has not changed since. It waits for an unclean election.
+  /// Whether the only replica that could lead the partition TOPIC-N registered without one of its data directories before the
+  /// controller knew which of them has it, and the partition has not changed since. It waits for an unclean election.
   bool is_still_unlocated(const std::string& name) const;
 
  private:
