@@ -47,6 +47,7 @@ class Disaster {
       remove_live_voter();
     } else if (kind == 7) {
       restore_by_file_copy();
+      has_gone_back = true;
     } else {
       restore_snapshots();
       has_gone_back = true;
