@@ -97,6 +97,7 @@ Result<Retention> LogRetention::plan_retention(const ExpiredSegments& expired, N
   // An existing snapshot is written again: an earlier process may have ended before it was synced, or its sync may have failed.
   if (expired.producers) TRY(producers_.write_snapshot_of(*expired.producers, front));
   if (!producers_.has_snapshot_at(front)) return out;
+  out.end = front;
   out.log_start = std::max(segments_.log_start_offset(), front);
   out.generation = segments_.generation();
   out.reason = expired.reason;
@@ -117,7 +118,7 @@ Result<DeletedSegments> LogRetention::retire_below(const Retention& retention, N
   out.log_start_offset = segments_.log_start_offset();
   out.reason = retention.reason;
   if (retention.empty() || retention.generation != segments_.generation()) return out;
-  while (segments_.size() > 1 && segments_.front().next_offset() <= retention.log_start &&
+  while (segments_.size() > 1 && segments_.front().next_offset() <= retention.end &&
          out.base_offsets.size() < segments_max) {
     Segment& segment = segments_.front();
     if (compactor_.swaps_below(segment.next_offset())) break;  // retried next time

@@ -38,9 +38,10 @@ struct ExpiredSegments {
   bool empty() const { return end == kNoOffset; }
 };
 
-/// What retention is going to delete: everything below `log_start`.
+/// What retention is going to delete: the records below `log_start`, and the segments below `end`.
 struct Retention {
   Offset log_start = kNoOffset;
+  Offset end = kNoOffset;  // a snapshot has the producers there; the log start can be segments further
   uint64_t generation = 0;
   std::string reason;  // "retention.ms", ...: for the trace line
   bool empty() const { return log_start == kNoOffset; }

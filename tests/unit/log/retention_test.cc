@@ -130,6 +130,33 @@ TEST_CASE("where the log begins a snapshot of the producers stays, also if none 
   CHECK(f.log->producers().find(ProducerId(4))->last_sequence() == 9);
 }
 
+TEST_CASE("segments below the log start are deleted only up to the snapshot that was saved") {
+  Fixture f;
+  f.config.segment_bytes = 10 * static_cast<int32_t>(batch({}).size());
+  f.open();
+  const ProducerId producer(4);
+  BatchSpec spec{.producer = producer, .epoch = ProducerEpoch(0), .sequence = 0};
+  for (int i = 0; i < 20; ++i, ++spec.sequence) f.append(spec, 0);
+  for (int i = 0; i < 5; ++i) f.append(BatchSpec{}, 0);
+  REQUIRE(f.log->sync().flush().ok());
+  // The second segment now counts as not synced, and the snapshot at its end is gone.
+  f.reopen_unclean(Offset(15));
+  REQUIRE(f.log->retention().advance_log_start(Offset(20)).ok());
+  const auto planned = f.log->retention().plan_retention(at_ms(0), f.log->log_end_offset());
+  REQUIRE(f.log->sync().flush().ok());
+  CHECK(f.log->retention().retire_below(*planned, at_ms(0))->base_offsets == std::vector{Offset(0)});
+  REQUIRE(f.log->retention().delete_old_segments(at_ms(0), f.log->log_end_offset()).ok());
+  REQUIRE_FALSE(f.disk.exists(f.path(Offset(10), FileKind::log)));
+  REQUIRE(f.log->sync().flush().ok());
+
+  f.log.reset();
+  OpenParams p = f.params();
+  p.log_start_offset = Offset(20);
+  f.open(p);
+  REQUIRE(f.log->producers().find(producer) != nullptr);
+  CHECK(f.log->producers().find(producer)->last_sequence() == 19);
+}
+
 TEST_CASE("the snapshot at a new log start has the transaction that was open there") {
   Fixture f;
   f.config.segment_bytes = 10 * static_cast<int32_t>(batch({}).size());
