@@ -57,8 +57,7 @@ void read_stable(const BrokerEnvironment& env, const PartitionRef& partition, Le
       if (present.local_start > from) return ErrorCode::offset_out_of_range;
       env.trace.warn(
           "{}: the batch at offset {} does not have the leader epoch that the log knows for that offset, and "
-          "is uploaded with the "
-          "log's. Run `millrace verify disk`",
+          "is uploaded with the log's. Run `millrace verify disk`",
           partition->name().text(), at->v);
     }
     const partition::Backlog after = partition->lookup().upload_backlog(from);
