@@ -12,6 +12,7 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import signal
 import socket
 import struct
@@ -220,6 +221,14 @@ class Broker:
         connection.request("GET", path)
         response = connection.getresponse()
         return response.status, response.read().decode()
+
+    def metrics(self):
+        """The text of /metrics."""
+        return self.get("/metrics")[1]
+
+    def metric(self, name):
+        """The sum of a metric over all its labels; 0 if it has no sample."""
+        return sum(map(float, re.findall(rf"(?m)^{name}(?:{{.*}})? (\S+)$", self.metrics())))
 
     def __enter__(self):
         return self

@@ -131,3 +131,6 @@ class Service(Broker):
 
     def answers(self):
         return self.http.serves(self.command)
+
+    def metrics(self):
+        return self.http.get("/metrics")[1]

@@ -115,10 +115,6 @@ def fill(server, add):
     raise RuntimeError(f"{count} entries were accepted; the broker has {server.memory_mb():.0f} MiB")
 
 
-def metric(server, name):
-    return sum(map(float, re.findall(rf"(?m)^{name}\S* (\S+)$", server.get("/metrics")[1])))
-
-
 @pytest.mark.parametrize("add", [commit, classic_member, consumer_member, share_member, streams_member, transactional_id])
 def test_one_user_cannot_fill_a_table(server, add):
     before = server.memory_mb()
@@ -130,8 +126,8 @@ def test_one_user_cannot_fill_a_table(server, add):
         return
     assert add(server.ann, f"0000{LONG}") == 0, "the first user's entries still work"
     assert (
-        0.95 < metric(server, "millrace_coordinator_used_bytes") / SHARE_BYTES < 1.1
-        and metric(server, "millrace_coordinator_limit_refusals_total") == 1
+        0.95 < server.metric("millrace_coordinator_used_bytes") / SHARE_BYTES < 1.1
+        and server.metric("millrace_coordinator_limit_refusals_total") == 1
     ), "metrics"
     server.stop()
     server.start()

@@ -20,7 +20,7 @@ import time
 
 import pytest
 
-from lib.clients.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, evict, metric
+from lib.clients.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, evict
 from lib.faults import loop_image
 from lib.faults.shimmed import Shimmed
 from lib.harness import BINARY, Broker, batch, eventually, poll_until
@@ -129,7 +129,7 @@ def busy(topic):
     """Inside the block direct writes have begun or, without a buffer, as much is written as they would need."""
 
     def progress():
-        return sum(topic.acked) // 300 if NO_BUFFER else metric(topic.broker, DIRECT_BYTES)
+        return sum(topic.acked) // 300 if NO_BUFFER else topic.broker.metric(DIRECT_BYTES)
 
     before = progress()
     with topic.written():
@@ -188,18 +188,18 @@ def test_readers(folder, image):
                         topic.acked[p] += 1
                     while topic.read[p] < topic.acked[p]:
                         topic.compare(c, p)
-        assert metric(broker, DIRECT_BYTES) > 0, "a reader at the end gets every batch, and direct writes go on"
+        assert broker.metric(DIRECT_BYTES) > 0, "a reader at the end gets every batch, and direct writes go on"
         with busy(topic):
-            eventually(lambda: metric(broker, DIRECT_BYTES) > 64 << 20, 60)
+            eventually(lambda: broker.metric(DIRECT_BYTES) > 64 << 20, 60)
         # Only a read that misses the page cache counts, and the kernel's read-ahead can stay ahead of a slow reader.
         for segment in broker.directory.glob("readers-*/*.log"):
             evict(segment)
         topic.check("a late reader", again=True)
         with topic.written():
             time.sleep(1)  # for the writes that were under way
-            direct, acked = metric(broker, DIRECT_BYTES), sum(topic.acked)
+            direct, acked = broker.metric(DIRECT_BYTES), sum(topic.acked)
             eventually(lambda: sum(topic.acked) > acked + 600, 60)
-            assert metric(broker, DIRECT_BYTES) == direct, "after a late reader, appends go through the page cache"
+            assert broker.metric(DIRECT_BYTES) == direct, "after a late reader, appends go through the page cache"
         topic.check("the late reader")
 
 
@@ -234,8 +234,8 @@ def test_overlayfs(folder, loop_devices, below, buffered):
     with Broker(folder, f"overlay-{below}", merged / "data", [SMALL_BUFFER]).start() as broker:
         topic = Topic(broker, "overlay", 1, durability="replicated")
         with topic.written():
-            eventually(lambda: metric(broker, DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20)
-        assert (metric(broker, DIRECT_BYTES) > 0) == buffered, f"overlayfs on {below}: a tail buffer"
+            eventually(lambda: broker.metric(DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20)
+        assert (broker.metric(DIRECT_BYTES) > 0) == buffered, f"overlayfs on {below}: a tail buffer"
     loop_image.run("umount", str(merged))
     image.remove()
 
@@ -246,7 +246,7 @@ def test_slow_disk(folder, shim):
         topic = Topic(broker.start(), "slow", 1, durability="replicated")
         with busy(topic):
             broker.rule("direct slow-data 1 1000000 slow 400")
-            assert eventually(lambda: metric(broker, "millrace_tail_buffer_waits_total") > 0, 30), "a slow disk fills the buffer"
+            assert eventually(lambda: broker.metric("millrace_tail_buffer_waits_total") > 0, 30), "a slow disk fills the buffer"
             broker.kill()
         assert topic.errors == [], "... and no append is refused"
         broker.rule()
@@ -260,7 +260,7 @@ def test_a_flood_is_throttled_beside_a_topic_that_syncs(folder, shim):
         flood, synced = Topic(broker.start(), "flood", 1, durability="replicated"), Topic(broker, "synced", -1)
 
         def throttles():
-            return metric(broker, "millrace_disk_throttled_appends_total")
+            return broker.metric("millrace_disk_throttled_appends_total")
 
         def throttles_after_a_sync():
             for p in range(PARTITIONS):

@@ -3,7 +3,6 @@
 import json
 import os
 import pathlib
-import re
 import subprocess
 import tempfile
 
@@ -16,14 +15,6 @@ EXIT_DAMAGED, EXIT_FAILED = 6, 1
 def tool(*arguments):
     done = subprocess.run([BINARY, *map(str, arguments)], capture_output=True, text=True, env=OWN_ENVIRONMENT, timeout=60)
     return done.returncode, done.stdout, done.stderr
-
-
-def metric(broker, name):
-    total = 0
-    for line in broker.get("/metrics")[1].splitlines():
-        if re.match(rf"{name}(\{{.*\}})? ", line):
-            total += float(line.split()[-1])
-    return total
 
 
 def fill(broker, topic, count, size=100_000):
@@ -55,10 +46,10 @@ def test_scrub(folder):
     with Broker(folder, "scrub", settings=FAST_SCRUB) as broker:
         broker.start()
         fill(broker, "hurt", 60)
-        assert eventually(lambda: metric(broker, "millrace_scrub_passes_total") >= 2), "a pass over sound segments ends"
+        assert eventually(lambda: broker.metric("millrace_scrub_passes_total") >= 2), "a pass over sound segments ends"
         # On a slow machine the first passes end before the topic is filled.
-        assert eventually(lambda: metric(broker, "millrace_scrubbed_bytes_total") > 4_000_000), "it has read them"
-        assert metric(broker, "millrace_scrub_damaged_ranges_total") == 0, "and found nothing"
+        assert eventually(lambda: broker.metric("millrace_scrubbed_bytes_total") > 4_000_000), "it has read them"
+        assert broker.metric("millrace_scrub_damaged_ranges_total") == 0, "and found nothing"
         code, _, err = tool("verify", "disk", broker.directory)
         assert code == EXIT_FAILED and "a broker uses" in err, f"verify disk refuses while a broker runs: {(code, err)}"
         with tempfile.NamedTemporaryFile("w") as config:
@@ -70,11 +61,11 @@ def test_scrub(folder):
         assert len(closed) >= 4, "there are closed segments"
         for i, path in enumerate(closed):
             flip(path, 100_000 + 7777 * i, i % 8)  # in the first or second batch
-        found = poll_until(lambda: metric(broker, "millrace_scrub_damaged_ranges_total") >= len(closed))
+        found = poll_until(lambda: broker.metric("millrace_scrub_damaged_ranges_total") >= len(closed))
         assert found, (
-            f"the scrub finds each of {len(closed)} flipped bits: {metric(broker, 'millrace_scrub_damaged_ranges_total')}"
+            f"the scrub finds each of {len(closed)} flipped bits: {broker.metric('millrace_scrub_damaged_ranges_total')}"
         )
-        assert metric(broker, "millrace_damaged_ranges") == len(closed), "and counts them by partition"
+        assert broker.metric("millrace_damaged_ranges") == len(closed), "and counts them by partition"
         log = broker.log()
         assert all(f"{p}: " in log for p in closed), f"the log names every file: {log[-800:]}"
         got = set(offsets_read(broker, "hurt", 0, 60))
@@ -85,7 +76,7 @@ def test_scrub(folder):
         before = poll_until(lambda: index.exists() and index.read_bytes())
         assert before, "a closed segment has its index"
         flip(index, 7)
-        assert eventually(lambda: metric(broker, "millrace_scrub_rebuilt_indexes_total") >= 1), (
+        assert eventually(lambda: broker.metric("millrace_scrub_rebuilt_indexes_total") >= 1), (
             "the scrub rebuilds a damaged index"
         )
         assert eventually(lambda: index.read_bytes() == before), "as it was"

@@ -53,11 +53,6 @@ def describe(broker, topic):
     return json.loads(out.stdout)[0] if out.stdout else {"stderr": out.stderr}
 
 
-def metric(broker, name):
-    found = re.findall(rf"^{name}(?:{{[^}}]*}})? ([0-9.e+-]+)$", broker.get("/metrics")[1], re.M)
-    return sum(float(v) for v in found)
-
-
 def metadata(broker, topic):
     """(error, leader) of partition 0, Metadata 1."""
     with Connection(broker.port) as c:
@@ -78,7 +73,7 @@ def is_offline(broker, topic, what, *named):
     with Connection(broker.port) as c:
         assert c.fetch(topic, 0)["error"] == STORAGE_ERROR, "... and fetch"
     assert metadata(broker, topic) == (LEADER_NOT_AVAILABLE, -1), "... Metadata: no leader"
-    assert metric(broker, "millrace_offline_partitions") >= 1, "... the metric counts it"
+    assert broker.metric("millrace_offline_partitions") >= 1, "... the metric counts it"
     partition = describe(broker, topic)["partitions"][0]
     assert "offline" in (partition["error"] or ""), f"... describe shows it: {partition}"
 
@@ -153,18 +148,18 @@ def test_missing_after_clean_stop(broker):
 def test_flush_messages(broker):
     create(broker, "flush", durability="replicated", **{"flush.messages": "1"})
     create(broker, "plain", durability="replicated")
-    syncs = metric(broker, "millrace_sync_seconds_count")
+    syncs = broker.metric("millrace_sync_seconds_count")
     produce(broker, "plain", 20, acks=1)
     time.sleep(0.3)
-    assert metric(broker, "millrace_sync_seconds_count") == syncs, "replicated: no sync for a reply"
+    assert broker.metric("millrace_sync_seconds_count") == syncs, "replicated: no sync for a reply"
     produce(broker, "flush", 20, acks=1)
-    assert metric(broker, "millrace_sync_seconds_count") >= syncs + 20, (
+    assert broker.metric("millrace_sync_seconds_count") >= syncs + 20, (
         "flush.messages=1: every acks=1 append was synced before its reply"
     )
     create(broker, "aged", durability="replicated", **{"flush.ms": "100"})
-    syncs = metric(broker, "millrace_sync_seconds_count")
+    syncs = broker.metric("millrace_sync_seconds_count")
     produce(broker, "aged", 5)
-    assert eventually(lambda: metric(broker, "millrace_sync_seconds_count") > syncs, 5), "flush.ms: synced when it is time"
+    assert eventually(lambda: broker.metric("millrace_sync_seconds_count") > syncs, 5), "flush.ms: synced when it is time"
 
 
 def test_background_sync(folder):
@@ -192,7 +187,7 @@ def test_what_is_shown(broker):
     assert re.search(rf"{re.escape(str(broker.directory))}.*fdatasync.*\d+ us", broker.log()), (
         "the start-up log says it for the directory"
     )
-    assert metric(broker, "millrace_synced_records_total") >= 5, "metrics: records per sync"
+    assert broker.metric("millrace_synced_records_total") >= 5, "metrics: records per sync"
     assert not list(broker.directory.glob("*probe*")), "nothing is left of the probe"
 
 
@@ -218,7 +213,7 @@ def test_cold_damage(broker):
     assert error == STORAGE_ERROR, "a reader meets the damage"
     assert 0 < seen < 11, "... behind what is healthy"
     assert re.search(rf"damaged.*{path.name}.*position \d+", broker.log()), "... the log names file and position"
-    assert metric(broker, "millrace_damaged_batches_total") >= 1, "... a metric counts it"
+    assert broker.metric("millrace_damaged_batches_total") >= 1, "... a metric counts it"
     with Connection(broker.port) as c:
         assert c.fetch("cold", seen + 1)["error"] == 0, "... what lies behind it is readable"
     assert [e for e, _ in produce(broker, "cold", 1)] == [0], "... and appends go on"

@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from lib.clients.disk_client import DIRECT_BYTES, SMALL_BUFFER, delete_topic, metric
+from lib.clients.disk_client import DIRECT_BYTES, SMALL_BUFFER, delete_topic
 from lib.harness import Broker, array, assert_becomes, batch, eventually, i32, i64, text
 
 DELETE_RECORDS = 21
@@ -44,7 +44,7 @@ def write_and_kill(broker, durability, deleted=0):
         write(20)
         if deleted:
             c.request(DELETE_RECORDS, 1, array([text("t") + array([i32(0) + i64(deleted)])]) + i32(10_000))
-        eventually(lambda: write(20) or metric(broker, DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20, 0)
+        eventually(lambda: write(20) or broker.metric(DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20, 0)
         write(3)
     broker.kill()
     return count

@@ -1,7 +1,6 @@
 """For tests of disks: a producer that remembers what was acknowledged, and the reading of it later."""
 
 import os
-import re
 import time
 
 from lib.harness import DELETE_TOPICS, METADATA, PRODUCE, Connection, array, batch, batches_of, blob, i16, i32, text, values_of
@@ -158,7 +157,3 @@ def evict(path):
 
 SMALL_BUFFER = "log.tail.buffer.bytes=8388608"
 DIRECT_BYTES = "millrace_direct_written_bytes_total"
-
-
-def metric(broker, name):
-    return sum(float(v) for v in re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", broker.get("/metrics")[1], re.M))
