@@ -14,6 +14,8 @@ class Budget {
 
   explicit Budget(size_t bytes_max) : bytes_max_(bytes_max) {}
 
+  /// The bytes of all leases that exist.
+  size_t used() const { return *used_; }
   /// Check it before starting new work.
   bool exhausted() const { return *used_ >= bytes_max_; }
   /// Always succeeds, so that a request that is larger than the budget can be served, too.

@@ -66,6 +66,7 @@ def test_scripts(node):
         "SET 'ksql.streams.auto.offset.reset'='latest'; SET 'auto.offset.reset'='earliest'; SHOW PROPERTIES",
         r"reset +\| KSQL +\| earliest",
     )
+    run("SHOW PROPERTIES", r"num\.stream\.threads +\| KSQL +\| +\|")
     run("DESCRIBE FUNCTION concat", r"TEXT\.\.\.\)")
     run(
         "SHOW TOPICS; SHOW STREAMS; SHOW TABLES; SHOW QUERIES; SHOW TYPES; DEFINE v='w'; SHOW VARIABLES; ASSERT TOPIC shop",

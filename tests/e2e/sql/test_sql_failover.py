@@ -506,8 +506,9 @@ def test_a_grown_cache_returns_its_memory(folder, brokers):
             assert_becomes(lambda: server.sql.table(probe), [[count]], "all records are counted", seconds=PATIENCE)
             memory.append(server.memory_mb())
         assert memory[1] > memory[0] + 50, "the cache grows when its keys return"
+        assert server.metric("millrace_sql_shared_cache_bytes") > 50 << 20
         server.sql.run("TERMINATE ALL;")
-        eventually(lambda: server.memory_mb() < memory[0] + 25)
+        eventually(lambda: server.memory_mb() < memory[0] + 25 and server.metric("millrace_sql_shared_cache_bytes") == 0)
 
 
 @pytest.mark.speed

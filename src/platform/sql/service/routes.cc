@@ -198,6 +198,8 @@ void add_sql_metrics(MetricsRegistry& metrics, const EngineSource& engine) {
             [](const Engine& e) -> int64_t { return e.state().ok(); });
   of_server("millrace_sql_push_queries", "Running push queries.",
             [](const Engine& e) -> int64_t { return std::ssize(e.jobs.queries()); });
+  of_server("millrace_sql_shared_cache_bytes", "Bytes by which the caches of persistent queries have grown.",
+            [](const Engine& e) { return static_cast<int64_t>(e.directory.shared_cache().used()); });
   of_server("millrace_sql_log_dropped_total", "Entries that did not reach the processing log.",
             [](const Engine& e) { return e.log.dropped(); });
   of_query("millrace_sql_consumed_total", "Records read.", [](Query q) { return q.records.consumed; });

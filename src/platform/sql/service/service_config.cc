@@ -86,8 +86,7 @@ Result<std::string> checked_property(const std::string& key, const std::string& 
 
 std::string similar_property(std::string_view name) {
   std::vector<std::string> known;
-  for (const auto& [key, value] : default_properties()) known.emplace_back(property_stem(key));
-  for (const auto& [key, most] : kSessionRuntimeKeys) known.emplace_back(key);
+  for (const std::string& key : session_property_names()) known.emplace_back(property_stem(key));
   const std::string* similar = similar_name(property_stem(name), known);
   return similar != nullptr ? fmt::format(" Did you mean '{}'?", *similar) : " SHOW PROPERTIES lists them.";
 }
@@ -245,6 +244,14 @@ Result<ServiceConfig> service_config_of(const service::Settings& settings) {
   const Status read = read_service_config(settings, config);
   if (!read.ok()) return Error(ErrorCode::invalid_config, read.error().message);
   return config;
+}
+
+std::vector<std::string> session_property_names() {
+  std::vector<std::string> names;
+  for (const auto& [key, value] : default_properties()) names.push_back(key);
+  for (const auto& [key, most] : kSessionRuntimeKeys)
+    names.push_back(std::string(kRuntimePrefix).append(key));
+  return names;
 }
 
 Result<std::string> session_property(std::string_view name) {

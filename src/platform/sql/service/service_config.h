@@ -63,6 +63,8 @@ struct ServiceConfig {
 /// Error: invalid_config.
 Result<ServiceConfig> service_config_of(const service::Settings& settings);
 
+/// The full names of the properties that have an effect when a session sets them.
+std::vector<std::string> session_property_names();
 /// The full name of a property that a session may set, or an empty one if it is accepted without effect.
 Result<std::string> session_property(std::string_view name);
 /// Checks the value and sets the property; without a value, removes it.

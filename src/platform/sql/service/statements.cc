@@ -96,6 +96,8 @@ Json list_properties(const ClientCall& call) {
                  {"ksql.streams.bootstrap.servers", config.brokers.bootstrap},
                  {"ksql.schema.registry.url", shown(config.schemas.urls)},
                  {"ksql.connect.url", shown(config.connect_url)}});
+  // These are listed without a value, because the default can depend on the query.
+  for (const std::string& name : session_property_names()) values.try_emplace(name);
   Json properties = Json::array();
   Json overwritten = Json::array();
   for (const auto& [name, value] : values) {
