@@ -80,9 +80,11 @@ void add_cluster_state(const meta::Image& old, const meta::Image& own, Draft& dr
   });
 }
 
+constexpr int64_t kFirstSequenceMax = int64_t{1} << 47;  // the name of an object has 48 bits for it
+
 // `wanted` has a cut. The result refers to the same objects, but to none of its own.
 Result<meta::TierState> first_state(const meta::Image& image, const RestoreTopics& request,
-                                    PartitionId partition, meta::TierState wanted) {
+                                    PartitionId partition, meta::TierState wanted, Now now) {
   const meta::Cut cut = *wanted.cut;
   if (!request.source.is_zero() && request.point == 0 && wanted.start < cut.end) {
     const meta::TierRef current = image.tier(request.source, partition);
@@ -95,6 +97,8 @@ Result<meta::TierState> first_state(const meta::Image& image, const RestoreTopic
   wanted.sequence = wanted.spared_after = wanted.spared_to = 0;
   meta::Borrowed& borrowed = wanted.borrowed;
   if (request.source.is_zero()) {
+    // The topic keeps its id. The objects of an earlier restore into a cluster with this id must not pass for newer ones.
+    wanted.sequence = std::clamp<int64_t>(now.wall_ms, 0, kFirstSequenceMax);
     borrowed = {cut.stable, std::min(wanted.start, cut.stable)};
     return wanted;
   }
@@ -116,7 +120,7 @@ void add_settings(const meta::Image& wanted, const meta::Topic& topic, Draft& dr
   }
 }
 
-Status add_partitions(const RestoreTopics& request, const meta::Topic& topic, size_t min_insync,
+Status add_partitions(const RestoreTopics& request, const meta::Topic& topic, size_t min_insync, Now now,
                       Draft& draft) {
   const meta::Partition& first = topic.partitions[0];
   size_t brokers = 0;
@@ -139,7 +143,7 @@ Status add_partitions(const RestoreTopics& request, const meta::Topic& topic, si
     state.leader_epoch = LeaderEpoch(epoch.v + meta::Cut::kEpochGap);
     draft.add(meta::PartitionRecord{topic.id, number, std::move(state)});
     if (!has_records) continue;
-    TRY_ASSIGN(meta::TierState tier, first_state(draft.image(), request, number, *wanted));
+    TRY_ASSIGN(meta::TierState tier, first_state(draft.image(), request, number, *wanted, now));
     draft.add(meta::TierRecord{topic.id, number, std::move(tier)});
   }
   return {};
@@ -169,7 +173,7 @@ Decision<CommitPointsReply> Controller::handle(const CommitPoints& request, Now)
   return decision;
 }
 
-Decision<RestoreTopicsReply> Controller::handle(const RestoreTopics& request, Now) {
+Decision<RestoreTopicsReply> Controller::handle(const RestoreTopics& request, Now now) {
   Draft draft(image_);
   const auto add_topic = [&](const meta::Topic& topic) -> Status {
     TRY(check_new_topic_name(draft.image(), topic.name));
@@ -182,7 +186,7 @@ Decision<RestoreTopicsReply> Controller::handle(const RestoreTopics& request, No
     draft.add(meta::TopicRecord{topic.name, topic.id});
     add_settings(request.wanted, topic, draft);
     const size_t min_insync = TopicRules(view(draft.image())).of(*draft.image().topic(topic.id)).min_insync;
-    return add_partitions(request, topic, min_insync, draft);
+    return add_partitions(request, topic, min_insync, now, draft);
   };
   const auto decide = [&]() -> Status {
     if (image_.partition_count() + request.wanted.partition_count() > limits_.partitions_total)

@@ -450,6 +450,8 @@ void put_record(const TierRecord& in, pb::Record& out) {
   m.set_borrowed_end(in.state->borrowed.end.v);
   m.set_copied_end(in.state->borrowed.copied_end.v);
   for (const Uuid& lender : in.state->borrowed.topics) m.add_lenders(protobuf_uuid(lender));
+  m.set_last_batch_end(in.state->last_batch.end.v);
+  m.set_last_batch_crc(in.state->last_batch.crc);
   if (!in.state->cut) return;
   pb::Tier::Cut& cut = *m.mutable_cut();
   cut.set_stable(in.state->cut->stable.v);
@@ -457,6 +459,7 @@ void put_record(const TierRecord& in, pb::Record& out) {
   cut.set_last_epoch(in.state->cut->last_epoch.v);
   cut.set_leader_epoch(in.state->cut->leader_epoch.v);
   cut.set_time_ms(in.state->cut->time_ms);
+  for (const ProducerId producer : in.state->cut->aborted) cut.add_aborted_producers(producer.v);
 }
 
 Result<Record> get_record(const pb::Tier& in) {
@@ -467,6 +470,8 @@ Result<Record> get_record(const pb::Tier& in) {
   const pb::Tier::Cut& cut = m.cut();
   if (std::min({m.sequence(), m.start(), m.end(), cut.stable(), cut.time_ms()}) < 0 ||
       cut.end() < cut.stable() || cut.leader_epoch() < 0 || cut.leader_epoch() > INT32_MAX - Cut::kEpochGap ||
+      static_cast<size_t>(cut.aborted_producers_size()) > Cut::kAbortedMax ||
+      std::ranges::any_of(cut.aborted_producers(), [](int64_t producer) { return producer < 0; }) ||
       static_cast<size_t>(m.lenders_size()) > Borrowed::kTopicsMax ||
       static_cast<size_t>(m.epochs_size()) > TierState::kEpochsMax)
     return corrupt_record("the state of a tiered partition is out of range");
@@ -486,6 +491,8 @@ Result<Record> get_record(const pb::Tier& in) {
   if (m.has_cut())
     r.state->cut = {Offset(cut.stable()), Offset(cut.end()), LeaderEpoch(cut.last_epoch()),
                     LeaderEpoch(cut.leader_epoch()), cut.time_ms()};
+  for (const int64_t producer : cut.aborted_producers()) r.state->cut->aborted.emplace_back(producer);
+  r.state->last_batch = {Offset(m.last_batch_end()), m.last_batch_crc()};
   for (const pb::Tier::Epoch& e : m.epochs())
     r.state->epochs.push_back({LeaderEpoch(e.epoch()), Offset(e.start())});
   return Record(std::move(r));

@@ -27,6 +27,7 @@ struct ObjectRange {
 struct Cut {
   /// The copy's first leader epoch is so far above `leader_epoch`, so that running clients accept it as the newer one.
   static constexpr int32_t kEpochGap = 1'000;
+  static constexpr size_t kAbortedMax = 10'000;
 
   Offset stable{
       0};  ///< the last stable offset at that moment: all transactions that began below it ended below `end`
@@ -34,6 +35,8 @@ struct Cut {
   LeaderEpoch last_epoch = kNoLeaderEpoch;    ///< of the record before `end`; it identifies the history
   LeaderEpoch leader_epoch = kNoLeaderEpoch;  ///< of the leader that made the cut
   int64_t time_ms = 0;
+  /// Only if a branch ends before the high watermark: the producers whose transactions began below `end`, and were aborted later.
+  std::vector<ProducerId> aborted{};
 
   bool operator==(const Cut&) const = default;
 };
@@ -59,6 +62,11 @@ struct TierState {
     Offset start;
     bool operator==(const Epoch&) const = default;
   };
+  struct LastBatch {
+    Offset end{0};
+    uint32_t crc = 0;  ///< from its header
+    bool operator==(const LastBatch&) const = default;
+  };
 
   /// Increases whenever the manifest is replaced. The name of an object has the sequence that was to commit it.
   int64_t sequence = 0;
@@ -78,7 +86,11 @@ struct TierState {
   /// In a restore point: the partition is restored up to here. In the metadata log: it is being restored, and its leader
   /// has not uploaded anything yet. In both cases `end` is the cut's `stable`, and the manifest has the rest.
   std::optional<Cut> cut{};
+  /// Identifies the history of the records. Sequences and leader epochs do not, because they repeat after disks are restored.
+  LastBatch last_batch{};
 
+  /// False before the first upload, and after the batch was cut off.
+  bool knows_last_batch() const { return last_batch.end > Offset(0) && last_batch.end <= end; }
   bool empty() const { return start >= end; }
   /// No replica needs to keep the records below this offset.
   Offset covered_end() const { return std::max(start, end); }

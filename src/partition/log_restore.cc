@@ -56,14 +56,18 @@ Status append_below_cut(log::Log& log, ByteView bytes, const meta::Cut& cut, Now
 }
 
 Status seal(log::Log& log, const meta::Cut& cut, Now now) {
-  TRY(log.append_as_follower(sealing_batches(log, epoch_of_aborts(cut), epoch_of_seal(cut), cut.time_ms),
+  // A crash may have left the first markers.
+  const size_t written = std::min(static_cast<size_t>(log.log_end_offset() - cut.end), cut.aborted.size());
+  TRY(log.append_as_follower(sealing_batches(log, epoch_of_aborts(cut), epoch_of_seal(cut), cut.time_ms,
+                                             std::span(cut.aborted).subspan(written)),
                              now));
   return {};
 }
 
 }  // namespace
 
-Bytes sealing_batches(const log::Log& log, LeaderEpoch abort_epoch, LeaderEpoch seal_epoch, int64_t wall_ms) {
+Bytes sealing_batches(const log::Log& log, LeaderEpoch abort_epoch, LeaderEpoch seal_epoch, int64_t wall_ms,
+                      std::span<const ProducerId> aborted) {
   Bytes all;
   Offset next = log.log_end_offset();
   const auto append = [&](Bytes batch, LeaderEpoch epoch) {
@@ -71,6 +75,10 @@ Bytes sealing_batches(const log::Log& log, LeaderEpoch abort_epoch, LeaderEpoch 
     record::set_leader_epoch(batch, epoch);
     all.insert(all.end(), batch.begin(), batch.end());
   };
+  // Their epochs are not known. The highest one fences nobody, because the seal makes the log forget it.
+  for (const ProducerId producer : aborted)
+    append(record::build_marker({producer, ProducerEpoch(INT16_MAX), /*commit=*/false}, wall_ms),
+           abort_epoch);
   for (const log::ProducerEntry* producer : log.producers().sorted()) {
     if (producer->in_transaction())
       append(record::build_marker({producer->id, producer->epoch, /*commit=*/false}, wall_ms), abort_epoch);

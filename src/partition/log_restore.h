@@ -9,6 +9,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -23,8 +24,9 @@ namespace millrace::partition {
 class LocalReplica;
 class PartitionLog;
 
-/// The abort markers and the control batch that seal `log` at its end.
-Bytes sealing_batches(const log::Log& log, LeaderEpoch abort_epoch, LeaderEpoch seal_epoch, int64_t wall_ms);
+/// The abort markers and the control batch that seal `log` at its end. `aborted` have transactions below the start of `log`.
+Bytes sealing_batches(const log::Log& log, LeaderEpoch abort_epoch, LeaderEpoch seal_epoch, int64_t wall_ms,
+                      std::span<const ProducerId> aborted = {});
 
 class LogRestore {
  public:

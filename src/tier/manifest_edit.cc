@@ -62,6 +62,7 @@ void ManifestEdit::append(const Batches& batches, int64_t now_ms, NewObject& pie
     const auto header = log::BatchHeader::of(**batch);
     const int64_t timestamp = header.indexed_timestamp();
     extent.end = header.next_offset();
+    state_.last_batch = {extent.end, (*batch)->crc()};
     extent.max_timestamp = std::max(extent.max_timestamp, timestamp);
     if (!header.is_control()) extent.max_data_timestamp = std::max(extent.max_data_timestamp, timestamp);
     extent.retention_timestamp = std::max(extent.retention_timestamp, timestamp < 0 ? now_ms : timestamp);

@@ -41,6 +41,16 @@ std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key
   return fits ? std::optional(static_cast<int64_t>(big_endian(sequence))) : std::nullopt;
 }
 
+std::optional<ObjectOwner> owner_of(std::string_view key) {
+  Uuid topic;
+  if (!cluster_of(take_until(key, '/')) || !take_prefix(key, "t/") ||
+      !decode_hex(take_until(key, '/'), topic.bytes))
+    return std::nullopt;
+  const std::optional<int32_t> partition = parse_integer<int32_t>(take_until(key, '/'), 0, INT32_MAX);
+  if (!partition) return std::nullopt;
+  return ObjectOwner{topic, PartitionId(*partition)};
+}
+
 std::string points_folder(const Uuid& cluster) {
   return cluster_folder(cluster) + "points/";
 }

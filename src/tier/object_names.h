@@ -29,6 +29,14 @@ std::string object_key(std::string_view folder, int64_t sequence, LeaderEpoch ep
 /// nullopt if `key` is not a result of object_key() for this folder.
 std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key);
 
+/// The partition that has written an object.
+struct ObjectOwner {
+  Uuid topic;
+  PartitionId partition;
+};
+/// nullopt if `key` does not begin with a result of partition_folder().
+std::optional<ObjectOwner> owner_of(std::string_view key);
+
 struct PointName {
   int64_t number = 0;
   int64_t time_ms = 0;

@@ -169,7 +169,7 @@ template <class Content>
 void RangeCache<Content>::on_downloaded(const meta::ObjectRange& range, Result<Ref> result) {
   if (!result) {
     result = Error(result.code(), "the object " + range.key + " cannot be read: " + result.error().message);
-    report(result.error());
+    report(range, result.error());
   }
   const std::lock_guard lock(mutex_);
   Entry& entry = *places_.at(range);

@@ -41,6 +41,9 @@ using WaiterRef = std::shared_ptr<Waiter>;
 void retry_while_pending(io::Loop& loop, int64_t timeout_ms, std::function<Status(const WaiterRef&)> attempt,
                          std::function<void(Status)> done);
 
+/// `key` is that of the object.
+using OnReadError = std::function<void(const std::string& key, const Error&)>;
+
 /// `Content` is Block or Manifest.
 template <class Content>
 class RangeCache : public std::enable_shared_from_this<RangeCache<Content>> {
@@ -49,7 +52,7 @@ class RangeCache : public std::enable_shared_from_this<RangeCache<Content>> {
   struct Options {
     size_t bytes_max = 0;
     int64_t protected_ms = 0;
-    std::function<void(const Error&)> on_error{};  ///< for each failed download, on any loop
+    OnReadError on_error{};  ///< for each failed download, on any loop
   };
 
   RangeCache(io::ObjectStore& store, const io::Clock& clock, Options options)
@@ -67,8 +70,8 @@ class RangeCache : public std::enable_shared_from_this<RangeCache<Content>> {
   /// Frees all finished entries, so that the next reads show what the store has now.
   void clear();
   /// Passes an error to Options::on_error, to which a reader has added what it knows.
-  void report(const Error& error) const {
-    if (options_.on_error) options_.on_error(error);
+  void report(const meta::ObjectRange& range, const Error& error) const {
+    if (options_.on_error) options_.on_error(range.key, error);
   }
   void set_rate(int64_t bytes_per_second);
 

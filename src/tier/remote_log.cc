@@ -26,7 +26,7 @@ Result<Extent> extent_at(const Manifest& list, Offset offset) {
 }  // namespace
 
 RemoteStorage::RemoteStorage(io::ObjectStore& objects, const io::Clock& clock, size_t cache_bytes,
-                             const std::function<void(const Error&)>& on_error)
+                             const OnReadError& on_error)
     : store(objects),
       blocks(new RangeCache<Block>(objects, clock, {cache_bytes, kBlockProtectedMs, on_error})),
       manifests(
@@ -58,7 +58,7 @@ Result<Batches> RemoteLog::read(Offset from, size_t bytes_max, bool at_least_one
   if (is_lost(cached.code())) {
     const Error lost(cached.code(), fmt::format("{} (that part of it has the records before offset {})",
                                                 cached.error().message, extent.end.v));
-    storage_.blocks->report(lost);
+    storage_.blocks->report(extent.range, lost);
     return lost;
   }
   TRY_ASSIGN(const auto block, cached);

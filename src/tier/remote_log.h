@@ -13,7 +13,7 @@ namespace millrace::tier {
 struct RemoteStorage {
   /// `on_error`: see RangeCache::Options.
   RemoteStorage(io::ObjectStore& objects, const io::Clock& clock, size_t cache_bytes,
-                const std::function<void(const Error&)>& on_error);
+                const OnReadError& on_error);
 
   /// The blocks that the page `extent` lists.
   Result<std::shared_ptr<const Manifest>> page(const Extent& extent, const WaiterRef& waiter) const;

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/binary/crc32c.h"
+#include "record/batch.h"
 #include "tier/object_names.h"
 
 namespace millrace::tier {
@@ -237,77 +238,140 @@ class BorrowedCopy final : public Change {
   uint64_t bytes_ = 0;
 };
 
+// The manifests above the committed sequence usually continue the committed one. But if an older copy of the disks was restored and used
+// before the present one, they have other records at the same offsets.
 class Reconciliation final : public Change {
  public:
   Reconciliation(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done)
       : Change(std::move(leader)), has_state_(has_state), log_end_(log_end), done_(std::move(done)) {}
 
-  void start() { list(sequence_prefix(leader_.folder, sequence_)); }
+  void start() {
+    list([this] {
+      await([this](const WaiterRef& waiter) { return load(waiter); },
+            [this, self = shared_from_this()](const Status& loaded) { decide(loaded); });
+    });
+  }
 
  private:
-  void list(const std::string& after) {
-    leader_.storage.store.list(
-        leader_.folder, after, leader_.loop, then([this](const io::ObjectListing& listing) {
-          for (const auto& [key, bytes] : listing.objects) note(key, bytes);
-          if (!listing.next.empty()) return list(listing.next);
-          await([this](const WaiterRef& waiter) { return load(waiter); },
-                [this, self = shared_from_this()](const Status& loaded) { decide(loaded); });
-        }));
+  /// Finds the newest manifests that were not tried yet.
+  void list(std::function<void()> next, const std::string& after = {}) {
+    leader_.storage.store.list(leader_.folder,
+                               after.empty() ? sequence_prefix(leader_.folder, sequence_) : after,
+                               leader_.loop, then([this, next](const io::ObjectListing& listing) {
+                                 for (const auto& [key, bytes] : listing.objects) note(key, bytes);
+                                 listing.next.empty() ? next() : list(next, listing.next);
+                               }));
   }
 
   void note(const std::string& key, uint64_t bytes) {
     const int64_t sequence = sequence_of(leader_.folder, key).value_or(0);
     if (sequence <= leader_.state.sequence) return;
     newest_ = std::max(newest_, sequence);
+    if (!tried_.manifest.key.empty() && key >= tried_.manifest.key) return;
     if (key.ends_with(kManifestSuffix) && bytes > 0 && bytes <= kRangeBytesMax) candidates_[key] = bytes;
     if (candidates_.size() > kCandidatesMax) candidates_.erase(candidates_.begin());
   }
+
+  bool lacks_records() const { return !loaded_ || leader_.state.covered_end() < leader_.local_start; }
 
   // Objects of the next sequence alone prove nothing: every upload that was not committed leaves some.
   void decide(const Status& loaded) {
     if (!loaded && loaded.code() != ErrorCode::not_found) return finish(loaded);
     loaded_ = loaded;
-    const bool lacks_records = !loaded || leader_.state.covered_end() < leader_.local_start;
     // Committing the same state shows that it is not only this broker's copy of the metadata that is old.
-    if (!candidates_.empty() && (newest_ > sequence_ || lacks_records))
+    if (!candidates_.empty() && (newest_ > sequence_ || lacks_records()))
       return leader_.commit(leader_.state, then([this] { try_candidate(); }));
     if (has_state_) return finish(loaded);
     leader_.commit(leader_.state, then([this] { finish({}); }));
   }
 
   void try_candidate() {
-    if (candidates_.empty()) return finish(loaded_);
+    if (candidates_.empty()) return list([this] { candidates_.empty() ? finish(loaded_) : try_candidate(); });
     const auto newest = candidates_.extract(std::prev(candidates_.end()));
     const std::string& key = newest.key();
     leader_.storage.store.get(
         key, 0, newest.mapped(), {}, leader_.loop, then([this, key](const Slice& bytes) {
-          const Result<Manifest> manifest = Manifest::decode(bytes);
+          Result<Manifest> manifest = Manifest::decode(bytes);
           if (!manifest || !manifest->record || !manifest->record->state)
             return finish(Error(ErrorCode::corrupt, "the object " + key + " is damaged"));
-          adopt(key, *manifest);
+          tried_ = *manifest->record->state;
+          tried_.manifest = {key, 0, static_cast<uint32_t>(bytes.size()), crc32c(bytes.view())};
+          tried_extents_ = std::move(manifest->extents);
+          compare_histories();
         }));
   }
 
-  // Above `end`, the manifest may have other records than this log, so those are uploaded again.
-  void adopt(const std::string& key, const Manifest& manifest) {
-    const Offset end = std::max(leader_.state.covered_end(), leader_.local_start);
-    meta::TierState state = *manifest.record->state;
-    if (state.end < end) return try_candidate();
+  void compare_histories() {
+    const meta::TierState& own = leader_.state;
+    if (tried_.end < own.end) return reject();
+    if (tried_.end < end_) return lacks_records() ? try_candidate() : keep_own();
+    if (!own.knows_last_batch()) return adopt();
+    if (tried_.start < own.last_batch.end)
+      return find_last_batch(tried_, [this](bool is_found) { is_found ? adopt() : reject(); });
+    // Nothing shows which history has deleted these records, so they stay unless their newest object is gone, too.
+    if (lacks_records() || own.start >= own.last_batch.end) return adopt();
+    find_last_batch(own, [this](bool is_found) { is_found ? keep_own() : adopt(); });
+  }
+
+  /// Whether the objects of `state` have the last batch of the committed state. `state` must outlive the call.
+  void find_last_batch(const meta::TierState& state, std::function<void(bool)> next) {
+    const auto is_found = std::make_shared<bool>(false);
+    const auto read = [this, &state, is_found](const WaiterRef& waiter) -> Status {
+      const auto [end, crc] = leader_.state.last_batch;
+      const Result<Batches> batches = RemoteLog(leader_.storage, state, end, waiter).read(end - 1, 1, true);
+      if (batches.code() == ErrorCode::not_found) return {};
+      TRY(batches);
+      TRY_ASSIGN(const record::BatchView batch, record::BatchView::parse(batches->bytes.view()));
+      *is_found = batch.next_offset() == end && batch.crc() == crc;
+      return {};
+    };
+    await(read, then([is_found, next] { next(*is_found); }));
+  }
+
+  void reject() {
+    has_other_history_ = true;
+    lacks_records() ? try_candidate() : keep_own();
+  }
+
+  // The higher sequence ends the search for later leaders, too.
+  void keep_own() {
+    meta::TierState state = leader_.state;
+    state.sequence = newest_ + 1;
+    spare_lost_records(state);
+    leader_.commit(state, then([this] { finish({}); }));
+  }
+
+  // Above `end_`, the manifest may have other records than this log, so those are uploaded again.
+  void adopt() {
     leader_.trace.warn(
         "{}: the metadata are older than the object store; the records below offset {} are taken from {}",
-        leader_.name, end.v, key);
-    if (state.end > log_end_) {
+        leader_.name, end_.v, tried_.manifest.key);
+    meta::TierState state = tried_;
+    if (state.last_batch.end > end_) state.last_batch = leader_.state.last_batch;
+    spare_lost_records(state);
+    sequence_ = newest_ + 1;
+    edit_ = ManifestEdit(std::move(state), std::move(tried_extents_));
+    await([this](const WaiterRef& waiter) { return edit_.truncate(end_, leader_.storage, waiter); },
+          then([this] { store_and_commit(); }));
+  }
+
+  void spare_lost_records(meta::TierState& state) const {
+    if (has_other_history_) {
+      leader_.trace.error(
+          "{}: the object store also has records that were written after another copy of the disks was "
+          "restored. "
+          "They are not part of this topic, but their objects are kept",
+          leader_.name);
+    } else if (tried_.end > log_end_) {
       leader_.trace.error(
           "{}: the brokers have lost the offsets {} to {}. The objects of {} have them, and are kept",
-          leader_.name, log_end_.v, state.end.v - 1, key);
-      state.spared_after =
-          std::min(state.spared_to > 0 ? state.spared_after : INT64_MAX, leader_.state.sequence);
-      state.spared_to = newest_;
+          leader_.name, log_end_.v, tried_.end.v - 1, tried_.manifest.key);
+    } else {
+      return;
     }
-    sequence_ = newest_ + 1;
-    edit_ = ManifestEdit(std::move(state), manifest.extents);
-    await([this, end](const WaiterRef& waiter) { return edit_.truncate(end, leader_.storage, waiter); },
-          then([this] { store_and_commit(); }));
+    state.spared_after =
+        std::min(state.spared_to > 0 ? state.spared_after : INT64_MAX, leader_.state.sequence);
+    state.spared_to = newest_;
   }
 
   void finish(const Status& status) override { done_(status); }
@@ -315,9 +379,13 @@ class Reconciliation final : public Change {
   const bool has_state_;
   const Offset log_end_;
   const std::function<void(Status)> done_;
+  const Offset end_ = std::max(leader_.state.covered_end(), leader_.local_start);  // the store must reach it
   int64_t newest_ = 0;                          // the greatest sequence in the store
   std::map<std::string, uint64_t> candidates_;  // the newest manifests and their sizes
   Status loaded_;                               // of the committed manifest
+  meta::TierState tried_;                       // of the latest candidate
+  std::vector<Extent> tried_extents_;
+  bool has_other_history_ = false;
 };
 
 }  // namespace

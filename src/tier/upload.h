@@ -69,8 +69,8 @@ void copy_borrowed(LeaderContext leader, std::string own, std::function<void(Res
 /// all objects are collected after its deletion.
 ///
 /// The metadata can also be older than the store, after a forced recovery of the quorum or a restore. Then the tiered records
-/// that the brokers have deleted since are taken from the newest manifest. If that one goes beyond `log_end`, its objects
-/// are spared.
+/// that the brokers have deleted since are taken from the newest manifest that has the last batch of the committed state.
+/// Objects with records beyond `log_end`, or of another history, are spared.
 void reconcile(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done);
 
 }  // namespace millrace::tier

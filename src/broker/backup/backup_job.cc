@@ -90,7 +90,7 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     if (action() == BackupAction::list_clusters)
       return store().list("", "", loop(), then(&BackupJob::add_clusters));
     if (is_own_cluster()) return choose(tier::finished_points(c_.views.image()));
-    tier::list_points(loop(), store(), request_.cluster, then(&BackupJob::choose));
+    action() == BackupAction::restore_cluster ? check_own_folder() : list_foreign_points();
   }
 
  private:
@@ -187,6 +187,23 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
         response_.error_message = "this restore point still needs the folder of the cluster from which " +
                                   topic->name + " was restored";
     });
+  }
+
+  // The restored topics keep their ids, so they would delete the objects that an earlier restore has written there.
+  void check_own_folder() {
+    points_.check_store_is_new([this, self = shared_from_this()](const Status& is_new) {
+      if (is_new.code() != ErrorCode::inconsistent_cluster_id)
+        return is_new ? list_foreign_points() : finish(is_new);
+      finish(
+          wrong_request(fmt::format("{} in the object store has restore points of an earlier cluster with "
+                                    "the same id. Start the brokers again "
+                                    "with empty disks and another cluster.id.",
+                                    tier::points_folder(c_.views.image().cluster_id()))));
+    });
+  }
+
+  void list_foreign_points() {
+    tier::list_points(loop(), store(), request_.cluster, then(&BackupJob::choose));
   }
 
   void choose(const tier::RestorePoints& points) {
@@ -404,6 +421,21 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     });
   }
 
+  // The copy needs markers for these transactions, because a mirror copies only batches, and not the lists of the blocks.
+  Result<std::vector<ProducerId>> aborted_after(const meta::TierState& state, Offset end,
+                                                const tier::WaiterRef& waiter) const {
+    TRY_ASSIGN(const tier::Batches last,
+               tier::RemoteLog(*c_.env.remote, state, end, waiter).read(end - 1, 1, true));
+    std::vector<ProducerId> producers;
+    for (const log::AbortedTxn& txn : last.aborted) {
+      if (txn.first_offset < end && txn.last_offset >= end) producers.push_back(txn.producer_id);
+    }
+    if (producers.size() > meta::Cut::kAbortedMax)
+      return wrong_request(
+          fmt::format("Too many transactions are open at offset {}; choose another one.", end.v));
+    return producers;
+  }
+
   // An earlier cut has no open transactions: the blocks say which ones were aborted in the end.
   Status move_cuts(const tier::WaiterRef& waiter) {
     const Uuid source = cut_.image->topic(request_.topic)->id;
@@ -423,6 +455,9 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
                    tier::RemoteLog(*c_.env.remote, *state, state->end, waiter).read(end, 1, true));
         end = std::max(std::min(end, record::BatchView::parse(read.bytes.view())->base_offset()),
                        position.start);
+      }
+      if (state && end > position.start) {
+        TRY_ASSIGN(position.cut.aborted, aborted_after(*state, end, waiter));
       }
       position.cut.stable = position.cut.end = end;
       position.cut.last_epoch = state ? state->epoch_of(end - 1) : kNoLeaderEpoch;

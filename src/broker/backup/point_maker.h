@@ -17,6 +17,8 @@ class PointMaker {
   void step();
   /// One attempt. `done` gets the number of the point. `deadline_ms` is monotonic.
   void make(int64_t deadline_ms, std::function<void(Result<int64_t>)> done);
+  /// Errors: inconsistent_cluster_id (the store has the points of an earlier cluster with this id), and those of the store.
+  void check_store_is_new(std::function<void(Status)> done);
   void begin_stop() { c_.stopping = true; }
 
   const BackupContext& context() const { return c_; }
@@ -29,7 +31,6 @@ class PointMaker {
   size_t running_requests = 0;
 
  private:
-  void check_store_is_new(std::function<void(Status)> done);
   void write(const ClusterCut& cut, std::function<void(Result<int64_t>)> done);
   void note_newest(const tier::RestorePoints& points);
   void expire(const tier::RestorePoints& points);

@@ -1,25 +1,16 @@
 #include "broker/tiering/tiering.h"
 
-#include "base/strings/hex.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/request/view_publisher.h"
 
 namespace millrace::broker {
 namespace {
 
-constexpr int64_t kReadProblemShownMs = 30'000;
 constexpr int64_t kTierWarningMs = 30'000;
 
-// The key of an object has the id of the topic that wrote it, which for a branch may be one of its sources.
-bool names_object_of(std::string_view message, const meta::Image& image, const std::string& name) {
-  const meta::Topic* topic = image.topic(name);
-  if (topic == nullptr || message.empty()) return false;
-  const auto is_named = [&](const Uuid& id) { return message.find(hex_of(id.bytes)) != message.npos; };
-  for (size_t i = 0; i < topic->partitions.size(); ++i) {
-    const meta::TierRef state = image.tier(topic->id, PartitionId(static_cast<int32_t>(i)));
-    if (state && std::ranges::any_of(state->borrowed.topics, is_named)) return true;
-  }
-  return is_named(topic->id);
+std::string in_one_line(std::string text) {
+  std::ranges::replace(text, '\n', ' ');
+  return text;
 }
 
 }  // namespace
@@ -27,10 +18,9 @@ bool names_object_of(std::string_view message, const meta::Image& image, const s
 Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Peers& nodes)
     : store(*owner.env_.object_store, *owner.env_.metrics),
       remote(store, *owner.env_.clock, owner.config_.tier_sizes.cache_bytes,
-             [&owner](const Error& error) {
-               owner.env_.control_loop->post([&owner, message = error.message] {
-                 owner.read_problem_ = message;
-                 owner.read_problem_ms_ = owner.env_.clock->now().mono_ms;
+             [&owner](const std::string& key, const Error& error) {
+               owner.env_.control_loop->post([&owner, key, message = error.message] {
+                 owner.read_problems_.add(key, message, owner.env_.clock->now().mono_ms);
                });
              }),
       peers(*owner.env_.control_loop, store, owner.config_.node_id),
@@ -86,6 +76,7 @@ void Tiering::step() {
     with_store_->remote.manifests->expire();
   }
   const int64_t now_ms = env_.clock->now().mono_ms;
+  read_problems_.expire(now_ms);
   if (const std::string text = problem(); !text.empty() && now_ms >= next_warning_ms_) {
     env_.trace.named("tier").warn("{}", text);
     next_warning_ms_ = now_ms + kTierWarningMs;
@@ -101,23 +92,17 @@ std::string Tiering::problem() const {
   if (with_store_ && !with_store_->peers.status())
     return "the object store cannot be used: " + with_store_->peers.status().error().message;
   if (with_store_ && !with_store_->points.problem().empty()) return with_store_->points.problem();
-  return recent_read_problem();
-}
-
-std::string Tiering::recent_read_problem() const {
-  return env_.clock->now().mono_ms - read_problem_ms_ < kReadProblemShownMs ? read_problem_ : "";
+  return read_problems_.latest();
 }
 
 std::string Tiering::report() {
   if (refreshed_at_ && *refreshed_at_ != views_.image().applied_index() && !stopping_) refresh();
-  const std::string read_problem = recent_read_problem();
   std::string text;
   for (const auto& [name, t] : topics_) {
-    std::string problem = t.problem;
-    if (problem.empty() && names_object_of(read_problem, views_.image(), name)) problem = read_problem;
-    std::ranges::replace(problem, '\n', ' ');
     text += fmt::format("{} {} {} {} {} {} {} {} {}\n", name, t.partitions, t.local_bytes, t.remote_bytes,
-                        t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, problem);
+                        t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, in_one_line(t.problem));
+    for (const std::string& problem : read_problems_.of_topic(views_.image(), name))
+      text += fmt::format("{} 0 0 0 0 0 0 0 {}\n", name, in_one_line(problem));
   }
   return text;
 }

@@ -7,6 +7,7 @@
 #include "broker/backup/point_maker.h"
 #include "broker/tiering/collector.h"
 #include "broker/tiering/metered_store.h"
+#include "broker/tiering/read_problems.h"
 #include "broker/tiering/store_peers.h"
 #include "broker/tiering/uploads.h"
 
@@ -54,7 +55,6 @@ class Tiering {
 
   void step();
   void refresh();
-  std::string recent_read_problem() const;
   void register_metrics();
 
   const BrokerEnvironment& env_;
@@ -68,8 +68,7 @@ class Tiering {
   bool stopping_ = false;
   std::map<std::string, TieredTopic> topics_;
   std::optional<LogIndex> refreshed_at_;  // the metadata that `topics_` shows; nullopt before start()
-  std::string read_problem_;
-  int64_t read_problem_ms_ = 0;
+  ReadProblems read_problems_;
 };
 
 }  // namespace millrace::broker

@@ -53,6 +53,18 @@ Status verify_tiered(Session& session, const client::TopicPartition& where, Veri
   return {};
 }
 
+// A fetch has only an error code. The leader reports the object and its offsets for some time afterwards.
+std::string reason_of_failure(Session& session, const client::TopicPartition& where, ErrorCode code) {
+  const std::string name = fmt::format("{}-{}", where.topic, where.partition);
+  std::vector<std::string> reasons;
+  if (const auto topics = client::read_tier_status(session); topics && topics->contains(where.topic)) {
+    for (const std::string& problem : topics->at(where.topic).problems) {
+      if (problem.substr(0, problem.find_first_of(": ")) == name) reasons.push_back(problem);
+    }
+  }
+  return reasons.empty() ? std::string(error_name(code)) : fmt::format("{}", fmt::join(reasons, "; "));
+}
+
 }  // namespace
 
 Status execute(const TierStatus& options, const CommandContext& context) {
@@ -104,14 +116,12 @@ Status execute(const TierVerify& options, const CommandContext& context) {
       if (verified && range.next == range.begin && options.topics.empty()) continue;  // everything is local
       failed += verified ? 0u : 1u;
       table.add({name, int64_t{partition.id}, range.begin, range.next, range.bytes,
-                 std::string(verified ? "ok" : error_name(verified.code()))});
+                 verified ? "ok" : reason_of_failure(*session, {name, partition.id}, verified.code())});
     }
   }
   TRY(print_table(table, context.output, "no records are only in the object store"));
   if (failed == 0) return {};
-  return Error(
-      ErrorCode::io_error,
-      counted(failed, "partition") + " could not be read; the leader's log and its /health name the object");
+  return Error(ErrorCode::io_error, counted(failed, "partition") + " could not be read");
 }
 
 }  // namespace millrace::cli

@@ -22,6 +22,7 @@ Result<std::map<std::string, TierSums>> read_tier_status(Session& session) {
         *sum += number();
       sums.lag_ms = std::max(sums.lag_ms, number());
       if (sums.problem.empty()) sums.problem = line;
+      if (!line.empty()) sums.problems.emplace_back(line);
     }
   }
   return topics;

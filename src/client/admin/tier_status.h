@@ -16,7 +16,8 @@ struct TierSums {
   int64_t lag_ms = 0;
   int64_t restoring = 0;
   int64_t borrowing = 0;
-  std::string problem;
+  std::string problem;                ///< the first of `problems`, or empty
+  std::vector<std::string> problems;  ///< those of uploads and reads begin with the name of their partition
 };
 
 /// The topics that are tiered, backed up or being restored, by name. Errors: those of read_report().

@@ -167,6 +167,27 @@ def test_a_transaction_that_is_open_at_the_cut_is_aborted_in_the_copy(folder, co
 
 
 @pytest.mark.tiering
+def test_a_branch_that_ends_within_an_aborted_transaction_has_its_marker(folder):
+    """A mirror copies only the batches, so it learns the outcome from nothing else."""
+    (folder / "mirror").mkdir()
+    with backed_up(folder, t={}) as broker, backed_up(folder / "mirror") as mirror:
+        committed = open_transaction(broker, "committed", b"kept")
+        aborted = [open_transaction(broker, name, b"aborted") for name in ("first", "second")]
+        committed.produce("t", b"beyond the branch")
+        committed.commit_transaction()
+        for producer in aborted:
+            producer.abort_transaction()
+        broker.rows("topic", "branch", "t", "b", "--offsets", "0:3")
+        assert offset(broker, "b", LATEST) == 6, "two abort markers and the seal follow the records"
+        aborted[0].begin_transaction()
+        aborted[0].produce("b", b"its producer is not fenced")
+        aborted[0].commit_transaction()
+        assert mirror.tool("mirror", "create", "old", "--source", broker.servers).returncode == 0
+        assert_becomes(lambda: offset(mirror, "b", LATEST), 8, "the end of the mirror")
+        assert read(mirror.servers, "b") == read(broker.servers, "b") == [b"kept", b"its producer is not fenced"]
+
+
+@pytest.mark.tiering
 def test_a_compacted_topic_keeps_its_values_and_deletions(folder):
     compacted = {"cleanup.policy": "compact", "segment.ms": "100", "delete.retention.ms": "200", "min.cleanable.dirty.ratio": "0"}
     with backed_up(folder, "log.cleaner.backoff.ms=100", t=compacted) as broker:
@@ -330,6 +351,30 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
         assert "an earlier cluster with the same id" in empty.tool("backup", "now").stderr
         eventually(lambda: "an earlier cluster" in empty.get("/health")[1])
         assert set(lost.store.glob("*/points/*")) == kept and lost.objects("piece")
+
+
+@pytest.mark.tiering
+def test_a_second_restore_with_the_same_cluster_id_takes_nothing_from_the_first(folder):
+    same_id = "cluster.id=AAAAAAAAAAAAAAAAAAAAQg"
+    with backed_up(folder, t=TIERED) as lost:
+        values = lost.fill(3, 3)
+        (early,) = lost.rows("backup", "now")
+        values += lost.fill(5, 8)
+        lost.rows("backup", "now")
+        restore = "backup", "restore", "--from", cluster_id(lost)
+    with backed_up(folder, same_id, name="first") as first:
+        first.rows(*restore, "--at", early["time"])
+        for end in 7, 10, 13:  # after the seal
+            first.fill(3, end)
+        first.delete_records(2)
+        first.fill(1, 14)
+        first.rows("backup", "now")
+    with backed_up(folder, same_id, name="second") as second:
+        assert "another cluster.id" in second.tool(*restore).stderr
+        shutil.rmtree(second.store / f"{0x42:032x}" / "points")
+        second.rows(*restore)
+        values += second.fill(1, 10)
+        assert read(second.servers, "t") == values
 
 
 @pytest.mark.tiering

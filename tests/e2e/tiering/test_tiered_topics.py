@@ -1,13 +1,15 @@
 """Tiered storage on one broker with a folder as its store."""
 
 import json
+import re
 import shutil
+import subprocess
 import time
 
 import pytest
 from confluent_kafka import Producer
 
-from lib.harness import assert_becomes, batch, eventually
+from lib.harness import BINARY, assert_becomes, batch, eventually
 from lib.protocol.messages import ask
 from lib.protocol.share_member import GROUP, Member
 from lib.tiering import (
@@ -130,6 +132,29 @@ def test_a_damaged_or_missing_object_is_an_error(tiered, kind):
 
 
 @pytest.mark.tiering
+def test_verify_names_the_lost_object_of_each_partition(tiered):
+    """The operator deletes records up to the offset in the message, so it must be that of the right partition."""
+    ends = {0: 3, 1: 5}
+    with tiered.connect() as c:
+        assert c.create_topic("two", partitions=2, configs=TIERED) == 0
+        for partition, end in ends.items():
+            assert c.produce("two", batch([b"a"] * end), partition=partition)[0] == 0
+            await_local_start(tiered, "two", end, partition)
+    lost = {int(path.parent.name): path for path in tiered.objects("piece")}
+    tiered.rows("topic", "branch", "two", "copy")
+    for path in lost.values():
+        path.unlink()
+
+    rows = json.loads(tiered.tool("tier", "verify", "--timeout", "2", "--json").stdout)
+    assert [(row["topic"], row["partition"]) for row in rows] == [("copy", 0), ("copy", 1), ("two", 0), ("two", 1)]
+    for row in rows:
+        assert set(re.findall(r"[\w-]+\.piece", row["result"])) == {lost[row["partition"]].name}
+        assert f"before offset {ends[row['partition']]})" in row["result"]
+    status = json.loads(tiered.tool("tier", "status", "--json").stdout)
+    assert [row["topic"] for row in status if row["problem"]] == ["copy", "two"]
+
+
+@pytest.mark.tiering
 def test_nothing_is_deleted_while_the_store_is_unreachable(tiered):
     values = tiered.fill(10, 10)
     away = tiered.store.rename(tiered.folder / "away")
@@ -180,6 +205,57 @@ def test_a_restored_broker_finds_its_tier_and_spares_newer_objects(tiered):
     time.sleep(2)  # for the collector
     assert read(tiered.servers, "t") == values and all(path.exists() for path in newer)
     assert "have lost the offsets 5 to 9" in tiered.log()
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("between", ["longer", "shorter", "emptied"])
+@pytest.mark.parametrize("manifest", ["kept", "replaced"])
+def test_a_newer_copy_of_the_disks_is_restored_after_an_older_one(tiered, manifest, between):
+    """The older copy is used in between, so the newest manifests have other records at the same offsets."""
+
+    def copy_disks(name):
+        tiered.stop()
+        shutil.copytree(tiered.directory, tiered.folder / name)
+        tiered.start()
+
+    def restore_disks(name):
+        tiered.stop()
+        shutil.rmtree(tiered.directory)
+        (tiered.folder / name).rename(tiered.directory)
+        subprocess.run([BINARY, "disk", "accept-backup", tiered.directory, "--yes"], capture_output=True)
+        tiered.start()
+
+    values = tiered.fill(3, 3)
+    shared = tiered.objects("piece")[0]
+    copy_disks("older")
+    values += tiered.fill(2, 5) + tiered.fill(5, 10)
+    copy_disks("newer")
+    if manifest == "replaced":
+        replaced = tiered.objects("manifest")[-1]
+        tiered.fill(1, 11)
+        eventually(lambda: not replaced.exists())
+
+    restore_disks("older")
+    end = 3
+    for count in (1, 1, 1) if between == "shorter" else (4, 4, 4):
+        tiered.fill(count, end := end + count)
+    if between == "emptied":
+        tiered.delete_records(11)
+        tiered.fill(1, end + 1)
+        eventually(lambda: not shared.exists())
+    others = tiered.objects("piece")[-1]
+
+    restore_disks("newer")
+    later = tiered.fill(1, 11)
+    if between == "emptied":
+        # The object that both histories shared is gone. The others are known only from the manifest of the newer copy.
+        start = 3 if manifest == "kept" else 10
+        assert read(tiered.servers, "t", start=start) == values[start:] + later
+    else:
+        assert read(tiered.servers, "t") == values + later
+        assert "another copy of the disks was restored" in tiered.log()
+    time.sleep(1.5)  # for the collector
+    assert others.exists()
 
 
 @pytest.mark.tiering
