@@ -207,6 +207,11 @@ Status Compaction::end_transaction() {
   const BatchHeader header = scanner_->header();
   TRY_ASSIGN(const bool matches, scanner_->crc_matches());
   if (!matches) return damage("checksum does not match");
+  if (header.is_seal()) {  // it commits what is still open
+    if (undecided()) decided_end_ = header.next_offset();
+    fates_->clear();
+    return {};
+  }
   TRY_ASSIGN(const ByteView bytes, scanner_->bytes());
   const Result<record::BatchView> batch = record::BatchView::parse(bytes);
   if (!batch) return located(batch.error());

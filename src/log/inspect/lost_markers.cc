@@ -84,7 +84,8 @@ class MarkerSearch {
 
   // The usual damage: the length and the offsets in the header still match the gap, and the checksum does not.
   bool is_one_data_batch(const Loss& loss) const {
-    if (loss.bytes < record::kBatchHeaderSize || loss.bytes == record::build_marker({}, 0).size())
+    if (loss.bytes < record::kBatchHeaderSize || loss.bytes == record::build_marker({}, 0).size() ||
+        loss.bytes == record::build_control_batch(record::ControlType::seal, {}, 0).size())
       return false;
     const Result<std::shared_ptr<io::File>> file = disk_.open(loss.path, io::OpenMode::read);
     Bytes header(record::kBatchHeaderSize);
@@ -110,6 +111,10 @@ class MarkerSearch {
     const BatchHeader& header = batch.header;
     if (const auto next = gaps_between(header.base_offset, Offset(INT64_MAX)); !next.empty())
       next.front().epoch = header.leader_epoch;
+    if (header.is_seal()) {
+      for (const auto& [producer, runs] : std::exchange(open_, {}))
+        decide(runs, Outcome::committed, header.base_offset);
+    }
     const Result<record::BatchView> view = record::BatchView::parse(batch.bytes);
     if (!view || !header.is_transactional() || view->record_count() == 0) return;
     std::vector<Run>& runs = open_[header.producer_id];

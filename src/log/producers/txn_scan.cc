@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "log/log.h"
 #include "record/batch_iterator.h"
@@ -18,6 +19,11 @@ constexpr size_t kTxnScanBytes = 256 * 1024;  // of one read
 
 void TxnScan::add(const record::BatchView& batch) {
   end_ = batch.next_offset();
+  // A seal commits what is still open, as in a branch that ends before the transaction's marker.
+  if (BatchHeader::of(batch).is_seal()) {
+    for (const auto& [producer, first] : std::exchange(open_, {}))
+      last_commits_[producer] = batch.last_offset();
+  }
   if (!batch.is_transactional() || batch.record_count() == 0) return;
   const ProducerId producer = batch.producer_id();
   if (!batch.is_control()) {

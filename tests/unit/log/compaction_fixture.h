@@ -54,6 +54,10 @@ inline Bytes end_marker(ProducerId producer, bool commit, ProducerEpoch epoch = 
       {.producer_id = producer, .producer_epoch = epoch, .commit = commit, .coordinator_epoch = 1}, kT0);
 }
 
+inline Bytes seal_batch() {
+  return record::build_control_batch(record::ControlType::seal, {}, kT0);
+}
+
 struct Found {
   Offset offset;
   std::optional<std::string> key;

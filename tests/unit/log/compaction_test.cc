@@ -171,6 +171,20 @@ TEST_CASE("a value after a tombstone, and a tombstone after a value of the same 
   CHECK(f.offsets() == std::vector<int64_t>{1, 3});
 }
 
+TEST_CASE("an abort does not reach back beyond a seal") {
+  CompactionFixture f;
+  f.open();
+  const KeyedSpec first{
+      .producer = ProducerId(9), .epoch = ProducerEpoch(0), .sequence = 0, .transactional = true};
+  f.append_keyed({{"a", "committed by the seal"}}, first);
+  f.append(seal_batch());
+  f.append_keyed({{"b", "aborted"}}, first);
+  f.append(end_marker(first.producer, false));
+  f.settle();
+  f.compact(0);
+  CHECK(f.offsets() == std::vector<int64_t>{0});
+}
+
 TEST_CASE("data of aborted transactions goes; the markers go a retention later") {
   CompactionFixture f;
   f.open();

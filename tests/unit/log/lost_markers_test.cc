@@ -9,6 +9,8 @@ namespace {
 
 using namespace fixture;
 
+constexpr uint32_t kFirstSeedWithSeals = 2000;
+
 class DamagedTransactions : Fixture {
  public:
   explicit DamagedTransactions(uint32_t seed) : random_(seed) {
@@ -18,6 +20,8 @@ class DamagedTransactions : Fixture {
       const ProducerId producer(1 + static_cast<int64_t>(below(3)));
       if (open_[producer].empty() || below(2) == 0) {
         send(producer);
+      } else if (seed >= kFirstSeedWithSeals && below(5) == 0) {
+        seal(producer);
       } else {
         end(producer, below(3) > 0);
       }
@@ -95,6 +99,12 @@ class DamagedTransactions : Fixture {
       const auto walk = walk_segment(
           disk, path(segment.base_offset, FileKind::log), segment.base_offset, Offset(INT64_MAX),
           [&](const WalkedBatch& batch) {
+            if (batch.header.is_seal()) {
+              for (const auto& [producer, batches] : std::exchange(waiting, {})) {
+                for (const Offset offset : batches) REQUIRE(committed_.at(offset));
+              }
+              return;
+            }
             std::vector<Offset>& batches = waiting[batch.header.producer_id];
             if (!batch.header.is_control()) return batches.push_back(batch.header.base_offset);
             const bool commit = record::read_marker(*record::BatchView::parse(batch.bytes))->commit;
@@ -133,6 +143,16 @@ class DamagedTransactions : Fixture {
     append(end_marker(producer, commit));
   }
 
+  // As in a branch that ends within a committed transaction of this producer.
+  void seal(ProducerId producer) {
+    for (const auto& [other, batches] : open_) {
+      if (other != producer && !batches.empty()) end(other, false);
+    }
+    for (const Offset offset : std::exchange(open_[producer], {})) committed_[offset] = true;
+    append(seal_batch());
+    sequences_.clear();
+  }
+
   std::mt19937 random_;
   std::map<ProducerId, std::vector<Offset>> open_;
   std::map<ProducerId, int32_t> sequences_;
@@ -143,7 +163,7 @@ class DamagedTransactions : Fixture {
 
 TEST_CASE("a repair guesses the outcome of no transaction") {
   size_t questions = 0, restored_unasked = 0;
-  for (uint32_t seed = 0; seed < 2000; ++seed) {
+  for (uint32_t seed = 0; seed < kFirstSeedWithSeals + 500; ++seed) {
     INFO("seed " << seed);
     DamagedTransactions f(seed);
     for (size_t i = f.below(3); i < 3; ++i) f.damage_records();
