@@ -450,8 +450,8 @@ void put_record(const TierRecord& in, pb::Record& out) {
   m.set_borrowed_end(in.state->borrowed.end.v);
   m.set_copied_end(in.state->borrowed.copied_end.v);
   for (const Uuid& lender : in.state->borrowed.topics) m.add_lenders(protobuf_uuid(lender));
-  m.set_last_batch_end(in.state->last_batch.end.v);
-  m.set_last_batch_crc(in.state->last_batch.crc);
+  m.set_history_end(in.state->history.end.v);
+  m.set_history_crc(in.state->history.crc);
   if (!in.state->cut) return;
   pb::Tier::Cut& cut = *m.mutable_cut();
   cut.set_stable(in.state->cut->stable.v);
@@ -492,7 +492,7 @@ Result<Record> get_record(const pb::Tier& in) {
     r.state->cut = {Offset(cut.stable()), Offset(cut.end()), LeaderEpoch(cut.last_epoch()),
                     LeaderEpoch(cut.leader_epoch()), cut.time_ms()};
   for (const int64_t producer : cut.aborted_producers()) r.state->cut->aborted.emplace_back(producer);
-  r.state->last_batch = {Offset(m.last_batch_end()), m.last_batch_crc()};
+  r.state->history = {Offset(m.history_end()), m.history_crc()};
   for (const pb::Tier::Epoch& e : m.epochs())
     r.state->epochs.push_back({LeaderEpoch(e.epoch()), Offset(e.start())});
   return Record(std::move(r));

@@ -55,17 +55,21 @@ struct Borrowed {
   bool operator==(const Borrowed&) const = default;
 };
 
+/// A checksum that is chained over the offsets and checksums of all batches that were uploaded, up to `end`. It tells histories
+/// apart. Sequences and leader epochs do not, because they repeat after disks are restored.
+struct TierHistory {
+  Offset end{0};
+  uint32_t crc = 0;
+
+  bool operator==(const TierHistory&) const = default;
+};
+
 struct TierState {
   static constexpr size_t kEpochsMax = 64;
   struct Epoch {
     LeaderEpoch epoch;
     Offset start;
     bool operator==(const Epoch&) const = default;
-  };
-  struct LastBatch {
-    Offset end{0};
-    uint32_t crc = 0;  ///< from its header
-    bool operator==(const LastBatch&) const = default;
   };
 
   /// Increases whenever the manifest is replaced. The name of an object has the sequence that was to commit it.
@@ -86,11 +90,10 @@ struct TierState {
   /// In a restore point: the partition is restored up to here. In the metadata log: it is being restored, and its leader
   /// has not uploaded anything yet. In both cases `end` is the cut's `stable`, and the manifest has the rest.
   std::optional<Cut> cut{};
-  /// Identifies the history of the records. Sequences and leader epochs do not, because they repeat after disks are restored.
-  LastBatch last_batch{};
+  TierHistory history{};
 
-  /// False before the first upload, and after the batch was cut off.
-  bool knows_last_batch() const { return last_batch.end > Offset(0) && last_batch.end <= end; }
+  /// False before the first upload, and from a truncation until the next one.
+  bool knows_history() const { return history.end > Offset(0) && history.end <= end; }
   bool empty() const { return start >= end; }
   /// No replica needs to keep the records below this offset.
   Offset covered_end() const { return std::max(start, end); }

@@ -36,6 +36,7 @@ Bytes Manifest::encode() const {
     out.set_max_timestamp(extent.max_timestamp);
     out.set_max_data_timestamp(extent.max_data_timestamp);
     out.set_retention_timestamp(extent.retention_timestamp);
+    out.set_history_crc(extent.history_crc);
   }
   if (record) message.set_record(meta::encode_tier_record(*record));
   const Bytes body = protobuf_bytes(message);
@@ -67,7 +68,8 @@ Result<Manifest> Manifest::decode(const Slice& bytes) {
                            in.bytes(),
                            in.max_timestamp(),
                            in.max_data_timestamp(),
-                           in.retention_timestamp()});
+                           in.retention_timestamp(),
+                           in.history_crc()});
   }
   return out;
 }

@@ -24,7 +24,8 @@ struct Extent {
   int64_t max_timestamp = -1;
   int64_t max_data_timestamp = -1;  ///< without transaction markers
   int64_t retention_timestamp =
-      -1;  ///< `max_timestamp`, or the time of the upload for records without timestamps
+      -1;                    ///< `max_timestamp`, or the time of the upload for records without timestamps
+  uint32_t history_crc = 0;  ///< of a block: that of meta::TierHistory before its first batch
 
   /// The sum of consecutive extents, without a range.
   static Extent spanning(std::span<const Extent> parts);

@@ -56,13 +56,14 @@ void ManifestEdit::append(const Batches& batches, int64_t now_ms, NewObject& pie
       .range = {piece.key, piece.content.size(), static_cast<uint32_t>(batches.bytes.size() + trailer.size()),
                 crc32c(trailer, crc32c(batches.bytes.view()))},
       .begin = state_.covered_end(),
-      .bytes = batches.bytes.size()};
+      .bytes = batches.bytes.size(),
+      .history_crc = state_.history.crc};
+  state_.history = extend_history(state_.history.crc, batches.bytes.view());
   record::BatchIterator all(batches.bytes.view());
   for (auto batch = all.next(); batch && *batch; batch = all.next()) {
     const auto header = log::BatchHeader::of(**batch);
     const int64_t timestamp = header.indexed_timestamp();
     extent.end = header.next_offset();
-    state_.last_batch = {extent.end, (*batch)->crc()};
     extent.max_timestamp = std::max(extent.max_timestamp, timestamp);
     if (!header.is_control()) extent.max_data_timestamp = std::max(extent.max_data_timestamp, timestamp);
     extent.retention_timestamp = std::max(extent.retention_timestamp, timestamp < 0 ? now_ms : timestamp);

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/binary/crc32c.h"
+#include "base/binary/endian.h"
 #include "record/batch_iterator.h"
 
 namespace millrace::tier {
@@ -24,6 +26,18 @@ Result<Extent> extent_at(const Manifest& list, Offset offset) {
 }
 
 }  // namespace
+
+meta::TierHistory extend_history(uint32_t crc, ByteView batches) {
+  meta::TierHistory history{.crc = crc};
+  record::BatchIterator all(batches);
+  for (auto batch = all.next(); batch && *batch; batch = all.next()) {
+    uint8_t link[sizeof(int64_t) + sizeof(uint32_t)];
+    store_be(link, (*batch)->base_offset().v);
+    store_be(link + sizeof(int64_t), (*batch)->crc());
+    history = {(*batch)->next_offset(), crc32c(link, history.crc)};
+  }
+  return history;
+}
 
 RemoteStorage::RemoteStorage(io::ObjectStore& objects, const io::Clock& clock, size_t cache_bytes,
                              const OnReadError& on_error)
@@ -76,6 +90,13 @@ Result<Batches> RemoteLog::read(Offset from, size_t bytes_max, bool at_least_one
     at = following->end;
   }
   return batches;
+}
+
+Result<meta::TierHistory> RemoteLog::history() const {
+  TRY_ASSIGN(const Extent extent, block_at(end_ - 1));
+  TRY_ASSIGN(const auto block, storage_.blocks->get(extent.range, waiter_));
+  Offset next;
+  return extend_history(extent.history_crc, block->read(Offset(0), end_, SIZE_MAX, true, next).bytes.view());
 }
 
 // Visits the batches of the blocks that `wanted` accepts. A page that it rejects is not read.

@@ -23,6 +23,9 @@ struct RemoteStorage {
   const std::shared_ptr<RangeCache<Manifest>> manifests;
 };
 
+/// The history that had the checksum `crc`, after `batches`, which are whole.
+meta::TierHistory extend_history(uint32_t crc, ByteView batches);
+
 class RemoteLog {
  public:
   /// The records of `state` below `end`. The object must not outlive its arguments.
@@ -36,6 +39,8 @@ class RemoteLog {
   Result<std::vector<Bytes>> first_batches_since(int64_t timestamp, bool only_data) const;
   /// The greatest timestamp of a batch that is no transaction marker; -1 if there is none.
   Result<int64_t> max_data_timestamp() const;
+  /// The history up to the batch that has the last of these records. Reads one block.
+  Result<meta::TierHistory> history() const;
 
  private:
   using Filter = std::function<bool(const Extent&)>;

@@ -6,7 +6,6 @@
 #include <map>
 
 #include "base/binary/crc32c.h"
-#include "record/batch.h"
 #include "tier/object_names.h"
 
 namespace millrace::tier {
@@ -242,10 +241,15 @@ class BorrowedCopy final : public Change {
 // before the present one, they have other records at the same offsets.
 class Reconciliation final : public Change {
  public:
-  Reconciliation(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done)
-      : Change(std::move(leader)), has_state_(has_state), log_end_(log_end), done_(std::move(done)) {}
+  Reconciliation(LeaderContext leader, bool has_state, std::optional<Offset> first_log_end,
+                 std::function<void(Status)> done)
+      : Change(std::move(leader)),
+        has_state_(has_state),
+        first_log_end_(first_log_end),
+        done_(std::move(done)) {}
 
   void start() {
+    if (!leader_.is_tiered) return list([this] { decide_for_backup(); });
     list([this] {
       await([this](const WaiterRef& waiter) { return load(waiter); },
             [this, self = shared_from_this()](const Status& loaded) { decide(loaded); });
@@ -275,14 +279,27 @@ class Reconciliation final : public Change {
   bool lacks_records() const { return !loaded_ || leader_.state.covered_end() < leader_.local_start; }
 
   // Objects of the next sequence alone prove nothing: every upload that was not committed leaves some.
+  bool has_gone_back() const { return newest_ > sequence_; }
+
   void decide(const Status& loaded) {
     if (!loaded && loaded.code() != ErrorCode::not_found) return finish(loaded);
     loaded_ = loaded;
     // Committing the same state shows that it is not only this broker's copy of the metadata that is old.
-    if (!candidates_.empty() && (newest_ > sequence_ || lacks_records()))
+    if (!candidates_.empty() && (has_gone_back() || lacks_records() || first_log_end_))
       return leader_.commit(leader_.state, then([this] { try_candidate(); }));
-    if (has_state_) return finish(loaded);
-    leader_.commit(leader_.state, then([this] { finish({}); }));
+    has_state_ ? finish(loaded) : commit(leader_.state);
+  }
+
+  // The collector of the other history may have deleted pieces of the committed manifest, so the log is uploaded again.
+  void decide_for_backup() {
+    if (!has_gone_back()) return has_state_ ? finish({}) : commit(leader_.state);
+    meta::TierState state = leader_.state.cut ? leader_.state : meta::TierState();
+    state.sequence = newest_ + 1;
+    commit(state);
+  }
+
+  void commit(const meta::TierState& state) {
+    leader_.commit(state, then([this] { finish({}); }));
   }
 
   void try_candidate() {
@@ -303,26 +320,26 @@ class Reconciliation final : public Change {
 
   void compare_histories() {
     const meta::TierState& own = leader_.state;
+    if (!has_gone_back() && !lacks_records()) return keep_own();
     if (tried_.end < own.end) return reject();
     if (tried_.end < end_) return lacks_records() ? try_candidate() : keep_own();
-    if (!own.knows_last_batch()) return adopt();
-    if (tried_.start < own.last_batch.end)
-      return find_last_batch(tried_, [this](bool is_found) { is_found ? adopt() : reject(); });
+    if (!own.knows_history()) return adopt();
+    if (tried_.start < own.history.end)
+      return find_history(tried_, [this](bool is_found) { is_found ? adopt() : reject(); });
     // Nothing shows which history has deleted these records, so they stay unless their newest object is gone, too.
-    if (lacks_records() || own.start >= own.last_batch.end) return adopt();
-    find_last_batch(own, [this](bool is_found) { is_found ? keep_own() : adopt(); });
+    if (lacks_records() || own.start >= own.history.end) return adopt();
+    find_history(own, [this](bool is_found) { is_found ? keep_own() : adopt(); });
   }
 
-  /// Whether the objects of `state` have the last batch of the committed state. `state` must outlive the call.
-  void find_last_batch(const meta::TierState& state, std::function<void(bool)> next) {
+  /// Whether the objects of `state` continue the history of the committed state. `state` must outlive the call.
+  void find_history(const meta::TierState& state, std::function<void(bool)> next) {
     const auto is_found = std::make_shared<bool>(false);
     const auto read = [this, &state, is_found](const WaiterRef& waiter) -> Status {
-      const auto [end, crc] = leader_.state.last_batch;
-      const Result<Batches> batches = RemoteLog(leader_.storage, state, end, waiter).read(end - 1, 1, true);
-      if (batches.code() == ErrorCode::not_found) return {};
-      TRY(batches);
-      TRY_ASSIGN(const record::BatchView batch, record::BatchView::parse(batches->bytes.view()));
-      *is_found = batch.next_offset() == end && batch.crc() == crc;
+      const meta::TierHistory& own = leader_.state.history;
+      const Result<meta::TierHistory> found = RemoteLog(leader_.storage, state, own.end, waiter).history();
+      if (found.code() == ErrorCode::not_found) return {};
+      TRY(found);
+      *is_found = *found == own;
       return {};
     };
     await(read, then([is_found, next] { next(*is_found); }));
@@ -338,7 +355,7 @@ class Reconciliation final : public Change {
     meta::TierState state = leader_.state;
     state.sequence = newest_ + 1;
     spare_lost_records(state);
-    leader_.commit(state, then([this] { finish({}); }));
+    commit(state);
   }
 
   // Above `end_`, the manifest may have other records than this log, so those are uploaded again.
@@ -347,7 +364,7 @@ class Reconciliation final : public Change {
         "{}: the metadata are older than the object store; the records below offset {} are taken from {}",
         leader_.name, end_.v, tried_.manifest.key);
     meta::TierState state = tried_;
-    if (state.last_batch.end > end_) state.last_batch = leader_.state.last_batch;
+    if (state.history.end > end_) state.history = leader_.state.history;
     spare_lost_records(state);
     sequence_ = newest_ + 1;
     edit_ = ManifestEdit(std::move(state), std::move(tried_extents_));
@@ -362,10 +379,10 @@ class Reconciliation final : public Change {
           "restored. "
           "They are not part of this topic, but their objects are kept",
           leader_.name);
-    } else if (tried_.end > log_end_) {
+    } else if (first_log_end_ && tried_.end > *first_log_end_) {
       leader_.trace.error(
           "{}: the brokers have lost the offsets {} to {}. The objects of {} have them, and are kept",
-          leader_.name, log_end_.v, tried_.end.v - 1, tried_.manifest.key);
+          leader_.name, first_log_end_->v, tried_.end.v - 1, tried_.manifest.key);
     } else {
       return;
     }
@@ -377,7 +394,7 @@ class Reconciliation final : public Change {
   void finish(const Status& status) override { done_(status); }
 
   const bool has_state_;
-  const Offset log_end_;
+  const std::optional<Offset> first_log_end_;
   const std::function<void(Status)> done_;
   const Offset end_ = std::max(leader_.state.covered_end(), leader_.local_start);  // the store must reach it
   int64_t newest_ = 0;                          // the greatest sequence in the store
@@ -399,9 +416,9 @@ void copy_borrowed(LeaderContext leader, std::string own, std::function<void(Res
   std::make_shared<BorrowedCopy>(std::move(leader), std::move(own), std::move(done))->start();
 }
 
-void reconcile(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done) {
-  if (!leader.is_tiered) return has_state ? done({}) : leader.commit(leader.state, std::move(done));
-  std::make_shared<Reconciliation>(std::move(leader), has_state, log_end, std::move(done))->start();
+void reconcile(LeaderContext leader, bool has_state, std::optional<Offset> first_log_end,
+               std::function<void(Status)> done) {
+  std::make_shared<Reconciliation>(std::move(leader), has_state, first_log_end, std::move(done))->start();
 }
 
 }  // namespace millrace::tier

@@ -69,8 +69,11 @@ void copy_borrowed(LeaderContext leader, std::string own, std::function<void(Res
 /// all objects are collected after its deletion.
 ///
 /// The metadata can also be older than the store, after a forced recovery of the quorum or a restore. Then the tiered records
-/// that the brokers have deleted since are taken from the newest manifest that has the last batch of the committed state.
-/// Objects with records beyond `log_end`, or of another history, are spared.
-void reconcile(LeaderContext leader, bool has_state, Offset log_end, std::function<void(Status)> done);
+/// that the brokers have deleted since are taken from the newest manifest that continues the committed history. Objects with
+/// records of another history, or beyond `first_log_end`, are spared. A topic that is only backed up begins a new backup.
+///
+/// `first_log_end` is where the log ended when this leader began. It is nullopt once the leader may have written objects itself.
+void reconcile(LeaderContext leader, bool has_state, std::optional<Offset> first_log_end,
+               std::function<void(Status)> done);
 
 }  // namespace millrace::tier

@@ -328,7 +328,10 @@ Status Uploads::run(const LedRef& led) {
                   [this, led](const Status& status) { finish(led, status, false); });
   } else if (!led->is_reconciled) {
     tier::reconcile(std::move(leader), progress.known != nullptr, led->first_log_end,
-                    [this, led](const Status& status) { finish(led, status, true); });
+                    [this, led](const Status& status) {
+                      if (status) led->first_log_end.reset();
+                      finish(led, status, true);
+                    });
   } else if (leader.state.borrowed.needs_copying() && led->knows_oldest && !is_due &&
              !must_expire(*led, progress)) {
     tier::copy_borrowed(std::move(leader), tier::cluster_folder(views_.image().cluster_id()), on_uploaded);

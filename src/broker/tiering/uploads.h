@@ -56,7 +56,7 @@ class Uploads {
   struct Led {
     PartitionRef partition;
     LeaderEpoch epoch;
-    Offset first_log_end{0};
+    std::optional<Offset> first_log_end{};  // see tier::reconcile()
     Use use = Use::none;
     bool is_queued = false;  // or running
     bool is_reconciled = false;

@@ -2,6 +2,7 @@
 
 import json
 import random
+import shutil
 import subprocess
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
@@ -100,6 +101,18 @@ class TieredBroker(Broker):
 
     def restart(self):
         self.kill()
+        self.start()
+
+    def copy_disks(self, name):
+        self.stop()
+        shutil.copytree(self.directory, self.folder / name)
+        self.start()
+
+    def restore_disks(self, name):
+        self.stop()
+        shutil.rmtree(self.directory)
+        (self.folder / name).rename(self.directory)
+        subprocess.run([BINARY, "disk", "accept-backup", self.directory, "--yes"], capture_output=True, check=True)
         self.start()
 
     def tool(self, *words):

@@ -167,7 +167,7 @@ def test_a_transaction_that_is_open_at_the_cut_is_aborted_in_the_copy(folder, co
 
 
 @pytest.mark.tiering
-def test_a_branch_that_ends_within_an_aborted_transaction_has_its_marker(folder):
+def test_the_transactions_that_a_branch_splits_keep_their_outcome_in_a_mirror(folder):
     """A mirror copies only the batches, so it learns the outcome from nothing else."""
     (folder / "mirror").mkdir()
     with backed_up(folder, t={}) as broker, backed_up(folder / "mirror") as mirror:
@@ -182,8 +182,13 @@ def test_a_branch_that_ends_within_an_aborted_transaction_has_its_marker(folder)
         aborted[0].begin_transaction()
         aborted[0].produce("b", b"its producer is not fenced")
         aborted[0].commit_transaction()
+        committed.begin_transaction()
+        committed.produce("b", b"this abort does not reach beyond the seal")
+        committed.flush()
+        committed.abort_transaction()
         assert mirror.tool("mirror", "create", "old", "--source", broker.servers).returncode == 0
-        assert_becomes(lambda: offset(mirror, "b", LATEST), 8, "the end of the mirror")
+        assert_becomes(lambda: offset(mirror, "b", LATEST), 10, "the end of the mirror")
+        mirror.restart()  # it then trusts the batches, and not its transaction index
         assert read(mirror.servers, "b") == read(broker.servers, "b") == [b"kept", b"its producer is not fenced"]
 
 
@@ -351,6 +356,35 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
         assert "an earlier cluster with the same id" in empty.tool("backup", "now").stderr
         eventually(lambda: "an earlier cluster" in empty.get("/health")[1])
         assert set(lost.store.glob("*/points/*")) == kept and lost.objects("piece")
+
+
+@pytest.mark.tiering
+def test_a_backup_begins_anew_after_a_second_restore_of_the_disks(folder):
+    """The history in between deletes the first pieces of the newer copy, and must not leave its last manifest for it to continue."""
+
+    def write_points(count):
+        values = []
+        for _ in range(count):
+            values += write(broker.servers, "t", 1)
+            broker.rows("backup", "now")
+        return values
+
+    with backed_up(folder, t={}) as broker:
+        values = write_points(2)
+        broker.copy_disks("older")
+        known = broker.objects("piece")
+        values += write_points(5)
+        broker.copy_disks("newer")
+        doomed = next(piece for piece in broker.objects("piece") if piece not in known)
+        broker.restore_disks("older")
+        assert broker.tool("config", "set", "--broker-default", "backup.retention.ms=1000").returncode == 0
+        write_points(2)
+        eventually(lambda: not doomed.exists())
+        broker.restore_disks("newer")
+        values += write_points(1)
+        broker.rows("backup", "verify")
+        broker.rows("topic", "restore", "t", "--as", "restored")
+        assert read(broker.servers, "restored") == values
 
 
 @pytest.mark.tiering

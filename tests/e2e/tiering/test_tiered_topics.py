@@ -3,13 +3,12 @@
 import json
 import re
 import shutil
-import subprocess
 import time
 
 import pytest
 from confluent_kafka import Producer
 
-from lib.harness import BINARY, assert_becomes, batch, eventually
+from lib.harness import assert_becomes, batch, eventually
 from lib.protocol.messages import ask
 from lib.protocol.share_member import GROUP, Member
 from lib.tiering import (
@@ -212,30 +211,17 @@ def test_a_restored_broker_finds_its_tier_and_spares_newer_objects(tiered):
 @pytest.mark.parametrize("manifest", ["kept", "replaced"])
 def test_a_newer_copy_of_the_disks_is_restored_after_an_older_one(tiered, manifest, between):
     """The older copy is used in between, so the newest manifests have other records at the same offsets."""
-
-    def copy_disks(name):
-        tiered.stop()
-        shutil.copytree(tiered.directory, tiered.folder / name)
-        tiered.start()
-
-    def restore_disks(name):
-        tiered.stop()
-        shutil.rmtree(tiered.directory)
-        (tiered.folder / name).rename(tiered.directory)
-        subprocess.run([BINARY, "disk", "accept-backup", tiered.directory, "--yes"], capture_output=True)
-        tiered.start()
-
     values = tiered.fill(3, 3)
     shared = tiered.objects("piece")[0]
-    copy_disks("older")
+    tiered.copy_disks("older")
     values += tiered.fill(2, 5) + tiered.fill(5, 10)
-    copy_disks("newer")
+    tiered.copy_disks("newer")
     if manifest == "replaced":
         replaced = tiered.objects("manifest")[-1]
         tiered.fill(1, 11)
         eventually(lambda: not replaced.exists())
 
-    restore_disks("older")
+    tiered.restore_disks("older")
     end = 3
     for count in (1, 1, 1) if between == "shorter" else (4, 4, 4):
         tiered.fill(count, end := end + count)
@@ -245,7 +231,7 @@ def test_a_newer_copy_of_the_disks_is_restored_after_an_older_one(tiered, manife
         eventually(lambda: not shared.exists())
     others = tiered.objects("piece")[-1]
 
-    restore_disks("newer")
+    tiered.restore_disks("newer")
     later = tiered.fill(1, 11)
     if between == "emptied":
         # The object that both histories shared is gone. The others are known only from the manifest of the newer copy.
@@ -256,6 +242,36 @@ def test_a_newer_copy_of_the_disks_is_restored_after_an_older_one(tiered, manife
         assert "another copy of the disks was restored" in tiered.log()
     time.sleep(1.5)  # for the collector
     assert others.exists()
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("uploads", [1, 3])
+def test_a_history_is_not_recognised_by_its_last_batch_alone(tiered, uploads):
+    """A corrected load is replayed after the older copy was restored. A single upload must be spared, too."""
+
+    def load(values):
+        with tiered.connect() as c:
+            for value in values:
+                error, base, *_ = c.produce("t", batch([value], timestamp=1000))
+                assert error == 0
+                await_local_start(tiered, "t", base + 1)
+
+    values = [b"wrong", b"same", b"same"][:uploads]
+    load([b"first"])
+    manifest = tiered.objects("manifest")[-1]
+    content = manifest.read_bytes()
+    tiered.copy_disks("older")
+    load(values)
+    tiered.copy_disks("newer")
+    eventually(lambda: not manifest.exists())
+    tiered.stop()
+    manifest.write_bytes(content)  # as if a restore point had kept it
+    tiered.restore_disks("older")
+    load([b"corrected", b"same", b"same"])
+    time.sleep(1.5)  # for the collector
+    tiered.restore_disks("newer")
+    assert tiered.fill(1, uploads + 2) == read(tiered.servers, "t", start=uploads + 1)
+    assert read(tiered.servers, "t")[:-1] == [b"first", *values]
 
 
 @pytest.mark.tiering
