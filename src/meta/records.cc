@@ -452,6 +452,8 @@ void put_record(const TierRecord& in, pb::Record& out) {
   for (const Uuid& lender : in.state->borrowed.topics) m.add_lenders(protobuf_uuid(lender));
   m.set_history_end(in.state->history.end.v);
   m.set_history_crc(in.state->history.crc);
+  m.set_history_begin(in.state->history.begin.v);
+  m.set_history_last_crc(in.state->history.last_crc);
   if (!in.state->cut) return;
   pb::Tier::Cut& cut = *m.mutable_cut();
   cut.set_stable(in.state->cut->stable.v);
@@ -492,7 +494,8 @@ Result<Record> get_record(const pb::Tier& in) {
     r.state->cut = {Offset(cut.stable()), Offset(cut.end()), LeaderEpoch(cut.last_epoch()),
                     LeaderEpoch(cut.leader_epoch()), cut.time_ms()};
   for (const int64_t producer : cut.aborted_producers()) r.state->cut->aborted.emplace_back(producer);
-  r.state->history = {Offset(m.history_end()), m.history_crc()};
+  r.state->history = {Offset(m.history_begin()), Offset(m.history_end()), m.history_crc(),
+                      m.history_last_crc()};
   for (const pb::Tier::Epoch& e : m.epochs())
     r.state->epochs.push_back({LeaderEpoch(e.epoch()), Offset(e.start())});
   return Record(std::move(r));

@@ -55,12 +55,17 @@ struct Borrowed {
   bool operator==(const Borrowed&) const = default;
 };
 
-/// A checksum that is chained over the offsets and checksums of all batches that were uploaded, up to `end`. It tells histories
-/// apart. Sequences and leader epochs do not, because they repeat after disks are restored.
+/// Tells the histories of a partition apart. Sequences and leader epochs do not, because they repeat after disks are restored.
 struct TierHistory {
+  Offset begin{0};  ///< the chain begins anew after a truncation or a gap, and when tiering is switched on
   Offset end{0};
-  uint32_t crc = 0;
+  uint32_t crc = 0;       ///< chained over the offsets and checksums of the batches in [begin, end)
+  uint32_t last_crc = 0;  ///< of the last one alone
 
+  /// Whether both seem to have the same records.
+  bool matches(const TierHistory& other) const {
+    return end == other.end && (begin == other.begin ? crc == other.crc : last_crc == other.last_crc);
+  }
   bool operator==(const TierHistory&) const = default;
 };
 

@@ -36,9 +36,11 @@ Bytes Manifest::encode() const {
     out.set_max_timestamp(extent.max_timestamp);
     out.set_max_data_timestamp(extent.max_data_timestamp);
     out.set_retention_timestamp(extent.retention_timestamp);
-    out.set_history_crc(extent.history_crc);
+    out.set_history_begin(extent.history.begin.v);
+    out.set_history_crc(extent.history.crc);
   }
   if (record) message.set_record(meta::encode_tier_record(*record));
+  message.set_is_tiered(is_tiered);
   const Bytes body = protobuf_bytes(message);
   uint8_t crc[sizeof(uint32_t)];
   store_be(crc, crc32c(body));
@@ -53,7 +55,7 @@ Result<Manifest> Manifest::decode(const Slice& bytes) {
   if (crc32c(body) != load_be<uint32_t>(bytes.data() + body.size())) return damaged();
   if (!parse_protobuf(body, message) || message.extents().empty()) return damaged();
 
-  Manifest out;
+  Manifest out{.is_tiered = message.is_tiered()};
   if (!message.record().empty()) {
     TRY_ASSIGN(out.record, meta::decode_tier_record(message.record()));
   }
@@ -69,7 +71,7 @@ Result<Manifest> Manifest::decode(const Slice& bytes) {
                            in.max_timestamp(),
                            in.max_data_timestamp(),
                            in.retention_timestamp(),
-                           in.history_crc()});
+                           {.begin = Offset(in.history_begin()), .crc = in.history_crc()}});
   }
   return out;
 }

@@ -23,9 +23,9 @@ struct Extent {
   uint64_t bytes = 0;  ///< of the batches
   int64_t max_timestamp = -1;
   int64_t max_data_timestamp = -1;  ///< without transaction markers
-  int64_t retention_timestamp =
-      -1;                    ///< `max_timestamp`, or the time of the upload for records without timestamps
-  uint32_t history_crc = 0;  ///< of a block: that of meta::TierHistory before its first batch
+  /// `max_timestamp`, or the time of the upload for records without timestamps.
+  int64_t retention_timestamp = -1;
+  meta::TierHistory history{};  ///< of a block: `begin` and `crc` before its first batch
 
   /// The sum of consecutive extents, without a range.
   static Extent spanning(std::span<const Extent> parts);
@@ -35,6 +35,7 @@ struct Manifest {
   std::vector<Extent> extents{};  ///< ascending and without gaps
   /// The record that was to commit this manifest, without the reference to it. A page has none.
   std::optional<meta::TierRecord> record{};
+  bool is_tiered = false;  ///< the brokers may have deleted these records; false in a page
 
   Bytes encode() const;
   /// Errors: corrupt, unsupported_version.

@@ -51,14 +51,15 @@ Status ManifestEdit::truncate(Offset end, const RemoteStorage& storage, const Wa
 }
 
 void ManifestEdit::append(const Batches& batches, int64_t now_ms, NewObject& piece) {
+  if (state_.history.end != state_.covered_end()) state_.history = {.begin = state_.covered_end()};
   Bytes trailer = Block::encode_trailer(batches.aborted);
   Extent extent{
       .range = {piece.key, piece.content.size(), static_cast<uint32_t>(batches.bytes.size() + trailer.size()),
                 crc32c(trailer, crc32c(batches.bytes.view()))},
       .begin = state_.covered_end(),
       .bytes = batches.bytes.size(),
-      .history_crc = state_.history.crc};
-  state_.history = extend_history(state_.history.crc, batches.bytes.view());
+      .history = state_.history};
+  state_.history = extend_history(state_.history, batches.bytes.view());
   record::BatchIterator all(batches.bytes.view());
   for (auto batch = all.next(); batch && *batch; batch = all.next()) {
     const auto header = log::BatchHeader::of(**batch);
@@ -98,7 +99,8 @@ Result<std::vector<Extent*>> ManifestEdit::next_foreign_blocks(std::string_view 
   return blocks;
 }
 
-std::vector<NewObject> ManifestEdit::finish(const Uuid& topic_id, PartitionId partition, size_t page_extents,
+std::vector<NewObject> ManifestEdit::finish(const Uuid& topic_id, PartitionId partition, bool is_tiered,
+                                            size_t page_extents,
                                             const std::function<std::string(std::string_view)>& new_key) {
   std::vector<NewObject> objects;
   const auto add = [&](std::string_view suffix, const Manifest& list) {
@@ -128,7 +130,8 @@ std::vector<NewObject> ManifestEdit::finish(const Uuid& topic_id, PartitionId pa
     packed.emplace_back(Extent::spanning(page.extents)).range = add(kPageSuffix, page);
   }
   extents_ = std::move(packed);
-  state_.manifest = add(kManifestSuffix, {extents_, meta::TierRecord{topic_id, partition, state_}});
+  state_.manifest =
+      add(kManifestSuffix, {extents_, meta::TierRecord{topic_id, partition, state_}, is_tiered});
   return objects;
 }
 

@@ -44,7 +44,8 @@ class ManifestEdit {
   Result<std::vector<Extent*>> next_foreign_blocks(std::string_view own, size_t bytes_max,
                                                    const RemoteStorage& storage, const WaiterRef& waiter);
   /// Sets state().manifest. Returns the new pages, and then the manifest; nothing if no block is left.
-  std::vector<NewObject> finish(const Uuid& topic_id, PartitionId partition, size_t page_extents,
+  std::vector<NewObject> finish(const Uuid& topic_id, PartitionId partition, bool is_tiered,
+                                size_t page_extents,
                                 const std::function<std::string(std::string_view suffix)>& new_key);
 
  private:

@@ -27,14 +27,13 @@ Result<Extent> extent_at(const Manifest& list, Offset offset) {
 
 }  // namespace
 
-meta::TierHistory extend_history(uint32_t crc, ByteView batches) {
-  meta::TierHistory history{.crc = crc};
+meta::TierHistory extend_history(meta::TierHistory history, ByteView batches) {
   record::BatchIterator all(batches);
   for (auto batch = all.next(); batch && *batch; batch = all.next()) {
     uint8_t link[sizeof(int64_t) + sizeof(uint32_t)];
     store_be(link, (*batch)->base_offset().v);
     store_be(link + sizeof(int64_t), (*batch)->crc());
-    history = {(*batch)->next_offset(), crc32c(link, history.crc)};
+    history = {history.begin, (*batch)->next_offset(), crc32c(link, history.crc), (*batch)->crc()};
   }
   return history;
 }
@@ -96,7 +95,7 @@ Result<meta::TierHistory> RemoteLog::history() const {
   TRY_ASSIGN(const Extent extent, block_at(end_ - 1));
   TRY_ASSIGN(const auto block, storage_.blocks->get(extent.range, waiter_));
   Offset next;
-  return extend_history(extent.history_crc, block->read(Offset(0), end_, SIZE_MAX, true, next).bytes.view());
+  return extend_history(extent.history, block->read(Offset(0), end_, SIZE_MAX, true, next).bytes.view());
 }
 
 // Visits the batches of the blocks that `wanted` accepts. A page that it rejects is not read.

@@ -23,8 +23,8 @@ struct RemoteStorage {
   const std::shared_ptr<RangeCache<Manifest>> manifests;
 };
 
-/// The history that had the checksum `crc`, after `batches`, which are whole.
-meta::TierHistory extend_history(uint32_t crc, ByteView batches);
+/// `batches` are whole.
+meta::TierHistory extend_history(meta::TierHistory history, ByteView batches);
 
 class RemoteLog {
  public:

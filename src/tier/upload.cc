@@ -66,8 +66,8 @@ class Change : public std::enable_shared_from_this<Change> {
   void store_and_commit() {
     edit_.state().sequence = sequence_;
     const auto key = [this](std::string_view suffix) { return new_key(suffix); };
-    for (NewObject& object :
-         edit_.finish(leader_.topic_id, leader_.partition, leader_.sizes.page_extents, key))
+    for (NewObject& object : edit_.finish(leader_.topic_id, leader_.partition, leader_.is_tiered,
+                                          leader_.sizes.page_extents, key))
       objects_.push_back(std::move(object));
     put_next();
   }
@@ -290,9 +290,23 @@ class Reconciliation final : public Change {
     has_state_ ? finish(loaded) : commit(leader_.state);
   }
 
-  // The collector of the other history may have deleted pieces of the committed manifest, so the log is uploaded again.
   void decide_for_backup() {
     if (!has_gone_back()) return has_state_ ? finish({}) : commit(leader_.state);
+    candidates_.empty() ? begin_new_backup() : try_candidate();
+  }
+
+  // While the sequence stays, the collector deletes none of these objects.
+  void check_backup(bool was_tiered) {
+    if (!was_tiered || tried_.start >= leader_.local_start) return begin_new_backup();
+    finish(Error(
+        ErrorCode::invalid_config,
+        fmt::format("the metadata are older than the object store, which alone has the offsets {} to {}. To "
+                    "get them back, set remote.storage.enable=true for the topic again",
+                    tried_.start.v, leader_.local_start.v - 1)));
+  }
+
+  // The collector of another history may have deleted pieces of the committed manifest.
+  void begin_new_backup() {
     meta::TierState state = leader_.state.cut ? leader_.state : meta::TierState();
     state.sequence = newest_ + 1;
     commit(state);
@@ -314,7 +328,7 @@ class Reconciliation final : public Change {
           tried_ = *manifest->record->state;
           tried_.manifest = {key, 0, static_cast<uint32_t>(bytes.size()), crc32c(bytes.view())};
           tried_extents_ = std::move(manifest->extents);
-          compare_histories();
+          leader_.is_tiered ? compare_histories() : check_backup(manifest->is_tiered);
         }));
   }
 
@@ -339,7 +353,7 @@ class Reconciliation final : public Change {
       const Result<meta::TierHistory> found = RemoteLog(leader_.storage, state, own.end, waiter).history();
       if (found.code() == ErrorCode::not_found) return {};
       TRY(found);
-      *is_found = *found == own;
+      *is_found = found->matches(own);
       return {};
     };
     await(read, then([is_found, next] { next(*is_found); }));

@@ -7,6 +7,7 @@
 #include "meta/retention_defaults.h"
 #include "meta/topic_config.h"
 #include "record/batch_iterator.h"
+#include "record/control_batch.h"
 #include "tier/object_names.h"
 #include "wire/backup_action.h"
 
@@ -194,11 +195,10 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     points_.check_store_is_new([this, self = shared_from_this()](const Status& is_new) {
       if (is_new.code() != ErrorCode::inconsistent_cluster_id)
         return is_new ? list_foreign_points() : finish(is_new);
-      finish(
-          wrong_request(fmt::format("{} in the object store has restore points of an earlier cluster with "
-                                    "the same id. Start the brokers again "
-                                    "with empty disks and another cluster.id.",
-                                    tier::points_folder(c_.views.image().cluster_id()))));
+      const std::string folder = tier::points_folder(c_.views.image().cluster_id());
+      finish(wrong_request(folder +
+                           " in the object store has restore points of an earlier cluster with the same id. "
+                           "Start the brokers again with empty disks and another cluster.id."));
     });
   }
 
@@ -421,6 +421,20 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     });
   }
 
+  // No block lists the transactions of the markers that aborted_after() has caused in a branch, so a cut must not separate them.
+  Result<Offset> skip_abort_markers(const meta::TierState& state, Offset end, Offset limit,
+                                    const tier::WaiterRef& waiter) const {
+    while (end < limit) {
+      TRY_ASSIGN(const tier::Batches next,
+                 tier::RemoteLog(*c_.env.remote, state, end + 1, waiter).read(end, 1, true));
+      TRY_ASSIGN(const record::BatchView batch, record::BatchView::parse(next.bytes.view()));
+      const Result<record::EndTransactionMarker> marker = record::read_marker(batch);
+      if (!marker || marker->commit || batch.base_offset() != end) break;
+      end = batch.next_offset();
+    }
+    return end;
+  }
+
   // The copy needs markers for these transactions, because a mirror copies only batches, and not the lists of the blocks.
   Result<std::vector<ProducerId>> aborted_after(const meta::TierState& state, Offset end,
                                                 const tier::WaiterRef& waiter) const {
@@ -457,6 +471,7 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
                        position.start);
       }
       if (state && end > position.start) {
+        TRY_ASSIGN(end, skip_abort_markers(*state, end, position.cut.end, waiter));
         TRY_ASSIGN(position.cut.aborted, aborted_after(*state, end, waiter));
       }
       position.cut.stable = position.cut.end = end;

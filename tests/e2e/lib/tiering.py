@@ -23,6 +23,7 @@ FAST = [
     "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1",
 ]
+METADATA_LOG = "__cluster_metadata-0"
 ON_REQUEST = "backup.interval.ms=3600000"  # after the first restore point
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": "100", "retention.ms": "-1", "segment.bytes": "1048576"}
 
@@ -108,10 +109,11 @@ class TieredBroker(Broker):
         shutil.copytree(self.directory, self.folder / name)
         self.start()
 
-    def restore_disks(self, name):
+    def restore_disks(self, name, part=""):
+        """`part`: only this folder of the data directory."""
         self.stop()
-        shutil.rmtree(self.directory)
-        (self.folder / name).rename(self.directory)
+        shutil.rmtree(self.directory / part)
+        (self.folder / name / part).rename(self.directory / part)
         subprocess.run([BINARY, "disk", "accept-backup", self.directory, "--yes"], capture_output=True, check=True)
         self.start()
 

@@ -13,7 +13,7 @@ from lib.harness import BINARY, assert_becomes, batch, eventually
 from lib.protocol import authorization_rows as rights
 from lib.protocol import users
 from lib.protocol.messages import ask, found, receive, send
-from lib.tiering import EARLIEST, EARLIEST_LOCAL, LATEST, ON_REQUEST, TIERED, TieredBroker, offset, read, write
+from lib.tiering import EARLIEST, EARLIEST_LOCAL, LATEST, METADATA_LOG, ON_REQUEST, TIERED, TieredBroker, offset, read, write
 
 LIST, MAKE_POINT, VERIFY, RESTORE_CLUSTER, RESTORE_TOPIC, BRANCH = range(6)
 TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
@@ -179,6 +179,7 @@ def test_the_transactions_that_a_branch_splits_keep_their_outcome_in_a_mirror(fo
             producer.abort_transaction()
         broker.rows("topic", "branch", "t", "b", "--offsets", "0:3")
         assert offset(broker, "b", LATEST) == 6, "two abort markers and the seal follow the records"
+        broker.rows("topic", "branch", "b", "between-markers", "--offsets", "0:4")
         aborted[0].begin_transaction()
         aborted[0].produce("b", b"its producer is not fenced")
         aborted[0].commit_transaction()
@@ -188,6 +189,8 @@ def test_the_transactions_that_a_branch_splits_keep_their_outcome_in_a_mirror(fo
         committed.abort_transaction()
         assert mirror.tool("mirror", "create", "old", "--source", broker.servers).returncode == 0
         assert_becomes(lambda: offset(mirror, "b", LATEST), 10, "the end of the mirror")
+        assert_becomes(lambda: offset(mirror, "between-markers", LATEST), offset(broker, "between-markers", LATEST), "its end")
+        assert read(mirror.servers, "between-markers") == [b"kept"]
         mirror.restart()  # it then trusts the batches, and not its transaction index
         assert read(mirror.servers, "b") == read(broker.servers, "b") == [b"kept", b"its producer is not fenced"]
 
@@ -385,6 +388,44 @@ def test_a_backup_begins_anew_after_a_second_restore_of_the_disks(folder):
         broker.rows("backup", "verify")
         broker.rows("topic", "restore", "t", "--as", "restored")
         assert read(broker.servers, "restored") == values
+
+
+def configure(broker, settings):
+    done = broker.tool("config", "set", "--topic", "t", *(f"{key}={value}" for key, value in settings.items()))
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.tiering
+def test_metadata_from_before_a_topic_was_tiered_do_not_replace_its_only_copy(folder):
+    with backed_up(folder, t={}) as broker:
+        values = write(broker.servers, "t", 3)
+        broker.rows("backup", "now")
+        broker.copy_disks("older")
+        configure(broker, TIERED)
+        values += broker.fill(3, 6) + broker.fill(3, 9)
+        broker.restore_disks("older", METADATA_LOG)
+        eventually(lambda: "alone has the offsets 0 to 8" in broker.get("/health")[1], 30)
+        configure(broker, TIERED)
+        assert_becomes(lambda: offset(broker, "t", EARLIEST), 0, "the start of the topic")
+        values += broker.fill(1, 10)
+        assert read(broker.servers, "t") == values
+        broker.rows("backup", "now")
+
+
+@pytest.mark.tiering
+def test_older_metadata_continue_a_tier_that_was_switched_off_and_on(folder):
+    with backed_up(folder, t=TIERED) as broker:
+        broker.fill(3, 3)
+        configure(broker, {"local.retention.ms": "3600000"})
+        values = write(broker.servers, "t", 3)
+        broker.rows("backup", "now")
+        broker.copy_disks("older")
+        configure(broker, {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
+        configure(broker, TIERED)
+        values += broker.fill(3, 9) + broker.fill(3, 12)
+        broker.restore_disks("older", METADATA_LOG)
+        broker.rows("backup", "now")
+        assert read(broker.servers, "t", start=3) == values
 
 
 @pytest.mark.tiering

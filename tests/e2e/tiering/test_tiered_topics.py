@@ -108,6 +108,8 @@ def test_settings_that_would_lose_records_are_rejected(tiered):
 @pytest.mark.parametrize("kind", ["piece", "manifest"])
 def test_a_damaged_or_missing_object_is_an_error(tiered, kind):
     values = tiered.fill(10, 10)
+    # The local start is visible before it is recorded. A kill in between would bring the segment back.
+    eventually(lambda: not (tiered.directory / "t-0" / f"{0:020}.log").exists())
     path = tiered.objects(kind)[0 if kind == "piece" else -1]
     content = path.read_bytes()
     for harm in lambda: path.write_bytes(content[:7] + b"\xee" + content[8:]), path.unlink:

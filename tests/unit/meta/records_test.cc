@@ -73,7 +73,7 @@ std::vector<Record> one_of_each() {
                        Offset(12),
                        {Offset(14), Offset(13), {record_uuid(3)}},
                        Cut{Offset(15), Offset(16), LeaderEpoch(17), LeaderEpoch(18), 19, {ProducerId(20)}},
-                       {Offset(21), 22}};
+                       {Offset(21), Offset(22), 23, 24}};
   return {NoOpRecord{},
           ClusterRecord{record_uuid(2), BrokerEpoch(3)},
           FeatureLevelRecord{"f", 3},

@@ -25,7 +25,7 @@ struct Tier {
       store_be(batch.data(), edit.state().end.v);
       NewObject piece{new_key(kPieceSuffix)};
       edit.append({Slice(batch)}, 0, piece);
-      std::vector<NewObject> objects = edit.finish({}, PartitionId(0), 4, new_key);
+      std::vector<NewObject> objects = edit.finish({}, PartitionId(0), true, 4, new_key);
       objects.push_back(piece);
       loop.in_tick([&] {
         for (const NewObject& object : objects)
