@@ -88,6 +88,22 @@ TEST_CASE("searches by time equal a plain scan, across pages and from every star
   CHECK(tier.successes == 23);
 }
 
+TEST_CASE("a later manifest shows whether it continues an earlier state, across pages") {
+  const meta::TierHistory earlier = Tier({1, 2, 3}).edit.state().history;
+  for (const int64_t first : {1, 100}) {
+    Tier later({first, 2, 3, 4, 5, 6, 7, 8, 9, 10});
+    later.edit.state().end = earlier.end;
+    later.begin([&](const RemoteLog& log) -> Status {
+      TRY_ASSIGN(const meta::TierHistory found, log.history());
+      CHECK(found.last_crc == earlier.last_crc);
+      CHECK(found.matches(earlier) == (first == 1));
+      return {};
+    });
+    later.pass();
+    CHECK(later.successes == 1);
+  }
+}
+
 TEST_CASE("readers share downloads, and each object is read once") {
   Tier tier(std::vector<int64_t>(21));
   for (size_t reader = 0; reader < 42; ++reader) tier.begin_read(reader / 2);
