@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "base/binary/zeros.h"
@@ -58,7 +59,9 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
   if (!manifest || manifest->broker_epoch != closed) return;
   std::set<std::pair<Uuid, PartitionId>> here;
   std::set<TopicPartition> unidentified;  // verify_partition() reports their damaged partition.metadata
+  std::map<TopicPartition, std::string> without_id;
   for (const PartitionDirectory& d : out.partitions) {
+    if (!d.topic_id) without_id[{d.topic, d.partition}] = d.path;
     if (d.topic_id) here.emplace(*d.topic_id, d.partition);
     if (d.metadata_error != ErrorCode::none) unidentified.insert({d.topic, d.partition});
   }
@@ -66,6 +69,14 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
     for (const Manifest::Entry& e : topic.partitions) {
       if (!e.log.on_disk() || here.contains({topic.id, e.partition})) continue;
       if (unidentified.contains({topic.name, e.partition})) continue;
+      if (const auto directory = without_id.find({topic.name, e.partition}); directory != without_id.end()) {
+        out.findings.add({Severity::damage,
+                          io::join_path(directory->second, kPartitionMetadataName),
+                          {},
+                          kNoOffset,
+                          "the file with the topic's id is missing"});
+        continue;
+      }
       out.findings.add({Severity::damage,
                         path,
                         {},
