@@ -57,7 +57,7 @@ struct Borrowed {
 
 /// Tells the histories of a partition apart. Sequences and leader epochs do not, because they repeat after disks are restored.
 struct TierHistory {
-  Offset begin{0};  ///< the chain begins anew after a truncation or a gap, and when tiering is switched on
+  Offset begin{0};  ///< the chain restarts after a truncation or a gap, and when tiering is switched on
   Offset end{0};
   uint32_t crc = 0;       ///< chained over the offsets and checksums of the batches in [begin, end)
   uint32_t last_crc = 0;  ///< of the last one alone

@@ -362,7 +362,7 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
 
 
 @pytest.mark.tiering
-def test_a_backup_begins_anew_after_a_second_restore_of_the_disks(folder):
+def test_a_backup_is_uploaded_again_after_a_second_restore_of_the_disks(folder):
     """The history in between deletes the first pieces of the newer copy, and must not leave its last manifest for it to continue."""
 
     def write_points(count):
