@@ -112,7 +112,7 @@ def test_every_advertised_version_is_served(folder, authorizer):
             f"delegation.token.secret.key={PASSWORD * 2}",
             "transaction.state.log.num.partitions=1",
             "share.coordinator.state.topic.num.partitions=1",
-            "num.network.threads=1",
+            "loops=2",
             *([AUTHORIZER, "super.users=User:ANONYMOUS;User:admin;User:CN=admin"] if authorizer else []),
         ]
         node.spawn()

@@ -30,7 +30,7 @@ class Server(Broker):
             settings=[
                 f"sasl.enabled.mechanisms={MECHANISM}",
                 f"bootstrap.users.file={users}",
-                "num.network.threads=1",
+                "loops=2",
                 "log.durability=replicated",
                 "offsets.topic.num.partitions=1",
                 "transaction.state.log.num.partitions=1",

@@ -42,6 +42,7 @@ from lib.protocol.messages import APIS, ask, errors, found, receive, send, withi
 
 TOKENS_NEED_LOGIN, TOKEN_AUTHORIZATION_FAILED = 64, 65
 T = "app.topic"
+LOOPS = 2
 
 
 def two_nodes(folder):
@@ -72,7 +73,7 @@ class Secured:
                 "super.users=User:node;User:admin",
                 "transaction.state.log.num.partitions=1",
                 "share.coordinator.state.topic.num.partitions=1",
-                "num.network.threads=1",
+                f"loops={LOOPS}",
             ]
         self.controller.spawn()
         self.start_broker()
@@ -82,6 +83,8 @@ class Secured:
         self.broker.start()
         self.admin, self.ann, self.bob = (self.connect(name) for name in ("admin", "ann", "bob"))
         self.anonymous = self.broker.connect(30)
+        # Connections are given to the loops in turn. Two turns reach every loop, even if another connection comes in between.
+        self.admins_on_all_loops = [self.connect("admin") for _ in range(2 * LOOPS)]
 
     def connect(self, user, port=None, first=lambda c: None):
         c = Connection(port or self.port, 30)
@@ -104,7 +107,9 @@ class Secured:
         self.await_acls(len(acls))
 
     def await_acls(self, count):
-        assert eventually(lambda: len(found(ask(self.admin, "DescribeAcls", 3, **acl_filter()), "Host")) == count, 30)
+        """Each loop of the broker takes over a change of the metadata at its own moment."""
+        for c in self.admins_on_all_loops:
+            eventually(lambda c=c: len(found(ask(c, "DescribeAcls", 3, **acl_filter()), "Host")) == count, 30)
 
     def grant(self, *needs):
         self.set_acls([acl(Need(*need)) for need in needs])
