@@ -58,20 +58,22 @@ void check_manifest(io::Disk& disk, std::optional<BrokerEpoch> closed, Directory
   const std::optional<Manifest> manifest = parsed_file(disk, path, out.findings, parse_manifest);
   if (!manifest || manifest->broker_epoch != closed) return;
   std::set<std::pair<Uuid, PartitionId>> here;
-  std::set<TopicPartition> unidentified;  // verify_partition() reports their damaged partition.metadata
-  std::map<TopicPartition, std::string> without_id;
+  std::map<TopicPartition, const PartitionDirectory*> without_id;
   for (const PartitionDirectory& d : out.partitions) {
-    if (!d.topic_id) without_id[{d.topic, d.partition}] = d.path;
-    if (d.topic_id) here.emplace(*d.topic_id, d.partition);
-    if (d.metadata_error != ErrorCode::none) unidentified.insert({d.topic, d.partition});
+    if (d.topic_id) {
+      here.emplace(*d.topic_id, d.partition);
+    } else {
+      without_id[{d.topic, d.partition}] = &d;
+    }
   }
   for (const Manifest::Topic& topic : manifest->topics) {
     for (const Manifest::Entry& e : topic.partitions) {
       if (!e.log.on_disk() || here.contains({topic.id, e.partition})) continue;
-      if (unidentified.contains({topic.name, e.partition})) continue;
       if (const auto directory = without_id.find({topic.name, e.partition}); directory != without_id.end()) {
+        // verify_partition() reports a file that exists, but is damaged.
+        if (directory->second->metadata_error != ErrorCode::none) continue;
         out.findings.add({Severity::damage,
-                          io::join_path(directory->second, kPartitionMetadataName),
+                          io::join_path(directory->second->path, kPartitionMetadataName),
                           {},
                           kNoOffset,
                           "the file with the topic's id is missing"});

@@ -48,6 +48,19 @@ PartitionVerdict verdict_of(Fixture& f, const PartitionCheck& check) {
   return std::move(*verdict);
 }
 
+void put_manifest_of_closed_partitions(Fixture& f, int32_t count) {
+  RestingLog log;
+  log.last_stable = log.log_end = log.oldest_end = Offset(5);
+  log.first_epoch = log.last_epoch = LeaderEpoch(0);
+  log.segments = 1;
+  log.bytes = log.oldest_bytes = 100;
+  Manifest manifest;
+  manifest.broker_epoch = BrokerEpoch(7);
+  manifest.topics.push_back({"orders", kVerifiedTopic, {}});
+  for (int32_t i = 0; i < count; ++i) manifest.topics[0].partitions.push_back({PartitionId(i), log});
+  f.disk.put("/data/log-manifest", encode_manifest(manifest));
+}
+
 bool names(const Findings& findings, Severity severity, const std::string& what) {
   return std::any_of(findings.list.begin(), findings.list.end(), [&](const Finding& finding) {
     return finding.severity == severity && text_of(finding).find(what) != std::string::npos;
@@ -305,6 +318,7 @@ TEST_CASE("the files of a data directory are checked") {
   CHECK(check.recovery_point == Offset(80));
   CHECK(verdict_of(f, check).findings.damages == 0);
 
+  std::string expected;
   SECTION("meta.properties") {
     f.disk.put("/data/meta.properties", to_bytes("version=7\n"));
   }
@@ -324,19 +338,18 @@ TEST_CASE("the files of a data directory are checked") {
     f.disk.put("/data/log-manifest", to_bytes("MRLM and nothing"));
   }
   SECTION("a manifest that knows of records that are not there") {
-    Manifest manifest;
-    manifest.broker_epoch = BrokerEpoch(7);
-    RestingLog log;
-    log.last_stable = log.log_end = log.oldest_end = Offset(5);
-    log.first_epoch = log.last_epoch = LeaderEpoch(0);
-    log.segments = 1;
-    log.bytes = log.oldest_bytes = 100;
-    manifest.topics.push_back({"orders", kVerifiedTopic, {{PartitionId(0), log}, {PartitionId(1), log}}});
-    f.disk.put("/data/log-manifest", encode_manifest(manifest));
+    put_manifest_of_closed_partitions(f, 2);
+    expected = "orders-1 was closed with records up to here and has no directory";
+  }
+  SECTION("a closed partition that has lost only the file with its topic's id") {
+    put_manifest_of_closed_partitions(f, 1);
+    f.disk.erase(io::join_path(kDirectory, kPartitionMetadataName));
+    expected = "partition.metadata: the file with the topic's id is missing";
   }
   verdict = verify_directory(f.disk, "/data");
   REQUIRE(verdict.ok());
   CHECK(verdict->findings.damages == 1);
+  CHECK(names(verdict->findings, Severity::damage, expected));
 }
 
 TEST_CASE("checkpoints of another topic of the same name say nothing") {
