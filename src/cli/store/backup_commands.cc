@@ -84,12 +84,12 @@ Status await_downloads(Session& session, const wire::BackupResponse& response) {
       const auto status = client::read_tier_status(session);
       const client::TierSums sums =
           status && status->contains(topic.name) ? status->at(topic.name) : client::TierSums();
-      if (sums.partitions == std::ssize(partitions) && sums.problem.empty()) fine_ms = session.mono_ms();
-      if (session.mono_ms() - fine_ms >= (sums.problem.empty() ? session.timeout_ms() : kProblemMs))
+      if (sums.partitions == std::ssize(partitions) && sums.problems.empty()) fine_ms = session.mono_ms();
+      if (session.mono_ms() - fine_ms >= (sums.problems.empty() ? session.timeout_ms() : kProblemMs))
         return Error(ErrorCode::io_error, fmt::format("{} was created, but does not serve yet; the brokers "
                                                       "keep trying, and `millrace tier status` shows "
                                                       "their progress. {}",
-                                                      topic.name, sums.problem));
+                                                      topic.name, sums.first_problem()));
       TRY(session.pause(kLookMs));
     }
   }

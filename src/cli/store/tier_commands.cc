@@ -81,13 +81,12 @@ Status execute(const TierStatus& options, const CommandContext& context) {
   size_t failing = 0;
   for (auto& [name, sums] : topics) {
     TRY_ASSIGN(const client::TopicInfo info, session->topic(name));
-    if (const int64_t missing = std::ssize(info.partitions) - sums.partitions;
-        missing > 0 && sums.problem.empty())
-      sums.problem = "no leader has reported on " + counted(missing, "partition");
-    failing += sums.problem.empty() ? 0u : 1u;
+    if (const int64_t missing = std::ssize(info.partitions) - sums.partitions; missing > 0)
+      sums.problems.push_back("no leader has reported on " + counted(missing, "partition"));
+    failing += sums.problems.empty() ? 0u : 1u;
     table.add({name, sums.local_bytes, sums.remote_bytes, sums.waiting_bytes, sums.lag_ms, sums.restoring,
                sums.partitions < std::ssize(info.partitions) ? Cell() : Cell(sums.borrowing),
-               sums.problem.empty() ? Cell() : Cell(sums.problem)});
+               sums.problems.empty() ? Cell() : Cell(sums.first_problem())});
   }
   TRY(print_table(table, context.output, kNoUploads));
   return failing == 0

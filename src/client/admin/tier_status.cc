@@ -21,7 +21,6 @@ Result<std::map<std::string, TierSums>> read_tier_status(Session& session) {
                            &sums.restoring, &sums.borrowing})
         *sum += number();
       sums.lag_ms = std::max(sums.lag_ms, number());
-      if (sums.problem.empty()) sums.problem = line;
       if (!line.empty()) sums.problems.emplace_back(line);
     }
   }

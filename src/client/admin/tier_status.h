@@ -16,8 +16,10 @@ struct TierSums {
   int64_t lag_ms = 0;
   int64_t restoring = 0;
   int64_t borrowing = 0;
-  std::string problem;                ///< the first of `problems`, or empty
   std::vector<std::string> problems;  ///< those of uploads and reads begin with the name of their partition
+
+  /// Empty if there is none.
+  std::string first_problem() const { return problems.empty() ? "" : problems.front(); }
 };
 
 /// The topics that are tiered, backed up or being restored, by name. Errors: those of read_report().

@@ -25,7 +25,7 @@ Answer get_store_status(const Call& call) {
   if (!topics || !topics->contains(topic.name))
     return json_answer({{"remote_bytes", nullptr}, {"problem", ""}});
   const client::TierSums& sums = topics->at(topic.name);
-  return json_answer({{"remote_bytes", sums.remote_bytes}, {"problem", sums.problem}});
+  return json_answer({{"remote_bytes", sums.remote_bytes}, {"problem", sums.first_problem()}});
 }
 
 // The console hides fields and secrets by the name of a topic, so it must not give their records another name.
