@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "tier/object_names.h"
 
 namespace millrace::broker {
@@ -37,11 +36,15 @@ std::string ReadProblems::latest() const {
 std::vector<std::string> ReadProblems::of_topic(const meta::Image& image, const std::string& name) const {
   std::vector<std::string> found;
   const meta::Topic* topic = image.topic(name);
-  if (topic == nullptr) return found;
-  for (const auto& [owner, problem] : problems_) {
-    const meta::TierRef state = image.tier(topic->id, owner.partition);
-    if (owner.topic_id == topic->id || (state && contains(state->borrowed.topics, owner.topic_id)))
-      found.push_back(fmt::format("{}-{}: {}", name, owner.partition.v, problem.message));
+  if (topic == nullptr || problems_.empty()) return found;
+  for (PartitionId partition(0); partition.v < std::ssize(topic->partitions); ++partition.v) {
+    const auto look_in_folder = [&](const Uuid& owner) {
+      if (const auto problem = problems_.find({owner, partition}); problem != problems_.end())
+        found.push_back(fmt::format("{}-{}: {}", name, partition.v, problem->second.message));
+    };
+    look_in_folder(topic->id);
+    if (const meta::TierRef state = image.tier(topic->id, partition))
+      std::ranges::for_each(state->borrowed.topics, look_in_folder);
   }
   return found;
 }
