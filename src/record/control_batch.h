@@ -17,8 +17,9 @@ enum class ControlType : int16_t {
   snapshot_footer = 4,
   kraft_version = 5,
   kraft_voters = 6,
-  seal =
-      10000,  // Millrace's own, without a producer: all earlier producers are forgotten (partition/log_restore.h)
+  // Millrace's own, without a producer (partition/log_restore.h). It commits every transaction that is still open,
+  // and all earlier producers are forgotten.
+  seal = 10000,
 };
 
 struct EndTransactionMarker {

@@ -390,8 +390,7 @@ class Reconciliation final : public Change {
     if (has_other_history_) {
       leader_.trace.error(
           "{}: the object store also has records that were written after another copy of the disks was "
-          "restored. "
-          "They are not part of this topic, but their objects are kept",
+          "restored. They are not part of this topic, but their objects are kept",
           leader_.name);
     } else if (first_log_end_ && tried_.end > *first_log_end_) {
       leader_.trace.error(
