@@ -114,7 +114,8 @@ Status SharedSync::write(Round& round) {
       // Damage of one partition: its request fails, whatever becomes of the round.
       r.alone = [done = std::move(r.done), added] { done(added); };
       r.done = [fail = r.alone](const Status&) { fail(); };
-    } else if (added.code() == ErrorCode::corrupt_message) {
+    } else if (added.code() == ErrorCode::corrupt_message ||
+               added.code() == ErrorCode::operation_not_attempted) {
       r.done = [alone = r.alone](const Status&) { alone(); };  // the segment is probably intact
     } else if (added.code() != ErrorCode::not_found) {
       TRY(judge(added));  // not_found: a segment removed meanwhile; its records were durable

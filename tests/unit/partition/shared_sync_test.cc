@@ -24,6 +24,7 @@ struct SharedRig {
   std::vector<std::string> told;  // "a-0 ok", "a-0 alone", "a-0 failed"
   std::vector<std::string> settled;
   std::set<std::string> stuck;  // cannot be settled
+  bool may_bypass_cache = false;
 
   explicit SharedRig(uint64_t file_bytes = 1 << 20) {
     for (const char* p : {"a-0", "a-1", "a-2"}) files.put(segment(p), {});
@@ -47,7 +48,7 @@ struct SharedRig {
     SharedSync::Request r;
     r.loop = &loop;
     r.partition = partition;
-    r.records = {file, Offset(0), from, from + bytes.size(), is_intact};
+    r.records = {file, Offset(0), from, from + bytes.size(), is_intact, may_bypass_cache};
     r.done = [this, partition](const Status& s) { told.push_back(partition + (s.ok() ? " ok" : " failed")); };
     r.alone = [this, partition] { told.push_back(partition + " alone"); };
     r.settle = [this, partition, file]() -> Status {
@@ -98,6 +99,21 @@ TEST_CASE("shared sync: a partition whose records were read with damage syncs it
   REQUIRE(log::complete_segments(r.files, kRoot).ok());
   CHECK(r.content("a-0").empty());
   CHECK(r.content("a-1") == "uno ");
+}
+
+TEST_CASE("shared sync: records that a direct write has taken out of memory are not read from the disk",
+          "[shared]") {
+  SharedRig r;
+  r.may_bypass_cache = true;
+  r.files.is_cold = [](const std::string& path, uint64_t, size_t) {
+    return path == SharedRig::segment("a-0");
+  };
+  r.loop.in_tick([&] {
+    r.write("a-0", "one ");
+    r.write("a-1", "uno ");
+  });
+  r.run_all();
+  CHECK(r.take() == Words{"a-0 alone", "a-1 ok"});
 }
 
 TEST_CASE("shared sync: who leaves is done, and the journal forgets him", "[shared]") {
