@@ -476,7 +476,10 @@ void StorageSim::open_slot(Slot& slot) {
     return;
   }
   const bool end_is_forgotten = slot.allowed.forgotten_end && plan->durable_end.v < slot.model.promised;
-  if (std::exchange(slot.allowed.unrecorded_end, false) || (slot.model.damaged && end_is_forgotten)) {
+  // A segment was removed while it was open, and all of its records that were recorded as synced have been deleted since.
+  const bool is_removed_unrecorded = slot.nameless_from != INT64_MAX && plan->durable_end <= plan->log_start;
+  if (std::exchange(slot.allowed.unrecorded_end, false) || (slot.model.damaged && end_is_forgotten) ||
+      is_removed_unrecorded) {
     // Damaged records beyond the recorded durable end look like a torn tail.
     slot.cut_unseen = true;
     slot.model.promised =
