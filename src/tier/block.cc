@@ -1,9 +1,12 @@
 #include "tier/block.h"
 
 #include <algorithm>
+#include <map>
 
 #include "base/binary/byte_reader.h"
+#include "log/segment/batch_header.h"
 #include "record/batch_iterator.h"
+#include "record/control_batch.h"
 
 namespace millrace::tier {
 namespace {
@@ -12,6 +15,46 @@ constexpr size_t kAbortedBytes = 24;
 constexpr size_t kCountBytes = 4;
 
 }  // namespace
+
+std::vector<log::AbortedTxn> split_at(std::vector<log::AbortedTxn> aborted, Offset end) {
+  std::erase_if(aborted,
+                [&](const log::AbortedTxn& txn) { return txn.first_offset >= end || txn.last_offset < end; });
+  return aborted;
+}
+
+std::vector<log::AbortedTxn> overlapping_aborts(const Batches& batches,
+                                                const std::vector<log::AbortedTxn>& split) {
+  std::map<ProducerId, Offset> open;  // the first offsets of those that have no batch here so far
+  for (const log::AbortedTxn& txn : split) open.emplace(txn.producer_id, txn.first_offset);
+  std::vector<log::AbortedTxn> all = batches.aborted;
+  const auto listed_at = [&](ProducerId producer, Offset offset) {
+    return std::ranges::find_if(all, [&](const log::AbortedTxn& txn) {
+      return txn.producer_id == producer && txn.first_offset <= offset && offset <= txn.last_offset;
+    });
+  };
+
+  Offset end{0};
+  for (record::BatchIterator iterator(batches.bytes.view()); !open.empty();) {
+    const auto next = iterator.next();
+    if (!next || !*next) break;
+    const record::BatchView& batch = **next;
+    end = batch.next_offset();
+    if (log::BatchHeader::of(batch).is_seal()) open.clear();
+    if (!batch.is_transactional()) continue;
+    const auto continued = open.extract(batch.producer_id());
+    if (!continued) continue;
+    if (const auto listed = listed_at(continued.key(), batch.base_offset()); listed != all.end()) {
+      listed->first_offset = std::min(listed->first_offset, continued.mapped());
+    } else if (const auto marker = record::read_marker(batch); marker && !marker->commit) {
+      all.push_back({continued.key(), continued.mapped(), batch.base_offset()});
+    }
+  }
+  // Where their markers lie does not matter here, as long as it is beyond these batches.
+  for (const auto& [producer, first] : open) {
+    if (listed_at(producer, end - 1) == all.end()) all.push_back({producer, first, end});
+  }
+  return all;
+}
 
 Bytes Block::encode_trailer(const std::vector<log::AbortedTxn>& aborted) {
   Bytes out(aborted.size() * kAbortedBytes + kCountBytes);

@@ -18,6 +18,14 @@ struct Batches {
   size_t block_bytes = 0;  ///< from a Block: so much memory stays in use while `bytes` exist
 };
 
+/// Those of `aborted` that have records below `end`, but not their marker.
+std::vector<log::AbortedTxn> split_at(std::vector<log::AbortedTxn> aborted, Offset end);
+
+/// All aborted transactions that overlap `batches`. A read of the local log may list only those that have records among the
+/// batches, so `split` are those that began earlier. Where the batches contradict `split`, as after an unclean election, they decide.
+std::vector<log::AbortedTxn> overlapping_aborts(const Batches& batches,
+                                                const std::vector<log::AbortedTxn>& split);
+
 class Block {
  public:
   /// The bytes that follow the batches.

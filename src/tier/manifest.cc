@@ -17,6 +17,7 @@ Extent Extent::spanning(std::span<const Extent> parts) {
     all.max_timestamp = std::max(all.max_timestamp, part.max_timestamp);
     all.max_data_timestamp = std::max(all.max_data_timestamp, part.max_data_timestamp);
     all.retention_timestamp = std::max(all.retention_timestamp, part.retention_timestamp);
+    all.last_abort = std::max(all.last_abort, part.last_abort);
   }
   return all;
 }
@@ -38,6 +39,7 @@ Bytes Manifest::encode() const {
     out.set_retention_timestamp(extent.retention_timestamp);
     out.set_history_begin(extent.history.begin.v);
     out.set_history_crc(extent.history.crc);
+    out.set_last_abort(extent.last_abort.v);
   }
   if (record) message.set_record(meta::encode_tier_record(*record));
   message.set_is_tiered(is_tiered);
@@ -71,7 +73,8 @@ Result<Manifest> Manifest::decode(const Slice& bytes) {
                            in.max_timestamp(),
                            in.max_data_timestamp(),
                            in.retention_timestamp(),
-                           {.begin = Offset(in.history_begin()), .crc = in.history_crc()}});
+                           {.begin = Offset(in.history_begin()), .crc = in.history_crc()},
+                           Offset(in.last_abort())});
   }
   return out;
 }

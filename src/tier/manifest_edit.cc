@@ -50,9 +50,26 @@ Status ManifestEdit::truncate(Offset end, const RemoteStorage& storage, const Wa
   return {};
 }
 
+Status ManifestEdit::find_split_aborts(const RemoteStorage& storage, const WaiterRef& waiter) {
+  if (extents_.empty() || extents_.back().last_abort < extents_.back().end) return {};
+  Extent last = extents_.back();
+  if (last.is_page) {
+    const auto page = storage.page(last, waiter);
+    if (!page) return is_lost(page.code()) ? Status() : page.error();
+    last = (*page)->extents.back();
+  }
+  const auto block = storage.blocks->get(last.range, waiter);
+  if (!block) return is_lost(block.code()) ? Status() : block.error();
+  Offset next;
+  split_aborts_ = split_at((*block)->read(last.end - 1, last.end, 1, true, next).aborted, last.end);
+  storage.blocks->release(last.range);
+  return {};
+}
+
 void ManifestEdit::append(const Batches& batches, int64_t now_ms, NewObject& piece) {
   if (state_.history.end != state_.covered_end()) state_.history = {.begin = state_.covered_end()};
-  Bytes trailer = Block::encode_trailer(batches.aborted);
+  std::vector<log::AbortedTxn> aborted = overlapping_aborts(batches, split_aborts_);
+  Bytes trailer = Block::encode_trailer(aborted);
   Extent extent{
       .range = {piece.key, piece.content.size(), static_cast<uint32_t>(batches.bytes.size() + trailer.size()),
                 crc32c(trailer, crc32c(batches.bytes.view()))},
@@ -72,6 +89,8 @@ void ManifestEdit::append(const Batches& batches, int64_t now_ms, NewObject& pie
       state_.epochs.push_back({header.leader_epoch, header.base_offset});
     if (state_.epochs.size() > meta::TierState::kEpochsMax) state_.epochs.erase(state_.epochs.begin());
   }
+  for (const log::AbortedTxn& txn : aborted) extent.last_abort = std::max(extent.last_abort, txn.last_offset);
+  split_aborts_ = split_at(std::move(aborted), extent.end);
   state_.end = extent.end;
   extents_.push_back(std::move(extent));
   piece.content.append(batches.bytes);

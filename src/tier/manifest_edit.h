@@ -37,6 +37,9 @@ class ManifestEdit {
   Status expire(const RetentionLimits& limits, const RemoteStorage& storage, const WaiterRef& waiter);
   /// Removes the records from `end` on.
   Status truncate(Offset end, const RemoteStorage& storage, const WaiterRef& waiter);
+  /// Call it before append(), so that new blocks also list the aborted transactions that reach into them from the last one.
+  /// That block is read only if there are any. If it is lost, they are left out: its readers get the error.
+  Status find_split_aborts(const RemoteStorage& storage, const WaiterRef& waiter);
   /// Adds a block to `piece`. `batches` are verified, and were read at state().covered_end().
   void append(const Batches& batches, int64_t now_ms, NewObject& piece);
   /// The next blocks, of about `bytes_max`, that state().borrowed has in another folder than `own`. The caller replaces their
@@ -53,6 +56,7 @@ class ManifestEdit {
 
   meta::TierState state_;
   std::vector<Extent> extents_;
+  std::vector<log::AbortedTxn> split_aborts_;  // at the end of the last block
 };
 
 }  // namespace millrace::tier

@@ -125,7 +125,8 @@ class Upload final : public Change {
         [this](const WaiterRef& waiter) -> Status {
           if (leader_.state.cut && edit_.oldest())
             TRY(edit_.truncate(leader_.state.end, leader_.storage, waiter));
-          return edit_.expire(leader_.limits, leader_.storage, waiter);
+          TRY(edit_.expire(leader_.limits, leader_.storage, waiter));
+          return kind_ == UploadKind::none ? Status() : edit_.find_split_aborts(leader_.storage, waiter);
         },
         after_reading([this] { read_block(); }));
   }

@@ -7,7 +7,6 @@
 #include "meta/retention_defaults.h"
 #include "meta/topic_config.h"
 #include "record/batch_iterator.h"
-#include "record/control_batch.h"
 #include "tier/object_names.h"
 #include "wire/backup_action.h"
 
@@ -421,29 +420,13 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     });
   }
 
-  // No block lists the transactions of the markers that aborted_after() has caused in a branch, so a cut must not separate them.
-  Result<Offset> skip_abort_markers(const meta::TierState& state, Offset end, Offset limit,
-                                    const tier::WaiterRef& waiter) const {
-    while (end < limit) {
-      TRY_ASSIGN(const tier::Batches next,
-                 tier::RemoteLog(*c_.env.remote, state, end + 1, waiter).read(end, 1, true));
-      TRY_ASSIGN(const record::BatchView batch, record::BatchView::parse(next.bytes.view()));
-      const Result<record::EndTransactionMarker> marker = record::read_marker(batch);
-      if (!marker || marker->commit || batch.base_offset() != end) break;
-      end = batch.next_offset();
-    }
-    return end;
-  }
-
   // The copy needs markers for these transactions, because a mirror copies only batches, and not the lists of the blocks.
   Result<std::vector<ProducerId>> aborted_after(const meta::TierState& state, Offset end,
                                                 const tier::WaiterRef& waiter) const {
     TRY_ASSIGN(const tier::Batches last,
                tier::RemoteLog(*c_.env.remote, state, end, waiter).read(end - 1, 1, true));
     std::vector<ProducerId> producers;
-    for (const log::AbortedTxn& txn : last.aborted) {
-      if (txn.first_offset < end && txn.last_offset >= end) producers.push_back(txn.producer_id);
-    }
+    for (const log::AbortedTxn& txn : tier::split_at(last.aborted, end)) producers.push_back(txn.producer_id);
     if (producers.size() > meta::Cut::kAbortedMax)
       return wrong_request(
           fmt::format("Too many transactions are open at offset {}; choose another one.", end.v));
@@ -471,7 +454,6 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
                        position.start);
       }
       if (state && end > position.start) {
-        TRY_ASSIGN(end, skip_abort_markers(*state, end, position.cut.end, waiter));
         TRY_ASSIGN(position.cut.aborted, aborted_after(*state, end, waiter));
       }
       position.cut.stable = position.cut.end = end;

@@ -2,6 +2,7 @@
 
 #include "base/binary/endian.h"
 #include "record/builder.h"
+#include "record/control_batch.h"
 #include "sim/world/object_store.h"
 #include "support/catch.h"
 #include "tier/manifest_edit.h"
@@ -102,6 +103,34 @@ TEST_CASE("a later manifest shows whether it continues an earlier state, across 
     later.pass();
     CHECK(later.successes == 1);
   }
+}
+
+TEST_CASE("a block lists an aborted transaction that began earlier, unless its batches contradict that") {
+  const ProducerId producer(7);
+  const auto marker = [&](bool commit) {
+    return record::build_marker({producer, ProducerEpoch(0), commit}, 0);
+  };
+  const auto data = [](record::BatchOptions options) {
+    record::BatchBuilder builder(options);
+    builder.append(0, std::nullopt, as_bytes("value"));
+    return builder.build();
+  };
+  const Bytes own =
+      data({.producer_id = producer, .producer_epoch = ProducerEpoch(0), .transactional = true});
+  using List = std::vector<log::AbortedTxn>;
+  const auto txn = [&](int64_t first, int64_t last) { return List{{producer, Offset(first), Offset(last)}}; };
+  const auto listed_with = [&](Bytes batch, List local = {}) {
+    record::set_base_offset(batch, Offset(5));
+    return overlapping_aborts({Slice(std::move(batch)), std::move(local)}, txn(0, 100));
+  };
+
+  CHECK(listed_with(data({})) == txn(0, 6));
+  CHECK(listed_with(data({}), txn(0, 100)) == txn(0, 100));
+  CHECK(listed_with(marker(false)) == txn(0, 5));
+  CHECK(listed_with(own, txn(5, 9)) == txn(0, 9));
+  CHECK(listed_with(own).empty());
+  CHECK(listed_with(marker(true)).empty());
+  CHECK(listed_with(record::build_control_batch(record::ControlType::seal, {}, 0)).empty());
 }
 
 TEST_CASE("readers share downloads, and each object is read once") {
