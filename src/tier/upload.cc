@@ -291,14 +291,14 @@ class Reconciliation final : public Change {
     has_state_ ? finish(loaded) : commit(leader_.state);
   }
 
+  // Switching tiering off raises the sequence, so even a tiered manifest of the next sequence shows that the metadata are old.
   void decide_for_backup() {
-    if (!has_gone_back()) return has_state_ ? finish({}) : commit(leader_.state);
-    candidates_.empty() ? begin_new_backup() : try_candidate();
+    !candidates_.empty() && leader_.local_start > Offset(0) ? try_candidate() : continue_backup();
   }
 
   // While the sequence stays, the collector deletes none of these objects.
   void check_backup(bool was_tiered) {
-    if (!was_tiered || tried_.start >= leader_.local_start) return begin_new_backup();
+    if (!was_tiered || tried_.start >= leader_.local_start) return continue_backup();
     finish(Error(
         ErrorCode::invalid_config,
         fmt::format("the metadata are older than the object store, which alone has the offsets {} to {}. To "
@@ -306,8 +306,9 @@ class Reconciliation final : public Change {
                     tried_.start.v, leader_.local_start.v - 1)));
   }
 
-  // The collector of another history may have deleted pieces of the committed manifest.
-  void begin_new_backup() {
+  void continue_backup() {
+    if (!has_gone_back()) return has_state_ ? finish({}) : commit(leader_.state);
+    // The collector of another history may have deleted pieces of the committed manifest, so a new backup begins.
     meta::TierState state = leader_.state.cut ? leader_.state : meta::TierState();
     state.sequence = newest_ + 1;
     commit(state);

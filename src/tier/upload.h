@@ -65,7 +65,7 @@ void upload(LeaderContext leader, UploadKind kind, int64_t now_ms,
 /// Copies one piece of the blocks that a restored partition still has in the folder of another cluster. `own`: see cluster_folder().
 void copy_borrowed(LeaderContext leader, std::string own, std::function<void(Result<Uploaded>)> done);
 
-/// Must succeed before a leader's first upload(). It makes sure that the metadata have a state for the partition, so that
+/// Must succeed before a leader's first upload(), and before it drops a backup. It makes sure that the metadata have a state for the partition, so that
 /// all objects are collected after its deletion.
 ///
 /// The metadata can also be older than the store, after a forced recovery of the quorum or a restore. Then the tiered records

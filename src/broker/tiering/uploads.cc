@@ -116,7 +116,7 @@ std::map<std::string, TieredTopic> Uploads::step() {
             Led{*hosted, state.leader_epoch, (*hosted)->as_follower().start_of(state.leader_epoch), use});
       look(led, topic);
     }
-    if (use != Use::none) topics[name] = std::move(topic);
+    if (use != Use::none || !topic.problem.empty()) topics[name] = std::move(topic);
   });
   before.clear();
   std::erase_if(queue_, [](const auto& led) { return led.expired(); });
@@ -205,7 +205,9 @@ void Uploads::look(const LedRef& led, TieredTopic& topic) {
   // Until a new leader has committed in its epoch, the end of its log is not certain, and neither is a seal.
   const bool is_restored = known && known->cut;
   if ((is_restored || must_replace) && !offsets.end_known) return;
-  const bool is_unknown = !led->knows_oldest && (led->use == Use::tier || has_objects(known));
+  // If the metadata are older than the store, it may have the records below the local start.
+  const bool is_unknown =
+      !led->knows_oldest && (led->use == Use::tier || has_objects(known) || offsets.local_start > Offset(0));
   led->is_queued = is_unknown || must_upload || must_expire(*led, *progress) || must_replace || is_restored ||
                    borrows || led->use == Use::none;
   if (led->is_queued) queue_.push_back(led);
@@ -323,15 +325,15 @@ Status Uploads::run(const LedRef& led) {
   };
   // An upload that is due also takes the records that have come since.
   const bool is_due = led->due_end > progress.backlog.from || leader.state.cut;
-  if (led->use == Use::none) {
-    leader.commit({.sequence = leader.state.sequence + 1},
-                  [this, led](const Status& status) { finish(led, status, false); });
-  } else if (!led->is_reconciled) {
+  if (!led->is_reconciled) {
     tier::reconcile(std::move(leader), progress.known != nullptr, led->first_log_end,
                     [this, led](const Status& status) {
                       if (status) led->first_log_end.reset();
                       finish(led, status, true);
                     });
+  } else if (led->use == Use::none) {
+    leader.commit({.sequence = leader.state.sequence + 1},
+                  [this, led](const Status& status) { finish(led, status, false); });
   } else if (leader.state.borrowed.needs_copying() && led->knows_oldest && !is_due &&
              !must_expire(*led, progress)) {
     tier::copy_borrowed(std::move(leader), tier::cluster_folder(views_.image().cluster_id()), on_uploaded);

@@ -4,6 +4,7 @@ import contextlib
 import random
 import shutil
 import subprocess
+import threading
 import time
 
 import pytest
@@ -193,6 +194,34 @@ def test_the_transactions_that_a_branch_splits_keep_their_outcome_in_a_mirror(fo
         assert read(mirror.servers, "between-markers") == [b"kept"]
         mirror.restart()  # it then trusts the batches, and not its transaction index
         assert read(mirror.servers, "b") == read(broker.servers, "b") == [b"kept", b"its producer is not fenced"]
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("between", ["restart", "branch"])
+def test_a_branch_aborts_a_transaction_that_has_only_its_marker_in_the_last_block(folder, between):
+    """An open transaction makes an upload end between the record of another one and its marker."""
+    (folder / "mirror").mkdir()
+    with backed_up(folder, t=TIERED) as broker, backed_up(folder / "mirror") as mirror:
+        aborted = open_transaction(broker, "aborted", b"aborted")
+        still_open = open_transaction(broker, "open", b"first")
+        still_open.produce("t", b"second")
+        still_open.flush()
+        aborted.abort_transaction()
+        eventually(lambda: broker.objects("manifest"))
+        if between == "restart":
+            broker.restart()
+            still_open.commit_transaction()
+            source, expected = "t", [b"first"]
+        else:
+            commit = threading.Timer(2, still_open.commit_transaction)  # the branch is cut at once, but waits for it
+            commit.start()
+            broker.rows("topic", "branch", "t", "earlier")
+            commit.join()
+            source, expected = "earlier", read(broker.servers, "earlier")[:1]
+        broker.rows("topic", "branch", source, "b", "--offsets", "0:2")
+        assert mirror.tool("mirror", "create", "old", "--source", broker.servers).returncode == 0
+        assert_becomes(lambda: offset(mirror, "b", LATEST), offset(broker, "b", LATEST), "the end of the mirror")
+        assert read(mirror.servers, "b") == read(broker.servers, "b") == expected
 
 
 @pytest.mark.tiering
@@ -396,18 +425,29 @@ def configure(broker, settings):
 
 
 @pytest.mark.tiering
-def test_metadata_from_before_a_topic_was_tiered_do_not_replace_its_only_copy(folder):
-    with backed_up(folder, t={}) as broker:
+@pytest.mark.parametrize("backup", ["continues", "has not begun", "is switched off"])
+@pytest.mark.parametrize("later_uploads", [0, 2])
+def test_metadata_from_before_a_topic_was_tiered_do_not_replace_its_only_copy(folder, backup, later_uploads):
+    with backed_up(folder) as broker:
+        broker.rows("backup", "now")  # otherwise the first restore point could come at any moment
+        with broker.connect() as c:
+            c.create_topic("t")
         values = write(broker.servers, "t", 3)
-        broker.rows("backup", "now")
+        if backup != "has not begun":
+            broker.rows("backup", "now")
         broker.copy_disks("older")
         configure(broker, TIERED)
-        values += broker.fill(3, 6) + broker.fill(3, 9)
+        assert_becomes(lambda: offset(broker, "t", EARLIEST_LOCAL), 3, "the local start")
+        for _ in range(later_uploads):
+            values += broker.fill(3, len(values) + 3)
         broker.restore_disks("older", METADATA_LOG)
-        eventually(lambda: "alone has the offsets 0 to 8" in broker.get("/health")[1], 30)
+        eventually(lambda: f"alone has the offsets 0 to {len(values) - 1}" in broker.get("/health")[1], 30)
+        if backup == "is switched off":
+            configure(broker, {"backup.enable": "false"})
+            time.sleep(2)  # for the leader, which would drop the backup now
         configure(broker, TIERED)
         assert_becomes(lambda: offset(broker, "t", EARLIEST), 0, "the start of the topic")
-        values += broker.fill(1, 10)
+        values += broker.fill(1, len(values) + 1)
         assert read(broker.servers, "t") == values
         broker.rows("backup", "now")
 
