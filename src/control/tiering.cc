@@ -33,6 +33,12 @@ bool is_being_restored(const meta::Image& image, const std::string& name) {
   return false;
 }
 
+void keep_spared_objects(const meta::TierState& current, meta::TierState& next) {
+  if (current.spared_to == 0) return;
+  next.spared_after = std::min(next.spared_to > 0 ? next.spared_after : INT64_MAX, current.spared_after);
+  next.spared_to = std::max(next.spared_to, current.spared_to);
+}
+
 Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier& request) {
   meta::TierRecord record = request.record;
   const meta::Topic* topic = image.topic(record.topic_id);
@@ -66,6 +72,7 @@ Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier&
       return outdated();  // the replicas no longer wait for uploads before they delete
   }
   if (is_tiered) record.state->start = start;
+  keep_spared_objects(current, *record.state);  // also if a backup is replaced or dropped
   return record;
 }
 
@@ -113,14 +120,17 @@ Status check_tiering(const meta::Image& before, const meta::Image& after, const 
 }
 
 void reset_switched_tier(const meta::Image& before, Draft& draft, const std::string& topic) {
-  if (meta::is_tiered(before, topic) == meta::is_tiered(draft.image(), topic)) return;
+  const bool was_tiered = meta::is_tiered(before, topic);
+  if (was_tiered == meta::is_tiered(draft.image(), topic)) return;
   const Uuid id = before.topic(topic)->id;
-  before.tiers().scan(
-      meta::TierKey{id, PartitionId(0)}, [&](const meta::TierKey& key, const meta::TierRef& state) {
-        if (key.topic_id != id) return false;
-        draft.add(meta::TierRecord{id, key.partition, meta::TierState{.sequence = state->sequence + 1}});
-        return true;
-      });
+  before.tiers().scan(meta::TierKey{id, PartitionId(0)},
+                      [&](const meta::TierKey& key, const meta::TierRef& state) {
+                        if (key.topic_id != id) return false;
+                        meta::TierState empty{.sequence = state->sequence + 1};
+                        if (!was_tiered) keep_spared_objects(*state, empty);
+                        draft.add(meta::TierRecord{id, key.partition, empty});
+                        return true;
+                      });
 }
 
 }  // namespace millrace::control

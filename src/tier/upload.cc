@@ -292,26 +292,43 @@ class Reconciliation final : public Change {
   }
 
   // Switching tiering off raises the sequence, so even a tiered manifest of the next sequence shows that the metadata are old.
-  void decide_for_backup() {
-    !candidates_.empty() && leader_.local_start > Offset(0) ? try_candidate() : continue_backup();
-  }
-
-  // While the sequence stays, the collector deletes none of these objects.
-  void check_backup(bool was_tiered) {
-    if (!was_tiered || tried_.start >= leader_.local_start) return continue_backup();
-    finish(Error(
-        ErrorCode::invalid_config,
-        fmt::format("the metadata are older than the object store, which alone has the offsets {} to {}. To "
-                    "get them back, set remote.storage.enable=true for the topic again",
-                    tried_.start.v, leader_.local_start.v - 1)));
-  }
+  void decide_for_backup() { candidates_.empty() ? continue_backup() : try_candidate(); }
 
   void continue_backup() {
-    if (!has_gone_back()) return has_state_ ? finish({}) : commit(leader_.state);
-    // The collector of another history may have deleted pieces of the committed manifest, so a new backup begins.
+    if (has_gone_back()) return commit(new_backup());
+    has_state_ ? finish({}) : commit(leader_.state);
+  }
+
+  // The collector of another history may have deleted pieces of the committed manifest.
+  meta::TierState new_backup() const {
     meta::TierState state = leader_.state.cut ? leader_.state : meta::TierState();
     state.sequence = newest_ + 1;
-    commit(state);
+    return state;
+  }
+
+  // The topic was tiered after these metadata were written, so the store may have the only copy of some records.
+  void protect_tier() {
+    if (tried_.end < leader_.local_start) return begin_after_gap(new_backup());
+    if (tried_.start >= leader_.local_start) {
+      report_lost_records();
+      return commit(with_spared_objects(new_backup()));
+    }
+    // While the sequence stays, the collector deletes none of these objects.
+    const std::string advice = fmt::format(
+        "the metadata are older than the object store, which alone has the offsets {} to {}. To get them "
+        "back, set remote.storage.enable=true for the topic again. In the same command, give it the "
+        "retention that it had, because a shorter one deletes them",
+        tried_.start.v, leader_.local_start.v - 1);
+    finish(Error(ErrorCode::invalid_config, advice));
+  }
+
+  void begin_after_gap(meta::TierState state) {
+    leader_.trace.error(
+        "{}: the metadata are older than the object store, but its records do not lead up to offset {}, "
+        "where the topic now begins. They are not part of this topic, but their objects are kept",
+        leader_.name, leader_.local_start.v);
+    state.sequence = newest_ + 1;
+    commit(with_spared_objects(std::move(state)));
   }
 
   void commit(const meta::TierState& state) {
@@ -319,7 +336,8 @@ class Reconciliation final : public Change {
   }
 
   void try_candidate() {
-    if (candidates_.empty()) return list([this] { candidates_.empty() ? finish(loaded_) : try_candidate(); });
+    if (candidates_.empty())
+      return list([this] { candidates_.empty() ? end_without_candidate() : try_candidate(); });
     const auto newest = candidates_.extract(std::prev(candidates_.end()));
     const std::string& key = newest.key();
     leader_.storage.store.get(
@@ -330,9 +348,13 @@ class Reconciliation final : public Change {
           tried_ = *manifest->record->state;
           tried_.manifest = {key, 0, static_cast<uint32_t>(bytes.size()), crc32c(bytes.view())};
           tried_extents_ = std::move(manifest->extents);
-          leader_.is_tiered ? compare_histories() : check_backup(manifest->is_tiered);
+          if (leader_.is_tiered) return compare_histories();
+          manifest->is_tiered ? protect_tier() : continue_backup();
         }));
   }
+
+  // If the committed state has records, upload() stops at the gap instead.
+  void end_without_candidate() { leader_.state.empty() ? begin_after_gap(leader_.state) : finish(loaded_); }
 
   void compare_histories() {
     const meta::TierState& own = leader_.state;
@@ -370,8 +392,7 @@ class Reconciliation final : public Change {
   void keep_own() {
     meta::TierState state = leader_.state;
     state.sequence = newest_ + 1;
-    spare_lost_records(state);
-    commit(state);
+    commit(report_lost_records() ? with_spared_objects(state) : state);
   }
 
   // Above `end_`, the manifest may have other records than this log, so those are uploaded again.
@@ -379,16 +400,16 @@ class Reconciliation final : public Change {
     leader_.trace.warn(
         "{}: the metadata are older than the object store; the records below offset {} are taken from {}",
         leader_.name, end_.v, tried_.manifest.key);
-    meta::TierState state = tried_;
+    meta::TierState state = report_lost_records() ? with_spared_objects(tried_) : tried_;
     if (state.history.end > end_) state.history = leader_.state.history;
-    spare_lost_records(state);
     sequence_ = newest_ + 1;
     edit_ = ManifestEdit(std::move(state), std::move(tried_extents_));
     await([this](const WaiterRef& waiter) { return edit_.truncate(end_, leader_.storage, waiter); },
           then([this] { store_and_commit(); }));
   }
 
-  void spare_lost_records(meta::TierState& state) const {
+  /// Returns whether there are any.
+  bool report_lost_records() const {
     if (has_other_history_) {
       leader_.trace.error(
           "{}: the object store also has records that were written after another copy of the disks was "
@@ -399,11 +420,16 @@ class Reconciliation final : public Change {
           "{}: the brokers have lost the offsets {} to {}. The objects of {} have them, and are kept",
           leader_.name, first_log_end_->v, tried_.end.v - 1, tried_.manifest.key);
     } else {
-      return;
+      return false;
     }
+    return true;
+  }
+
+  meta::TierState with_spared_objects(meta::TierState state) const {
     state.spared_after =
         std::min(state.spared_to > 0 ? state.spared_after : INT64_MAX, leader_.state.sequence);
     state.spared_to = newest_;
+    return state;
   }
 
   void finish(const Status& status) override { done_(status); }

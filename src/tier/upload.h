@@ -70,8 +70,8 @@ void copy_borrowed(LeaderContext leader, std::string own, std::function<void(Res
 ///
 /// The metadata can also be older than the store, after a forced recovery of the quorum or a restore. Then the tiered records
 /// that the brokers have deleted since are taken from the newest manifest that continues the committed history. Objects with
-/// records of another history, or beyond `first_log_end`, are spared. A topic that is only backed up begins a new backup,
-/// unless it was tiered since and the store alone has some records (invalid_config).
+/// records of another history, before a gap, or beyond `first_log_end` are spared. A topic that is only backed up begins a new backup.
+/// If it was tiered since, those objects are spared, too, unless switching tiering on would bring records back (invalid_config).
 ///
 /// `first_log_end` is where the log ended when this leader began. It is nullopt once the leader may have written objects itself.
 void reconcile(LeaderContext leader, bool has_state, std::optional<Offset> first_log_end,

@@ -46,6 +46,13 @@ def open_transaction(broker, name, *values):
     return producer
 
 
+def collect_garbage(broker):
+    """The collector judges by the oldest restore point, so this needs backup.retention.ms=0."""
+    for _ in range(2):
+        broker.rows("backup", "now")
+        time.sleep(1.5)
+
+
 def test_a_deleted_topic_comes_back(folder):
     with backed_up(folder, t={"retention.ms": "-1"}) as broker:
         values = write(broker.servers, "t", 20)
@@ -450,6 +457,47 @@ def test_metadata_from_before_a_topic_was_tiered_do_not_replace_its_only_copy(fo
         values += broker.fill(1, len(values) + 1)
         assert read(broker.servers, "t") == values
         broker.rows("backup", "now")
+
+
+@pytest.mark.tiering
+def test_disks_from_before_a_topic_was_tiered_do_not_harm_a_newer_copy(folder):
+    with backed_up(folder, "backup.retention.ms=0", t={}) as broker:
+        values = write(broker.servers, "t", 3)
+        broker.rows("backup", "now")
+        broker.copy_disks("older")
+        configure(broker, TIERED)
+        values += broker.fill(3, 6)
+        broker.copy_disks("newer")
+        broker.restore_disks("older")
+        broker.rows("backup", "now")
+        configure(broker, {"backup.enable": "false"})
+        collect_garbage(broker)
+        configure(broker, TIERED)
+        collect_garbage(broker)
+        assert "have lost the offsets 3 to 5" in broker.log()
+        broker.restore_disks("newer")
+        assert read(broker.servers, "t") == values
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("is_backed_up", ["true", "false"])
+def test_tiered_records_before_a_gap_are_kept(folder, is_backed_up):
+    with backed_up(folder, "backup.retention.ms=0", t={"backup.enable": is_backed_up}) as broker:
+        broker.rows("backup", "now")
+        broker.copy_disks("older")
+        configure(broker, TIERED)
+        broker.fill(3, 3)
+        only_copy = broker.objects("piece")[-1]
+        configure(broker, {"local.retention.ms": "-2", "remote.log.copy.disable": "true"})
+        write(broker.servers, "t", 2)
+        broker.delete_records(4)  # the older metadata do not know of this, so offset 3 seems to be lost
+        broker.restore_disks("older", METADATA_LOG)
+        collect_garbage(broker)
+        configure(broker, TIERED)
+        broker.fill(1, 6)
+        broker.fill(1, 7)
+        collect_garbage(broker)
+        assert only_copy.exists() and "do not lead up to offset 4" in broker.log()
 
 
 @pytest.mark.tiering
