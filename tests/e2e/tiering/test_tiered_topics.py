@@ -160,7 +160,9 @@ def test_nothing_is_deleted_while_the_store_is_unreachable(tiered):
     values = tiered.fill(10, 10)
     away = tiered.store.rename(tiered.folder / "away")
     values += write(tiered.servers, "t", 30, 100_000)
-    eventually(lambda: "tiering_failing" in tiered.get("/health")[1] and tiered.tool("tier", "status").returncode == 1, 30)
+    # A read of the collector may fail first, while the status does not count these records yet.
+    eventually(lambda: "cannot be uploaded" in tiered.get("/health")[1], 30)
+    assert "tiering_failing" in tiered.get("/health")[1] and tiered.tool("tier", "status").returncode == 1
     (status,) = json.loads(tiered.tool("tier", "status", "--json").stdout)
     assert "does not exist" in status["problem"] and status["waiting_bytes"] > 3_000_000 and status["lag_ms"] > 0
     assert read(tiered.servers, "t", start=10) == values[10:] and offset(tiered, "t", EARLIEST_LOCAL) == 10
