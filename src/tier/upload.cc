@@ -114,7 +114,11 @@ class Upload final : public Change {
 
   void replace() {
     kind_ = UploadKind::replace;
-    edit_ = ManifestEdit({.start = leader_.local_start, .end = leader_.local_start}, {});
+    edit_ = ManifestEdit({.start = leader_.local_start,
+                          .end = leader_.local_start,
+                          .spared_after = leader_.state.spared_after,
+                          .spared_to = leader_.state.spared_to},
+                         {});
     piece_.content = {};
     read_block();
   }
@@ -286,8 +290,7 @@ class Reconciliation final : public Change {
     if (!loaded && loaded.code() != ErrorCode::not_found) return finish(loaded);
     loaded_ = loaded;
     // Committing the same state shows that it is not only this broker's copy of the metadata that is old.
-    if (!candidates_.empty() && (has_gone_back() || lacks_records() || first_log_end_))
-      return leader_.commit(leader_.state, then([this] { try_candidate(); }));
+    if (!candidates_.empty()) return leader_.commit(leader_.state, then([this] { try_candidate(); }));
     has_state_ ? finish(loaded) : commit(leader_.state);
   }
 
@@ -295,7 +298,7 @@ class Reconciliation final : public Change {
   void decide_for_backup() { candidates_.empty() ? continue_backup() : try_candidate(); }
 
   void continue_backup() {
-    if (has_gone_back()) return commit(new_backup());
+    if (has_gone_back()) return commit(with_earlier_spared(new_backup()));
     has_state_ ? finish({}) : commit(leader_.state);
   }
 
@@ -308,24 +311,28 @@ class Reconciliation final : public Change {
 
   // The topic was tiered after these metadata were written, so the store may have the only copy of some records.
   void protect_tier() {
-    if (tried_.end < leader_.local_start) return begin_after_gap(new_backup());
+    if (tried_.end < leader_.local_start) return leave_out_older_records(new_backup());
     if (tried_.start >= leader_.local_start) {
       report_lost_records();
       return commit(with_spared_objects(new_backup()));
     }
-    // While the sequence stays, the collector deletes none of these objects.
+    ask_for_setting("remote.storage.enable=true");
+  }
+
+  // While the sequence stays, the collector deletes none of these objects.
+  void ask_for_setting(std::string_view setting) {
     const std::string advice = fmt::format(
         "the metadata are older than the object store, which alone has the offsets {} to {}. To get them "
-        "back, set remote.storage.enable=true for the topic again. In the same command, give it the "
-        "retention that it had, because a shorter one deletes them",
-        tried_.start.v, leader_.local_start.v - 1);
+        "back, set {} for the topic again. In the same command, give it the retention that it had, because "
+        "a shorter one deletes them",
+        tried_.start.v, leader_.local_start.v - 1, setting);
     finish(Error(ErrorCode::invalid_config, advice));
   }
 
-  void begin_after_gap(meta::TierState state) {
+  void leave_out_older_records(meta::TierState state) {
     leader_.trace.error(
-        "{}: the metadata are older than the object store, but its records do not lead up to offset {}, "
-        "where the topic now begins. They are not part of this topic, but their objects are kept",
+        "{}: the object store has older records that the metadata do not know, and that the topic cannot "
+        "continue. It begins at offset {}, and their objects are kept",
         leader_.name, leader_.local_start.v);
     state.sequence = newest_ + 1;
     commit(with_spared_objects(std::move(state)));
@@ -354,11 +361,14 @@ class Reconciliation final : public Change {
   }
 
   // If the committed state has records, upload() stops at the gap instead.
-  void end_without_candidate() { leader_.state.empty() ? begin_after_gap(leader_.state) : finish(loaded_); }
+  void end_without_candidate() {
+    leader_.state.empty() ? leave_out_older_records(leader_.state) : finish(loaded_);
+  }
 
   void compare_histories() {
     const meta::TierState& own = leader_.state;
-    if (!has_gone_back() && !lacks_records()) return keep_own();
+    const bool has_nothing_more = !lacks_records() || (own.empty() && tried_.start >= leader_.local_start);
+    if (!has_gone_back() && has_nothing_more) return keep_own();
     if (tried_.end < own.end) return reject();
     if (tried_.end < end_) return lacks_records() ? try_candidate() : keep_own();
     if (!own.knows_history()) return adopt();
@@ -388,15 +398,21 @@ class Reconciliation final : public Change {
     lacks_records() ? try_candidate() : keep_own();
   }
 
-  // The higher sequence ends the search for later leaders, too.
+  // The higher sequence ends the search for later leaders, too. They could not tell an upload that was not committed from
+  // one that older metadata lack, once its records have expired.
   void keep_own() {
     meta::TierState state = leader_.state;
     state.sequence = newest_ + 1;
-    commit(report_lost_records() ? with_spared_objects(state) : state);
+    commit(report_lost_records() ? with_spared_objects(state) : with_earlier_spared(state));
   }
 
   // Above `end_`, the manifest may have other records than this log, so those are uploaded again.
   void adopt() {
+    // The controller accepts no first records then. A single upload may be one that it has refused for that reason.
+    if (!leader_.uploads && leader_.state.empty() && !leader_.state.cut && tried_.start < end_) {
+      return has_gone_back() ? ask_for_setting("remote.log.copy.disable=false")
+                             : leave_out_older_records(leader_.state);
+    }
     leader_.trace.warn(
         "{}: the metadata are older than the object store; the records below offset {} are taken from {}",
         leader_.name, end_.v, tried_.manifest.key);
@@ -429,6 +445,13 @@ class Reconciliation final : public Change {
     state.spared_after =
         std::min(state.spared_to > 0 ? state.spared_after : INT64_MAX, leader_.state.sequence);
     state.spared_to = newest_;
+    return state;
+  }
+
+  // After an earlier restore, only the manifests may remember them. The controller adds those of the committed state.
+  meta::TierState with_earlier_spared(meta::TierState state) const {
+    state.spared_after = tried_.spared_after;
+    state.spared_to = tried_.spared_to;
     return state;
   }
 

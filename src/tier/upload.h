@@ -33,7 +33,8 @@ struct LeaderContext {
   LeaderEpoch epoch;
   meta::TierState state;  ///< as committed
   bool is_tiered =
-      true;  ///< otherwise the store has only a backup, which can always be replaced from the log
+      true;             ///< otherwise the store has only a backup, which can always be replaced from the log
+  bool uploads = true;  ///< false with remote.log.copy.disable
   Offset local_start;
   Offset stable_end;
   RetentionLimits limits;

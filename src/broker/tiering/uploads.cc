@@ -278,6 +278,7 @@ Result<tier::LeaderContext> Uploads::context_of(const Led& led, const Progress& 
   if (assignment == nullptr) return ErrorCode::unknown_topic_or_partition;
   TRY(peers_->check(assignment->isr));
   const meta::TierState state = progress.known ? *progress.known : meta::TierState();
+  const auto tiering = led.partition->config()->tiering;
   return tier::LeaderContext{
       .loop = *env_.control_loop,
       .storage = *env_.remote,
@@ -291,6 +292,7 @@ Result<tier::LeaderContext> Uploads::context_of(const Led& led, const Progress& 
       .epoch = led.epoch,
       .state = state,
       .is_tiered = led.use == Use::tier,
+      .uploads = !tiering || tiering->uploads,
       .local_start = progress.offsets.local_start,
       .stable_end = progress.offsets.last_stable,
       .limits = limits_of(led, progress),

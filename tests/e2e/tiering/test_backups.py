@@ -468,8 +468,10 @@ def test_disks_from_before_a_topic_was_tiered_do_not_harm_a_newer_copy(folder):
         configure(broker, TIERED)
         values += broker.fill(3, 6)
         broker.copy_disks("newer")
-        broker.restore_disks("older")
-        broker.rows("backup", "now")
+        shutil.copytree(folder / "older", folder / "older again")
+        for copy in "older", "older again":
+            broker.restore_disks(copy)
+            collect_garbage(broker)
         configure(broker, {"backup.enable": "false"})
         collect_garbage(broker)
         configure(broker, TIERED)
@@ -497,7 +499,46 @@ def test_tiered_records_before_a_gap_are_kept(folder, is_backed_up):
         broker.fill(1, 6)
         broker.fill(1, 7)
         collect_garbage(broker)
-        assert only_copy.exists() and "do not lead up to offset 4" in broker.log()
+        assert only_copy.exists() and "cannot continue. It begins at offset 4" in broker.log()
+
+
+@pytest.mark.tiering
+def test_older_metadata_that_forbid_uploads_ask_for_them(folder):
+    paused = {"remote.storage.enable": "true", "remote.log.copy.disable": "true", "retention.ms": "-1"}
+    with backed_up(folder, t=paused) as broker:
+        broker.rows("backup", "now")
+        broker.copy_disks("older")
+        resumed = {**TIERED, "remote.log.copy.disable": "false"}
+        configure(broker, resumed)
+        values = broker.fill(3, 3) + broker.fill(3, 6)
+        objects = set(broker.objects())
+        broker.restore_disks("older", METADATA_LOG)
+        eventually(lambda: "set remote.log.copy.disable=false" in broker.get("/health")[1], 30)
+        assert set(broker.objects()) <= objects, "the leader writes nothing while it waits"
+        configure(broker, resumed)
+        assert_becomes(lambda: offset(broker, "t", EARLIEST), 0, "the start of the topic")
+        assert read(broker.servers, "t") == values
+
+
+@pytest.mark.tiering
+def test_first_uploads_that_were_not_committed_are_collected(folder):
+    """Uploads are switched off while they run. With so many partitions, the controller refuses some of them."""
+    partitions = range(64)
+    with backed_up(folder, "backup.interval.ms=-1", "remote.log.upload.interval.ms=100") as broker, broker.connect() as c:
+        c.create_topic("t", len(partitions))
+        producer = Producer({"bootstrap.servers": broker.servers})
+        for partition in partitions:
+            producer.produce("t", b"value", partition=partition)
+        assert producer.flush(30) == 0
+        c.alter_config("t", {"remote.storage.enable": "true"})
+        eventually(broker.objects, step=0)
+        c.alter_config("t", {"remote.log.copy.disable": "true"})
+        time.sleep(2)  # for the leader to notice the refusals
+        c.alter_config("t", {"retention.ms": "100"})
+        assert_becomes(lambda: {offset(broker, "t", EARLIEST, partition) for partition in partitions}, {1}, "the starts")
+        broker.restart()
+        assert_becomes(broker.objects, [], "the objects", 30)
+        assert "metadata are older" not in broker.log()
 
 
 @pytest.mark.tiering
