@@ -32,9 +32,8 @@ struct LeaderContext {
   PartitionId partition;
   LeaderEpoch epoch;
   meta::TierState state;  ///< as committed
-  bool is_tiered =
-      true;             ///< otherwise the store has only a backup, which can always be replaced from the log
-  bool uploads = true;  ///< false with remote.log.copy.disable
+  bool is_tiered = true;  ///< otherwise the store has only a backup, which the log can replace
+  bool uploads = true;    ///< false with remote.log.copy.disable
   Offset local_start;
   Offset stable_end;
   RetentionLimits limits;
@@ -66,13 +65,13 @@ void upload(LeaderContext leader, UploadKind kind, int64_t now_ms,
 /// Copies one piece of the blocks that a restored partition still has in the folder of another cluster. `own`: see cluster_folder().
 void copy_borrowed(LeaderContext leader, std::string own, std::function<void(Result<Uploaded>)> done);
 
-/// Must succeed before a leader's first upload(), and before it drops a backup. It makes sure that the metadata have a state for the partition, so that
-/// all objects are collected after its deletion.
+/// Must succeed before a leader's first upload(), and before it drops a backup. It makes sure that the metadata have a state
+/// for the partition, so that all objects are collected after its deletion.
 ///
 /// The metadata can also be older than the store, after a forced recovery of the quorum or a restore. Then the tiered records
-/// that the brokers have deleted since are taken from the newest manifest that continues the committed history. Objects with
-/// records of another history, before a gap, or beyond `first_log_end` are spared. A topic that is only backed up begins a new backup.
-/// If it was tiered since, those objects are spared, too, unless switching tiering on would bring records back (invalid_config).
+/// that the brokers have deleted since are taken from the newest manifest that continues the committed history. Tiered objects
+/// are spared if their records are of another history, lie before a gap, or lie beyond `first_log_end`. A topic that is only
+/// backed up begins a new backup. Error: invalid_config, if a setting keeps the topic from taking its records back.
 ///
 /// `first_log_end` is where the log ended when this leader began. It is nullopt once the leader may have written objects itself.
 void reconcile(LeaderContext leader, bool has_state, std::optional<Offset> first_log_end,

@@ -116,7 +116,8 @@ Status SharedSync::write(Round& round) {
       r.done = [fail = r.alone](const Status&) { fail(); };
     } else if (added.code() == ErrorCode::corrupt_message ||
                added.code() == ErrorCode::operation_not_attempted) {
-      r.done = [alone = r.alone](const Status&) { alone(); };  // the segment is probably intact
+      // The journal has no good copy, but the segment is probably intact.
+      r.done = [alone = r.alone](const Status&) { alone(); };
     } else if (added.code() != ErrorCode::not_found) {
       TRY(judge(added));  // not_found: a segment removed meanwhile; its records were durable
     }
