@@ -477,7 +477,9 @@ void StorageSim::open_slot(Slot& slot) {
   }
   const bool end_is_forgotten = slot.allowed.forgotten_end && plan->durable_end.v < slot.model.promised;
   // A segment was removed while it was open, and all of its records that were recorded as synced have been deleted since.
-  const bool is_removed_unrecorded = slot.nameless_from != INT64_MAX && plan->durable_end <= plan->log_start;
+  // Without fsync, its next sync can be the one of a stop, which a power cut keeps from being recorded.
+  const bool is_removed_unrecorded = slot.nameless_from != INT64_MAX && !slot.config->fsync &&
+                                     plan->log_start > Offset(0) && plan->durable_end <= plan->log_start;
   if (std::exchange(slot.allowed.unrecorded_end, false) || (slot.model.damaged && end_is_forgotten) ||
       is_removed_unrecorded) {
     // Damaged records beyond the recorded durable end look like a torn tail.
