@@ -420,7 +420,7 @@ Status LogOpener::check_ends() {
   if (params_.clean_shutdown) {
     sync_.opened_clean();
   } else {
-    sync_.opened_unclean(params_.recovery_point, known_durable());
+    sync_.opened_unclean(params_.recovery_point, params_.durable_end);
   }
   if (begins_late && !params_.clean_shutdown && segments_.size_bytes() == 0) {
     // A follower was about to restart at a lower offset. A log with records stays as it is, because a commit

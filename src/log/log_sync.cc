@@ -136,12 +136,14 @@ void LogSync::opened_clean() {
   for (const auto& segment : segments_) segment->dirty = false;
 }
 
-void LogSync::opened_unclean(Offset recorded_recovery_point, Offset known_durable) {
+void LogSync::opened_unclean(Offset recorded_recovery_point, Offset recorded_end) {
   recovery_point_ = std::min(segments_.log_end_offset(), recorded_recovery_point);
-  durable_end_ = std::min(segments_.log_end_offset(), known_durable);
+  durable_end_ = std::min(segments_.log_end_offset(), std::max(recorded_recovery_point, recorded_end));
   ++cuts_;  // the segment files are synced before the journal is used
+  // If a damaged commit file has lost a truncation, the higher offset may be that of records which have been replaced since.
+  const Offset synced = std::min(recorded_recovery_point, recorded_end);
   // Also a segment that ends exactly there: it may have been truncated to that end.
-  for (const auto& segment : segments_) segment->dirty = segment->next_offset() >= known_durable;
+  for (const auto& segment : segments_) segment->dirty = segment->next_offset() >= synced;
 }
 
 void LogSync::truncated(Offset end) {

@@ -56,7 +56,7 @@ class LogSync {
   /// The log was opened after a clean close: all of it is durable.
   void opened_clean();
   /// The log was opened after an unclean stop, with these recorded offsets.
-  void opened_unclean(Offset recorded_recovery_point, Offset known_durable);
+  void opened_unclean(Offset recorded_recovery_point, Offset recorded_end);
   /// A new active segment has begun.
   void rolled() { durable_bytes_ = 0; }
   /// A write has failed half-way and is being cut off.

@@ -322,6 +322,25 @@ TEST_CASE("a crash at any moment of a recovery leaves a log that recovers the sa
   }
 }
 
+TEST_CASE("after a kill, a closed segment is synced unless both recorded offsets lie beyond it") {
+  Fixture f;
+  f.open();
+  f.append(BatchSpec());
+  f.disk.settle();
+  f.append(BatchSpec());
+  REQUIRE(f.log->roll(at_ms(0)).ok());
+  for (int i = 0; i < 2; ++i) f.append(BatchSpec());
+  const Bytes written = f.everything();
+  // Offset 3 is from before a truncation that a damaged commit file has lost.
+  const auto [recovery_point, durable_end] = GENERATE(table<int64_t, int64_t>({{3, 0}, {1, 3}}));
+  f.reopen_unclean(Offset(recovery_point), Offset(durable_end));
+  REQUIRE(f.log->sync().flush().ok());
+  f.log.reset();
+  f.disk.crash();
+  f.reopen_unclean(Offset(0), Offset(4));
+  CHECK(f.everything() == written);
+}
+
 TEST_CASE("a time index that ends early hides no record") {
   Fixture f;
   f.config.index_interval_bytes = 150;

@@ -140,7 +140,7 @@ TEST_CASE("segments below the log start are deleted only up to the snapshot that
   for (int i = 0; i < 5; ++i) f.append(BatchSpec{}, 0);
   REQUIRE(f.log->sync().flush().ok());
   // The second segment now counts as not synced, and the snapshot at its end is gone.
-  f.reopen_unclean(Offset(15));
+  f.reopen_unclean(Offset(15), Offset(15));
   REQUIRE(f.log->retention().advance_log_start(Offset(20)).ok());
   const auto planned = f.log->retention().plan_retention(at_ms(0), f.log->log_end_offset());
   REQUIRE(f.log->sync().flush().ok());
