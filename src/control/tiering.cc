@@ -33,12 +33,6 @@ bool is_being_restored(const meta::Image& image, const std::string& name) {
   return false;
 }
 
-void keep_spared_objects(const meta::TierState& current, meta::TierState& next) {
-  if (current.spared_to == 0) return;
-  next.spared_after = std::min(next.spared_to > 0 ? next.spared_after : INT64_MAX, current.spared_after);
-  next.spared_to = std::max(next.spared_to, current.spared_to);
-}
-
 Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier& request) {
   meta::TierRecord record = request.record;
   const meta::Topic* topic = image.topic(record.topic_id);
@@ -72,7 +66,7 @@ Result<meta::TierRecord> decide_tier(const meta::Image& image, const CommitTier&
       return outdated();  // the replicas no longer wait for uploads before they delete
   }
   if (is_tiered) record.state->start = start;
-  keep_spared_objects(current, *record.state);  // also if a backup is replaced or dropped
+  record.state->spare_as(current);  // also if a backup is replaced or dropped
   return record;
 }
 
@@ -127,7 +121,7 @@ void reset_switched_tier(const meta::Image& before, Draft& draft, const std::str
                       [&](const meta::TierKey& key, const meta::TierRef& state) {
                         if (key.topic_id != id) return false;
                         meta::TierState empty{.sequence = state->sequence + 1};
-                        if (!was_tiered) keep_spared_objects(*state, empty);
+                        if (!was_tiered) empty.spare_as(*state);
                         draft.add(meta::TierRecord{id, key.partition, empty});
                         return true;
                       });

@@ -106,6 +106,9 @@ struct TierState {
   LeaderEpoch epoch_of(Offset offset) const;
   /// Whether the manifest has all records below the cut that are not deleted, and of the same history.
   bool reaches(const Cut& at) const;
+  /// Widens the range of spared objects so that it includes (after, to]. Does nothing if `to` is 0.
+  void spare(int64_t after, int64_t to);
+  void spare_as(const TierState& other) { spare(other.spared_after, other.spared_to); }
   /// The state of a copy that ends at the cut.
   TierState cut_at(const Cut& at) const;
   bool operator==(const TierState&) const = default;

@@ -114,11 +114,8 @@ class Upload final : public Change {
 
   void replace() {
     kind_ = UploadKind::replace;
-    edit_ = ManifestEdit({.start = leader_.local_start,
-                          .end = leader_.local_start,
-                          .spared_after = leader_.state.spared_after,
-                          .spared_to = leader_.state.spared_to},
-                         {});
+    edit_ = ManifestEdit({.start = leader_.local_start, .end = leader_.local_start}, {});
+    edit_.state().spare_as(leader_.state);
     piece_.content = {};
     read_block();
   }
@@ -442,16 +439,13 @@ class Reconciliation final : public Change {
   }
 
   meta::TierState with_spared_objects(meta::TierState state) const {
-    state.spared_after =
-        std::min(state.spared_to > 0 ? state.spared_after : INT64_MAX, leader_.state.sequence);
-    state.spared_to = newest_;
+    state.spare(leader_.state.sequence, newest_);
     return state;
   }
 
-  // After an earlier restore, only the manifests may remember them. The controller adds those of the committed state.
+  // After an earlier restore, only the manifests may remember them.
   meta::TierState with_earlier_spared(meta::TierState state) const {
-    state.spared_after = tried_.spared_after;
-    state.spared_to = tried_.spared_to;
+    state.spare_as(tried_);
     return state;
   }
 
