@@ -26,8 +26,8 @@ struct Extent {
   /// `max_timestamp`, or the time of the upload for records without timestamps.
   int64_t retention_timestamp = -1;
   meta::TierHistory history{};  ///< of a block: `begin` and `crc` before its first batch
-  Offset last_abort{
-      0};  ///< the last marker of the aborted transactions that it lists, which can lie beyond `end`
+  /// The last marker of the aborted transactions that it lists, which can lie beyond `end`.
+  Offset last_abort{0};
 
   /// The sum of consecutive extents, without a range.
   static Extent spanning(std::span<const Extent> parts);

@@ -52,17 +52,9 @@ Status ManifestEdit::truncate(Offset end, const RemoteStorage& storage, const Wa
 
 Status ManifestEdit::find_split_aborts(const RemoteStorage& storage, const WaiterRef& waiter) {
   if (extents_.empty() || extents_.back().last_abort < extents_.back().end) return {};
-  Extent last = extents_.back();
-  if (last.is_page) {
-    const auto page = storage.page(last, waiter);
-    if (!page) return is_lost(page.code()) ? Status() : page.error();
-    last = (*page)->extents.back();
-  }
-  const auto block = storage.blocks->get(last.range, waiter);
-  if (!block) return is_lost(block.code()) ? Status() : block.error();
-  Offset next;
-  split_aborts_ = split_at((*block)->read(last.end - 1, last.end, 1, true, next).aborted, last.end);
-  storage.blocks->release(last.range);
+  const auto found = RemoteLog(storage, state_, extents_.back().end, waiter).split_aborts();
+  if (!found) return is_lost(found.code()) ? Status() : found.error();
+  split_aborts_ = *found;
   return {};
 }
 

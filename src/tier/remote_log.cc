@@ -98,6 +98,15 @@ Result<meta::TierHistory> RemoteLog::history() const {
   return extend_history(extent.history, block->read(Offset(0), end_, SIZE_MAX, true, next).bytes.view());
 }
 
+Result<std::vector<log::AbortedTxn>> RemoteLog::split_aborts() const {
+  TRY_ASSIGN(const Extent extent, block_at(end_ - 1));
+  TRY_ASSIGN(const auto block, storage_.blocks->get(extent.range, waiter_));
+  Offset next;
+  const Batches last = block->read(end_ - 1, end_, 1, true, next);
+  storage_.blocks->release(extent.range);
+  return split_at(last.aborted, end_);
+}
+
 // Visits the batches of the blocks that `wanted` accepts. A page that it rejects is not read.
 Status RemoteLog::scan(const Manifest& list, const Filter& wanted, const BatchVisitor& visit) const {
   for (const Extent& extent : list.extents) {

@@ -41,6 +41,8 @@ class RemoteLog {
   Result<int64_t> max_data_timestamp() const;
   /// The history up to the batch that has the last of these records. Reads one block.
   Result<meta::TierHistory> history() const;
+  /// The aborted transactions that have some of these records, but whose marker follows them. Reads one block.
+  Result<std::vector<log::AbortedTxn>> split_aborts() const;
 
  private:
   using Filter = std::function<bool(const Extent&)>;

@@ -423,10 +423,9 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
   // The copy needs markers for these transactions, because a mirror copies only batches, and not the lists of the blocks.
   Result<std::vector<ProducerId>> aborted_after(const meta::TierState& state, Offset end,
                                                 const tier::WaiterRef& waiter) const {
-    TRY_ASSIGN(const tier::Batches last,
-               tier::RemoteLog(*c_.env.remote, state, end, waiter).read(end - 1, 1, true));
+    TRY_ASSIGN(const auto split, tier::RemoteLog(*c_.env.remote, state, end, waiter).split_aborts());
     std::vector<ProducerId> producers;
-    for (const log::AbortedTxn& txn : tier::split_at(last.aborted, end)) producers.push_back(txn.producer_id);
+    for (const log::AbortedTxn& txn : split) producers.push_back(txn.producer_id);
     if (producers.size() > meta::Cut::kAbortedMax)
       return wrong_request(
           fmt::format("Too many transactions are open at offset {}; choose another one.", end.v));
@@ -452,9 +451,10 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
                    tier::RemoteLog(*c_.env.remote, *state, state->end, waiter).read(end, 1, true));
         end = std::max(std::min(end, record::BatchView::parse(read.bytes.view())->base_offset()),
                        position.start);
-      }
-      if (state && end > position.start) {
-        TRY_ASSIGN(position.cut.aborted, aborted_after(*state, end, waiter));
+        // The cut has moved back to the beginning of its batch, and the branch may be empty now.
+        if (end > position.start) {
+          TRY_ASSIGN(position.cut.aborted, aborted_after(*state, end, waiter));
+        }
       }
       position.cut.stable = position.cut.end = end;
       position.cut.last_epoch = state ? state->epoch_of(end - 1) : kNoLeaderEpoch;

@@ -224,7 +224,7 @@ def test_a_branch_aborts_a_transaction_that_has_only_its_marker_in_the_last_bloc
             commit.start()
             broker.rows("topic", "branch", "t", "earlier")
             commit.join()
-            source, expected = "earlier", read(broker.servers, "earlier")[:1]
+            source, expected = "earlier", []  # the transaction that was open at the cut is aborted in the branch
         broker.rows("topic", "branch", source, "b", "--offsets", "0:2")
         assert mirror.tool("mirror", "create", "old", "--source", broker.servers).returncode == 0
         assert_becomes(lambda: offset(mirror, "b", LATEST), offset(broker, "b", LATEST), "the end of the mirror")
