@@ -1,8 +1,12 @@
 #include "io/folder_store.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
+
 #include "io/posix_disk.h"
+#include "io/posix_error.h"
 
 namespace millrace::io {
 namespace {
@@ -14,9 +18,9 @@ class FolderStore final : public BlockingStore {
   Status put(const std::string& key, const Payload& content) override {
     TRY(check_root());
     const std::string path = join_path(root_, key);
-    const std::string partial =
-        path + ".tmp";  // listed like an object, so the collector finds it after a crash
-    TRY(disk_.make_directories(parent_path(path)));
+    // It is listed like an object, so the collector finds it after a crash.
+    const std::string partial = path + ".tmp";
+    TRY(make_folders(key));
     if (Status written = write(partial, content); !written.ok()) {
       (void)disk_.remove(partial);  // the first error is the one to report
       return written;
@@ -29,7 +33,9 @@ class FolderStore final : public BlockingStore {
 
   Result<Slice> get(const std::string& key, uint64_t position, size_t size) override {
     TRY(check_root());
-    TRY_ASSIGN(const auto file, disk_.open(join_path(root_, key), OpenMode::read));
+    const auto opened = disk_.open(join_path(root_, key), OpenMode::read);
+    if (!opened) TRY(check_root());
+    TRY_ASSIGN(const auto file, opened);
     const std::shared_ptr<uint8_t[]> bytes = std::make_unique_for_overwrite<uint8_t[]>(size);
     TRY_ASSIGN(const size_t count, file->read_at(position, {bytes.get(), size}));
     return Slice(bytes, {bytes.get(), count});
@@ -37,6 +43,45 @@ class FolderStore final : public BlockingStore {
 
   Result<ObjectListing> list(const std::string& folder, const std::string& after) override {
     TRY(check_root());
+    Result<ObjectListing> listing = read_folder(folder, after);
+    TRY(check_root());
+    return listing;
+  }
+
+  Status remove(const std::string& key) override {
+    TRY(check_root());
+    std::string path = join_path(root_, key);
+    TRY(disk_.remove_if_exists(path));
+    TRY(check_root());
+    // A bucket has no empty folders either. A put that loses its folder in this way fails, and is repeated.
+    do {
+      path = parent_path(path);
+    } while (path.size() > root_.size() && ::rmdir(path.c_str()) == 0);
+    return {};
+  }
+
+ private:
+  static constexpr size_t kListedMax = 10'000;
+  static constexpr size_t kOpenFilesMax = 128;
+
+  // Also call it after something was not found: the volume can go away at any moment.
+  Status check_root() {
+    if (disk_.exists(root_)) return {};
+    return Error(ErrorCode::io_error,
+                 "the directory " + root_ + " does not exist; create it, or mount its volume");
+  }
+
+  // Disk::make_directories() would also create the root, if its volume has gone away since the check.
+  Status make_folders(const std::string& key) const {
+    for (size_t end = key.find('/'); end != std::string::npos; end = key.find('/', end + 1)) {
+      const std::string path = join_path(root_, key.substr(0, end));
+      if (::mkdir(path.c_str(), 0777) != 0 && errno != EEXIST)
+        return posix_error(errno, "make directory", path);
+    }
+    return {};
+  }
+
+  Result<ObjectListing> read_folder(const std::string& folder, const std::string& after) {
     ObjectListing listing;
     const auto entries = disk_.list(join_path(root_, folder));
     if (entries.code() == ErrorCode::not_found) return listing;
@@ -55,27 +100,6 @@ class FolderStore final : public BlockingStore {
       break;
     }
     return listing;
-  }
-
-  Status remove(const std::string& key) override {
-    TRY(check_root());
-    std::string path = join_path(root_, key);
-    TRY(disk_.remove_if_exists(path));
-    // A bucket has no empty folders either. A put that loses its folder in this way fails, and is repeated.
-    do {
-      path = parent_path(path);
-    } while (path.size() > root_.size() && ::rmdir(path.c_str()) == 0);
-    return {};
-  }
-
- private:
-  static constexpr size_t kListedMax = 10'000;
-  static constexpr size_t kOpenFilesMax = 128;
-
-  Status check_root() {
-    if (disk_.exists(root_)) return {};
-    return Error(ErrorCode::io_error,
-                 "the directory " + root_ + " does not exist; create it, or mount its volume");
   }
 
   Status write(const std::string& path, const Payload& content) {
