@@ -65,6 +65,8 @@ class MemoryDisk final : public io::Disk {
   uint64_t syncs = 0;
   /// Whether it does what was given to run(): then it may block.
   bool in_pool = false;
+  /// What happens while a job waits for a thread.
+  std::function<void()> before_job;
 
   MemoryDisk() { names_["/"] = durable_["/"] = nullptr; }
 
@@ -229,6 +231,7 @@ class MemoryDisk final : public io::Disk {
   }
   void watch_failures(io::FailureWatch watch) override { watch_ = std::move(watch); }
   void run(io::Loop& home, std::function<void()> work, std::function<void()> done) override {
+    if (before_job) before_job();
     in_pool = true;
     work();
     in_pool = false;

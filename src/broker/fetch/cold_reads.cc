@@ -80,6 +80,8 @@ size_t ColdReads::deliver(FetchState& fetch) {
   for (Read& r : reads_) {
     FetchEntry& e = fetch.entries[r.entry];
     e.cold_limit = 0;
+    // Retention was faster than the read. The next look finds the records in the object store.
+    if (r.result.code() == ErrorCode::offset_moved_to_tiered_storage) continue;
     e.settled = true;
     e.offsets = r.offsets;
     e.known_offsets = e.offsets.log_end > Offset(0) || r.result.ok();

@@ -237,6 +237,8 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
       world_.fail(fmt::format("{} read {}-{} up to {}, which broker {} now says to be out of range", name_,
                               place.first, place.second, positions_[place], broker));
     }
+    if (code == ErrorCode::offset_moved_to_tiered_storage)
+      world_.fail(fmt::format("{} got an error from broker {} that is only for followers", name_, broker));
     not_before_ms_[place] = clock_.now().mono_ms + kPauseAfterErrorMs;
     preferred_.erase(place);
     client().invalidate(client::Target::leader(place.first, place.second), code);

@@ -95,6 +95,22 @@ TEST_CASE("who reads old records comes on although others have used up the budge
   CHECK((*waits)->responses.at(0).partitions.at(0).records.view.size() >= r.batch_bytes);
 }
 
+TEST_CASE("records that leave the disk before a cold read are looked for in the object store", "[fetch]") {
+  ReadRig r;
+  r.door.config.log.retention_bytes = static_cast<int64_t>(r.batch_bytes);
+  r.door.config.tiering.emplace();
+  r.door.config.tier = std::make_shared<meta::TierState>(meta::TierState{.end = Offset(kActiveFrom)});
+  r.restart_cold();
+  r.files.before_job = [&] { r.door.partition->keep_house(r.door.clock.now()); };
+  const auto answer = r.fetch(0, 1, 1 << 20);
+  r.loop.advance(kWaitMs);
+  REQUIRE(r.door.offsets().local_start == Offset(kActiveFrom));
+  REQUIRE(answer->has_value());
+  // This broker has no store. Clients retry after this error, but not after OFFSET_MOVED_TO_TIERED_STORAGE.
+  CHECK(error_from_wire((*answer)->responses.at(0).partitions.at(0).error_code) ==
+        ErrorCode::kafka_storage_error);
+}
+
 TEST_CASE("a partition that is named often is looked at once", "[fetch]") {
   ReadRig r;
   wire::FetchRequest request;
