@@ -650,16 +650,26 @@ class ClusterRun {
     }
   }
 
+  // A collector reads the pages of its partitions one by one, and a page can have as few as two blocks here.
+  bool await_collection() {
+    const auto count_pages = [this] {
+      return std::ranges::count_if(world_.object_store.objects(),
+                                   [](const auto& object) { return object.first.ends_with(".page"); });
+    };
+    const auto problem = [this] { return tier_problem(world_.object_store, nodes_); };
+    auto pages = count_pages();
+    if (problem().empty() ||
+        run_until(world_.scheduler.now_us() + kLivenessUs, [&] { return problem().empty(); }))
+      return !failed();
+    pages = std::max(pages, count_pages());  // the uploads may have been far behind
+    world_.say(fmt::format("the object store has {} pages", pages));
+    return await(problem, kPageReadUs * pages);
+  }
+
   void disaster() {
     for (const auto& client : owned_) client->kill();
     if (!await([this] { return copies_.problem(); })) return;
-    // A collector reads the pages of its partitions one by one, and a page can have as few as two blocks here.
-    const auto pages = std::ranges::count_if(
-        world_.object_store.objects(), [](const auto& object) { return object.first.ends_with(".page"); });
-    world_.say(fmt::format("the object store has {} pages", pages));
-    if (!await([this] { return tier_problem(world_.object_store, nodes_); },
-               kLivenessUs + kPageReadUs * pages))
-      return;
+    if (!await_collection()) return;
     Drill& drill = add_client<Drill>(false, nodes_);
     run_disaster(world_, nodes_, drill, [this] { return health_problem(); });
     ReplicaComparison values;
