@@ -164,7 +164,9 @@ void Broker::build_metadata_parts() {
                                                      quorum_->discovery(), *controller_, std::move(events));
   reachability_ =
       std::make_unique<Reachability>(env_, config_, *views_, *ledger_, *controller_, *membership_);
-  peers_->on_news([this](BrokerId node, link::PeerNews news) { reachability_->on_peer_news(node, news); });
+  peers_->on_news([this](BrokerId node, link::PeerNews news) {
+    reachability_->on_quorum_news(node, news, peers_->address_of(node));
+  });
   automatic_topics_ = std::make_unique<AutomaticTopics>(env_, config_, *views_, *controller_);
   producer_ids_ = std::make_unique<ProducerIds>(config_.node_id, *controller_);
 }

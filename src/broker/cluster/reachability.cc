@@ -1,5 +1,6 @@
 #include "broker/cluster/reachability.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/cluster/controller_channel.h"
@@ -39,6 +40,21 @@ void Reachability::on_peer_news(BrokerId node, link::PeerNews news) {
   if (news != link::PeerNews::refused) return;
   refusals_[node] = {known->epoch, env_.clock->now().mono_ms};
   report_refusals();
+}
+
+// After a broker has moved, its old address refuses connections until Discovery has found the new one. A different address
+// alone does not show that, because a host can have two names.
+void Reachability::on_quorum_news(BrokerId node, link::PeerNews news, const io::Endpoint* at) {
+  if (news == link::PeerNews::reached) refusing_since_.erase(node);
+  const meta::Broker* known = views_.image().broker(node);
+  if (news == link::PeerNews::refused && known != nullptr && at != nullptr) {
+    const bool has_restarted = refusing_since_.try_emplace(node, known->epoch).first->second != known->epoch;
+    const bool is_registered_there = std::ranges::any_of(known->endpoints, [&](const meta::Endpoint& own) {
+      return own.host == at->host && own.port == at->port;
+    });
+    if (has_restarted && !is_registered_there) return;
+  }
+  on_peer_news(node, news);
 }
 
 // Until the controller has fenced the broker, clients are not told that it leads anything: a client that is

@@ -21,6 +21,8 @@ class Reachability {
 
   /// A connection to `node` was made, refused or lost.
   void on_peer_news(BrokerId node, link::PeerNews news);
+  /// The same for a connection of Peers, whose address `at` can be older than the registration of `node`.
+  void on_quorum_news(BrokerId node, link::PeerNews news, const io::Endpoint* at);
   /// If the controller is in this process, reports to it which brokers recently refused connections. Call it
   /// when the metadata log gets a new leader.
   void report_refusals();
@@ -45,6 +47,8 @@ class Reachability {
   ControllerChannel& controller_;
   const BrokerRegistration& membership_;
   std::map<BrokerId, Refusal> refusals_;
+  std::map<BrokerId, BrokerEpoch>
+      refusing_since_;                      // the epoch at the first refusal since Peers last reached it
   std::map<BrokerId, int64_t> gone_until_;  // when each broker's entry in View::gone expires
   bool stopping_ = false;
 };
