@@ -47,8 +47,8 @@ class Reachability {
   ControllerChannel& controller_;
   const BrokerRegistration& membership_;
   std::map<BrokerId, Refusal> refusals_;
-  std::map<BrokerId, BrokerEpoch>
-      refusing_since_;                      // the epoch at the first refusal since Peers last reached it
+  /// Each broker's epoch at its first refusal since Peers last reached it.
+  std::map<BrokerId, BrokerEpoch> refusing_since_;
   std::map<BrokerId, int64_t> gone_until_;  // when each broker's entry in View::gone expires
   bool stopping_ = false;
 };
