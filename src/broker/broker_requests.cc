@@ -5,6 +5,7 @@
 #include "broker/dispatcher.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
+#include "ledger/quorum_messages.h"
 #include "link/broker_link.h"
 
 namespace millrace::broker {
@@ -68,9 +69,8 @@ std::shared_ptr<BrokerRequests::Connection> BrokerRequests::connection_to(Broker
       config.internal ? endpoint_of(*state_.view->image, to, config.internal->name) : nullptr;
   if (at == nullptr) return nullptr;
   std::vector<std::shared_ptr<Connection>>& pool = pools_[{to, api}];
-  std::erase_if(pool, [at](const auto& c) {
-    return c->link->endpoint().host != at->host || c->link->endpoint().port != at->port;
-  });
+  const io::Endpoint address{at->host, at->port};
+  std::erase_if(pool, [&](const auto& c) { return !ledger::same_address(c->link->endpoint(), address); });
   const auto best = std::min_element(pool.begin(), pool.end(),
                                      [](const auto& a, const auto& b) { return a->busy < b->busy; });
   if (best != pool.end() && ((*best)->busy == 0 || pool.size() == kConnectionsMax))
@@ -83,8 +83,8 @@ std::shared_ptr<BrokerRequests::Connection> BrokerRequests::connection_to(Broker
   options.login = env.login;
   options.addressee = [to, &broker = state_.broker] { return link::Addressee{to, broker.quorum_id()}; };
   pool.push_back(std::make_shared<Connection>());
-  pool.back()->link = std::make_shared<link::BrokerLink>(
-      *state_.loop, *env.network, *env.clock, io::Endpoint{at->host, at->port}, std::move(options));
+  pool.back()->link =
+      std::make_shared<link::BrokerLink>(*state_.loop, *env.network, *env.clock, address, std::move(options));
   return pool.back();
 }
 

@@ -6,6 +6,7 @@
 #include "broker/cluster/controller_channel.h"
 #include "broker/cluster/membership.h"
 #include "broker/request/view_publisher.h"
+#include "ledger/quorum_messages.h"
 
 namespace millrace::broker {
 namespace {
@@ -50,7 +51,7 @@ void Reachability::on_quorum_news(BrokerId node, link::PeerNews news, const io::
   if (news == link::PeerNews::refused && known != nullptr && at != nullptr) {
     const bool has_restarted = refusing_since_.try_emplace(node, known->epoch).first->second != known->epoch;
     const bool is_registered_there = std::ranges::any_of(known->endpoints, [&](const meta::Endpoint& own) {
-      return own.host == at->host && own.port == at->port;
+      return ledger::same_address({own.host, own.port}, *at);
     });
     if (has_restarted && !is_registered_there) return;
   }

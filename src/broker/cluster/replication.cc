@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "ledger/quorum_messages.h"
+
 namespace millrace::broker {
 namespace {
 
@@ -27,7 +29,7 @@ std::shared_ptr<partition::ReplicaFetcher> Replication::fetcher_of(BrokerId lead
   const std::optional<io::Endpoint> at = env_.address(leader);
   if (!at) return nullptr;
   std::shared_ptr<partition::ReplicaFetcher>& fetcher = fetchers_[leader];
-  if (fetcher && (fetcher->at().host != at->host || fetcher->at().port != at->port)) {
+  if (fetcher && !ledger::same_address(fetcher->at(), *at)) {
     fetcher->close();
     fetcher = nullptr;
     for (const auto& [partition, followed] : followed_)
