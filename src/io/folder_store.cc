@@ -33,11 +33,13 @@ class FolderStore final : public BlockingStore {
 
   Result<Slice> get(const std::string& key, uint64_t position, size_t size) override {
     TRY(check_root());
-    const auto opened = disk_.open(join_path(root_, key), OpenMode::read);
-    if (!opened) TRY(check_root());
-    TRY_ASSIGN(const auto file, opened);
+    const auto file = disk_.open(join_path(root_, key), OpenMode::read);
+    if (!file) {
+      TRY(check_root());
+      return file.error();
+    }
     const std::shared_ptr<uint8_t[]> bytes = std::make_unique_for_overwrite<uint8_t[]>(size);
-    TRY_ASSIGN(const size_t count, file->read_at(position, {bytes.get(), size}));
+    TRY_ASSIGN(const size_t count, (*file)->read_at(position, {bytes.get(), size}));
     return Slice(bytes, {bytes.get(), count});
   }
 
