@@ -587,6 +587,26 @@ TEST_CASE("what a plan synced survives a power cut, and nothing else needs to") 
   CHECK(base_offsets(f.everything()).size() == 7);
 }
 
+// The next start writes the journal's copy over the segment, so a misread bit would replace an intact one.
+TEST_CASE("the journal gets no copy of records that were read with a flipped bit") {
+  Fixture f;
+  f.open();
+  f.append(BatchSpec{});
+  const size_t second_batch = f.everything().size();
+  f.append(BatchSpec{});
+  const Result<SyncPlan> plan = f.log->sync().plan_sync(SyncScope::records);
+  REQUIRE(plan.ok());
+  REQUIRE(plan->records.is_intact != nullptr);
+  const Bytes records = f.everything();
+  CHECK(plan->records.is_intact(records));
+  for (size_t position = second_batch + record::kCrcStart; position < records.size(); ++position) {
+    CAPTURE(position);
+    Bytes copy = records;
+    copy[position] ^= 1;
+    CHECK_FALSE(plan->records.is_intact(copy));
+  }
+}
+
 TEST_CASE("a failed sync is never tried again") {
   Fixture f;
   f.open();
