@@ -161,7 +161,7 @@ void Connections::probe(Peer& peer, std::function<void(const Status&)> done) {
     wire::MetadataRequest request;
     request.topics.emplace();
     link->connection()->send(*version, request, options_.request_timeout_ms,
-                             [this, life, &peer](const Result<wire::MetadataResponse>& answer) {
+                             [this, life, &peer, link](const Result<wire::MetadataResponse>& answer) {
                                if (!life.expired()) take_probe(peer, answer);
                              });
   });
@@ -353,12 +353,13 @@ void Connections::leave_failing(Peer& healthy) {
     const Result<int16_t> version = highest_version<wire::DescribeClusterRequest>(*link, 0);
     healthy.listing = ready.ok() && version.ok();
     if (!healthy.listing) return;
-    link->connection()->send(*version, wire::DescribeClusterRequest(), options_.request_timeout_ms,
-                             [this, life, &healthy](const Result<wire::DescribeClusterResponse>& answer) {
-                               if (life.expired()) return;
-                               healthy.listing = false;
-                               if (answer.ok() && answer->error_code == 0) leave_fenced(*answer);
-                             });
+    link->connection()->send(
+        *version, wire::DescribeClusterRequest(), options_.request_timeout_ms,
+        [this, life, &healthy, link](const Result<wire::DescribeClusterResponse>& answer) {
+          if (life.expired()) return;
+          healthy.listing = false;
+          if (answer.ok() && answer->error_code == 0) leave_fenced(*answer);
+        });
   });
 }
 
@@ -372,6 +373,8 @@ void Connections::leave_fenced(const wire::DescribeClusterResponse& cluster) {
   const std::weak_ptr life = life_;
   for (Peer* peer : fenced) {
     on_fenced_(*peer->id);
+    // A link that is still connecting outlives this call. The callback of each request must therefore hold its link: one
+    // that is destroyed drops its callbacks, and the peer would never be probed again.
     const auto links = std::exchange(peer->links, {});
     give_up([&](const Watch& w) { return &peer_at(w.link->endpoint()) == peer; },
             "no response, and the cluster has fenced broker " + std::to_string(*peer->id));

@@ -132,6 +132,22 @@ TEST_CASE("a leader that was paused and replaced while the client was idle is le
   CHECK(rig.leader() == 3);
 }
 
+TEST_CASE("a broker that was fenced while a probe was connecting is used again") {
+  FaultRig rig;
+  REQUIRE(rig.leader() == 1);
+  rig.cluster.delay_connections(1, 4'000);
+  rig.cluster.drop_connections();
+  const auto outcome = rig.start<wire::ListOffsetsRequest>(Target::leader("t", 0));
+  rig.cluster.fence(1, 3);
+  rig.loop.run(60'000);
+  REQUIRE(*outcome == ErrorCode::none);
+  REQUIRE(rig.served.back() == 3);
+
+  rig.cluster.pause(2);
+  rig.cluster.pause(3);
+  CHECK(rig.server_of<wire::DescribeLogDirsRequest>(Target::any()) == 1);
+}
+
 TEST_CASE("a healthy broker may take its time") {
   FaultRig rig;
   rig.cluster.no_answer<wire::DescribeLogDirsRequest>();

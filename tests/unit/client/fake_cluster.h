@@ -113,6 +113,8 @@ class FakeCluster final : public io::Network {
   void refuse_connections(bool refuse) { refusing_ = refuse; }
   /// The broker accepts connections and answers nothing.
   void pause(int broker) { paused_.insert(broker); }
+  /// Attempts to connect to the broker get through only after `ms` from now.
+  void delay_connections(int broker, int64_t ms) { reachable_at_ms_[broker] = loop_.now().mono_ms + ms; }
   /// The broker keeps the present metadata. With `admits_it` it names no controller.
   void isolate(int broker, bool admits_it = true) { isolated_[broker] = {topics_, admits_it}; }
   /// The other brokers' DescribeCluster leaves the broker out, and `heir` leads its partitions.
@@ -193,6 +195,7 @@ class FakeCluster final : public io::Network {
   Topics topics_;
   std::set<int> paused_;
   std::set<int> fenced_;
+  std::map<int, int64_t> reachable_at_ms_;
   std::map<int, Isolated> isolated_;
   std::vector<Seen> seen_;
   std::vector<std::weak_ptr<struct FakeWire>> wires_;
@@ -249,7 +252,8 @@ class FakeStream final : public io::Stream {
 inline void FakeCluster::connect(io::Loop&, const io::Endpoint& endpoint, int64_t,
                                  std::function<void(Result<std::unique_ptr<io::Stream>>)> done) {
   const int broker = endpoint.host.starts_with("broker-") ? std::stoi(endpoint.host.substr(7)) : 0;
-  loop_.post([this, broker, done = std::move(done)] {
+  const int64_t delay_ms = std::max<int64_t>(0, reachable_at_ms_[broker] - loop_.now().mono_ms);
+  loop_.call_after(delay_ms, [this, broker, done = std::move(done)] {
     if (refusing_ || broker < 1 || broker > brokers_) return done(Error(ErrorCode::closed, "refused"));
     auto wire = std::make_shared<FakeWire>();
     wires_.push_back(wire);
