@@ -2,6 +2,7 @@
 
 import logging
 import time
+import traceback
 
 import kafka
 from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, TopicPartition
@@ -37,6 +38,17 @@ def produce():
     producer.close()
 
 
+def repeat_if_search_fails(call, *arguments):
+    """The search for the coordinator raises if the broker that it asks stops. That happens with any broker: see
+    findings/kafka-python-raises-refused-connection.sh. The call is repeated once."""
+    try:
+        return call(*arguments)
+    except kafka.errors.KafkaConnectionError as error:
+        if not any(frame.name == "ensure_coordinator_ready_async" for frame in traceback.extract_tb(error.__traceback__)):
+            raise
+        return call(*arguments)
+
+
 def member(number):
     fresh = Fresh()
     consumer = KafkaConsumer(
@@ -45,7 +57,7 @@ def member(number):
     consumer.subscribe([steady.topic], listener=fresh)
     while steady.reading:
         began = clock()
-        found = consumer.poll(200)
+        found = repeat_if_search_fails(consumer.poll, 200)
         for partition, records in found.items():
             steady.read(
                 number,
@@ -56,7 +68,7 @@ def member(number):
             )
             fresh.partitions.discard(partition.partition)
         if found:
-            consumer.commit()
+            repeat_if_search_fails(consumer.commit)
     consumer.close()
 
 
