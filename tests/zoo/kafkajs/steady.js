@@ -18,7 +18,11 @@ const kafka = new Kafka({ brokers: bootstrap.split(','), clientId: 'steady', log
 const clock = () => Number(process.hrtime.bigint() / 1000n);
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
 const write = line => fs.writeSync(history, JSON.stringify(line) + '\n');
-const complain = (where, error) => errors.push(`${where}: ${error?.name}: ${error?.message}`);
+
+function complain(where, error) {
+  errors.push(`${where}: ${error?.name}: ${error?.message}`);
+  console.error(errors.at(-1)); // a program that never gets ready prints no report
+}
 
 // kafkajs reports success for records that it has not sent in two cases, so each partition has a producer of its own. When a
 // leader moves, it forgets the partitions of a send whose new leader has already responded. And concurrent sends can make it
