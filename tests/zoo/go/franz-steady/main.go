@@ -99,7 +99,11 @@ func member(number int, stop <-chan struct{}) {
 			}
 		})
 		if !fetches.Empty() {
-			if err := client.CommitUncommittedOffsets(life); err != nil && !errors.Is(err, context.Canceled) {
+			err := client.CommitUncommittedOffsets(life)
+			if errors.Is(err, syscall.ECONNREFUSED) { // the same search as in gaveUpSearch
+				err = client.CommitUncommittedOffsets(life)
+			}
+			if err != nil && !errors.Is(err, context.Canceled) {
 				steady.Error(where+" commits", err)
 			}
 		}
