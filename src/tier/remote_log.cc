@@ -53,27 +53,35 @@ Result<std::shared_ptr<const Manifest>> RemoteStorage::page(const Extent& extent
   return list;
 }
 
+// The operator gives up a lost object by deleting the records before the offset in the error. The objects of a branch can
+// reach beyond the borrowed records, where the branch has records of its own.
+Error RemoteLog::report_loss(const Error& why, const meta::ObjectRange& range, Offset range_end) const {
+  const Offset end = std::min(range_end, std::max(state_.end, end_));
+  const Error lost(why.code, fmt::format("{} (this affects records before offset {})", why.message, end.v));
+  storage_.blocks->report(range, lost);
+  return lost;
+}
+
 Result<std::shared_ptr<const Manifest>> RemoteLog::manifest() const {
-  return storage_.manifests->get(state_.manifest, waiter_);
+  auto root = storage_.manifests->get(state_.manifest, waiter_);
+  if (is_lost(root.code())) return report_loss(root.error(), state_.manifest, state_.end);
+  return root;
 }
 
 Result<Extent> RemoteLog::block_at(Offset offset) const {
   TRY_ASSIGN(const auto root, manifest());
   TRY_ASSIGN(Extent extent, extent_at(*root, offset));
   if (!extent.is_page) return extent;
-  TRY_ASSIGN(const auto page, storage_.page(extent, waiter_));
-  return extent_at(*page, offset);
+  const auto page = storage_.page(extent, waiter_);
+  if (is_lost(page.code())) return report_loss(page.error(), extent.range, extent.end);
+  TRY(page);
+  return extent_at(**page, offset);
 }
 
 Result<Batches> RemoteLog::read(Offset from, size_t bytes_max, bool at_least_one) const {
   TRY_ASSIGN(const Extent extent, block_at(from));
   const auto cached = storage_.blocks->get(extent.range, waiter_);
-  if (is_lost(cached.code())) {
-    const Error lost(cached.code(), fmt::format("{} (that part of it has the records before offset {})",
-                                                cached.error().message, extent.end.v));
-    storage_.blocks->report(extent.range, lost);
-    return lost;
-  }
+  if (is_lost(cached.code())) return report_loss(cached.error(), extent.range, extent.end);
   TRY_ASSIGN(const auto block, cached);
   const Offset to = std::min(extent.end, end_);
   Offset next;

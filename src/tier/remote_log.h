@@ -48,6 +48,7 @@ class RemoteLog {
   using Filter = std::function<bool(const Extent&)>;
   using BatchVisitor = std::function<void(const log::BatchHeader&, ByteView)>;
 
+  Error report_loss(const Error& why, const meta::ObjectRange& range, Offset range_end) const;
   Result<std::shared_ptr<const Manifest>> manifest() const;
   Result<Extent> block_at(Offset offset) const;
   Status scan(const Manifest& list, const Filter& wanted, const BatchVisitor& visit) const;

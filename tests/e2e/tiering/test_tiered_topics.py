@@ -119,8 +119,8 @@ def test_a_damaged_or_missing_object_is_an_error(tiered, kind):
             assert c.fetch("t", 0, wait=5000)["error"] == c.list_offset("t", 0)[0] == KAFKA_STORAGE_ERROR
         assert path.name in tiered.get("/health")[1]
         assert path.name in tiered.tool("tier", "status", "--json").stdout
-        assert tiered.tool("tier", "verify", "--timeout", "2").returncode == 1
-        assert kind != "piece" or "the records before offset" in tiered.get("/health")[1]
+        verified = tiered.tool("tier", "verify", "--timeout", "2", "--json")
+        assert verified.returncode == 1 and "records before offset" in json.loads(verified.stdout)[0]["result"]
     path.write_bytes(content)
     assert read(tiered.servers, "t") == values
     assert tiered.tool("tier", "verify").returncode == 0
@@ -153,6 +153,20 @@ def test_verify_names_the_lost_object_of_each_partition(tiered):
         assert f"before offset {ends[row['partition']]})" in row["result"]
     status = json.loads(tiered.tool("tier", "status", "--json").stdout)
     assert [row["topic"] for row in status if row["problem"]] == ["copy", "two"]
+
+
+@pytest.mark.tiering
+def test_the_offset_of_a_lost_object_spares_the_own_records_of_a_branch(tiered):
+    with tiered.connect() as c:
+        assert c.create_topic("source", configs=TIERED) == 0
+        for _ in range(6):
+            assert c.produce("source", batch([b"a"]))[0] == 0
+    await_local_start(tiered, "source", 6)
+    tiered.rows("topic", "branch", "source", "copy", "--offsets", "0:2")
+    for path in tiered.objects("piece"):
+        path.unlink()
+    rows = json.loads(tiered.tool("tier", "verify", "copy", "--timeout", "2", "--json").stdout)
+    assert "before offset 2)" in rows[0]["result"]
 
 
 @pytest.mark.tiering
