@@ -14,6 +14,7 @@
 #include "broker/cluster/credentials.h"
 #include "broker/cluster/safe_stop.h"
 #include "io/local_file.h"
+#include "io/marked_store.h"
 #include "millrace/version.h"
 #include "server/logins/http_logins.h"
 #include "server/mirror_secrets.h"
@@ -217,7 +218,8 @@ Status Node::run_start(const std::function<bool()>& give_up) {
   auto store = open_object_store(config_, trace_.named("tier"));
   if (store && *store)
     object_store_ = std::make_unique<io::ThreadedStore>(
-        std::move(*store), static_cast<size_t>(config_.number("remote.log.reader.threads")));
+        io::make_marked_store(std::move(*store), marker_record_path(config_)),
+        static_cast<size_t>(config_.number("remote.log.reader.threads")));
   make_server();
   if (!store) return store.error();
   TRY(logins);

@@ -133,6 +133,10 @@ Result<std::unique_ptr<io::BlockingStore>> open_object_store(const ServerConfig&
   return Store(std::make_unique<S3Store>(std::move(bucket), std::move(prefix), trace));
 }
 
+std::string marker_record_path(const ServerConfig& config) {
+  return io::join_path(config.log_dirs.front(), "object-store-marker");
+}
+
 Status probe_object_store(io::BlockingStore& store) {
   const std::string folder = "doctor-" + hex_of(io::PosixRandom().uuid().bytes) + "/";
   const std::string key = folder + "probe";

@@ -1,6 +1,7 @@
 // The keys of tiered storage. Ids and numbers in the name of an object are hexadecimal, so that names sort by sequence.
 //
 //   CLUSTER/brokers/ID                                        shows that this broker uses this store
+//   CLUSTER/markers/RANDOM                                    by this a node recognizes the store (io/marked_store.h)
 //   CLUSTER/points/NUMBER-TIME.point                          a restore point
 //   CLUSTER/t/TOPIC_ID/PARTITION/SEQUENCE-EPOCH-RANDOM.piece  or .page, or .manifest
 #pragma once

@@ -53,8 +53,8 @@ Result<std::shared_ptr<const Manifest>> RemoteStorage::page(const Extent& extent
   return list;
 }
 
-// The operator gives up a lost object by deleting the records before the offset in the error. The objects of a branch can
-// reach beyond the borrowed records, where the branch has records of its own.
+// The operator gives up a lost object by deleting the records before the offset in the error. Until its first upload, a branch can have
+// objects that reach beyond the borrowed records, where it has records of its own.
 Error RemoteLog::report_loss(const Error& why, const meta::ObjectRange& range, Offset range_end) const {
   const Offset end = std::min(range_end, std::max(state_.end, end_));
   const Error lost(why.code, fmt::format("{} (this affects records before offset {})", why.message, end.v));

@@ -14,6 +14,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "io/marked_store.h"
 #include "io/posix_clock.h"
 #include "io/posix_error.h"
 #include "io/posix_host.h"
@@ -321,8 +322,11 @@ class Doctor {
   }
 
   void check_object_store(const ServerConfig& config) {
-    const auto store = open_object_store(config, Trace());
+    auto store = open_object_store(config, Trace());
     if (store && *store == nullptr) return;
+    // Only the broker writes a marker.
+    if (const std::string record = marker_record_path(config); store && ::access(record.c_str(), F_OK) == 0)
+      *store = io::make_marked_store(std::move(*store), record);
     const Status works = store ? probe_object_store(**store) : store.error();
     if (works)
       return ok("object store",

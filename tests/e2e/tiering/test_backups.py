@@ -396,6 +396,35 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
         eventually(lambda: "an earlier cluster" in empty.get("/health")[1])
         assert set(lost.store.glob("*/points/*")) == kept and lost.objects("piece")
 
+    # The same cluster makes its first point before the volume of the store is mounted.
+    real = lost.store.rename(folder / "real")
+    with backed_up(folder, same_id, "backup.interval.ms=100", "backup.retention.ms=0", name="early") as early:
+        eventually(lambda: list(early.store.glob("*/points/*.point")))
+        early.store.rename(folder / "hidden")
+        real.rename(early.store)
+        eventually(lambda: "not the store that the broker has used" in early.get("/health")[1], 30)
+        assert set(lost.store.glob("*/points/*")) == kept
+
+
+@pytest.mark.tiering
+def test_a_lost_store_is_replaced_as_the_guide_says(folder):
+    with backed_up(folder, t={}) as broker:
+        values = write(broker.servers, "t", 10)
+        broker.rows("backup", "now")
+        broker.store.rename(folder / "lost")
+        broker.store.mkdir()
+        assert "not the store that the broker has used" in broker.tool("backup", "now").stderr
+        (broker.directory / "object-store-marker").unlink()
+        broker.restart()
+
+        def has_backup():
+            broker.tool("backup", "now", "--wait", "5")
+            return broker.tool("backup", "verify").returncode == 0
+
+        eventually(has_backup, 60)
+        broker.rows("topic", "restore", "t", "--as", "again")
+        assert read(broker.servers, "again") == values
+
 
 @pytest.mark.tiering
 def test_a_backup_is_uploaded_again_after_a_second_restore_of_the_disks(folder):

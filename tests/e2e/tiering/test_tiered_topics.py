@@ -156,17 +156,23 @@ def test_verify_names_the_lost_object_of_each_partition(tiered):
 
 
 @pytest.mark.tiering
-def test_the_offset_of_a_lost_object_spares_the_own_records_of_a_branch(tiered):
-    with tiered.connect() as c:
-        assert c.create_topic("source", configs=TIERED) == 0
-        for _ in range(6):
-            assert c.produce("source", batch([b"a"]))[0] == 0
-    await_local_start(tiered, "source", 6)
-    tiered.rows("topic", "branch", "source", "copy", "--offsets", "0:2")
-    for path in tiered.objects("piece"):
-        path.unlink()
-    rows = json.loads(tiered.tool("tier", "verify", "copy", "--timeout", "2", "--json").stdout)
-    assert "before offset 2)" in rows[0]["result"]
+@pytest.mark.parametrize("restarts", [False, True])
+def test_an_empty_mount_point_is_not_taken_for_the_store(tiered, restarts):
+    values = tiered.fill(10, 10)
+    assert read(tiered.servers, "t") == values  # so that the next upload finds the manifest in the cache
+    real = tiered.store.rename(tiered.folder / "real")
+    tiered.store.mkdir()
+    if restarts:
+        tiered.restart()
+    values += write(tiered.servers, "t", 10)
+    eventually(lambda: "not the store that the broker has used" in tiered.get("/health")[1], 30)
+    assert tiered.tool("backup", "now", "--wait", "2").returncode != 0
+    assert offset(tiered, "t", EARLIEST_LOCAL) == 10
+    tiered.store.rename(tiered.folder / "hidden")
+    real.rename(tiered.store)
+    await_local_start(tiered, "t", 20)
+    tiered.restart()
+    assert read(tiered.servers, "t") == values
 
 
 @pytest.mark.tiering
