@@ -61,7 +61,7 @@ class MarkedStore final : public BlockingStore {
           fmt::format(
               "this is not the store that the broker has used before: it lacks the marker {}. Mount "
               "its volume, or correct remote.log.storage.url. If the store is lost, see \"The store is "
-              "empty, or another one\" in docs/operating/tiered-storage.md",
+              "lost\" in docs/operating/tiered-storage.md",
               key));
     TRY(found);
     return {};

@@ -21,6 +21,15 @@ std::string brokers_folder(const Uuid& cluster) {
   return cluster_folder(cluster) + "brokers/";
 }
 
+std::string broker_key(const Uuid& cluster, BrokerId id, BrokerEpoch epoch, const Uuid& incarnation) {
+  return fmt::format("{}{}-{:016x}-{}", brokers_folder(cluster), id.v, epoch.v, hex_of(incarnation.bytes));
+}
+
+bool is_earlier_broker_key(std::string_view key, std::string_view current) {
+  return key.starts_with(current.substr(0, current.find('-') + 1)) &&
+         key < current.substr(0, current.rfind('-'));
+}
+
 std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition) {
   return fmt::format("{}t/{}/{}/", cluster_folder(cluster), hex_of(topic.bytes), partition.v);
 }

@@ -1,6 +1,7 @@
 // Proves that brokers use the same object store: each writes a small object, and looks for those of the others. Without this,
 // a leader with a wrong bucket, or with a folder on its own disk, would make the other replicas delete records that they
-// could never read again. Runs on the control loop.
+// could never read again. The object has a new name after each start of its broker, so that neither a copy of the store nor an
+// earlier run of that broker passes for the proof. Runs on the control loop.
 #pragma once
 
 #include <set>
@@ -18,10 +19,11 @@ class StorePeers {
       : loop_(loop), store_(store), self_(self) {}
 
   /// Writes this broker's object and lists the others, if that is still needed. Call it regularly.
-  void step(const Uuid& cluster);
-  /// Fails unless the objects of all these brokers were seen. The next step() then looks again.
-  Status check(const std::vector<BrokerId>& brokers);
-  /// The check for all brokers that are not fenced.
+  void step(const meta::Image& image);
+  /// Fails unless the objects of all these replicas were seen. If this broker is the only one, that of any other live broker is
+  /// needed instead. After a failure, the next step() looks again.
+  Status check_replicas(const meta::Image& image, const std::vector<BrokerId>& replicas);
+  /// The same for all brokers that are not fenced.
   Status check_live(const meta::Image& image);
   /// Whether this broker does the work that concerns no single partition: it has the lowest id of those that are not fenced.
   bool is_first_of_live(const meta::Image& image) const;
@@ -29,6 +31,8 @@ class StorePeers {
   const Status& status() const { return status_; }
 
  private:
+  bool has_seen(const meta::Image& image, BrokerId id) const;
+  Status check(const meta::Image& image, const std::vector<BrokerId>& brokers);
   void list(const std::string& after);
   void finish(Status status);
 
@@ -36,6 +40,7 @@ class StorePeers {
   io::ObjectStore& store_;
   const BrokerId self_;
   std::string folder_;
+  std::string own_key_;
   std::set<std::string> seen_;
   Status status_;
   bool is_needed_ = true;

@@ -67,7 +67,7 @@ void Tiering::step() {
   const meta::Image& image = views_.image();
   refresh();
   if (with_store_) {
-    with_store_->peers.step(image.cluster_id());
+    with_store_->peers.step(image);
     with_store_->collector.step();
     with_store_->points.step();
     with_store_->remote.blocks->set_rate(

@@ -408,22 +408,26 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
 
 @pytest.mark.tiering
 def test_a_lost_store_is_replaced_as_the_guide_says(folder):
-    with backed_up(folder, t={}) as broker:
-        values = write(broker.servers, "t", 10)
+    with backed_up(folder, plain={}, tiered={"remote.storage.enable": "true"}) as broker:
+        values = {topic: write(broker.servers, topic, 10) for topic in ("plain", "tiered")}
         broker.rows("backup", "now")
         broker.store.rename(folder / "lost")
         broker.store.mkdir()
         assert "not the store that the broker has used" in broker.tool("backup", "now").stderr
+        alter = "topic", "alter", "tiered", "--set"
+        assert broker.tool(*alter, "remote.storage.enable=false", "--set", "remote.log.delete.on.disable=true").returncode == 0
         (broker.directory / "object-store-marker").unlink()
         broker.restart()
+        assert broker.tool(*alter, "remote.storage.enable=true").returncode == 0
 
         def has_backup():
             broker.tool("backup", "now", "--wait", "5")
             return broker.tool("backup", "verify").returncode == 0
 
         eventually(has_backup, 60)
-        broker.rows("topic", "restore", "t", "--as", "again")
-        assert read(broker.servers, "again") == values
+        for topic, written in values.items():
+            broker.rows("topic", "restore", topic, "--as", f"{topic}-again")
+            assert read(broker.servers, f"{topic}-again") == written
 
 
 @pytest.mark.tiering

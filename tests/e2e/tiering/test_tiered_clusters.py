@@ -176,6 +176,33 @@ def test_brokers_with_different_stores_upload_nothing(folder):
         assert offset(leader_of(cluster), "t", EARLIEST_LOCAL) == 0 and not list(folder.glob("store*/*/t"))
 
 
+@pytest.mark.parametrize("replicas", [1, 3])
+def test_a_broker_that_keeps_the_old_url_of_a_moved_store_uploads_nothing(folder, replicas):
+    with tiered_cluster(folder, [], replicas, own=lambda _: in_folder(folder / "old")) as cluster:
+        stale = leader_of(cluster)
+        values = write(cluster.servers, "t", 10)
+        await_local_start(stale, "t", 10)
+        others = [node for node in cluster.nodes.values() if node is not stale]
+
+        def move(node):
+            node.terminate()
+            node.own = in_folder(folder / "new")
+            node.start()
+            cluster.wait_full("t")
+
+        subprocess.run(["cp", "-r", folder / "old", folder / "new"])  # it may miss garbage that is being collected
+        for node in others:
+            move(node)
+        assert leader_of(cluster) is stale
+        values += write(cluster.servers, "t", 10)
+        eventually(lambda: "t-0 cannot be uploaded: broker" in cluster.tool("tier", "status")[1], 30, 0.5)
+        assert offset(stale, "t", EARLIEST_LOCAL) == 10
+        move(stale)
+        await_local_start(leader_of(cluster), "t", 20)
+        assert read(cluster.servers, "t") == values
+        assert_becomes(lambda: len(list(folder.glob("new/*/brokers/*"))), 3, "the objects of the brokers")
+
+
 @contextlib.contextmanager
 def services_of(cluster, folder, generation):
     """(registry, Connect, SQL), each in a process of its own."""
