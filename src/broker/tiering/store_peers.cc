@@ -7,6 +7,9 @@
 namespace millrace::broker {
 namespace {
 
+// The object is gone if the store was set back to an older copy, and only the other brokers would notice that.
+constexpr int64_t kStepsUntilRewrite = 60;
+
 std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
   std::vector<BrokerId> live;
   image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
@@ -19,13 +22,18 @@ std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
 
 void StorePeers::step(const meta::Image& image) {
   const meta::Broker* self = image.broker(self_);
-  if (is_busy_ || self == nullptr || (!is_needed_ && has_seen(image, self_))) return;
+  if (is_busy_ || self == nullptr) return;
+  const bool must_write = !has_seen(image, self_) || ++steps_since_write_ >= kStepsUntilRewrite;
+  if (!must_write && !is_needed_) return;
   is_busy_ = true;
   folder_ = tier::brokers_folder(image.cluster_id());
   own_key_ = tier::broker_key(image.cluster_id(), self_, self->epoch, self->incarnation);
-  if (seen_.contains(own_key_)) return list("");
+  if (!must_write) return list("");
   store_.put(own_key_, Payload(to_bytes("This broker of a Millrace cluster uses this store.\n")), loop_,
-             [this](const Status& written) { written ? list("") : finish(written); });
+             [this](const Status& written) {
+               if (written) steps_since_write_ = 0;
+               written && (is_needed_ || !seen_.contains(own_key_)) ? list("") : finish(written);
+             });
 }
 
 void StorePeers::list(const std::string& after) {
@@ -57,28 +65,31 @@ bool StorePeers::has_seen(const meta::Image& image, BrokerId id) const {
 
 Status StorePeers::check(const meta::Image& image, const std::vector<BrokerId>& brokers) {
   for (const BrokerId id : brokers) {
-    if (has_seen(image, id)) continue;
-    is_needed_ = true;
-    TRY(status_);
-    if (!has_seen(image, self_))
-      return Error(ErrorCode::timed_out,
-                   fmt::format("broker {} still waits for the first answer of the object store", self_.v));
-    return Error(
-        ErrorCode::invalid_config,
-        fmt::format("broker {} has not written to the object store of broker {} since its start. Check that "
-                    "remote.log.storage.url names the same bucket or shared folder on all brokers, "
-                    "and that they can reach it",
-                    id.v, self_.v));
+    if (!has_seen(image, id)) return look_again(image, id);
   }
-  return {};
+  // Fenced brokers count here: when they return, they delete the records that this one has uploaded.
+  std::optional<BrokerId> unseen;
+  bool has_seen_another = false;
+  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef&) {
+    if (id == self_ || has_seen_another) return;
+    has_seen_another = has_seen(image, id);
+    unseen = id;
+  });
+  return has_seen_another || !unseen ? Status() : look_again(image, *unseen);
 }
 
-Status StorePeers::check_replicas(const meta::Image& image, const std::vector<BrokerId>& replicas) {
-  TRY(check(image, replicas));
-  if (replicas.size() > 1) return {};
-  const std::vector<BrokerId> live = unfenced_brokers(image);
-  const auto shares_store = [&](BrokerId id) { return id != self_ && has_seen(image, id); };
-  return std::ranges::any_of(live, shares_store) ? Status() : check(image, live);
+Status StorePeers::look_again(const meta::Image& image, BrokerId unseen) {
+  is_needed_ = true;
+  TRY(status_);
+  if (!has_seen(image, self_))
+    return Error(ErrorCode::timed_out,
+                 fmt::format("broker {} still waits for the first answer of the object store", self_.v));
+  return Error(
+      ErrorCode::invalid_config,
+      fmt::format("broker {} has not written to the object store of broker {} since its start. Check that "
+                  "remote.log.storage.url names the same bucket or shared folder on all brokers, "
+                  "and that they can reach it. If that broker is gone for good, decommission it",
+                  unseen.v, self_.v));
 }
 
 Status StorePeers::check_live(const meta::Image& image) {

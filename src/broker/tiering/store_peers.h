@@ -18,11 +18,11 @@ class StorePeers {
   StorePeers(io::Loop& loop, io::ObjectStore& store, BrokerId self)
       : loop_(loop), store_(store), self_(self) {}
 
-  /// Writes this broker's object and lists the others, if that is still needed. Call it regularly.
+  /// Writes this broker's object now and then, and lists the others if that is needed. Call it regularly.
   void step(const meta::Image& image);
-  /// Fails unless the objects of all these replicas were seen. If this broker is the only one, that of any other live broker is
-  /// needed instead. After a failure, the next step() looks again.
-  Status check_replicas(const meta::Image& image, const std::vector<BrokerId>& replicas);
+  /// Fails unless the objects of all these brokers were seen, and that of at least one other broker if the cluster has any.
+  /// The next step() then looks again.
+  Status check(const meta::Image& image, const std::vector<BrokerId>& brokers);
   /// The same for all brokers that are not fenced.
   Status check_live(const meta::Image& image);
   /// Whether this broker does the work that concerns no single partition: it has the lowest id of those that are not fenced.
@@ -32,7 +32,7 @@ class StorePeers {
 
  private:
   bool has_seen(const meta::Image& image, BrokerId id) const;
-  Status check(const meta::Image& image, const std::vector<BrokerId>& brokers);
+  Status look_again(const meta::Image& image, BrokerId unseen);
   void list(const std::string& after);
   void finish(Status status);
 
@@ -43,6 +43,7 @@ class StorePeers {
   std::string own_key_;
   std::set<std::string> seen_;
   Status status_;
+  int64_t steps_since_write_ = 0;
   bool is_needed_ = true;
   bool is_busy_ = false;
 };

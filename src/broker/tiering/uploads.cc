@@ -276,7 +276,7 @@ Result<tier::LeaderContext> Uploads::context_of(const Led& led, const Progress& 
   const meta::TierKey key = led.key();
   const meta::Partition* assignment = views_.image().partition(key.topic_id, key.partition);
   if (assignment == nullptr) return ErrorCode::unknown_topic_or_partition;
-  TRY(peers_->check_replicas(views_.image(), assignment->isr));
+  TRY(peers_->check(views_.image(), assignment->isr));
   const meta::TierState state = progress.known ? *progress.known : meta::TierState();
   const auto tiering = led.partition->config()->tiering;
   return tier::LeaderContext{

@@ -12,7 +12,7 @@ import time
 import pytest
 from confluent_kafka import KafkaException, Producer
 
-from lib.clusters.cluster_under_test import Cluster, Loopback
+from lib.clusters.cluster_under_test import Cluster, Loopback, Node
 from lib.harness import BINARY, Broker, assert_becomes, batch, eventually, passed_on
 from lib.peers.apache_kafka import JAVA
 from lib.pipelines.connect import STRINGS, Connect
@@ -174,6 +174,39 @@ def test_brokers_with_different_stores_upload_nothing(folder):
         write(cluster.servers, "t", 30, 100_000)
         eventually(lambda: "names the same bucket or shared folder" in cluster.tool("tier", "status")[1], 30, 0.5)
         assert offset(leader_of(cluster), "t", EARLIEST_LOCAL) == 0 and not list(folder.glob("store*/*/t"))
+
+
+def test_a_broker_with_another_store_uploads_nothing_while_it_is_the_only_live_one(folder):
+    cluster = Cluster(folder, Loopback(), 1, [])
+    cluster.nodes[1].roles = "controller"
+    for number in 2, 3:
+        cluster.nodes[number] = Node(cluster, number, "broker")
+        cluster.nodes[number].own = [*in_folder(folder / f"store{number}"), ON_REQUEST]
+    try:
+        cluster.start()
+        assert_becomes(lambda: len(cluster.brokers()), 2, "the brokers")
+        assert cluster.create("t", 1, replicas=2, config=TIERED) is None
+        write(cluster.servers, "t", 10)
+        cluster.nodes[2].terminate()
+        # This asks for an upload, and keeps trying for some seconds.
+        refused = subprocess.run([BINARY, "backup", "now", "-b", cluster.nodes[3].address], capture_output=True, text=True)
+        assert "broker 2 has not written to the object store" in refused.stderr
+        assert not list(folder.glob("store*/*/t"))
+    finally:
+        cluster.stop()
+
+
+def test_the_brokers_show_again_that_they_use_a_store_that_was_set_back(folder):
+    with tiered_cluster(folder, in_folder(folder / "store")):
+
+        def objects():
+            return sorted(folder.glob("store/*/brokers/*[!p]"))  # without *.tmp
+
+        assert_becomes(lambda: len(objects()), 3, "the objects of the brokers")
+        written = objects()
+        for path in written:
+            path.unlink()
+        assert_becomes(objects, written, "the objects of the brokers", 60)
 
 
 @pytest.mark.parametrize("replicas", [1, 3])
