@@ -3,7 +3,7 @@
 # only one broker of three is down. The search for the coordinator goes to the brokers and the seeds in turn, and ends
 # when it meets the stopped broker twice in a row. A consumer then loses its partitions and joins again.
 # Shown on franz-go's own test cluster. Seen: "27 of 600 heartbeats failed to dial; 0 of 600 with all brokers up";
-# the first number varies.
+# the first number varies. With OffsetCommit in the place of Heartbeat, 23 of 600 failed.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
