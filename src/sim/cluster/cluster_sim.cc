@@ -482,7 +482,7 @@ class ClusterRun {
       return false;
     }
     if (!whole && watch_->is_still_unlocated(ill.substr(0, ill.find(' ')))) {
-      world_.count("run ended early: the directory of an only replica is not known");
+      world_.count("run ended early: the directory of an only replica is not known, or lost");
       return false;
     }
     if (!whole) {

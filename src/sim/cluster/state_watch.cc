@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/contains.h"
+#include "broker/cluster/membership.h"
 #include "broker/quorum/metadata_ledger.h"
 #include "broker/request/internal_topics.h"
 #include "broker/storage/partition_host.h"
@@ -109,7 +110,19 @@ bool StateWatch::is_still_unlocated(const std::string& name) const {
   const auto found = unlocated_.find(name);
   if (found == unlocated_.end()) return false;
   const meta::Partition* p = image_->partition(found->second.topic_id, found->second.partition);
-  return p != nullptr && p->leader_epoch == found->second.epoch && p->isr.empty() && p->elr.empty();
+  return p != nullptr && p->leader_epoch == found->second.epoch && p->isr.empty() &&
+         p->elr == found->second.elr;
+}
+
+// The others can leave the ISR first if no controller lasts long enough to notice that the node is gone.
+bool StateWatch::is_left_to_lost_disk(const meta::Image& was, const meta::Partition& before,
+                                      const meta::Partition& now) const {
+  if (before.isr.size() != 1 || !before.elr.empty() || !now.isr.empty() || now.elr != before.isr)
+    return false;
+  const BrokerId last = before.isr.front();
+  SimNode& node = *nodes_[static_cast<size_t>(last.v) - 1];
+  return world_.losses.emptied.contains(last.v) &&
+         (!node.runs() || !node.broker().membership().is_registered(was));
 }
 
 void StateWatch::look_at_image() {
@@ -126,9 +139,9 @@ void StateWatch::look_at_image() {
         if (p.partition_epoch == b.partition_epoch && p.leader_epoch == b.leader_epoch) continue;
         if (world_.narrate) world_.say(fmt::format("{}-{}: {}", name, i, described(p)));
         note_partition_change(world_, was, *newest, b, p, world_.knobs.min_insync);
-        if (is_unlocated(was, *newest, b, p))
+        if (is_unlocated(was, *newest, b, p) || is_left_to_lost_disk(was, b, p))
           unlocated_[fmt::format("{}-{}", name, i)] = {topic->id, PartitionId(static_cast<int32_t>(i)),
-                                                       p.leader_epoch};
+                                                       p.leader_epoch, p.elr};
         for (const BrokerId id : b.replicas) {
           if (!contains(p.replicas, id) && following_.contains({id.v, name, static_cast<int32_t>(i)}))
             world_.meet(rare("removed-as-follower"));

@@ -34,7 +34,8 @@ class StateWatch {
 
   void look();
   /// Whether the only replica that could lead the partition TOPIC-N registered without one of its data directories before the
-  /// controller knew which of them has it, and the partition has not changed since. It waits for an unclean election.
+  /// controller knew which of them has it, or had lost its disk before it became the only one; and whether the partition has not
+  /// changed since. It waits for an unclean election.
   bool is_still_unlocated(const std::string& name) const;
 
  private:
@@ -48,6 +49,8 @@ class StateWatch {
   };
   using Place = std::tuple<int32_t, std::string, int32_t>;  // node, topic, partition
 
+  bool is_left_to_lost_disk(const meta::Image& was, const meta::Partition& before,
+                            const meta::Partition& now) const;
   void look_at_image();
   void look_at_quorum(SimNode& node);
   void look_at_partitions(SimNode& node);
@@ -72,6 +75,7 @@ class StateWatch {
     Uuid topic_id;
     PartitionId partition;
     LeaderEpoch epoch;
+    std::vector<BrokerId> elr;
   };
   std::map<std::string, Unlocated> unlocated_;  // by TOPIC-N
 };
