@@ -499,7 +499,7 @@ def first_produce(node, topic, deadline_s=120):
             with harness.Connection(node.port, timeout=5) as c:
                 if c.produce(topic, data)[0] == 0:
                     return time.monotonic() - began
-        except (OSError, EOFError, struct.error):
+        except OSError, EOFError, struct.error:
             pass
         time.sleep(0.002)
     raise RuntimeError(f"no record was taken within {deadline_s} s")

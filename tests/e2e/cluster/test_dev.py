@@ -36,7 +36,7 @@ class View:
                 continue
             try:
                 return Asked(port).metadata([TOPIC])["topics"][TOPIC][1]
-            except (OSError, EOFError):
+            except OSError, EOFError:
                 continue
         return []
 

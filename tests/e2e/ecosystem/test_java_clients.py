@@ -172,7 +172,7 @@ def nullable_outcomes(port, versions):
                 try:
                     with Connection(port, 60) as c:
                         found = sorted(errors(ask(c, api, version, **with_value(fields, path, value))))
-                except (EOFError, ConnectionError):
+                except EOFError, ConnectionError:
                     found = "closed"
                 out[f"{api} with {what} {'.'.join(f.name for f in path)}"] = str(found)
     return out
@@ -183,7 +183,7 @@ def java_outcomes(classes, folder, port, sasl_port, dirs):
         try:
             with Connection(port, 60) as c:
                 return c.find_coordinator("streams") == 0
-        except (OSError, EOFError):
+        except OSError, EOFError:
             return False
 
     assert poll_until(serves, 120, 0.1), f"the broker in {folder.name} does not serve"

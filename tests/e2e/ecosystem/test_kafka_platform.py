@@ -75,7 +75,7 @@ class Worker(Program):
             connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
             response = connection.getresponse()
             return response.status, json.loads(response.read() or b"null")
-        except (OSError, http.client.HTTPException, ValueError):  # while it starts, pages instead of JSON
+        except OSError, http.client.HTTPException, ValueError:  # while it starts, pages instead of JSON
             return 0, None
 
     def ready(self):

@@ -6,8 +6,6 @@ import itertools
 import json
 import runpy
 import socket
-import sys
-import warnings
 
 import h2.connection
 import h2.events
@@ -27,15 +25,12 @@ others are on PyPI. Confluent's Java client is not on Maven Central and is **not
 the scripts in `findings/` show them without Millrace:
 
 - jetblack-ksql-dbapi is tested through its `AsyncKsqlDbClient`. Its `connect()` fails, because the package lacks a file.
-- ksql-python-ng fails with current versions of httpx. Install `httpx==0.27.2`.
+- ksql-python-ng fails with current versions of httpx. Install `httpx==0.27.2`. It also imports `telnetlib`, which Python 3.13
+  removed. Install `standard-telnetlib`.
 - `insertInto()` of ksqldb-client sends a wrong length for text that is not ASCII; such a row is not written.
 - Push queries of ksqldb-client take each piece of a response for one row. Millrace starts a frame for each row, but a row above
   16 KiB needs several frames, and flow control can cut a row of a long backlog.
 """
-
-
-def adapter_can_run(name):
-    return {"jetblack-ksql-dbapi": sys.version_info >= (3, 12), "ksql-python-ng": sys.version_info < (3, 13)}.get(name, True)
 
 
 def insert(client, stream):
@@ -117,9 +112,6 @@ def test_every_client(folder, node):
     table = [["client", "version", *(part.__name__.replace("_", " ") for part in parts)], ["---"] * (len(parts) + 2)]
     with SqlServer(folder, f"127.0.0.1:{node.port}").start() as server:
         for number, adapter in enumerate(runpy.run_path(str(ROOT / "tests/zoo/sql/adapters.py"))["CLIENTS"]):
-            if not adapter_can_run(adapter.name):
-                warnings.warn(f"NOT TESTED: {adapter.name}; it needs Python 3.12 in build/venv", stacklevel=1)
-                continue
             client = adapter(server.sql, BUILD / "sql")
             table.append([client.name, client.version()])
             for part in parts:

@@ -165,7 +165,7 @@ class Broker:
         try:
             with self.connect(2) as c:
                 return c.request(API_VERSIONS, 0).i16() == 0
-        except (OSError, EOFError):
+        except OSError, EOFError:
             return False
 
     def run_to_end(self, seconds=10, **how):

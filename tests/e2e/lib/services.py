@@ -65,7 +65,7 @@ class Http:
     def serves(self, role):
         try:
             return self.get(READY_PATH[role], timeout=5)[0] in (200, 401)
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return False
 
 

@@ -249,8 +249,13 @@ def install_wheels(name):
     """Large Python packages that only a slow group needs. Its tests add BUILD / name to their path."""
     install_python()
     source, target = SOURCES / f"servers/{name}.txt", BUILD / name
-    pip = [ROOT / "build/venv/bin/python", "-m", "pip", "install", "-q", "--no-deps", "--no-compile", "--upgrade"]
-    once(target.name, [source], target, lambda: run([*pip, "--target", target, "-r", source]))
+    pip = [ROOT / "build/venv/bin/python", "-m", "pip", "install", "-q", "--no-deps", "--no-compile"]
+
+    def body():
+        shutil.rmtree(target, ignore_errors=True)  # pip would leave the files of other versions
+        run([*pip, "--target", target, "-r", source])
+
+    once(target.name, [source, ROOT / ".python-version"], target, body)
 
 
 def java_home(least):

@@ -268,7 +268,7 @@ def test_connections(c, broker):
         held.append(Connection(broker.port, 2))
         try:
             return held[-1].request(API_VERSIONS, 0).i16() != 0
-        except (OSError, EOFError):
+        except OSError, EOFError:
             return True
 
     assert any(refused() for _ in range(66)), "and counts at once"

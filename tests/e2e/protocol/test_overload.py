@@ -259,7 +259,8 @@ def test_flood(folder, long):
 
             c.create_topic("t")
             before, made = calm(seconds / 6), multiprocessing.RawValue("q")
-            attacker = multiprocessing.Process(target=attack, args=(broker.port, seconds, slow, made), daemon=True)
+            forking = multiprocessing.get_context("fork")  # a new interpreter could not import this module
+            attacker = forking.Process(target=attack, args=(broker.port, seconds, slow, made), daemon=True)
             attacker.start()
             during = p99_ms(attacker.is_alive)
             ended = time.monotonic()

@@ -45,7 +45,7 @@ class Load:
         try:
             status, answer = registry.call(*request)
             return answer if status < 500 else None
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return None
 
     def work(self, home):

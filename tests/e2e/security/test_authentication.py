@@ -56,7 +56,7 @@ def attempt(broker, *login, **how):
             return 0
     except LoginFailed as e:
         return e.code
-    except (EOFError, OSError):
+    except EOFError, OSError:
         return "closed"
 
 

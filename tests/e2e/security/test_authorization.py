@@ -131,7 +131,7 @@ def join(c, group, member="m", **subscription):
 def closes(request):
     try:
         request()
-    except (EOFError, ConnectionError):
+    except EOFError, ConnectionError:
         return True
     return False
 

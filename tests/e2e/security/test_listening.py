@@ -40,7 +40,7 @@ def answers(host, port):
     try:
         with Connection(port, 2, host) as c:
             return c.request(API_VERSIONS, 0).i16() == 0
-    except (OSError, EOFError):
+    except OSError, EOFError:
         return False
 
 

@@ -69,7 +69,7 @@ class Listeners(Broker):
             with self.at(listener, tls) as c:
                 c.request(API_VERSIONS, 0)
                 return what(c.socket)
-        except (OSError, EOFError):
+        except OSError, EOFError:
             return None
 
     def as_file(self, *more):

@@ -70,7 +70,7 @@ def share_of_good(count, attempt):
     for i in range(count):
         try:
             good += bool(attempt(i))
-        except (OSError, EOFError, RuntimeError):
+        except OSError, EOFError, RuntimeError:
             pass
     return good / count
 

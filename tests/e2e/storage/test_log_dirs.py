@@ -68,7 +68,7 @@ class Writer(threading.Thread):
                 value = b"%d" % number
                 try:
                     error = c.produce(self.topic, batch([value]))[0]
-                except (OSError, EOFError):
+                except OSError, EOFError:
                     return  # killed
                 (self.errors.append(error) if error else self.acknowledged.append(value))
                 number += 1

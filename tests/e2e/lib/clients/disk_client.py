@@ -37,7 +37,7 @@ class Acked:
         body = text(None) + i16(-1) + i32(10000) + array([text(topic) + array([i32(partition) + blob(data)])])
         try:
             r = self.connect().request(PRODUCE, 8, body)
-        except (OSError, EOFError):
+        except OSError, EOFError:
             self.connection = None
             return None, "the connection was lost", -1
 

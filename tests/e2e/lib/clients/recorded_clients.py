@@ -225,7 +225,7 @@ class Lonely:
                 frame = i16(0) + i16(7) + i32(1) + text("lonely") + body
                 c.sendall(i32(len(frame)) + frame)
                 answer = exactly(c, struct.unpack(">i", exactly(c, 4))[0])
-        except (OSError, EOFError):
+        except OSError, EOFError:
             self.history.add(result="info", items=[[item, None, value]], **operation)
             return None
         at = 4 + 4 + 2 + len(self.topic) + 4 + 4

@@ -47,7 +47,7 @@ class Application:
         try:
             self.process.stdin.close()
             self.process.wait(seconds)
-        except (subprocess.TimeoutExpired, BrokenPipeError):
+        except subprocess.TimeoutExpired, BrokenPipeError:
             self.process.kill()
             self.process.wait()
         self.listener.join(5)

@@ -35,7 +35,7 @@ class Traffic:
                     producer.init_transactions(TIMEOUT_SECONDS)
                 while not self.ending.wait(0.05) and step(producer, client):
                     self.progress[step] += 1
-            except (KafkaException, SystemError):  # a fatal error during flush() arrives as the latter
+            except KafkaException, SystemError:  # a fatal error during flush() arrives as the latter
                 self.ending.wait(0.2)
 
     def invoke(self, **fields):

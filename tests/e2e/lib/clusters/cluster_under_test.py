@@ -131,7 +131,7 @@ def namespaces_work():
             os.geteuid() == 0
             and subprocess.run(["unshare", "-n", "-m", "sh", "-c", probe], capture_output=True, timeout=20).returncode == 0
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return False
 
 
@@ -229,7 +229,7 @@ class Questions:
         """What `probe` gives, None if the node does not answer."""
         try:
             return probe()
-        except (OSError, EOFError):
+        except OSError, EOFError:
             return None
 
 

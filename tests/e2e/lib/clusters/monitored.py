@@ -79,7 +79,7 @@ class Prometheus:
         """The series whose value is a number; none while Prometheus starts."""
         try:
             return [s["metric"] for s in self.get("query", query=expression)["result"] if s["value"][1] != "NaN"]
-        except (ConnectionError, json.JSONDecodeError):
+        except ConnectionError, json.JSONDecodeError:
             return []
 
     def without_data(self, queries):

@@ -102,7 +102,7 @@ class Site(Cluster):
                     with leader.connect(10) as c:
                         if result := action(c):
                             return result
-                except (AttributeError, OSError, EOFError, RuntimeError):
+                except AttributeError, OSError, EOFError, RuntimeError:
                     pass
             return None
 
