@@ -80,7 +80,7 @@ function(millrace_precompile_headers directory)
       continue()
     endif()
     set(relevant "-O0|-U_FORTIFY_SOURCE|-fno-exceptions")
-    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
       string(APPEND relevant "|.*:-O1>")  # it changes -munroll-only-small-loops
     endif()
     list(FILTER options INCLUDE REGEX "^(${relevant})$")

@@ -1,5 +1,21 @@
 # Language level, warnings, hardening, sanitizers, linker and compiler cache.
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Millrace needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+    "Put a newer one on the PATH or name it in CXX, and delete ${PROJECT_BINARY_DIR}. See docs/start/install.md.")
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # By itself clang takes the standard library of the distribution's GCC, which may be too old.
+  if(NOT MILLRACE_GCC_DIRECTORY)
+    execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+    cmake_path(GET libgcc PARENT_PATH MILLRACE_GCC_DIRECTORY)
+  endif()
+  set(gcc_option --gcc-install-dir=${MILLRACE_GCC_DIRECTORY})
+  add_compile_options(${gcc_option})
+  add_link_options(${gcc_option})
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are no C++ modules, and the scan would switch unity builds off
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -99,8 +115,4 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 sees phantoms through std::variant at -O2; clang's analysis and the sanitizers watch the real thing.
   target_compile_options(millrace_warnings INTERFACE -Wno-maybe-uninitialized)
-endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # libstdc++ 12's stable_sort uses its own deprecated get_temporary_buffer, and clang blames whoever calls it.
-  target_compile_options(millrace_warnings INTERFACE -Wno-deprecated-declarations)
 endif()

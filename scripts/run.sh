@@ -6,7 +6,8 @@
 #   e.g. scripts/run.sh --demo                                     (with a running pipeline: examples/ratings-in-sqlite)
 #        scripts/run.sh --set log.level=debug
 #        scripts/run.sh --set process.roles=broker,controller      (only the broker)
-# Packages are installed on Debian 12 and 13 and on Ubuntu 24.04. Elsewhere it names the missing ones; docker/Dockerfile builds anywhere.
+# It needs GCC 16 and CMake 4.4. Libraries are installed on Debian 12 and 13 and on Ubuntu 24.04. Elsewhere it names the missing
+# ones; docker/Dockerfile builds anywhere.
 # Data:  $MILLRACE_DATA, or ${XDG_DATA_HOME:-~/.local/share}/millrace. Stop it with Ctrl-C.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -22,7 +23,7 @@ esac
 # Exit code 3: another system. It may have the libraries under other names, so CMake decides.
 scripts/dev/install_packages build || [ $? -eq 3 ]
 if ! { [ -f build/release/build.ninja ] || cmake --preset release; } || ! cmake --build build/release --target millrace; then
-  echo "The build failed. It is tested on Debian 12 and 13, with the packages of scripts/dev/packages/build.txt." >&2
+  echo "The build failed. It needs GCC 16, CMake 4.4 and the packages of scripts/dev/packages/build.txt: see docs/start/install.md." >&2
   echo "On any system you can build an image instead: docker build -f docker/Dockerfile -t millrace ." >&2
   exit 1
 fi

@@ -367,9 +367,9 @@ std::string Broker::missing_for_readiness() const {
   views_->image().topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
     for (int32_t i = 0; const meta::Partition& p : topic->partitions) {
       const int32_t number = i++;
-      const bool is_assigned =
-          contains(p.replicas, config_.node_id) && !contains(p.adding_replicas, config_.node_id);
-      if (!is_assigned || p.leader == kNoBroker || contains(p.isr, config_.node_id)) continue;
+      const bool is_assigned = std::ranges::contains(p.replicas, config_.node_id) &&
+                               !std::ranges::contains(p.adding_replicas, config_.node_id);
+      if (!is_assigned || p.leader == kNoBroker || std::ranges::contains(p.isr, config_.node_id)) continue;
       if (count++ == 0) first = fmt::format("{}-{}", name, number);
     }
   });
@@ -437,7 +437,7 @@ std::string Broker::offline_partitions() const {
   view.image->topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
     for (int32_t i = 0; const meta::Partition& state : topic->partitions) {
       const int32_t number = i++;
-      if (!contains(state.replicas, config_.node_id)) continue;
+      if (!std::ranges::contains(state.replicas, config_.node_id)) continue;
       const PartitionRef* hosted = view.partition(topic->id, number);
       const bool is_usable = hosted != nullptr && !(*hosted)->damaged();
       if (is_usable && state.leader != kNoBroker) continue;

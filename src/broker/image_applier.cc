@@ -4,7 +4,6 @@
 #include <atomic>
 #include <utility>
 
-#include "base/contains.h"
 #include "broker/cluster/membership.h"
 #include "broker/cluster/replication.h"
 #include "broker/groups/coordinators.h"
@@ -178,7 +177,9 @@ std::vector<size_t> ImageApplier::partitions_to_plan(const Change& change, const
   const meta::Topic* before = views_.image().topic(topic.id);
   const bool all = before == nullptr || before->partitions.size() != topic.partitions.size() ||
                    change.replanned.contains(topic.id) || !membership_.is_registered(*change.image);
-  const auto is_here = [this](const meta::Partition& p) { return contains(p.replicas, config_.node_id); };
+  const auto is_here = [this](const meta::Partition& p) {
+    return std::ranges::contains(p.replicas, config_.node_id);
+  };
   const bool is_tiered = views_.newest().tiered.contains(topic.id);
   std::vector<size_t> numbers;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -218,7 +219,7 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     const meta::Partition& state = topic->partitions[i];
     const meta::TierRef tier = change.image->tier(id, PartitionId(static_cast<int32_t>(i)));
     const std::shared_ptr<const partition::PartitionConfig> config = configs.of(state, tier);
-    if (!contains(state.replicas, config_.node_id)) {
+    if (!std::ranges::contains(state.replicas, config_.node_id)) {
       if (!row[i]) continue;
       // The replica was moved to another broker.
       row[i]->stop(ErrorCode::not_leader_or_follower);
@@ -307,7 +308,8 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
 
 bool ImageApplier::is_expendable(const meta::Partition& state) const {
   return state.leader != kNoBroker && state.leader != config_.node_id &&
-         !contains(state.isr, config_.node_id) && !contains(state.elr, config_.node_id);
+         !std::ranges::contains(state.isr, config_.node_id) &&
+         !std::ranges::contains(state.elr, config_.node_id);
 }
 
 // For a replica that was found damaged while it served. If others are in sync, the controller removes it from
@@ -354,7 +356,8 @@ partition::Partition::Leadership ImageApplier::leadership_of(const meta::Image& 
   for (const BrokerId id : state.replicas) {
     const meta::Broker* b = image.broker(id);
     l.brokers.push_back({id, b == nullptr ? replica::kNoBrokerEpoch : b->epoch,
-                         b != nullptr && !b->fenced && !b->in_controlled_shutdown, contains(state.elr, id)});
+                         b != nullptr && !b->fenced && !b->in_controlled_shutdown,
+                         std::ranges::contains(state.elr, id)});
   }
   return l;
 }
@@ -362,7 +365,7 @@ partition::Partition::Leadership ImageApplier::leadership_of(const meta::Image& 
 // A follower begins here; leading may block and is begun in open_and_lead().
 void ImageApplier::settle_role(const PartitionRef& partition, const meta::Partition& state) {
   partition->as_follower().note_unclean_epoch(state.unclean_epoch);
-  partition->as_follower().note_in_sync(contains(state.isr, config_.node_id));
+  partition->as_follower().note_in_sync(std::ranges::contains(state.isr, config_.node_id));
   if (state.leader == config_.node_id) {
     if (state.replicas.size() > 1) {
       replication_.lead(partition);

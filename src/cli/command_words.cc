@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "base/assert.h"
-#include "base/contains.h"
 #include "base/strings/similar_names.h"
 #include "base/strings/text.h"
 
@@ -85,23 +84,24 @@ const CommandTree* subcommand_meant(const CommandTree& parent, std::string_view 
   if (const CommandTree* exact = subcommand_named(parent, word)) return exact;
   for (const Spelling& s : kCommandSpellings) {
     const CommandTree* ours = subcommand_named(parent, s.ours);
-    if (ours != nullptr && contains(split_list(s.typed), word)) return ours;
+    if (ours != nullptr && std::ranges::contains(split_list(s.typed), word)) return ours;
   }
   return word.ends_with('s') ? subcommand_named(parent, word.substr(0, word.size() - 1)) : nullptr;
 }
 
 const ArgumentHelp* argument_named(const CommandTree& command, std::string_view name) {
   for (const ArgumentHelp& a : command.arguments) {
-    if (contains(split_list(a.names), name)) return &a;
+    if (std::ranges::contains(split_list(a.names), name)) return &a;
   }
   return nullptr;
 }
 
 /// Our spelling of the option `name`; empty if the command has no such option.
 std::string_view option_meant(const CommandTree& command, std::string_view name) {
-  if (contains(command.options, name)) return name;
+  if (std::ranges::contains(command.options, name)) return name;
   for (const Spelling& s : kOptionSpellings) {
-    if (contains(split_list(s.typed), name) && argument_named(command, s.ours.substr(0, s.ours.find('='))))
+    if (std::ranges::contains(split_list(s.typed), name) &&
+        argument_named(command, s.ours.substr(0, s.ours.find('='))))
       return s.ours;
   }
   // The commands of `topic` call their topics "name" or "names".
@@ -131,7 +131,7 @@ bool is_option_below(const CommandTree& command, std::string_view word) {
 
 void add_options_below(const CommandTree& command, std::vector<std::string>& out) {
   for (const std::string& option : command.options) {
-    if (!contains(out, option)) out.push_back(option);
+    if (!std::ranges::contains(out, option)) out.push_back(option);
   }
   for (const CommandTree& c : command.commands) add_options_below(c, out);
 }
@@ -163,8 +163,8 @@ void append_argument(const CommandTree& command, const TypedArgument& typed, std
     if (!ours.starts_with('-')) return out.push_back(typed.value.value_or(typed.word));
     name = ours;
     // For kcat and rpk, -o is the offset.
-    if (name == "-o" && contains(command.options, "--from") && typed.value && *typed.value != "json" &&
-        *typed.value != "text")
+    if (name == "-o" && std::ranges::contains(command.options, "--from") && typed.value &&
+        *typed.value != "json" && *typed.value != "text")
       name = "--from";
   }
   out.push_back(typed.attached ? name + "=" + typed.value.value_or("") : name);
@@ -238,10 +238,11 @@ std::string about_unknown_word(const CommandTree& program, const std::vector<std
     const std::string name = word.substr(0, word.find('='));  // the value may be a password
     std::vector<std::string> options;
     add_options_below(*command, options);
-    if (contains(options, name)) return fmt::format("{} needs a command of \"{}\"", name, prefix);
+    if (std::ranges::contains(options, name))
+      return fmt::format("{} needs a command of \"{}\"", name, prefix);
     std::string advice = did_you_mean(similar_names(name, options));
     for (const Spelling& s : kOptionAdvice) {
-      if (contains(split_list(s.typed), name)) advice = fmt::format("; {}", s.ours);
+      if (std::ranges::contains(split_list(s.typed), name)) advice = fmt::format("; {}", s.ours);
     }
     return fmt::format("\"{}\" has no option {}{}", prefix, name, advice);
   }

@@ -57,8 +57,8 @@ std::optional<int64_t> take_quantity(std::string_view& text, std::span<const Nam
 }
 
 bool holds_bytes(std::string_view key) {
-  return key.find("bytes") != std::string_view::npos || key.ends_with("byte_rate") ||
-         key.ends_with("throttled.rate") || key.ends_with("buffer.size") || key.ends_with("receive.size");
+  return key.contains("bytes") || key.ends_with("byte_rate") || key.ends_with("throttled.rate") ||
+         key.ends_with("buffer.size") || key.ends_with("receive.size");
 }
 
 /// The milliseconds that a 1 stands for; 0 if the key holds no duration.

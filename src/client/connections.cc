@@ -4,7 +4,6 @@
 #include <set>
 #include <tuple>
 
-#include "base/contains.h"
 #include "link/client_session.h"
 #include "wire/messages/describe_cluster.h"
 #include "wire/messages/metadata.h"
@@ -218,7 +217,7 @@ void Connections::note_retriable_error() {
 std::vector<Connections::Peer*> Connections::candidates(bool controller) {
   std::vector<Peer*> all;
   const auto add = [&all](Peer& peer) {
-    if (!contains(all, &peer)) all.push_back(&peer);
+    if (!std::ranges::contains(all, &peer)) all.push_back(&peer);
   };
   for (const auto& [id, broker] : view_.brokers()) {
     Peer& peer = peer_at(broker.endpoint);
@@ -247,7 +246,8 @@ void Connections::choose(bool controller, int64_t deadline_ms, Done<Peer*> done)
 void Connections::advance(const std::shared_ptr<Search>& search) {
   if (search->timer != 0) loop_.cancel(std::exchange(search->timer, 0));
   const std::vector<Peer*> all = candidates(search->controller);
-  const auto next = std::ranges::find_if(all, [&](const Peer* p) { return !contains(search->tried, p); });
+  const auto next =
+      std::ranges::find_if(all, [&](const Peer* p) { return !std::ranges::contains(search->tried, p); });
   const int64_t now = now_ms();
   // The first connection is awaited in any case: its error says more than a timeout.
   const bool late = ever_reached_ && now >= search->deadline_ms && !search->tried.empty();
@@ -280,7 +280,8 @@ void Connections::on_probed(const std::shared_ptr<Search>& search, Peer& peer, c
   if (peer.healthy) {
     // The first probe has only now shown which broker is the controller.
     const Peer* best = candidates(search->controller).front();
-    if (!search->controller || best->id != view_.controller_id() || contains(search->tried, best))
+    if (!search->controller || best->id != view_.controller_id() ||
+        std::ranges::contains(search->tried, best))
       return end_search(*search, &peer);
     search->fallback = &peer;
   } else if (!outcome.ok()) {
@@ -325,7 +326,7 @@ void Connections::look_at_overdue() {
   for (const auto& [number, watched] : watched_) {
     if (watched.due_ms > now) continue;
     Peer* const peer = &peer_at(watched.request.link->endpoint());
-    if (!contains(overdue, peer)) overdue.push_back(peer);
+    if (!std::ranges::contains(overdue, peer)) overdue.push_back(peer);
   }
   const bool trouble = std::ranges::any_of(overdue, [this](const Peer* p) { return is_failing(*p); });
   const std::weak_ptr life = life_;

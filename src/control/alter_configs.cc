@@ -116,7 +116,7 @@ Outcome check_key(const ConfigResource& resource, const std::string& key, size_t
                                      "in the metadata log; change the broker's configuration file",
                                      key));
   }
-  if (resource.name.empty() && key.starts_with("listener.name.") && key.find(".ssl.") != std::string::npos)
+  if (resource.name.empty() && key.starts_with("listener.name.") && key.contains(".ssl."))
     return refuse_config(ErrorCode::invalid_request,
                          fmt::format("{} cannot be set for all brokers at once", key));
   if (only_files_name(*option)) {

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "control/broker_epoch.h"
 #include "control/controller.h"
 #include "control/draft.h"
@@ -18,7 +17,7 @@ namespace {
 // Whether `broker` still has the data directory of its replica.
 bool has_directory(const meta::Partition& p, BrokerId broker, const meta::Broker* before,
                    const std::vector<Uuid>& now) {
-  const auto among_now = [&now](const Uuid& d) { return contains(now, d); };
+  const auto among_now = [&now](const Uuid& d) { return std::ranges::contains(now, d); };
   if (const Uuid known = p.directory_of(broker); !known.is_zero()) return among_now(known);
   // The directory is not known: it is one of those that the broker had before.
   if (before == nullptr || before->log_dirs.empty()) return before != nullptr && now.empty();
@@ -37,7 +36,8 @@ bool is_last_copy(const meta::Partition& p, BrokerId broker) {
 // The broker's log takes part in the comparison, as that of a replica which is being moved away.
 void add_candidate(Draft& draft, const PartitionKey& key, BrokerId broker) {
   const meta::Partition* before = draft.image().partition(key.topic, key.partition);
-  if (before == nullptr || before->leader != kNoBroker || contains(before->replicas, broker)) return;
+  if (before == nullptr || before->leader != kNoBroker || std::ranges::contains(before->replicas, broker))
+    return;
   meta::Partition p = *before;
   p.replicas.push_back(broker);
   p.removing_replicas.push_back(broker);
@@ -217,7 +217,7 @@ Decision<AssignDirectoriesReply> Controller::handle(const AssignDirectories& req
   Draft draft(image_);
   size_t seen = 0;
   for (const auto& [directory, partitions] : request.directories) {
-    const bool known = contains(dirs, directory);
+    const bool known = std::ranges::contains(dirs, directory);
     for (const PartitionKey& key : partitions) {
       const auto decide = [&]() -> Outcome {
         if (++seen > limits_.partitions_per_request)

@@ -2,7 +2,8 @@
 // ACL that allows is never in force without the denying ACL of the same request.
 #include <fmt/format.h>
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "control/controller.h"
 #include "control/draft.h"
 
@@ -75,7 +76,7 @@ class AclSelection {
 
 Outcome check_credential_change(const meta::Image& image, const std::string& user,
                                 const CredentialChange& change) {
-  if (!contains(std::span(security::kScramMechanisms), change.mechanism))
+  if (!std::ranges::contains(std::span(security::kScramMechanisms), change.mechanism))
     return {ErrorCode::unsupported_sasl_mechanism, "The mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512."};
   if (change.remove) {
     if (image.scram_credential(user, change.mechanism) != nullptr) return {};

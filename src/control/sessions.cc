@@ -6,7 +6,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "control/broker_epoch.h"
 #include "control/controller.h"
 #include "control/draft.h"
@@ -67,7 +66,7 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
   const int64_t timeout = view(image_).broker_number("broker.session.timeout.ms");
   std::erase_if(sessions_, [&](const auto& s) {
     return (s.second.awaits_fencing || now.mono_ms - s.second.heard_mono_ms >= timeout) &&
-           !contains(lost, s.first);
+           !std::ranges::contains(lost, s.first);
   });
   for (const auto& [id, s] : sessions_) {
     out.next_mono_ms = std::min(out.next_mono_ms, s.awaits_fencing ? now.mono_ms : s.heard_mono_ms + timeout);
@@ -82,10 +81,10 @@ void Controller::leave(Draft& draft, TopicRules& rules, BrokerId broker,
                        std::span<const BrokerId> others) const {
   index_.replicas_on(broker).for_each([&](const PartitionKey& key) {
     const meta::Partition& p = *draft.image().partition(key.topic, key.partition);
-    if (p.leader != broker && !contains(p.isr, broker)) return;
+    if (p.leader != broker && !std::ranges::contains(p.isr, broker)) return;
     PartitionChange change(draft.image(), key.topic, key.partition, rules.of(*image_.topic(key.topic)));
     for (const BrokerId b : p.replicas) {
-      if (b == broker || contains(others, b)) change.without(b);
+      if (b == broker || std::ranges::contains(others, b)) change.without(b);
     }
     if (auto record = change.build()) draft.add(std::move(*record));
   });
@@ -106,7 +105,7 @@ void Controller::unfence(Draft& draft, TopicRules& rules, BrokerId broker) const
   draft.add(std::move(unfenced));
   index_.leaderless().for_each([&](const PartitionKey& key) {
     const meta::Partition& p = *draft.image().partition(key.topic, key.partition);
-    if (!contains(p.replicas, broker)) return;
+    if (!std::ranges::contains(p.replicas, broker)) return;
     PartitionChange change(draft.image(), key.topic, key.partition, rules.of(*image_.topic(key.topic)));
     if (auto record = change.build()) draft.add(std::move(*record));
   });
@@ -118,12 +117,12 @@ void Controller::lose_directories(Draft& draft, TopicRules& rules, BrokerId brok
                                   const std::vector<Uuid>& gone) const {
   meta::BrokerChangeRecord less = change_of(*draft.image().broker(broker));
   std::vector<Uuid> left = draft.image().broker(broker)->log_dirs;
-  std::erase_if(left, [&](const Uuid& d) { return contains(gone, d); });
+  std::erase_if(left, [&](const Uuid& d) { return std::ranges::contains(gone, d); });
   less.log_dirs = std::move(left);
   draft.add(std::move(less));
   index_.replicas_on(broker).for_each([&](const PartitionKey& key) {
     const meta::Partition& p = *draft.image().partition(key.topic, key.partition);
-    if (!contains(gone, p.directory_of(broker))) return;
+    if (!std::ranges::contains(gone, p.directory_of(broker))) return;
     PartitionChange change(draft.image(), key.topic, key.partition, rules.of(*image_.topic(key.topic)));
     if (auto record = change.without(broker).build()) draft.add(std::move(*record));
   });
@@ -147,24 +146,24 @@ void Controller::give_up_damaged(Draft& draft, TopicRules& rules, BrokerId broke
   for (const DamagedReplica& replica : damaged) {
     const PartitionKey& key = replica.partition;
     const meta::Partition* p = draft.image().partition(key.topic, key.partition);
-    if (p == nullptr || !contains(p->replicas, broker)) continue;
+    if (p == nullptr || !std::ranges::contains(p->replicas, broker)) continue;
     // The report is about an earlier epoch: it was handled already, or the broker repeats it once it has this
     // epoch.
     if (p->leader_epoch != replica.leader_epoch || p->leader == kNoBroker || p->leader_recovering) continue;
     std::vector<BrokerId> in_sync;  // the other replicas that are healthy and in sync
     size_t others = 0;              // the other replicas that are in sync, or should be
     for (const BrokerId b : p->replicas) {
-      const bool synced = contains(p->isr, b);
+      const bool synced = std::ranges::contains(p->isr, b);
       if (b == broker || (synced && !is_healthy(b, key))) continue;
       if (synced) in_sync.push_back(b);
-      if (synced || !contains(p->adding_replicas, b)) ++others;
+      if (synced || !std::ranges::contains(p->adding_replicas, b)) ++others;
     }
     const PartitionRules& rule = rules.of(*draft.image().topic(key.topic));
     const bool enough = in_sync.size() >= std::min(meta::min_insync_replicas(rule.min_insync, *p), others);
     if (in_sync.empty() || (!enough && p->leader != broker)) continue;
     PartitionChange change(draft.image(), key.topic, key.partition, rule);
     if (enough) change.without(broker).mark_lossy(broker);
-    if (!contains(in_sync, p->leader)) change.lead_by_one_of(in_sync);
+    if (!std::ranges::contains(in_sync, p->leader)) change.lead_by_one_of(in_sync);
     auto record = change.bump_leader_epoch().build();
     if (!record) continue;
     draft.add(std::move(*record));
@@ -227,7 +226,7 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
   std::vector<Uuid> gone;
   for (const Uuid& d : broker.log_dirs) {
     const auto& offline = request.offline_log_dirs;
-    if (contains(offline, d)) gone.push_back(d);
+    if (std::ranges::contains(offline, d)) gone.push_back(d);
   }
   if (!gone.empty()) lose_directories(draft, rules, request.broker, gone);
 

@@ -20,7 +20,7 @@ struct Endpoint {
 
 /// "host:port"; an IPv6 address is in brackets.
 inline std::string to_string(const Endpoint& endpoint) {
-  const bool v6 = endpoint.host.find(':') != std::string::npos;
+  const bool v6 = endpoint.host.contains(':');
   return (v6 ? "[" + endpoint.host + "]" : endpoint.host) + ":" + std::to_string(endpoint.port);
 }
 

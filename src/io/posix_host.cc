@@ -14,7 +14,6 @@
 #include <sstream>
 #include <vector>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::io {
@@ -39,7 +38,7 @@ std::vector<std::string> control_groups(const std::string& root, const std::stri
     std::string_view group = line;
     (void)take_until(group, ':');  // the number is not needed
     const std::string_view controllers = take_until(group, ':');
-    if (!controllers.empty() && !contains(split_list(controllers), controller)) continue;
+    if (!controllers.empty() && !std::ranges::contains(split_list(controllers), controller)) continue;
     const std::string mount = root + "/sys/fs/cgroup" + (controllers.empty() ? "" : "/" + controller);
     for (; group.starts_with('/'); group = group.substr(0, group.rfind('/')))
       folders.push_back(mount + std::string(group));

@@ -1,11 +1,11 @@
 #include "ledger/quorum_messages.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "base/binary/crc32c.h"
 #include "base/binary/endian.h"
 #include "base/binary/protobuf_bytes.h"
-#include "base/contains.h"
 #include "proto/controller.pb.h"
 
 namespace millrace::ledger {
@@ -153,7 +153,7 @@ raft::VoterSet Founding::membership() const {
 }
 
 bool Founding::names(BrokerId node, const Uuid& directory) const {
-  return contains(voters, FoundingVoter{node, directory});
+  return std::ranges::contains(voters, FoundingVoter{node, directory});
 }
 
 Bytes encode(const StoredIdentity& m) {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/contains.h"
 #include "log/segment/file_names.h"
 #include "log/segment/segment.h"
 #include "log/sync_plan.h"
@@ -42,7 +41,9 @@ void LogDirectory::fill_in(SyncPlan& plan) const {
 }
 
 void LogDirectory::synced(const SyncPlan& plan) {
-  std::erase_if(unsynced_, [&](const std::shared_ptr<io::File>& file) { return contains(plan.files, file); });
+  std::erase_if(unsynced_, [&](const std::shared_ptr<io::File>& file) {
+    return std::ranges::contains(plan.files, file);
+  });
   names_synced_ = std::max(names_synced_, plan.names_version);
   parent_dirty_ = parent_dirty_ && plan.directories.empty();
 }

@@ -210,7 +210,7 @@ bool is_secret_key(std::string_view name) {
   if (option == nullptr) option = overridden_by_listener(name);
   if (option == nullptr) return is_among(kSecretKeys, name);
   // Kafka hides certificates like passwords, but they are public.
-  return option->sensitive && option->name.find(".certificate") == std::string_view::npos;
+  return option->sensitive && !option->name.contains(".certificate");
 }
 
 OptionDef unlisted_broker_option(std::string_view name) {

@@ -1,6 +1,7 @@
 #include "meta/mirror_state.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "meta/config_view.h"
 #include "meta/options.h"
@@ -43,7 +44,8 @@ SettingFate fate_of_setting(std::string_view key, std::string_view value, int8_t
   const auto origin = static_cast<ConfigSource>(source);
   const bool is_of_cluster = key.ends_with(".replicas") || key.starts_with("unclean.") ||
                              key.starts_with("remote.") || key.starts_with("local.");
-  if (is_of_cluster || (origin == ConfigSource::default_config && !contains(kAlsoAsDefault, key)))
+  if (is_of_cluster ||
+      (origin == ConfigSource::default_config && !std::ranges::contains(kAlsoAsDefault, key)))
     return SettingFate::local;
   const OptionDef* option = find_topic_option(key);
   if (option != nullptr && check_option_value(*option, value).ok()) return SettingFate::copied;

@@ -7,7 +7,6 @@
 #include <cmath>
 #include <limits>
 
-#include "base/contains.h"
 #include "base/strings/java_number.h"
 #include "base/strings/text.h"
 
@@ -15,7 +14,7 @@ namespace millrace::meta {
 namespace {
 
 bool is_allowed(std::string_view allowed, std::string_view item) {
-  return allowed.empty() || contains(split_list(allowed), item);
+  return allowed.empty() || std::ranges::contains(split_list(allowed), item);
 }
 
 const OptionDef* find_option(std::span<const OptionDef> table, std::string_view name) {
@@ -167,7 +166,7 @@ std::string plain_config_value(const OptionDef& option, std::string_view value) 
     case ConfigType::list: {
       std::vector<std::string> items;
       for (std::string& item : parse_config_list(value)) {
-        const bool again = contains(items, item);
+        const bool again = std::ranges::contains(items, item);
         if (!again || option.check != nullptr) items.push_back(std::move(item));
       }
       return fmt::format("{}", fmt::join(items, ","));

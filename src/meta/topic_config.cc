@@ -1,7 +1,8 @@
 #include "meta/topic_config.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
-#include "base/contains.h"
 #include "meta/coordinator_topics.h"
 
 namespace millrace::meta {
@@ -73,7 +74,7 @@ int64_t producer_id_expiration(const ConfigView& view) {
 TopicConfig topic_config(const ConfigView& view, std::string_view topic) {
   const ValueReader read(view, topic);
   const std::vector<std::string> policy = read.list("cleanup.policy");
-  const auto has = [&policy](std::string_view p) { return contains(policy, p); };
+  const auto has = [&policy](std::string_view p) { return std::ranges::contains(policy, p); };
 
   TopicConfig c;
   c.log.segment_bytes = read.number32("segment.bytes");

@@ -27,7 +27,7 @@ std::shared_ptr<BIO> bio_of(const std::string& bytes) {
 /// A PEM block with the line ends that OpenSSL needs.
 std::string pem_block(std::string_view label, std::string_view body) {
   std::string lines(body);
-  if (body.find(':') == std::string_view::npos) {  // the old format of encrypted keys has header lines
+  if (!body.contains(':')) {  // the old format of encrypted keys has header lines
     std::erase_if(lines, [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; });
     for (size_t at = 0; at < lines.size(); at += kPemLineLength + 1) lines.insert(at, 1, '\n');
     lines += '\n';
@@ -54,7 +54,7 @@ Result<KeyStore> parse_pem(std::string_view text, std::string password) {
       store.key.reset(PEM_read_bio_PrivateKey(bio_of(block).get(), nullptr, nullptr, password.data()),
                       EVP_PKEY_free);
       if (store.key != nullptr) continue;
-      const bool encrypted = block.find("ENCRYPTED") != std::string::npos;
+      const bool encrypted = block.contains("ENCRYPTED");
       return bad_store(encrypted ? "ssl.key.password does not decrypt the private key"
                                  : "the private key is damaged");
     }
@@ -109,8 +109,7 @@ Result<KeyStore> parse_pem_or_pkcs12(const std::string& content, const std::stri
         "Java's JCEKS format is not supported; convert the file with: keytool -importkeystore "
         "-srckeystore OLD.jceks -srcstoretype JCEKS -destkeystore NEW.p12 -deststoretype PKCS12");
   }
-  return content.find(kPemBegin) != std::string::npos ? parse_pem(content, password)
-                                                      : parse_pkcs12(content, password);
+  return content.contains(kPemBegin) ? parse_pem(content, password) : parse_pkcs12(content, password);
 }
 
 Result<KeyStore> checked_store(const std::string& name, Result<KeyStore> store) {
@@ -146,8 +145,7 @@ std::string escaped_attribute(std::string_view value) {
       out += fmt::format("\\{:02x}", static_cast<int>(value[i]));
       continue;
     }
-    if (i < first || i > last || std::string_view(",=+<>#;\"\\").find(value[i]) != std::string_view::npos)
-      out += '\\';
+    if (i < first || i > last || std::string_view(",=+<>#;\"\\").contains(value[i])) out += '\\';
     out += value[i];
   }
   return out;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/contains.h"
 
 namespace millrace::replica {
 namespace {
@@ -188,7 +187,7 @@ bool Leader::on_answer(const IsrAnswer& answer, Now now) {
     case ErrorCode::none:
       // From a later leader epoch, or older than the known state: the next metadata image decides.
       if (answer.leader_epoch != epoch_ || answer.partition_epoch <= partition_epoch_) return false;
-      if (!contains(answer.isr, self_)) return false;
+      if (!std::ranges::contains(answer.isr, self_)) return false;
       confirm(answer.partition_epoch, answer.isr);
       return advance();
     case ErrorCode::ineligible_replica:
@@ -219,7 +218,7 @@ bool Leader::on_assignment(const Assignment& assignment, Now now) {
   if (assignment.partition_epoch < partition_epoch_) return false;
   if (assignment.partition_epoch > partition_epoch_) {
     // An ISR without this broker belongs to a later leader epoch, which will arrive separately.
-    if (!contains(assignment.isr, self_)) return false;
+    if (!std::ranges::contains(assignment.isr, self_)) return false;
     confirm(assignment.partition_epoch, assignment.isr);
   }
   adopt(assignment.replicas);
@@ -244,7 +243,7 @@ void Leader::adopt(const std::vector<BrokerState>& replicas) {
 void Leader::confirm(int32_t partition_epoch, const std::vector<BrokerId>& isr) {
   partition_epoch_ = partition_epoch;
   for (auto& [id, f] : followers_) {
-    if (isr_.contains(id) && !contains(isr, id)) forget_being_caught_up(f);
+    if (isr_.contains(id) && !std::ranges::contains(isr, id)) forget_being_caught_up(f);
   }
   isr_ = {isr.begin(), isr.end()};
   pending_.reset();

@@ -40,7 +40,7 @@ bool read_hex_groups(std::string_view text, AddressGroups& out) {
 
 /// The end of an IPv6 address, whose last two groups may be written as IPv4.
 bool read_last_groups(std::string_view text, AddressGroups& out) {
-  if (text.find('.') == std::string_view::npos) return read_hex_groups(text, out);
+  if (!text.contains('.')) return read_hex_groups(text, out);
   const size_t colon = text.rfind(':');
   if (colon == std::string_view::npos) return read_ipv4(text, out);
   return colon > 0 && read_hex_groups(text.substr(0, colon), out) && read_ipv4(text.substr(colon + 1), out);

@@ -79,7 +79,7 @@ Result<PrincipalMapping> PrincipalMapping::parse(std::string_view text) {
       // The pattern must also be valid without the parentheses around it.
       if (const RE2 alone(pattern, RE2::Quiet); !alone.ok() || !rule->pattern.ok())
         return invalid(pattern + " is not a pattern of RE2: " + alone.error());
-      if (replacement.find("${") != std::string::npos) return invalid("refer to groups by number, as in $1");
+      if (replacement.contains("${")) return invalid("refer to groups by number, as in $1");
       rule->rewrite = rewrite_of(replacement, rule->pattern.NumberOfCapturingGroups());
       rule->letter_case = letter_case;
     }

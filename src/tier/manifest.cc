@@ -64,7 +64,7 @@ Result<Manifest> Manifest::decode(const Slice& bytes) {
   for (const pb::TierExtent& in : message.extents()) {
     const bool follows = out.extents.empty() || out.extents.back().end.v == in.begin();
     if (!follows || in.begin() >= in.end() || (in.is_page() && !out.record)) return damaged();
-    if (in.key().find("..") != std::string::npos) return damaged();  // it would lead out of the store
+    if (in.key().contains("..")) return damaged();  // it would lead out of the store
     out.extents.push_back({{in.key(), in.position(), in.size(), in.crc()},
                            in.is_page(),
                            Offset(in.begin()),

@@ -108,7 +108,7 @@ class Parser {
       std::istringstream words(text);
       for (std::string w; words >> w;) line.words.push_back(w);
       if (line.words.empty()) continue;
-      if (spaces % 2 != 0 || text.find('\t') != std::string::npos) fail(line, "indent by two spaces a level");
+      if (spaces % 2 != 0 || text.contains('\t')) fail(line, "indent by two spaces a level");
       line.depth = static_cast<int>(spaces / 2);
       lines_.push_back(std::move(line));
     }

@@ -46,7 +46,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     schema = *parsed;
     const auto normalized = parse_protobuf(schema->normalized_text(), {});
     // Two fields with one number, or a misused map_entry, have no meaning that normalization could keep.
-    if (schema->check_new().ok() && schema->canonical_text().find("map_entry") == std::string::npos)
+    if (schema->check_new().ok() && !schema->canonical_text().contains("map_entry"))
       ASSERT(normalized.ok() && schema->incompatibilities(**normalized).empty());
     schema->incompatibilities(*original);
   }

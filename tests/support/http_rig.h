@@ -83,7 +83,7 @@ struct HttpRig {
 /// `headers` end with CRLF.
 inline std::string http1_head(std::string_view method, std::string_view target,
                               std::string_view headers = "") {
-  const bool has_host = lower_case(headers).find("host:") != std::string::npos;
+  const bool has_host = lower_case(headers).contains("host:");
   return fmt::format("{} {} HTTP/1.1\r\n{}{}Content-Type: application/json\r\n\r\n", method, target,
                      has_host ? "" : "Host: localhost\r\n", headers);
 }

@@ -218,7 +218,7 @@ class MemoryDisk final : public io::Disk {
     const std::string prefix = path == "/" ? path : path + "/";
     for (auto it = names_.lower_bound(prefix); it != names_.end() && it->first.starts_with(prefix); ++it) {
       const std::string name = it->first.substr(prefix.size());
-      if (!name.empty() && name.find('/') == std::string::npos) out.push_back({name, !it->second});
+      if (!name.empty() && !name.contains('/')) out.push_back({name, !it->second});
     }
     return out;
   }

@@ -8,21 +8,11 @@
 
 namespace millrace {
 
-/// Converts a value between host and big-endian byte order. Uses builtins, because compilers do not always
-/// turn a loop over the bytes into one instruction.
+/// Converts a value between host and big-endian byte order.
 template <class U>
 constexpr U swapped_be(U u) {
   static_assert(std::is_unsigned_v<U>);
-  if constexpr (std::endian::native == std::endian::big || sizeof(U) == 1) {
-    return u;
-  } else if constexpr (sizeof(U) == 2) {
-    return __builtin_bswap16(u);
-  } else if constexpr (sizeof(U) == 4) {
-    return __builtin_bswap32(u);
-  } else {
-    static_assert(sizeof(U) == 8);
-    return __builtin_bswap64(u);
-  }
+  return std::endian::native == std::endian::big ? u : std::byteswap(u);
 }
 
 template <class T>

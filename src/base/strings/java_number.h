@@ -24,7 +24,7 @@ void append_java_number(std::floating_point auto number, std::string& out) {
   std::string_view rest(buffer, std::to_chars(buffer, std::end(buffer), number, layout).ptr);
   const std::string_view mantissa = take_until(rest, 'e');
   out += mantissa;
-  if (mantissa.find('.') == mantissa.npos) out += ".0";
+  if (!mantissa.contains('.')) out += ".0";
   if (plain) return;
   take_prefix(rest, "+");
   out += take_prefix(rest, "-") ? "E-" : "E";

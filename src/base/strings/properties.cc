@@ -107,7 +107,7 @@ Result<std::vector<Property>> parse_properties(std::string_view text) {
     }
     logical.append(line);
     if (logical.empty()) continue;
-    if (logical.find('\0') != std::string::npos) {
+    if (logical.contains('\0')) {
       return Error(ErrorCode::parse_error, fmt::format("line {}: a NUL byte", first));
     }
     if (properties.size() == kPropertiesCountMax) {

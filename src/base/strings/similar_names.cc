@@ -23,7 +23,7 @@ std::vector<std::string> similar_names(std::string_view word, const std::vector<
     least = std::min(least, distance);
     if (distance == least) closest.push_back(name);
     if (std::min(typed.size(), known.size()) >= kPartBytesMin &&
-        (known.find(typed) != std::string::npos || typed.ends_with(known)))
+        (known.contains(typed) || typed.ends_with(known)))
       overlapping.push_back(name);
   }
   if (closest.empty()) {

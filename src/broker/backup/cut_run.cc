@@ -241,8 +241,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
 bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::string_view key,
                  const std::string& topic) {
   const std::string texts = config.setting(image, key).value_or("");
-  return std::ranges::any_of(split_list(texts),
-                             [&](std::string_view text) { return topic.find(text) != topic.npos; });
+  return std::ranges::any_of(split_list(texts), [&](std::string_view text) { return topic.contains(text); });
 }
 
 void ask_participant(const BackupContext& context, BrokerId broker, const tier::CutMessage& request,

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "broker/storage/partition_host.h"
 
 namespace millrace::broker {
@@ -20,7 +19,7 @@ void LogReports::on_applied(const View& view, const std::vector<Uuid>& topics) {
     for (size_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i) {
       const meta::Partition& p = topic->partitions[i];
       const PartitionId number(static_cast<int32_t>(i));
-      const bool leaderless = p.leader == kNoBroker && contains(p.replicas, self_);
+      const bool leaderless = p.leader == kNoBroker && std::ranges::contains(p.replicas, self_);
       if (leaderless || (p.leader == self_ && view.partition(id, number.v) == nullptr))
         unserved_.insert({id, number});
     }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/contains.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/quorum/discovery.h"
 #include "broker/quorum/quorum_identity.h"
@@ -32,7 +31,9 @@ bool has_other_broker(const meta::Image& image, BrokerId self) {
 // directory, and would elect it. So such replicas are reported, if another replica can lead instead.
 void report_replicas_not_found(const View& view, control::RegisterBroker& request) {
   const meta::Broker* before = view.image->broker(request.id);
-  const auto present = [&](const Uuid& directory) { return contains(request.log_dirs, directory); };
+  const auto present = [&](const Uuid& directory) {
+    return std::ranges::contains(request.log_dirs, directory);
+  };
   if (before == nullptr || std::ranges::all_of(before->log_dirs, present)) return;
   const auto other = [&](BrokerId id) { return id != request.id; };
   view.image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
@@ -53,7 +54,7 @@ void report_unassigned(const View& view, const PartitionHost& host, control::Reg
   }
   for (const log::CommitKey& key : logs) {
     const meta::Partition* p = view.image->partition(key.topic_id, key.partition);
-    if (p == nullptr || contains(p->replicas, request.id)) continue;
+    if (p == nullptr || std::ranges::contains(p->replicas, request.id)) continue;
     // The brokers to which the partition was moved may turn out to be restored, too.
     if (p->awaits_comparison() || (request.restored && p->leader == kNoBroker))
       request.unassigned.push_back({key.topic_id, key.partition});
@@ -327,7 +328,7 @@ void BrokerRegistration::report_directories(const std::vector<Uuid>& topics) {
     for (size_t i = 0; i < hosted->partitions.size() && i < topic->partitions.size(); ++i) {
       if (!hosted->partitions[i]) continue;
       const meta::Partition& p = topic->partitions[i];
-      if (!contains(p.replicas, config_.node_id)) continue;
+      if (!std::ranges::contains(p.replicas, config_.node_id)) continue;
       // The controller knows a broker's only directory, unless it still names the lost one that had the last copy.
       const bool follows = p.leader != kNoBroker && p.leader != config_.node_id;
       if (ids.size() == 1 && (!follows || p.directory_of(config_.node_id).is_zero())) continue;

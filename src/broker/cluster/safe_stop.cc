@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/contains.h"
 #include "meta/min_insync.h"
 
 namespace millrace::broker {
@@ -142,7 +141,7 @@ std::string SafeStop::partition_obstacle(BrokerId node, const std::set<BrokerId>
     const meta::Partition& partition = *image.partition(key.topic, key.partition);
     const size_t needed = meta::min_insync_replicas(rules.of(topic).min_insync, partition);
     // A partition that needs all its replicas would delay every stop in vain.
-    if (!contains(partition.isr, node) || partition.replicas.size() <= needed) return true;
+    if (!std::ranges::contains(partition.isr, node) || partition.replicas.size() <= needed) return true;
     const auto left =
         std::ranges::count_if(partition.isr, [&](BrokerId id) { return remaining.contains(id); });
     if (std::cmp_greater_equal(left, needed)) return true;

@@ -19,7 +19,7 @@ void throttle(const FetchState& fetch, FetchEntry& e, const meta::Topic& topic) 
   partition::ReplicationThrottle& limit = fetch.call.broker().leader_throttle();
   if (!limit.is_limited() || !e.partition->config()->throttled_as_leader.contains(e.index)) return;
   const meta::Partition* state = topic.partitions.find(PartitionId(e.index));
-  e.throttled = state != nullptr && !contains(state->isr, BrokerId(fetch.replica));
+  e.throttled = state != nullptr && !std::ranges::contains(state->isr, BrokerId(fetch.replica));
   if (e.throttled) e.bytes_max = std::min(e.bytes_max, static_cast<size_t>(limit.bytes_at_once()));
 }
 

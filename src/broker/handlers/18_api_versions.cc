@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "broker/dispatcher.h"
 #include "broker/handlers/handlers.h"
@@ -84,7 +83,7 @@ void handle(Call call, wire::ApiVersionsRequest& request) {
   }
   const bool internal = on_internal_listener(call.broker().config(), call.connection());
   for (const wire::ApiInfo& api : wire::all_apis()) {
-    if (!internal && contains(kOnlyForBrokers, api.key)) continue;
+    if (!internal && std::ranges::contains(kOnlyForBrokers, api.key)) continue;
     if (is_own_api(api.key) && request.client_software_name != "millrace") continue;
     if (!api.served() || !is_handled(static_cast<int16_t>(api.key))) continue;
     r.api_keys.push_back({static_cast<int16_t>(api.key), api.advertised_min, api.served_max});

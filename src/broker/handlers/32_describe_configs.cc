@@ -2,11 +2,11 @@
 // cluster-wide default), the loggers of this broker (8), client metrics subscriptions (16) and groups (32;
 // also groups that do not exist). Without a list of keys, or with an empty one, all keys are returned.
 //   1 synonyms, source | 3 documentation, type | 4 flexible
+#include <algorithm>
 #include <set>
 #include <string>
 #include <utility>
 
-#include "base/contains.h"
 #include "base/monitoring/broker_report.h"
 #include "broker/handlers/handlers.h"
 #include "broker/monitoring/reports.h"
@@ -122,7 +122,7 @@ class DescribeConfigsRun {
   static bool wants(const wire::DescribeConfigsRequest::DescribeConfigsResource& asked,
                     std::string_view key) {
     const auto& keys = asked.configuration_keys;
-    return !keys || keys->empty() || contains(*keys, key);
+    return !keys || keys->empty() || std::ranges::contains(*keys, key);
   }
 
   void add_loggers(ConfigsResult& out,

@@ -1,7 +1,8 @@
 // ListConfigResources (74), versions 0-1: the resources that have, or can have, configuration.
 //   0 client metrics only
 //   1 topics (2), brokers (4), broker loggers (8), client metrics (16), groups that have settings (32)
-#include "base/contains.h"
+#include <algorithm>
+
 #include "broker/handlers/handlers.h"
 #include "broker/request/authorization.h"
 #include "wire/messages/list_config_resources.h"
@@ -20,7 +21,7 @@ void handle(Call call, wire::ListConfigResourcesRequest& request) {
   const auto wants = [&](int8_t type) {
     if (call.version() == 0) return type == kClientMetrics;
     const auto& types = request.resource_types;
-    return types.empty() || contains(types, type);
+    return types.empty() || std::ranges::contains(types, type);
   };
   for (const int8_t type : request.resource_types) {
     if (type != kTopic && type != kBroker && type != kLogger && type != kClientMetrics && type != kGroup) {

@@ -222,7 +222,7 @@ void RecordCopy::report(const meta::MirroredTopic& topic, MirroredTopicStatus& o
     status.aborted = copy.aborted.value_or(0);
     status.is_settled = is_stable && copy.topic->phase_revision == topic.phase_revision &&
                         (topic.phase == meta::MirrorPhase::sealing ? copy.aborted.has_value()
-                         : topic.awaits_comparison()               ? copy.is_at_switch
+                         : topic.awaits_comparison() ? copy.is_at_switch
                                                      : is_current || !copies_records(topic.phase));
 
     const bool is_quiet = is_current && time.wall_ms - copy.target_ms > kCopyCurrentMs &&

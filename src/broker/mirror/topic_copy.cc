@@ -13,7 +13,7 @@ constexpr size_t kDescribedAtOnce = 200;
 
 bool has_policy(const meta::ConfigValues& settings, std::string_view policy) {
   const auto found = settings.find("cleanup.policy");
-  return found != settings.end() && found->second.find(policy) != std::string::npos;
+  return found != settings.end() && found->second.contains(policy);
 }
 
 int64_t number_setting(const meta::ConfigValues& settings, std::string_view key, int64_t otherwise) {

@@ -1,5 +1,7 @@
 #include "broker/monitoring/broker_metrics.h"
 
+#include <algorithm>
+
 #include "broker/quorum/quorum.h"
 #include "broker/request/broker_config.h"
 #include "broker/request/loop_state.h"
@@ -125,7 +127,7 @@ PartitionChangeMetrics::PartitionChangeMetrics(MetricsRegistry& m)
 void PartitionChangeMetrics::count(const meta::Image& before, const meta::Image& after,
                                    const meta::Delta& delta, BrokerId self) {
   const auto has_other = [](const std::vector<BrokerId>& isr, const std::vector<BrokerId>& than) {
-    return std::ranges::any_of(isr, [&](BrokerId id) { return !contains(than, id); });
+    return std::ranges::any_of(isr, [&](BrokerId id) { return !std::ranges::contains(than, id); });
   };
   for (const auto& [topic, numbers] : delta.partitions) {
     for (const PartitionId number : numbers) {

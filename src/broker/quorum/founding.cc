@@ -6,8 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "base/contains.h"
-
 namespace millrace::broker {
 namespace {
 
@@ -226,7 +224,7 @@ std::string QuorumFounding::follow(const std::vector<const Answer*>& members) {
   // A founder that has not recorded this yet goes on only when all others have answered, as they did.
   const bool named = f.names(config_.node_id, params_.directory);
   if (named && !silent_.empty()) return no_answers();
-  const bool lost = !named && contains(f.nodes(), config_.node_id);
+  const bool lost = !named && std::ranges::contains(f.nodes(), config_.node_id);
   if (lost) {
     trace_.warn(
         "the quorum knows node {0} with another directory: if that disk is only not mounted, mount it and "
@@ -262,7 +260,7 @@ std::string QuorumFounding::found_with_all() {
           ids_text(founders_), quorum_key(config_), r.node.v, to_string(from),
           r.founders.empty() ? "would not create one: see its log" : "with " + ids_text(r.founders));
     }
-    if (!contains(f.voters, ledger::FoundingVoter{r.node, r.directory}))
+    if (!std::ranges::contains(f.voters, ledger::FoundingVoter{r.node, r.directory}))
       f.voters.push_back({r.node, r.directory});
     configured.insert(r.cluster_id);
     if (r.node < lowest.first) lowest = {r.node, r.proposed_cluster};

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/contains.h"
 #include "broker/cluster/cluster_clock.h"
 #include "broker/quorum/generations.h"
 #include "broker/quorum/quorum_identity.h"
@@ -448,7 +447,7 @@ Status Quorum::check_live_majority(const VoterChange& change) const {
   std::vector<int32_t> silent;
   for (const raft::PeerStatus& p : ledger_.runner().peers()) {
     const bool answers = p.answered_mono_ms > change.asked_mono_ms && p.match >= change.committed;
-    if (contains(voters, p.node) && !(answers && (p.votes || p.node == change.node)))
+    if (std::ranges::contains(voters, p.node) && !(answers && (p.votes || p.node == change.node)))
       silent.push_back(p.node.v);
   }
   if (silent.empty() || 2 * silent.size() < voters.size()) return {};

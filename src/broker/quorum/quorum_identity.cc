@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/contains.h"
 #include "broker/quorum/discovery.h"
 #include "broker/quorum/founding.h"
 #include "broker/quorum/metadata_ledger.h"
@@ -173,7 +172,7 @@ Uuid QuorumIdentity::directory() const {
 void QuorumIdentity::find(const std::function<void(const Status&)>& done) {
   if (identity_) {
     const ledger::Founding& founding = identity_->founding;
-    if (founding.may_vote && contains(founding.nodes(), config_.node_id) &&
+    if (founding.may_vote && std::ranges::contains(founding.nodes(), config_.node_id) &&
         !founding.names(config_.node_id, directory())) {
       return done(Error(ErrorCode::invalid_config, host_.data_directories().metadata_directory().path() +
                                                        " is not the directory that node " +
@@ -181,7 +180,7 @@ void QuorumIdentity::find(const std::function<void(const Status&)>& done) {
     }
     if (identity_->begun) return done({});
     // A node that crashed while it founded continues with that; one that has lost its log looks for others.
-    const bool founds = founding.may_vote && contains(founding.nodes(), config_.node_id);
+    const bool founds = founding.may_vote && std::ranges::contains(founding.nodes(), config_.node_id);
     if (founds || peers_.knows_any() || !addresses_to_ask(config_).empty()) return done({});
     return done(Error(ErrorCode::invalid_config,
                       host_.data_directories().metadata_path() +

@@ -2,11 +2,11 @@
 // publishes a new one by posting it to every loop, so that readers take no lock.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <string_view>
 #include <vector>
 
-#include "base/contains.h"
 #include "base/persistent_map.h"
 #include "base/uuid.h"
 #include "meta/image.h"
@@ -115,7 +115,7 @@ inline bool replica_is_offline(const meta::Image& image, const meta::Partition& 
   const meta::Broker* b = image.broker(p.replicas[position]);
   if (b == nullptr || b->fenced) return true;
   if (position >= p.directories.size() || p.directories[position].is_zero()) return false;
-  return !contains(b->log_dirs, p.directories[position]);
+  return !std::ranges::contains(b->log_dirs, p.directories[position]);
 }
 
 /// The controller id that responses report to clients. Any live broker would do, because requests are

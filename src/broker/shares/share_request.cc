@@ -98,7 +98,7 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
 
   static bool has_renewal(const std::vector<share::Acknowledgement>& acknowledgements) {
     return std::ranges::any_of(acknowledgements, [](const auto& a) {
-      return contains(a.types, static_cast<int8_t>(share::AcknowledgeType::renew));
+      return std::ranges::contains(a.types, static_cast<int8_t>(share::AcknowledgeType::renew));
     });
   }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "broker/storage/data_directories.h"
 #include "broker/storage/open_plan.h"
 #include "broker/storage/partition_placement.h"
@@ -265,7 +264,7 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
     // here.
     const bool topic_is_gone = f.claimed && f.topic_id && image.topic(*f.topic_id) == nullptr;
     const meta::Partition* known = f.topic_id ? image.partition(*f.topic_id, key.partition) : nullptr;
-    const bool moved = known != nullptr && !contains(known->replicas, directories_.node_id()) &&
+    const bool moved = known != nullptr && !std::ranges::contains(known->replicas, directories_.node_id()) &&
                        (f.claimed || (c.topic_ids && c.is_of(key, *f.topic_id)) ||
                         (recorder && recorder->known({*f.topic_id, key.partition})));
     if (!topic_is_gone && !moved) {

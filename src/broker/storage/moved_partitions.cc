@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "broker/storage/data_directories.h"
 #include "broker/storage/open_plan.h"
 #include "broker/storage/recorded_offsets.h"
@@ -173,7 +172,7 @@ std::vector<std::string> MovedPartitions::unwanted(const meta::Image& image) con
   std::vector<std::string> paths;
   for (const auto& [key, path] : waiting_) {
     const meta::Partition* p = image.partition(key.topic_id, key.partition);
-    if (p == nullptr || !contains(p->replicas, directories_.node_id())) paths.push_back(path);
+    if (p == nullptr || !std::ranges::contains(p->replicas, directories_.node_id())) paths.push_back(path);
   }
   return paths;
 }

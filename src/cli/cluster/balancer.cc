@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "cli/cluster/balancer_report.h"
 #include "cli/units.h"
 #include "client/admin/log_dirs.h"
@@ -64,7 +63,9 @@ std::string unhealthy_partition(const client::ClusterState& state, const std::se
     for (const client::PartitionInfo& p : topic.partitions) {
       if (!lost.empty() && (p.leader < 0 || state.moves.contains({name, p.id}))) continue;
       for (const int32_t id : p.replicas) {
-        if (lost.contains(id) || (p.leader >= 0 && contains(p.isr, id) && !contains(p.offline, id))) continue;
+        if (lost.contains(id) ||
+            (p.leader >= 0 && std::ranges::contains(p.isr, id) && !std::ranges::contains(p.offline, id)))
+          continue;
         return fmt::format("the replica of {}-{} on broker {} is not in sync", name, p.id, id);
       }
     }
@@ -124,7 +125,8 @@ std::optional<client::PartitionMove> grow_own_topic(const client::ClusterState& 
   if (own == nullptr || !input.lost.empty()) return std::nullopt;
   client::PartitionMove move{kBalancerTopic, 0, own->replicas, own->replicas};
   for (const auto& [id, disk] : input.disks) {
-    if (move.to.size() < kBalancerTopicReplicas && !contains(move.to, id) && disk.directory_room_bytes > 0)
+    if (move.to.size() < kBalancerTopicReplicas && !std::ranges::contains(move.to, id) &&
+        disk.directory_room_bytes > 0)
       move.to.push_back(id);
   }
   return move.copies() > 0 ? std::optional(move) : std::nullopt;
@@ -299,7 +301,8 @@ class Balancer {
     std::vector<client::PartitionMove> moves;
     const client::Layout layout = state.layout();
     for (const auto& [move, reason] : planned) {
-      if (!contains(layout.partitions, client::PlacedPartition{move.topic, move.partition, move.from}))
+      if (!std::ranges::contains(layout.partitions,
+                                 client::PlacedPartition{move.topic, move.partition, move.from}))
         return false;
       moves.push_back(move);
     }

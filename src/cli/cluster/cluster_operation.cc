@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
@@ -79,7 +78,7 @@ Error no_such_broker(int32_t node) {
 bool is_empty(const client::ClusterState& state, int32_t node) {
   for (const auto& [name, topic] : state.view.topics()) {
     for (const client::PartitionInfo& p : topic.partitions) {
-      if (contains(p.replicas, node)) return false;
+      if (std::ranges::contains(p.replicas, node)) return false;
     }
   }
   return true;
@@ -117,7 +116,7 @@ Result<ExitCode> empty_broker(Work& work, int32_t node, size_t& moved, int32_t a
       if (is_empty(state, node)) return ExitCode::ok;
       // The remaining replicas are being moved already.
       for (const auto& [partition, move] : state.moves) {
-        if (contains(move.replicas, node))
+        if (std::ranges::contains(move.replicas, node))
           plan.push_back({partition.topic, partition.partition, move.replicas, move.target()});
       }
     }

@@ -1,8 +1,9 @@
 #include "cli/cluster/move_report.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "cli/output/progress_line.h"
 #include "cli/output/terminal.h"
 #include "cli/units.h"
@@ -35,7 +36,7 @@ class CopiedBytes {
     for (const client::PartitionMove& m : moves_) {
       const std::optional<int64_t> size = client::partition_size(*sizes, {m.topic, m.partition});
       for (const int32_t broker : m.to) {
-        if (!size || contains(m.from, broker)) continue;
+        if (!size || std::ranges::contains(m.from, broker)) continue;
         const auto& replicas = sizes->at({m.topic, m.partition});
         total += *size;
         if (replicas.contains(broker)) copied += replicas.at(broker);
@@ -68,7 +69,7 @@ void name_obstacles(Session& session, const std::vector<client::PartitionMove>& 
     const client::PartitionInfo* p = topic == nullptr ? nullptr : topic->partition(m.partition);
     const auto is_awaited = [&](int32_t b) {
       const bool down = state->brokers.contains(b) && !state->brokers.at(b).alive;
-      return down && (m.to.size() < m.from.size() || !contains(m.from, b));
+      return down && (m.to.size() < m.from.size() || !std::ranges::contains(m.from, b));
     };
     if (p != nullptr && p->leader < 0) {
       ++named;

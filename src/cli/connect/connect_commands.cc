@@ -180,7 +180,7 @@ class ConnectTool {
                                            text_member(connector, "state"))) +
                          "\n" + (table.size() > 0 ? "\n" + table.text() : "") + failures));
     if (failures.empty()) return {};
-    if (failures.find("A restart does not help") != failures.npos)
+    if (failures.contains("A restart does not help"))
       return Error(ErrorCode::io_error, "the connector needs new offsets");
     return Error(ErrorCode::io_error,
                  "correct the cause, then run: millrace connect restart " + command_.name);

@@ -8,7 +8,6 @@
 #include <optional>
 #include <thread>
 
-#include "base/contains.h"
 #include "base/strings/properties.h"
 #include "base/strings/text.h"
 #include "cli/output/json.h"
@@ -170,7 +169,7 @@ class DiskVerification {
 
   Status add_partition(const std::string& path, const log::PartitionName& name) {
     const std::string parent = io::parent_path(path);
-    if (!contains(locked_, parent)) TRY(lock(parent));
+    if (!std::ranges::contains(locked_, parent)) TRY(lock(parent));
     Job job{path, name, std::nullopt, {}};
     if (disk_.exists(io::join_path(parent, "meta.properties"))) {
       TRY_ASSIGN(const log::DirectoryVerdict verdict, log::verify_directory(disk_, parent));
@@ -284,7 +283,8 @@ class DiskVerification {
         if (topic == nullptr || point <= Offset(0)) continue;
         // The checkpoint may be older than a reassignment to other brokers.
         const meta::Partition* assigned = metadata_->image.partition(topic->id, key.partition);
-        if (assigned != nullptr && verdict->meta && !contains(assigned->replicas, verdict->meta->node_id))
+        if (assigned != nullptr && verdict->meta &&
+            !std::ranges::contains(assigned->replicas, verdict->meta->node_id))
           continue;
         const bool there = std::ranges::any_of(jobs_, [&](const Job& job) {
           return job.name.topic == key.topic && job.name.partition == key.partition;

@@ -1,8 +1,9 @@
 #include "cli/manifest/manifest_commands.h"
 
+#include <algorithm>
+
 #include <fmt/core.h>
 
-#include "base/contains.h"
 #include "cli/manifest/sections.h"
 #include "cli/manifest/yaml_tree.h"
 #include "cli/units.h"
@@ -98,7 +99,7 @@ Status execute(const ExportManifest& options, const CommandContext& context) {
   Json manifest = Json::object();
   for (const ManifestSection& section : kManifestSections) {
     const std::string name(section.name);
-    if (!options.only.empty() && !contains(options.only, name)) continue;
+    if (!options.only.empty() && !std::ranges::contains(options.only, name)) continue;
     TRY_ASSIGN(const bool is_known, has_service_for(name, context));
     const Result<Json> read = is_known ? section.read(*session, context) : unknown_service(name);
     if (read.ok()) {

@@ -1,15 +1,16 @@
 #include "cli/manifest/sections.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "meta/options.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::cli {
 
 bool ManifestPlan::prunes(std::string_view what) const {
-  return contains(options.prune, what);
+  return std::ranges::contains(options.prune, what);
 }
 
 Status check_fields(const Json& entry, FieldNames texts, FieldNames lists, FieldNames mappings) {
@@ -20,11 +21,13 @@ Status check_fields(const Json& entry, FieldNames texts, FieldNames lists, Field
                  fmt::format("expected a mapping with the fields {}", fmt::join(known, ", ")));
   for (const auto& field : entry.items()) {
     std::string problem;
-    if (!contains(known, field.key()))
+    if (!std::ranges::contains(known, field.key()))
       problem = fmt::format("is not one of the fields {}", fmt::join(known, ", "));
-    if (contains(texts, field.key()) && !field.value().is_string()) problem = "must be a text or a number";
-    if (contains(lists, field.key()) && !field.value().is_array()) problem = "must be a list";
-    if (contains(mappings, field.key()) && !field.value().is_object()) problem = "must be a mapping";
+    if (std::ranges::contains(texts, field.key()) && !field.value().is_string())
+      problem = "must be a text or a number";
+    if (std::ranges::contains(lists, field.key()) && !field.value().is_array()) problem = "must be a list";
+    if (std::ranges::contains(mappings, field.key()) && !field.value().is_object())
+      problem = "must be a mapping";
     if (!problem.empty()) return Error(ErrorCode::invalid_argument, field.key() + " " + problem);
   }
   return {};

@@ -102,8 +102,7 @@ Result<Json> read_json_tree(std::string_view text) {
 int add_yaml_node(yaml_document_t& document, const Json& value) {
   if (value.is_primitive()) {
     const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
-    yaml_scalar_style_t style =
-        text.find('\n') != text.npos ? YAML_LITERAL_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE;
+    yaml_scalar_style_t style = text.contains('\n') ? YAML_LITERAL_SCALAR_STYLE : YAML_ANY_SCALAR_STYLE;
     if (is_yaml_null(text)) style = YAML_DOUBLE_QUOTED_SCALAR_STYLE;
     return yaml_document_add_scalar(&document, nullptr, as_bytes(text).data(), static_cast<int>(text.size()),
                                     style);

@@ -102,8 +102,7 @@ class SourceCheck {
     TRY_ASSIGN(const auto described, client::describe_configs(session_, {.broker = broker}));
     for (const auto& config : described.configs) {
       const std::string value = config.value.value_or("");
-      const bool names_class =
-          config.name.find(".class") != std::string::npos || config.name.ends_with(".reporters");
+      const bool names_class = config.name.contains(".class") || config.name.ends_with(".reporters");
       const bool is_built_in =
           value.starts_with("org.apache.kafka.") ||
           (config.name == "authorizer.class.name" && security::parse_authorizer_config(value, "", false));

@@ -122,7 +122,7 @@ Status execute(const MirrorVerify& options, const CommandContext& context) {
       progress(fmt::format("comparing {}-{}", topic.name, number));
       PartitionComparison found;
       Status same = compare_partition(*source, *session, {topic.name, number},
-                                      policies[topic.name].find("compact") != std::string::npos, found);
+                                      policies[topic.name].contains("compact"), found);
       if (same.code() == ErrorCode::cancelled) return same;
       // The difference may be in records that only one side has.
       if (same && is_stopped)

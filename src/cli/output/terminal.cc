@@ -87,7 +87,7 @@ ExitCode fail(const Error& error) {
   if (text.empty()) text = error_name(error.code);
   // The name of an error code from a broker is added, so that it can be looked up.
   const int number = static_cast<int>(error.code);
-  if (number < 1000 && text.find(error_name(error.code)) == std::string::npos) {
+  if (number < 1000 && !text.contains(error_name(error.code))) {
     text += fmt::format(" ({})", error_name(error.code));
   }
   complain(text);

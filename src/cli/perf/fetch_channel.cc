@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include "base/binary/endian.h"
-#include "base/contains.h"
 #include "wire/reader.h"
 
 namespace millrace::cli::perf {
@@ -303,7 +302,7 @@ bool FetchChannel::is_visible(const uint8_t* header, int64_t last_offset) {
     std::erase(aborted_.open, producer);
     return false;
   }
-  return (attributes & kTransactionalBit) == 0 || !contains(aborted_.open, producer);
+  return (attributes & kTransactionalBit) == 0 || !std::ranges::contains(aborted_.open, producer);
 }
 
 Status FetchChannel::finish() {

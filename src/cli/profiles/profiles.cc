@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "base/contains.h"
 #include "base/strings/properties.h"
 #include "base/strings/similar_names.h"
 #include "base/strings/text.h"
@@ -53,7 +52,7 @@ std::string current_profile() {
 
 Status check_profile_exists(const std::string& name) {
   const std::vector<std::string> names = profile_names();
-  if (contains(names, name)) return {};
+  if (std::ranges::contains(names, name)) return {};
   const std::string advice = did_you_mean(similar_names(name, names));
   return Error(ErrorCode::not_found,
                fmt::format("there is no profile {}{}", name,
@@ -106,7 +105,7 @@ Status execute(const ProfileCreate& options, const CommandContext&) {
       name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") != std::string::npos)
     return Error(ErrorCode::invalid_argument, "the name of a profile has letters, digits, '.', '_' and '-'");
   if (profiles_folder().empty()) return Error(ErrorCode::invalid_argument, "set HOME or XDG_CONFIG_HOME");
-  if (!options.replace && contains(profile_names(), options.name))
+  if (!options.replace && std::ranges::contains(profile_names(), options.name))
     return Error(ErrorCode::already_exists, fmt::format("profile {} exists; use --replace", options.name));
   std::string text;
   if (!options.file.empty()) {

@@ -42,7 +42,7 @@ Result<RecordFormat> RecordFormat::parse(std::string_view text) {
     if (c == '%') {
       if (next == '%') {
         literal += '%';
-      } else if (kLetters.find(next) != std::string_view::npos) {
+      } else if (kLetters.contains(next)) {
         end_literal();
         format.pieces_.push_back({next, {}});
       } else {

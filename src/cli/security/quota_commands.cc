@@ -1,8 +1,9 @@
 #include "cli/security/quota_commands.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "base/strings/similar_names.h"
 #include "base/strings/text.h"
 #include "cli/arguments.h"
@@ -36,7 +37,7 @@ Status execute(const QuotaChange& options, const CommandContext& context) {
   const std::vector<std::string> keys = {"producer_byte_rate", "consumer_byte_rate", "request_percentage",
                                          "controller_mutation_rate", "connection_creation_rate"};
   for (const auto& change : changes) {
-    if (changed.code() == ErrorCode::invalid_request && !contains(keys, change.first))
+    if (changed.code() == ErrorCode::invalid_request && !std::ranges::contains(keys, change.first))
       return Error(changed.code(), changed.error().message + did_you_mean(similar_names(change.first, keys)));
   }
   return changed;

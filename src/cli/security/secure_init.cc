@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cctype>
 
-#include "base/contains.h"
 #include "base/strings/properties.h"
 #include "base/strings/text.h"
 #include "cli/security/certificate_authority.h"
@@ -159,7 +158,7 @@ struct ClusterPlan {
   bool has_services() const { return settings.contains("services"); }
   /// The plan of an earlier release has fewer services.
   bool has_service(std::string_view role) const {
-    return has_services() && contains(split_list(settings.at("services")), role);
+    return has_services() && std::ranges::contains(split_list(settings.at("services")), role);
   }
   /// The names of the files NAME.secret that each node has for its services.
   std::vector<std::string> service_secrets() const {
@@ -189,7 +188,7 @@ bool is_certifiable(const std::string& host) {
 
 Result<PlannedNode> parse_planned_node(std::string_view text) {
   PlannedNode node;
-  if (text.find('@') != std::string_view::npos) {
+  if (text.contains('@')) {
     const Result<int64_t> id = meta::parse_config_int(take_until(text, '@'));
     if (!id.ok() || *id < 0 || *id > kPlannedIdMax)
       return Error(ErrorCode::invalid_argument, "a node id is expected before the @");

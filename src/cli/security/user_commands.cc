@@ -42,8 +42,7 @@ Result<FileTexts> prepare_client_dir(const UserPassword& options, const std::str
   if (!own.tls->truststore_location.empty()) {
     TRY_ASSIGN(trusted, io::read_local_file(own.tls->truststore_location));
   }
-  if (!trusted.empty() && (trusted.find("BEGIN CERTIFICATE") == std::string::npos ||
-                           trusted.find("PRIVATE KEY") != std::string::npos))
+  if (!trusted.empty() && (!trusted.contains("BEGIN CERTIFICATE") || trusted.contains("PRIVATE KEY")))
     return Error(ErrorCode::invalid_argument,
                  "--client-dir needs a PEM trust store that has only certificates");
   if (options.create) TRY(check_unused(options.client_dir));

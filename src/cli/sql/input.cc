@@ -29,8 +29,8 @@ std::string InputEntry::locate(std::string_view message) const {
   for (; line > 1 && !rest.empty(); --line) take_until(rest, '\n');
   std::string shown(take_until(rest, '\n'));
   // Columns count after variables are replaced.
-  if (shown.size() > kQuotedLineBytesMax || column > shown.size() + 1 ||
-      shown.find("${") != std::string::npos || sql::mentions_secret(shown))
+  if (shown.size() > kQuotedLineBytesMax || column > shown.size() + 1 || shown.contains("${") ||
+      sql::mentions_secret(shown))
     return located;
   std::ranges::replace(shown, '\t', ' ');
   return fmt::format("{}\n  {}\n  {:>{}}", located, shown, '^', column);
@@ -69,7 +69,7 @@ std::string InputBuffer::take(size_t size) {
 
 std::string as_one_line(std::string_view text) {
   text = trim(text);
-  if (text.find('\n') == std::string_view::npos) return std::string(text);
+  if (!text.contains('\n')) return std::string(text);
   std::string line;
   sql::Lexer lexer(text);
   const char* previous_end = nullptr;

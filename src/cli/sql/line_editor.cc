@@ -95,7 +95,7 @@ class LibeditEditor final : public LineEditor {
   void remember(const std::string& entry, bool save) override {
     HistEvent event;
     const bool added = libedit().history(history_, &event, H_ENTER, entry.c_str()) > 0;
-    if (added && save && entry.find('\n') == std::string::npos) write_history(entry + '\n', O_APPEND);
+    if (added && save && !entry.contains('\n')) write_history(entry + '\n', O_APPEND);
   }
 
   std::vector<std::string> entries() const override {

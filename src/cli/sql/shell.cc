@@ -87,8 +87,7 @@ std::string history_file() {
 
 // The URLs in a connector's properties and after SERVER can contain passwords, too.
 bool may_save(const std::string& entry) {
-  return !sql::mentions_secret(entry) &&
-         (entry.find("://") == std::string::npos || entry.find('@') == std::string::npos);
+  return !sql::mentions_secret(entry) && (!entry.contains("://") || !entry.contains('@'));
 }
 
 /// Removes the first word or quoted text of a command.
@@ -112,8 +111,7 @@ class Shell {
 
   Status run() {
     for (std::string_view definition : options_.definitions) {
-      if (definition.find('=') == std::string_view::npos)
-        return Error(ErrorCode::invalid_argument, "write --define NAME=VALUE");
+      if (!definition.contains('=')) return Error(ErrorCode::invalid_argument, "write --define NAME=VALUE");
       const std::string name(take_until(definition, '='));
       session_.variables[name] = definition;
     }

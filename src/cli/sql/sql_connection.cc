@@ -28,7 +28,7 @@ Result<SqlConnection> SqlConnection::open(const SqlOptions& options, const std::
   file.command_config = options.command_config;
   TRY_ASSIGN(const client::ClientProperties properties, read_client_properties(file));
   TRY_ASSIGN(const std::string url, server_url(options));
-  connection.url_ = fmt::format("{}{}", url.find("://") == std::string::npos ? "http://" : "", url);
+  connection.url_ = fmt::format("{}{}", !url.contains("://") ? "http://" : "", url);
   if (connection.url_.ends_with('/')) connection.url_.pop_back();
 
   http::ClientConfig config{.timeout_ms = 0};  // ASSERT ... TIMEOUT can take any time
@@ -84,7 +84,7 @@ Status SqlConnection::read_lines(http::ClientRequest request,
   std::string line;
   bool wanted = true;
   request.on_piece = [&](std::string_view piece) {
-    while (wanted && piece.find('\n') != std::string_view::npos) {
+    while (wanted && piece.contains('\n')) {
       line += take_until(piece, '\n');
       if (!trim(line).empty()) wanted = on_line(line);
       line.clear();

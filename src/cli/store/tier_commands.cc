@@ -1,5 +1,6 @@
 // `millrace tier status` and `millrace tier verify`.
-#include "base/contains.h"
+#include <algorithm>
+
 #include "cli/output/table.h"
 #include "cli/store/store_commands.h"
 #include "cli/units.h"
@@ -22,7 +23,9 @@ Result<std::map<std::string, client::TierSums>> read_tiered_topics(Session& sess
     if (!topics.contains(name))
       return Error(ErrorCode::invalid_config, name + " is neither tiered nor backed up");
   }
-  std::erase_if(topics, [&](const auto& topic) { return !names.empty() && !contains(names, topic.first); });
+  std::erase_if(topics, [&](const auto& topic) {
+    return !names.empty() && !std::ranges::contains(names, topic.first);
+  });
   return topics;
 }
 

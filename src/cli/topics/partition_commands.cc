@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
@@ -51,7 +50,7 @@ Result<ExitCode> cancel(Session& session, const PartitionReassign& options, cons
     throttled = named;
     // If a whole topic is named, only those of its partitions that are being moved.
     for (const TopicPartition& p : named) {
-      const bool alone = !contains(options.moves, p.topic);
+      const bool alone = !std::ranges::contains(options.moves, p.topic);
       if (alone || moves.contains(p)) chosen.push_back(p);
     }
   }

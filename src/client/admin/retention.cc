@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "client/admin/group_description.h"
 #include "client/admin/records.h"
@@ -23,11 +22,11 @@ int64_t limit_of(std::string_view text) {
 struct Retention {
   explicit Retention(RetentionValues values) {
     const std::vector<std::string_view> policy = split_list(values["cleanup.policy"]);
-    compacts = contains(policy, "compact");
+    compacts = std::ranges::contains(policy, "compact");
     is_tiered = lower_case(trim(values["remote.storage.enable"])) == "true";
     compaction_lag_ms = limit_of(values["min.compaction.lag.ms"]);
     tombstone_ms = limit_of(values["delete.retention.ms"]);
-    if (!contains(policy, "delete")) return;
+    if (!std::ranges::contains(policy, "delete")) return;
     ms = limit_of(values["retention.ms"]);
     bytes = limit_of(values["retention.bytes"]);
   }
@@ -69,7 +68,8 @@ Result<int64_t> offsets_deleted_by(Session& session, const std::string& topic, c
   const std::vector<std::string> keys = {"cleanup.policy",      "retention.ms",
                                          "retention.bytes",     "min.compaction.lag.ms",
                                          "delete.retention.ms", "remote.storage.enable"};
-  if (std::ranges::none_of(changes, [&](const auto& change) { return contains(keys, change.first); }))
+  if (std::ranges::none_of(changes,
+                           [&](const auto& change) { return std::ranges::contains(keys, change.first); }))
     return 0;
   TRY_ASSIGN(const auto described, describe_configs(session, {.topic = topic}, keys));
   RetentionValues now, then;

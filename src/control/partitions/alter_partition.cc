@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "control/broker_epoch.h"
 #include "control/controller.h"
 #include "control/draft.h"
@@ -23,7 +22,7 @@ Outcome check_members(const meta::Image& image, const meta::Partition& p, const 
     };
     if (!is_usable(image, m.broker)) return ineligible("is fenced, shutting down or not registered");
     const meta::Broker& broker = *image.broker(m.broker);
-    const bool unsaid = m.epoch == BrokerEpoch(-1) && contains(p.isr, m.broker);
+    const bool unsaid = m.epoch == BrokerEpoch(-1) && std::ranges::contains(p.isr, m.broker);
     if (!unsaid && broker.epoch != m.epoch) {
       return ineligible(fmt::format("is registered in epoch {}, not {}", broker.epoch.v, m.epoch.v));
     }
@@ -50,7 +49,8 @@ Outcome check_item(const meta::Image& image, const meta::Partition& p, BrokerId 
   std::set<BrokerId> seen;
   for (const IsrMember& m : item.isr) {
     if (!seen.insert(m.broker).second) return bad(fmt::format("Replica {} is named twice", m.broker.v));
-    if (!contains(p.replicas, m.broker)) return bad(fmt::format("Broker {} has no replica", m.broker.v));
+    if (!std::ranges::contains(p.replicas, m.broker))
+      return bad(fmt::format("Broker {} has no replica", m.broker.v));
   }
   if (!seen.contains(p.leader)) return bad("The leader is not in its own ISR");
   if (item.leader_recovering && item.isr.size() > 1)

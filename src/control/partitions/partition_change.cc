@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/contains.h"
 #include "control/partitions/placement.h"
 #include "meta/min_insync.h"
 #include "meta/options.h"
@@ -14,13 +13,13 @@ namespace {
 using Brokers = std::vector<BrokerId>;
 
 bool has_all(const Brokers& list, const Brokers& wanted) {
-  return std::ranges::all_of(wanted, [&](BrokerId b) { return contains(list, b); });
+  return std::ranges::all_of(wanted, [&](BrokerId b) { return std::ranges::contains(list, b); });
 }
 
 Brokers minus(const Brokers& list, const Brokers& gone) {
   Brokers out;
   std::copy_if(list.begin(), list.end(), std::back_inserter(out),
-               [&](BrokerId b) { return !contains(gone, b); });
+               [&](BrokerId b) { return !std::ranges::contains(gone, b); });
   return out;
 }
 
@@ -128,7 +127,8 @@ PartitionChange& PartitionChange::reassign(const std::vector<BrokerId>& target) 
   const Brokers given_up = minus(before_.adding_replicas, target);
   if (minus(before_.isr, given_up).size() < meta::min_insync_replicas(rules_.min_insync, target.size())) {
     for (const BrokerId b : given_up) {
-      if (contains(before_.isr, b) || contains(before_.elr, b) || contains(before_.last_known_elr, b))
+      if (std::ranges::contains(before_.isr, b) || std::ranges::contains(before_.elr, b) ||
+          std::ranges::contains(before_.last_known_elr, b))
         next_.removing_replicas.push_back(b);
     }
   }
@@ -145,12 +145,12 @@ PartitionChange& PartitionChange::cancel_reassignment() {
 }
 
 std::optional<meta::PartitionChangeRecord> PartitionChange::build() {
-  std::erase_if(next_.isr, [this](BrokerId b) { return !contains(next_.replicas, b); });
+  std::erase_if(next_.isr, [this](BrokerId b) { return !std::ranges::contains(next_.replicas, b); });
   finish_reassignment();
   elect();
   settle_eligible();
   ASSERT(has_all(next_.replicas, next_.isr) && has_all(next_.replicas, next_.elr));
-  ASSERT(next_.leader == kNoBroker || contains(next_.isr, next_.leader));
+  ASSERT(next_.leader == kNoBroker || std::ranges::contains(next_.isr, next_.leader));
 
   meta::PartitionChangeRecord r;
   r.topic_id = topic_;
@@ -179,7 +179,8 @@ std::optional<meta::PartitionChangeRecord> PartitionChange::build() {
 }
 
 bool PartitionChange::may_lead(BrokerId broker) const {
-  return is_usable(image_, broker) && !contains(leaving_, broker) && contains(next_.replicas, broker);
+  return is_usable(image_, broker) && !std::ranges::contains(leaving_, broker) &&
+         std::ranges::contains(next_.replicas, broker);
 }
 
 // Whether a replica outside the ISR may lead: its directory must be online, too.
@@ -214,7 +215,8 @@ std::vector<BrokerId> PartitionChange::eligible() const {
   if (unclean_done_ || !below_min()) return out;
   for (const Brokers* from : {&before_.elr, &before_.isr}) {
     for (const BrokerId b : *from) {
-      if (contains(out, b) || contains(next_.isr, b) || contains(dropped_, b) || !contains(next_.replicas, b))
+      if (std::ranges::contains(out, b) || std::ranges::contains(next_.isr, b) ||
+          std::ranges::contains(dropped_, b) || !std::ranges::contains(next_.replicas, b))
         continue;
       out.push_back(b);
     }
@@ -223,7 +225,7 @@ std::vector<BrokerId> PartitionChange::eligible() const {
 }
 
 void PartitionChange::elect() {
-  const auto serves = [this](BrokerId b) { return contains(next_.isr, b) && may_lead(b); };
+  const auto serves = [this](BrokerId b) { return std::ranges::contains(next_.isr, b) && may_lead(b); };
   if (preferred_ && !next_.replicas.empty() && serves(next_.replicas.front())) {
     next_.leader = next_.replicas.front();
     return;
@@ -232,7 +234,8 @@ void PartitionChange::elect() {
     const auto at = std::ranges::find_if(next_.replicas, fits);
     return at == next_.replicas.end() ? kNoBroker : *at;
   };
-  const BrokerId wanted = first_of([&](BrokerId b) { return contains(wanted_, b) && serves(b); });
+  const BrokerId wanted =
+      first_of([&](BrokerId b) { return std::ranges::contains(wanted_, b) && serves(b); });
   if (wanted != kNoBroker) next_.leader = wanted;
   if (next_.leader != kNoBroker && serves(next_.leader)) return;
   const BrokerId was = next_.leader;
@@ -242,7 +245,7 @@ void PartitionChange::elect() {
   if (next_.leader != kNoBroker) return;
 
   const Brokers candidates = eligible();
-  next_.leader = first_of([&](BrokerId b) { return contains(candidates, b) && may_return(b); });
+  next_.leader = first_of([&](BrokerId b) { return std::ranges::contains(candidates, b) && may_return(b); });
   if (next_.leader != kNoBroker) {
     next_.isr = {next_.leader};
     return;
@@ -252,8 +255,8 @@ void PartitionChange::elect() {
   if ((next_.replicas.size() > 1 || before_.awaits_comparison()) && !bump_epoch_) return;
   Brokers last = next_.last_known_elr;
   if (was != kNoBroker) last = {was};
-  if (next_.isr.empty() && candidates.empty() && last.size() == 1 && !contains(distrusted_, last.front()) &&
-      may_return(last.front())) {
+  if (next_.isr.empty() && candidates.empty() && last.size() == 1 &&
+      !std::ranges::contains(distrusted_, last.front()) && may_return(last.front())) {
     elect_uncleanly(last.front());
   }
 }
@@ -265,10 +268,11 @@ void PartitionChange::settle_eligible() {
   } else if (next_.leader == kNoBroker && before_.leader != kNoBroker) {
     next_.last_known_elr = {before_.leader};
   }
-  if (next_.leader == kNoBroker && contains(next_.last_known_elr, restored_))
+  if (next_.leader == kNoBroker && std::ranges::contains(next_.last_known_elr, restored_))
     next_.last_known_elr = next_.replicas;
-  std::erase_if(next_.last_known_elr,
-                [this](BrokerId b) { return contains(distrusted_, b) || !contains(next_.replicas, b); });
+  std::erase_if(next_.last_known_elr, [this](BrokerId b) {
+    return std::ranges::contains(distrusted_, b) || !std::ranges::contains(next_.replicas, b);
+  });
   if (next_.isr.empty()) next_.leader = kNoBroker;
 }
 

@@ -7,7 +7,6 @@
 #include <set>
 
 #include "base/assert.h"
-#include "base/contains.h"
 #include "meta/min_insync.h"
 
 namespace millrace::control {
@@ -49,7 +48,7 @@ class Chooser {
   void walk(const std::vector<Candidate>& candidates, size_t from, bool new_racks_only) {
     for (size_t i = 0; i < candidates.size() && !full(); ++i) {
       const Candidate& s = candidates[(from + i) % candidates.size()];
-      if (contains(chosen_, s.broker)) continue;
+      if (std::ranges::contains(chosen_, s.broker)) continue;
       if (new_racks_only && racks_.contains(s.rack)) continue;
       racks_.insert(s.rack);
       chosen_.push_back(s.broker);
@@ -91,7 +90,7 @@ Uuid sole_directory(const meta::Image& image, BrokerId broker) {
 
 bool directory_is_online(const meta::Partition& p, const meta::Broker& broker) {
   const Uuid directory = p.directory_of(broker.id);
-  return directory.is_zero() || contains(broker.log_dirs, directory);
+  return directory.is_zero() || std::ranges::contains(broker.log_dirs, directory);
 }
 
 meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> replicas, size_t min_insync) {
@@ -102,7 +101,7 @@ meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> re
   p.leader = p.isr.front();
   if (p.isr.size() < meta::min_insync_replicas(min_insync, replicas.size())) {
     std::copy_if(replicas.begin(), replicas.end(), std::back_inserter(p.elr),
-                 [&p](BrokerId b) { return !contains(p.isr, b); });
+                 [&p](BrokerId b) { return !std::ranges::contains(p.isr, b); });
   }
   for (const BrokerId b : replicas) p.directories.push_back(sole_directory(image, b));
   if (std::ranges::all_of(p.directories, [](const Uuid& d) { return d.is_zero(); })) {
@@ -149,7 +148,7 @@ Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_
 
 BrokerId substitute(const meta::Image& image, const std::vector<BrokerId>& replicas, size_t start) {
   std::vector<Candidate> others = interleaved(image, true);
-  std::erase_if(others, [&](const Candidate& c) { return contains(replicas, c.broker); });
+  std::erase_if(others, [&](const Candidate& c) { return std::ranges::contains(replicas, c.broker); });
   return others.empty() ? kNoBroker : others[start % others.size()].broker;
 }
 
@@ -164,7 +163,7 @@ Outcome check_replicas(const meta::Image& image, const std::vector<BrokerId>& re
     if (!seen.insert(b).second) return includes(fmt::format("broker {} twice", b.v));
     if (image.broker(b) == nullptr)
       return includes(fmt::format("broker {}, but no such broker is registered", b.v));
-    if (contains(current, b)) continue;
+    if (std::ranges::contains(current, b)) continue;
     if (Outcome open = check_not_cordoned(image, b); !open.ok()) return open;
   }
   return {};

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/partitions/placement.h"
@@ -20,7 +19,7 @@ bool is_moving(const meta::Partition& p) {
 
 // A cancellation deletes the added replicas at once, so the original ones must have the committed records.
 Outcome check_cancellation(const meta::Partition& p, const PartitionRules& rules) {
-  const auto is_original = [&p](BrokerId b) { return !contains(p.adding_replicas, b); };
+  const auto is_original = [&p](BrokerId b) { return !std::ranges::contains(p.adding_replicas, b); };
   auto complete = static_cast<size_t>(std::ranges::count_if(p.isr, is_original));
   // Without fsync, a broker that crashed may come back without records that it had confirmed.
   if (rules.fsync) complete += static_cast<size_t>(std::ranges::count_if(p.elr, is_original));

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "control/draft.h"
 #include "control/partitions/placement.h"
 
@@ -38,7 +37,7 @@ bool UncleanRecovery::is_automatic() const {
   if (state_.leader != kNoBroker) return false;
   const auto is_known = [this](const Replica& r) {
     return r.is(LogReport::State::open) || r.is(LogReport::State::lost) ||
-           !contains(state_.last_known_elr, r.broker);
+           !std::ranges::contains(state_.last_known_elr, r.broker);
   };
   if (!state_.awaits_comparison()) return rules_.unclean || last_leader() != nullptr;
   return possible_holders().empty() && std::ranges::all_of(replicas_, is_known);
@@ -76,7 +75,7 @@ const UncleanRecovery::Replica* UncleanRecovery::last_leader() const {
   for (const Replica& r : replicas_) {
     // The end of a repaired log can be a marker that no other replica has.
     const bool readable = r.is(LogReport::State::open) ? !r.log->incomplete : r.live && !r.reports;
-    if (readable && contains(state_.last_known_elr, r.broker) &&
+    if (readable && std::ranges::contains(state_.last_known_elr, r.broker) &&
         directory_is_online(state_, *draft_.image().broker(r.broker)))
       return &r;
   }
@@ -225,7 +224,7 @@ std::string UncleanRecovery::Replica::text() const {
 std::string UncleanRecovery::text() const {
   std::vector<std::string> parts;
   for (const Replica& r : replicas_) {
-    const bool complete = !r.live && contains(state_.elr, r.broker);
+    const bool complete = !r.live && std::ranges::contains(state_.elr, r.broker);
     parts.push_back(fmt::format("broker {} {}{}", r.broker.v, r.text(),
                                 complete ? " and had all committed records" : ""));
   }

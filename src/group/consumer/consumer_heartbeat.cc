@@ -2,7 +2,8 @@
 // member's last heartbeat. v1: regular expressions; the client chooses its member id.
 #include <fmt/format.h>
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "group/consumer/consumer_change.h"
 #include "group/consumer/consumer_protocol.h"
 #include "group/consumer/regex.h"
@@ -51,7 +52,7 @@ Status check_consumer_request(const ConsumerRequest& request, const ClientContex
   if (request.member_epoch < 0) return {};
   if (request.server_assignor) {
     const std::vector<std::string> names = enabled_assignors(shard.cluster);
-    if (!contains(names, *request.server_assignor))
+    if (!std::ranges::contains(names, *request.server_assignor))
       return Error(ErrorCode::unsupported_assignor,
                    fmt::format("The supported assignors are: {}.", fmt::join(names, ", ")));
   }

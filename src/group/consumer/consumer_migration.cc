@@ -1,9 +1,9 @@
 // Changes the type of a group that has members (KIP-848). A classic group becomes a consumer group when the first
 // member with the consumer protocol joins, and classic again after the last one has left. The members keep their
 // partitions, and generations and epochs continue each other.
+#include <algorithm>
 #include <array>
 
-#include "base/contains.h"
 #include "group/classic/classic_protocol.h"
 #include "group/classic/subscription.h"
 #include "group/consumer/classic_consumer.h"
@@ -27,8 +27,8 @@ std::optional<ConsumerMember> upgraded_member(const Member& classic, int32_t gen
   member.metadata = std::move(subscription->metadata);
   if (record != nullptr && record->members.contains(classic.member_id)) {
     const auto assignment = read_classic_assignment(record->members.at(classic.member_id).assignment, image);
-    if (!assignment ||
-        (assignment->has_user_data && !contains(kStandardAssignors, record->protocol.value_or(""))))
+    if (!assignment || (assignment->has_user_data &&
+                        !std::ranges::contains(kStandardAssignors, record->protocol.value_or(""))))
       return std::nullopt;
     member.target = member.current.assigned = assignment->partitions;
   }

@@ -40,7 +40,7 @@ Result<Bytes> read_checked_file(io::Disk& disk, const std::string& path) {
   if (!content.ok() && content.code() != ErrorCode::not_found) return content;
   TRY_ASSIGN(const std::string line, read_checksum_line(disk, path));
   const std::string found = fmt::format("{:08x}", crc32c(content.ok() ? ByteView(*content) : ByteView()));
-  if (line.empty() || line.find(found) != std::string::npos) return content;
+  if (line.empty() || line.contains(found)) return content;
   return Error(ErrorCode::corrupt,
                fmt::format("{}: {} its checksum in {}.tmp", path,
                            content.ok() ? "does not match" : "is missing, but has", path));

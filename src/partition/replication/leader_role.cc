@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/contains.h"
 #include "log/inspect/set_aside.h"
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
@@ -25,7 +24,8 @@ Status LeaderRole::lead(const Leadership& leadership) {
                       "\"Restoring a backup\" in docs/operating/recovery.md",
                       last.v, leadership.epoch.v));
     }
-    if (leadership.epoch >= local_.epoch_locked() && contains(leadership.isr, local_.env().self)) return {};
+    if (leadership.epoch >= local_.epoch_locked() && std::ranges::contains(leadership.isr, local_.env().self))
+      return {};
     return Error(ErrorCode::not_leader_or_follower, log_.name().text() + ": epoch " +
                                                         std::to_string(leadership.epoch.v) +
                                                         " has ended, or belongs to another leader");
@@ -226,8 +226,8 @@ std::vector<ReplicaState> LeaderRole::replica_states() const {
   for (const BrokerId id : local_.leader()->known_replicas()) {
     ReplicaState& r = out.emplace_back();
     r.id = id;
-    r.in_sync = contains(isr, id);
-    r.joining = !r.in_sync && contains(maximal_isr, id);
+    r.in_sync = std::ranges::contains(isr, id);
+    r.joining = !r.in_sync && std::ranges::contains(maximal_isr, id);
     if (const auto ends = local_.leader()->ends_of(id)) {
       r.log_end = ends->log_end;
       r.durable_end = ends->durable_end;

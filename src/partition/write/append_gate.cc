@@ -4,7 +4,6 @@
 #include <deque>
 #include <utility>
 
-#include "base/contains.h"
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
 
@@ -64,7 +63,7 @@ void AppendGate::woken(const Status& outcome) {
     const std::lock_guard lock(local_.mutex());
     waking_->outcome = outcome;
     for (const Waking::Waiter& w : waking_->waiters) {
-      if (!contains(loops, w.loop)) loops.push_back(w.loop);
+      if (!std::ranges::contains(loops, w.loop)) loops.push_back(w.loop);
     }
   }
   for (io::Loop* loop : loops) {

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/contains.h"
-
 namespace millrace::partition {
 namespace {
 

@@ -3,7 +3,8 @@
 
 #include <fmt/format.h>
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/hex.h"
 #include "base/strings/json_string.h"
 #include "platform/serde/value.h"
@@ -25,7 +26,7 @@ inline std::vector<std::string> placeholder_forms(const std::string& text) {
 inline bool is_placeholder(serde::Value value, std::span<const std::string> forms) {
   using enum serde::Kind;
   const auto is_text = [&](serde::Value text) {
-    return (text.kind() == string || text.kind() == bytes) && contains(forms, text.as_string());
+    return (text.kind() == string || text.kind() == bytes) && std::ranges::contains(forms, text.as_string());
   };
   if (value.kind() != array && value.kind() != map) return is_text(value);
   const auto is_letter = [](serde::Value item, char c) {

@@ -29,7 +29,7 @@ Status read_upstream(const service::Options& options, std::string_view named_end
   const std::string urls = urls_of(options, out.key, named_end);
   for (std::string_view url : split_list(urls)) {
     if (url.ends_with('/')) url.remove_suffix(1);
-    out.urls.push_back(fmt::format("{}{}", url.find("://") == url.npos ? "http://" : "", url));
+    out.urls.push_back(fmt::format("{}{}", !url.contains("://") ? "http://" : "", url));
   }
   const std::string_view prefix = out.key.substr(0, out.key.rfind('.') + 1);
   TRY_ASSIGN(out.http, options.settings().http_client(prefix));

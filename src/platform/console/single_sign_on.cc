@@ -47,7 +47,7 @@ std::string form_of(const http::Fields& fields) {
 }
 
 std::string with_parameters(const std::string& url, const http::Fields& parameters) {
-  return url + (url.find('?') == url.npos ? '?' : '&') + form_of(parameters);
+  return url + (!url.contains('?') ? '?' : '&') + form_of(parameters);
 }
 
 http::Response redirect(std::string location) {

@@ -22,7 +22,7 @@ bool is_host_allowed(const ServerConfig& config, const Request& request) {
   std::string_view authority = request.header("host");
   const std::string host =
       lower_case(take_until(authority, ':'));  // of an IPv6 address: a part without a dot
-  return host.find('.') == std::string::npos || host.find_first_not_of("0123456789.") == std::string::npos ||
+  return !host.contains('.') || host.find_first_not_of("0123456789.") == std::string::npos ||
          is_listed(config.allowed_hosts, host) ||
          std::ranges::any_of(kPrivateDomains,
                              [&](std::string_view domain) { return host.ends_with(domain); }) ||

@@ -72,7 +72,7 @@ Router::Match Router::match(Request& request) const {
     if (!std::ranges::equal(segments, parts, fits)) continue;
     if (route->method != request.method && !(route->method == "GET" && request.method == "HEAD")) {
       missed.status = 405;
-      if (missed.allowed.find(route->method) == std::string::npos) add_item(missed.allowed, route->method);
+      if (!missed.allowed.contains(route->method)) add_item(missed.allowed, route->method);
       continue;
     }
     for (size_t i = 0; i < parts.size(); ++i) {

@@ -11,8 +11,7 @@
 namespace millrace::http {
 
 inline bool is_alphanumeric_or(char c, std::string_view others) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         others.find(c) != std::string_view::npos;
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || others.contains(c);
 }
 
 /// A method, or the name of a header.

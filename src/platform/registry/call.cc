@@ -53,7 +53,7 @@ std::string RegistryCall::qualified(std::string_view name) const {
 std::string RegistryCall::follow_alias(const std::string& name) const {
   const std::string* config =
       split_subject(name).name.empty() ? nullptr : store.setting(Setting::config, name);
-  if (config == nullptr || config->find(R"("alias")") == std::string::npos) return name;
+  if (config == nullptr || !config->contains(R"("alias")")) return name;
   const std::string alias = serde::text_member(object_of(*config), "alias");
   return alias.empty() ? name : resolve_subject(alias, name);
 }

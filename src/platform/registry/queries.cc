@@ -3,7 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/hex.h"
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
@@ -62,7 +63,8 @@ Checked<std::string> found_tags(const RegistryCall& call, const SubjectVersion& 
   TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, call.parse(place.subject, call.store.at(place)));
   serde::Json found = serde::Json::array();
   for (const serde::TaggedEntity& entity : parsed->tags()) {
-    if (!contains(wanted, "*") && std::ranges::find_first_of(entity.tags, wanted) == entity.tags.end())
+    if (!std::ranges::contains(wanted, "*") &&
+        std::ranges::find_first_of(entity.tags, wanted) == entity.tags.end())
       continue;
     serde::Json& entry = found.emplace_back();
     entry["schemaEntity"]["entityPath"] = entity.path;

@@ -39,7 +39,7 @@ Error registry_problem(const Error& error) {
 Result<std::string> unquote(std::string_view json) {
   if (!json.starts_with('"'))
     return problem(Problem::bad_request, "BINARY and STRING data must be a JSON string");
-  if (json.find('\\') == json.npos) return std::string(json.substr(1, json.size() - 2));
+  if (!json.contains('\\')) return std::string(json.substr(1, json.size() - 2));
   TRY_ASSIGN(const serde::Json parsed, serde::parse_json(json, {.bytes_max = json.size()}));
   return parsed.get<std::string>();
 }

@@ -1,8 +1,9 @@
 #include "platform/rest/members.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/rest/errors.h"
 
@@ -22,7 +23,7 @@ bool has_member(const serde::Json& object, std::string_view name) {
 
 Status check_members(const serde::Json& object, std::string_view names) {
   for (const auto& member : object.items()) {
-    if (!contains(split_list(names), member.key()))
+    if (!std::ranges::contains(split_list(names), member.key()))
       return problem(Problem::unprocessable, "Unrecognized field: " + bounded_text(member.key()));
   }
   return {};

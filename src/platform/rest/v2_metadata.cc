@@ -1,5 +1,6 @@
 // API v2: brokers, topics and partitions.
-#include "base/contains.h"
+#include <algorithm>
+
 #include "client/admin/configs.h"
 #include "platform/rest/members.h"
 #include "platform/rest/routes.h"
@@ -10,7 +11,8 @@ namespace {
 Json v2_partition(const client::PartitionInfo& p) {
   Json replicas = Json::array();
   for (const int32_t id : p.replicas)
-    replicas.push_back({{"broker", id}, {"leader", id == p.leader}, {"in_sync", contains(p.isr, id)}});
+    replicas.push_back(
+        {{"broker", id}, {"leader", id == p.leader}, {"in_sync", std::ranges::contains(p.isr, id)}});
   return {{"partition", p.id}, {"leader", p.leader}, {"replicas", std::move(replicas)}};
 }
 

@@ -1,5 +1,6 @@
 // API v3: the cluster, its brokers, topics, partitions, replicas and reassignments.
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "client/admin/cluster_state.h"
 #include "client/admin/topics.h"
@@ -194,7 +195,7 @@ Json replica_resource(const ProxyCall& call, const std::string& topic, const cli
                                     {"partition_id", p.id},
                                     {"broker_id", broker},
                                     {"is_leader", broker == p.leader},
-                                    {"is_in_sync", contains(p.isr, broker)},
+                                    {"is_in_sync", std::ranges::contains(p.isr, broker)},
                                     {"broker", cluster.item("broker", broker).link()}});
 }
 
@@ -213,7 +214,7 @@ Result<Resources> replicas_of_broker(const ProxyCall& call) {
   Resources out;
   for (const auto& [name, topic] : view.topics()) {
     for (const client::PartitionInfo& p : topic.partitions) {
-      if (contains(p.replicas, id)) out.push_back(replica_resource(call, name, p, id));
+      if (std::ranges::contains(p.replicas, id)) out.push_back(replica_resource(call, name, p, id));
     }
   }
   return out;

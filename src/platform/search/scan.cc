@@ -136,7 +136,7 @@ class Scanner {
     std::ranges::stable_sort(lanes, [this](const Lane* a, const Lane* b) {
       return b->frontier_ms && (!a->frontier_ms || precedes(*a->frontier_ms, *b->frontier_ms));
     });
-    lanes.resize(std::min(lanes.size(), kLanesAtOnce));
+    if (lanes.size() > kLanesAtOnce) lanes.resize(kLanesAtOnce);
     return lanes;
   }
 

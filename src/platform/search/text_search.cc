@@ -85,7 +85,7 @@ bool TextSearch::is_literally_in(std::string_view bytes) const {
 }
 
 bool TextSearch::is_escaped_in(std::string_view bytes) {
-  if (bytes.find('\\') == bytes.npos) return false;
+  if (!bytes.contains('\\')) return false;
   unescaped_.clear();
   for (size_t plain = 0; (plain = bytes.find('\\')) != bytes.npos;) {
     unescaped_.append(bytes.substr(0, plain));

@@ -24,7 +24,7 @@ class TextSearch {
   }
   /// For bytes that join many inputs. If this is true, none of them has the text.
   bool is_absent_from(std::string_view joined) const {
-    return !is_literally_in(joined) && !(may_be_escaped_ && joined.find('\\') != joined.npos);
+    return !is_literally_in(joined) && !(may_be_escaped_ && joined.contains('\\'));
   }
 
  private:

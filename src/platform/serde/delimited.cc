@@ -77,7 +77,7 @@ class DelimitedDecoder final : public Decoder {
   // `rest` begins after the opening quote. Two quotes stand for one (RFC 4180).
   bool unquote(std::string_view& rest) {
     unquoted_.clear();
-    while (rest.find('"') != rest.npos) {
+    while (rest.contains('"')) {
       unquoted_ += take_until(rest, '"');
       if (!take_prefix(rest, "\"")) {
         while (!at_column_end(rest) && (rest[0] == ' ' || rest[0] == '\t')) rest.remove_prefix(1);

@@ -100,7 +100,7 @@ Result<bool> separates_logins(const http::ServerConfig& server, const client::Cl
                     server.needs_login() || server.tls.client_auth != security::ClientAuth::none;
   for (const Upstream& upstream : upstreams) {
     // A caller's credentials replace basic.auth.user.info, but neither a certificate nor a login in the URL.
-    if (presents_certificate(upstream.client.tls) || upstream.urls.find('@') != std::string_view::npos)
+    if (presents_certificate(upstream.client.tls) || upstream.urls.contains('@'))
       return refuse("log in at other services neither with a certificate nor with a password in the URL");
     identified = identified || upstream.client.credentials.kind != http::Credentials::Kind::none;
   }

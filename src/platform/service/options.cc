@@ -22,8 +22,7 @@ std::optional<std::string> canonical_value(const Option& option, const std::stri
 std::string expected_value(const Option& option) {
   if (option.type == OptionType::number) return fmt::format("a number from {} to {}", option.min, option.max);
   if (option.type == OptionType::flag) return "true or false";
-  if (option.allowed.find(',') == std::string_view::npos)
-    return fmt::format("supported; only {} is", option.allowed);
+  if (!option.allowed.contains(',')) return fmt::format("supported; only {} is", option.allowed);
   return fmt::format("one of {}", option.allowed);
 }
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <deque>
 
-#include "base/contains.h"
 #include "client/fetched_batch.h"
 #include "client/partitioner.h"
 #include "platform/streams/operators/foreign_key_join.h"
@@ -29,8 +28,9 @@ Result<PartitionCounts> uniform_partition_counts(const Topology& topology, int32
 }
 
 bool topology_reads(const Topology& topology, size_t topic) {
-  return std::ranges::any_of(topology.sub_topologies,
-                             [&](const SubTopology& sub) { return contains(sub.inputs, topic); });
+  return std::ranges::any_of(topology.sub_topologies, [&](const SubTopology& sub) {
+    return std::ranges::contains(sub.inputs, topic);
+  });
 }
 
 }  // namespace

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <numeric>
 
-#include "base/contains.h"
 #include "platform/streams/graph.h"
 
 namespace millrace::streams {
@@ -114,7 +113,7 @@ TopologyPtr make_topology(std::unique_ptr<Graph> graph) {
   for (const ProcessorNode& node : graph->nodes) {
     SubTopology& sub = topology->sub_topologies[node.sub_topology];
     std::vector<size_t>& topics = node.source ? sub.inputs : sub.outputs;
-    if (node.topic && !contains(topics, *node.topic)) topics.push_back(*node.topic);
+    if (node.topic && !std::ranges::contains(topics, *node.topic)) topics.push_back(*node.topic);
     for (const size_t index : node.stores) {
       Graph::Store& store = graph->stores[index];
       store.location = {node.sub_topology, sub.stores.size()};

@@ -99,7 +99,7 @@ Status check(const Acl& acl) {
   if (acl.resource_name.empty()) return invalid("The resource name is empty.");
   if (acl.resource_type == ResourceType::cluster && acl.resource_name != kClusterName)
     return invalid("The name of the cluster resource must be kafka-cluster.");
-  if (acl.principal.find(':') == std::string::npos) return invalid("A principal has the form User:NAME.");
+  if (!acl.principal.contains(':')) return invalid("A principal has the form User:NAME.");
   if (acl.resource_name.size() + acl.principal.size() + acl.host.size() > kAclTextBytesMax)
     return invalid("The ACL is too long.");
   return {};

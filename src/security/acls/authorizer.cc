@@ -2,13 +2,12 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::security {
 
 bool AuthorizerConfig::is_super_user(std::string_view principal) const {
-  return contains(super_users, principal);
+  return std::ranges::contains(super_users, principal);
 }
 
 Result<AuthorizerConfig> parse_authorizer_config(std::string_view class_name, std::string_view super_users,
@@ -24,7 +23,7 @@ Result<AuthorizerConfig> parse_authorizer_config(std::string_view class_name, st
   while (!super_users.empty()) {
     const std::string_view item = trim(take_until(super_users, ';'));
     if (item.empty()) continue;
-    if (item.find(':') == std::string_view::npos)
+    if (!item.contains(':'))
       return Error(ErrorCode::invalid_config, "super.users: write " + std::string(item) + " as User:NAME");
     config.super_users.emplace_back(item);
   }

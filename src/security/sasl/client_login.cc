@@ -55,7 +55,7 @@ Result<LoginConfig> parse_login_config(const PropertyText& property) {
   // GSSAPI is the default of other clients, but a file without any sign of Kerberos has more likely forgotten its mechanism.
   const std::string jaas = property("sasl.jaas.config");
   const bool has_kerberos =
-      jaas.find("Krb5LoginModule") != std::string::npos ||
+      jaas.contains("Krb5LoginModule") ||
       !(property("sasl.kerberos.service.name") + property("sasl.kerberos.keytab")).empty();
   const std::string name =
       first_given({property("sasl.mechanism"), property("sasl.mechanisms"), has_kerberos ? "GSSAPI" : ""});

@@ -1,12 +1,12 @@
 // A delegation token (KIP-48): a credential of limited life, with which a job logs in as the token's owner.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/contains.h"
 
 namespace millrace::security {
 
@@ -25,7 +25,7 @@ struct DelegationToken {
   bool expired(int64_t wall_ms) const { return wall_ms > expiry_ms; }
   /// Whether `principal` may describe, renew and expire the token without an ACL.
   bool is_managed_by(const std::string& principal) const {
-    return principal == owner || principal == requester || contains(renewers, principal);
+    return principal == owner || principal == requester || std::ranges::contains(renewers, principal);
   }
   bool operator==(const DelegationToken&) const = default;
 };

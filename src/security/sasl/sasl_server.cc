@@ -58,7 +58,7 @@ SaslStep SaslServer::plain(std::string_view message) {
   const std::string_view authzid = take_until(message, '\0');
   const std::string_view user = take_until(message, '\0');
   const std::string_view password = message;
-  if (!is_user_name(user) || password.empty() || password.find('\0') != std::string_view::npos)
+  if (!is_user_name(user) || password.empty() || password.contains('\0'))
     return failed_step(kMalformedMessage);
   name_ = user;
   if (!authzid.empty() && authzid != user) return failed_step(kOtherAuthzid);

@@ -8,7 +8,6 @@
 
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "base/strings/properties.h"
 #include "io/posix_error.h"
 #include "server/config/config.h"
@@ -59,13 +58,14 @@ std::optional<std::string> property_of_variable(std::string_view variable, std::
   std::string_view rest = variable;
   if (rest.starts_with(image_prefix)) {
     rest.remove_prefix(image_prefix.size());
-    if (contains(std::span(kImageVariables), rest) || names_secret_file(variable)) return std::nullopt;
+    if (std::ranges::contains(std::span(kImageVariables), rest) || names_secret_file(variable))
+      return std::nullopt;
     for (const std::string_view prefix : kImagePrefixes) {
       if (rest.starts_with(prefix)) return std::nullopt;
     }
   } else if (rest.starts_with("MILLRACE_")) {
     rest.remove_prefix(9);
-    if (contains(std::span(kMillraceVariables), rest)) return std::nullopt;
+    if (std::ranges::contains(std::span(kMillraceVariables), rest)) return std::nullopt;
   } else {
     return std::nullopt;
   }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "base/strings/properties.h"
 #include "base/strings/text.h"
 #include "io/local_file.h"
@@ -59,7 +58,7 @@ std::string canonical_cluster_id(std::string id) {
 
 /// Whether an unknown key may be a line of a private key, which no message must repeat.
 bool may_be_secret_text(std::string_view key) {
-  return key.find('.') == key.npos && key.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != key.npos;
+  return !key.contains('.') && key.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != key.npos;
 }
 constexpr std::string_view kContinuationHint =
     "unknown key; if this line continues a value, end the previous line with \\";
@@ -198,7 +197,7 @@ class ConfigLoader {
     };
     TRY_ASSIGN(std::string value, security::resolve_secrets(raw, {file, variable}));
     // A JAAS configuration without options only names a login module.
-    const bool harmless = raw.empty() || (key.ends_with("sasl.jaas.config") && raw.find('=') == raw.npos);
+    const bool harmless = raw.empty() || (key.ends_with("sasl.jaas.config") && !raw.contains('='));
     if (!secret || harmless || value != raw) return value;
     if (source == ConfigSource::file && io::is_world_readable(inputs_->file_name))
       note(TraceLevel::warn, fmt::format("{} holds {}, and every user can read it", inputs_->file_name, key));
@@ -426,7 +425,7 @@ class ConfigLoader {
     const std::optional<std::string>& rack = config_.value("broker.rack").text;
     if (rack && !rack->empty()) config_.rack = *rack;
     const std::vector<std::string> roles = config_.list("process.roles");
-    const auto has = [&](std::string_view role) { return contains(roles, role); };
+    const auto has = [&](std::string_view role) { return std::ranges::contains(roles, role); };
     config_.is_broker = has("broker");
     config_.is_controller = has("controller");
     if (!config_.is_broker && !config_.is_controller) {
@@ -501,7 +500,7 @@ class ConfigLoader {
 
     const bool defaulted = config_.value("listeners").source == ConfigSource::default_value;
     for (const ListenerAddress& a : *addresses) {
-      const bool controller = contains(controller_names, a.name);
+      const bool controller = std::ranges::contains(controller_names, a.name);
       if (defaulted && !config_.is_broker) continue;
       Listener listener{a.name, a.address, SecurityProtocol::plaintext, a.address};
       if (is_wildcard(listener.advertised.host)) listener.advertised.host.clear();
@@ -624,7 +623,7 @@ class ConfigLoader {
     const std::string_view key =
         config_.value("log.dirs").source == ConfigSource::default_value ? "log.dir" : "log.dirs";
     for (const std::string& directory : config_.list("log.dirs")) {
-      if (directory.empty() || contains(config_.log_dirs, directory)) {
+      if (directory.empty() || std::ranges::contains(config_.log_dirs, directory)) {
         fault_at(key, fmt::format("{}: '{}' is empty or appears twice", key, directory));
         continue;
       }

@@ -144,7 +144,7 @@ const ServiceRole* implied_service(const ConfigInputs& inputs) {
   for (const std::string key : {"PROCESS_ROLES", "LISTENERS", "ADVERTISED_LISTENERS"}) {
     if (is_set("KAFKA_" + key) || is_set("MILLRACE_" + key)) return nullptr;
   }
-  if (inputs.file_text.find("process.roles") != std::string_view::npos) return nullptr;
+  if (inputs.file_text.contains("process.roles")) return nullptr;
   for (const ServiceRole& role : kServiceRoles) {
     if (is_set(role.bootstrap_variable) || (role.name == "connect" && is_for_debezium(inputs))) return &role;
   }

@@ -61,8 +61,8 @@ Result<HostPort> parse_host_port(std::string_view text) {
   std::string_view host = text.substr(0, colon);
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
-    if (host.find(':') == std::string_view::npos) return bad(text, "only an IPv6 address may be in brackets");
-  } else if (host.find(':') != std::string_view::npos) {
+    if (!host.contains(':')) return bad(text, "only an IPv6 address may be in brackets");
+  } else if (host.contains(':')) {
     return bad(text, "an IPv6 address is written in brackets, as in [::1]:9092");
   }
   if (!is_host(host)) return bad(text, "not a host name or address");

@@ -13,7 +13,6 @@
 #include <future>
 #include <utility>
 
-#include "base/contains.h"
 #include "io/posix_host.h"
 #include "io/posix_random.h"
 #include "net/socket.h"
@@ -187,7 +186,7 @@ Status EmbeddedCluster::choose_ports() {
     for (int i = 0; i < kFreePortTries; ++i) {
       const auto port =
           static_cast<uint16_t>(kFreePortsFirst + random.next_u64() % (kFreePortsEnd - kFreePortsFirst));
-      if (contains(taken, port) || !is_free(port)) continue;
+      if (std::ranges::contains(taken, port) || !is_free(port)) continue;
       taken.push_back(port);
       return port;
     }
@@ -217,7 +216,7 @@ Status EmbeddedCluster::choose_ports() {
   for (const auto& slot : slots_) {
     for (int port = options_.admin_port; port != 0 && port <= UINT16_MAX && slot->admin_port == 0; ++port) {
       const auto next = static_cast<uint16_t>(port);
-      if (!contains(taken, next) && is_free(next)) slot->admin_port = next;
+      if (!std::ranges::contains(taken, next) && is_free(next)) slot->admin_port = next;
     }
     taken.push_back(slot->admin_port);
   }
@@ -513,7 +512,7 @@ std::string EmbeddedCluster::missing() {
   if (all.empty()) return "no broker runs";
   std::vector<BrokerId> live;
   for (const auto& [id, view] : all) live.push_back(BrokerId{id});
-  const auto lives = [&](BrokerId id) { return contains(live, id); };
+  const auto lives = [&](BrokerId id) { return std::ranges::contains(live, id); };
   for (const auto& [id, view] : all) {
     if (!view) return fmt::format("broker {} does not answer", id);
     for (const BrokerId other : live) {
@@ -526,7 +525,7 @@ std::string EmbeddedCluster::missing() {
         const meta::Partition& p = topic->partitions[i];
         if (!lives(p.leader)) what = fmt::format("{}-{} has no leader", name, i);
         for (const BrokerId replica : p.replicas) {
-          if (lives(replica) && !contains(p.isr, replica))
+          if (lives(replica) && !std::ranges::contains(p.isr, replica))
             what = fmt::format("{}-{}: broker {} is not in sync", name, i, replica.v);
         }
       }

@@ -218,7 +218,7 @@ class Doctor {
              : error("kerberos", listener.name + ": " + usable.error().message,
                      "correct the keytab or advertised.listeners");
       const std::string& principal = asked.principal;
-      if (usable && !principal.empty() && (principal + "@").find("/" + host + "@") == std::string::npos)
+      if (usable && !principal.empty() && !(principal + "@").contains("/" + host + "@"))
         warn("kerberos",
              fmt::format("{}: the broker accepts only {}, but clients ask for the host {}", listener.name,
                          principal, host),

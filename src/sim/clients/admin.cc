@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/contains.h"
 #include "record/builder.h"
 #include "sim/clients/sent_batch.h"
 #include "sim/clients/share_consumer.h"
@@ -150,7 +149,7 @@ void SimAdmin::act() {
 // Names are used again: remains of a deleted topic must not be taken for those of the new one.
 void SimAdmin::create_scratch() {
   const std::string topic = "scratch" + std::to_string(scratch_made_++ % kScratchNames);
-  if (contains(scratch_, topic)) return next();
+  if (std::ranges::contains(scratch_, topic)) return next();
   busy_ = true;
   create(topic, static_cast<int32_t>(dice_.between(1, 4)), world_.knobs.tier.topic_settings(),
          [this, topic](ErrorCode code) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "check/refusal.h"
 #include "client/offsets.h"
 #include "sim/clients/group_offsets.h"
@@ -43,7 +42,7 @@ std::vector<SimCommitter::Place> SimCommitter::draw_places() {
   for (int64_t n = dice_.between(1, 3); n > 0; --n) {
     Place place;
     (void)pick_partition(world_, dice_, place.topic, place.partition);
-    if (!contains(places, place)) places.push_back(place);
+    if (!std::ranges::contains(places, place)) places.push_back(place);
   }
   std::sort(places.begin(), places.end());
   return places;

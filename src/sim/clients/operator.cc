@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/alter_partition_reassignments.h"
 #include "wire/messages/remove_raft_voter.h"
@@ -124,10 +123,10 @@ void SimOperator::drain() {
     if (topic == nullptr) continue;
     for (int32_t i = 0; i < partitions; ++i) {
       const client::PartitionInfo* p = topic->partition(i);
-      if (p == nullptr || !contains(p->replicas, node)) continue;
+      if (p == nullptr || !std::ranges::contains(p->replicas, node)) continue;
       std::vector<int32_t> others;
       for (int32_t n = world_.knobs.first_broker; n <= world_.knobs.nodes; ++n) {
-        if (n != node && !contains(p->replicas, n)) others.push_back(n);
+        if (n != node && !std::ranges::contains(p->replicas, n)) others.push_back(n);
       }
       if (others.empty()) continue;
       std::vector<int32_t> replicas = p->replicas;

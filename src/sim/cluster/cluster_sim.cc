@@ -380,7 +380,8 @@ class ClusterRun {
       image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
         for (const meta::Partition& p : topic->partitions) {
           const size_t wanted = std::min(p.replicas.size(), static_cast<size_t>(world_.knobs.min_insync));
-          if (contains(p.replicas, node.id()) && p.isr.size() <= std::max<size_t>(wanted, 1)) needed = true;
+          if (std::ranges::contains(p.replicas, node.id()) && p.isr.size() <= std::max<size_t>(wanted, 1))
+            needed = true;
         }
       });
       if (!needed) return &node;
@@ -406,7 +407,7 @@ class ClusterRun {
         for (size_t i = 0; i < topic->partitions.size(); ++i) {
           const BrokerId leader = topic->partitions[i].leader;
           if (leader == kNoBroker || leader == gone->id()) ill = fmt::format("{}-{} has no leader", name, i);
-          if (contains(topic->partitions[i].isr, gone->id()))
+          if (std::ranges::contains(topic->partitions[i].isr, gone->id()))
             ill = fmt::format("{}-{} counts on it", name, i);
         }
       });
@@ -540,7 +541,7 @@ class ClusterRun {
           const broker::View& view = node->view();
           const meta::Topic* t = view.image->topic(topic);
           if (t == nullptr || static_cast<size_t>(i) >= t->partitions.size()) return false;
-          if (!contains(t->partitions[static_cast<size_t>(i)].replicas, node->id())) continue;
+          if (!std::ranges::contains(t->partitions[static_cast<size_t>(i)].replicas, node->id())) continue;
           const broker::PartitionRef* p = view.partition(t->id, i);
           if (p == nullptr) {
             unequal_ = fmt::format("{}-{} is not there on node {}", topic, i, node->id().v);
@@ -628,7 +629,8 @@ class ClusterRun {
       }
       for (const auto& node : nodes_) {
         const meta::Topic* t = node->view().image->topic(place.first);
-        if (!contains(t->partitions[static_cast<size_t>(place.second)].replicas, node->id())) continue;
+        if (!std::ranges::contains(t->partitions[static_cast<size_t>(place.second)].replicas, node->id()))
+          continue;
         const broker::PartitionRef* p = node->view().partition(t->id, place.second);
         ASSERT(p != nullptr);
         if (const int64_t start = (*p)->usage().offsets.log_start.v; start < world_.offsets.gone_to[place]) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "broker/quorum/metadata_ledger.h"
 #include "ledger/metadata_check.h"
 #include "ledger/quorum_recovery.h"
@@ -73,7 +72,7 @@ class Disaster {
     for (SimNode* node : all_) node->kill();
     for (size_t i = 0; i < lost; ++i) lose_disks(*voters_[i]);
     Nodes survivors = all_;
-    std::erase_if(survivors, [this](SimNode* node) { return contains(emptied_, node); });
+    std::erase_if(survivors, [this](SimNode* node) { return std::ranges::contains(emptied_, node); });
     (void)drill_.allow_loss_except_on(survivors);
 
     SimNode& chosen = dice_.percent(50) ? newest_of(survivors) : *survivors[dice_.index(survivors.size())];
@@ -122,7 +121,7 @@ class Disaster {
       return drill_.reassign({replicas_[0], replicas_[1]}) == ErrorCode::none ? "" : "no move starts";
     });
     drill_.pass(1'000);
-    if (!contains(state().replicas, replicas_[2]->id()))
+    if (!std::ranges::contains(state().replicas, replicas_[2]->id()))
       world_.fail("redundancy: a move has deleted a complete replica while one of its targets is behind");
     replicas_.pop_back();
   }
@@ -299,7 +298,8 @@ class Disaster {
 
   bool is_lost(const meta::Partition& p) const { return were_emptied(p.replicas); }
   bool were_emptied(const std::vector<BrokerId>& brokers) const {
-    return std::ranges::all_of(brokers, [this](BrokerId id) { return contains(emptied_, &node_of(id)); });
+    return std::ranges::all_of(brokers,
+                               [this](BrokerId id) { return std::ranges::contains(emptied_, &node_of(id)); });
   }
 
   /// Whether the quorum keeps its majority without the node.

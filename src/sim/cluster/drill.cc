@@ -77,7 +77,7 @@ bool Drill::run_until(int64_t ms, const std::function<bool()>& done) {
 void Drill::on_end(SimNode& node, const std::string& why) {
   world_.say(fmt::format("node {} ended: {}", node.id().v, why));
   if (why == "stopped") return;
-  if (why.find("to give up the later metadata") == std::string::npos)
+  if (!why.contains("to give up the later metadata"))
     return world_.fail(fmt::format("disaster: node {} ended: {}", node.id().v, why));
   world_.meet(rare("later-metadata-given-up"));
   const Status removed = node.disk().remove_tree(node.metadata_path());

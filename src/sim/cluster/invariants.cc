@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/binary/zeros.h"
-#include "base/contains.h"
 #include "broker/cluster/cluster_clock.h"
 #include "broker/cluster/membership.h"
 #include "broker/quorum/metadata_ledger.h"
@@ -42,7 +41,7 @@ std::string damage_in(ByteView segment) {
 }
 
 bool is_subset(const std::vector<BrokerId>& some, const std::vector<BrokerId>& all) {
-  return std::ranges::all_of(some, [&](BrokerId id) { return contains(all, id); });
+  return std::ranges::all_of(some, [&](BrokerId id) { return std::ranges::contains(all, id); });
 }
 
 }  // namespace
@@ -139,9 +138,9 @@ void Invariants::look_at_image(SimNode& node) {
       if (!is_subset(p.isr, p.replicas)) tell("the ISR has nodes that are no replicas");
       if (!is_subset(p.elr, p.replicas)) tell("the ELR has nodes that are no replicas");
       for (const BrokerId id : p.elr) {
-        if (contains(p.isr, id)) tell(fmt::format("node {} is in ISR and ELR", id.v));
+        if (std::ranges::contains(p.isr, id)) tell(fmt::format("node {} is in ISR and ELR", id.v));
       }
-      if (p.leader != kNoBroker && !contains(p.isr, p.leader) && !p.leader_recovering)
+      if (p.leader != kNoBroker && !std::ranges::contains(p.isr, p.leader) && !p.leader_recovering)
         tell("its leader is not in the ISR");
       if (p.leader != kNoBroker && p.isr.empty()) tell("it has a leader and nobody in sync");
       for (const BrokerId id : p.isr) {
@@ -236,7 +235,7 @@ void Invariants::look_at_copies(const Leadership& leadership, const Uuid& topic,
     // is damaged), before this leader learns of it. If a leader wrongly removes a replica by itself, this is
     // still found: its ISR is then smaller than the controller's.
     const meta::Partition* now = newest_->partition(topic, PartitionId(static_cast<int32_t>(number)));
-    if (now == nullptr || !contains(now->isr, r.id)) continue;
+    if (now == nullptr || !std::ranges::contains(now->isr, r.id)) continue;
     // Until a node with other disks has registered, the ISR means the process before it.
     if (world_.losses.emptied.contains(r.id.v) && !holder.broker().membership().is_registered(*newest_))
       continue;
@@ -267,7 +266,8 @@ void Invariants::look_at_memory(SimNode& node, const Uuid& topic, size_t number,
     const meta::Topic* known = newest_->topic(topic);
     if (known != nullptr && world_.doomed.contains(known->name)) return false;  // may be deleted already
     const meta::Partition* p = newest_->partition(topic, PartitionId(static_cast<int32_t>(number)));
-    return p != nullptr && (contains(p->isr, node.id()) || contains(p->elr, node.id()));
+    return p != nullptr &&
+           (std::ranges::contains(p->isr, node.id()) || std::ranges::contains(p->elr, node.id()));
   };
   if (m.life != 0 && m.life != node.life() && end < m.kept && answers_for_it()) {
     return world_.fail(
@@ -284,7 +284,7 @@ void Invariants::forget_memories(SimNode& node) {
     const auto& [holder, topic, number] = entry.first;
     if (holder != node.id().v) return false;
     const meta::Partition* p = node.view().image->partition(topic, PartitionId(number));
-    return p == nullptr || !contains(p->replicas, node.id());
+    return p == nullptr || !std::ranges::contains(p->replicas, node.id());
   });
 }
 
@@ -297,7 +297,9 @@ void Invariants::look_at_disk(SimNode& node) {
   if (newest_->applied_index() < commit_index_) return;
   for (const log::CommitKey& key : node.broker().host().damaged()) {
     const meta::Partition* p = newest_->partition(key.topic_id, key.partition);
-    if (p == nullptr || (!contains(p->isr, node.id()) && !contains(p->elr, node.id()))) continue;
+    if (p == nullptr ||
+        (!std::ranges::contains(p->isr, node.id()) && !std::ranges::contains(p->elr, node.id())))
+      continue;
     return world_.fail(
         fmt::format("storage: node {} takes partition {} of {} for damaged, whose records it answers "
                     "for, and its disk has kept every promise",

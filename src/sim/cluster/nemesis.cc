@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "broker/cluster/membership.h"
 #include "broker/quorum/metadata_ledger.h"
 #include "broker/storage/partition_host.h"
@@ -478,7 +477,7 @@ bool Nemesis::may_empty(SimNode& node) {
   image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
     for (size_t i = 0; i < topic->partitions.size() && safe; ++i) {
       const meta::Partition& p = topic->partitions[i];
-      if (!contains(p.replicas, node.id())) continue;
+      if (!std::ranges::contains(p.replicas, node.id())) continue;
       if (p.isr.empty()) safe = false;
       const auto number = static_cast<int32_t>(i);
       int64_t promised = 0;
@@ -487,7 +486,7 @@ bool Nemesis::may_empty(SimNode& node) {
           promised = (*mine)->usage().offsets.high_watermark.v;
       }
       safe = safe && std::ranges::any_of(nodes_, [&](const std::unique_ptr<SimNode>& n) {
-               if (n.get() == &node || !contains(p.isr, n->id())) return false;
+               if (n.get() == &node || !std::ranges::contains(p.isr, n->id())) return false;
                const broker::PartitionRef* other = n->view().partition(topic->id, number);
                return other != nullptr && !(*other)->offline() && (*other)->usage().durable_end.v >= promised;
              });
@@ -528,7 +527,8 @@ void Nemesis::note_cured() {
     bool whole = !node.plan().is_broker || node.broker().membership().is_registered(*node.view().image);
     node.view().image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
       for (const meta::Partition& p : topic->partitions) {
-        if (contains(p.replicas, node.id()) && !contains(p.isr, node.id())) whole = false;
+        if (std::ranges::contains(p.replicas, node.id()) && !std::ranges::contains(p.isr, node.id()))
+          whole = false;
       }
     });
     if (!whole) return false;
@@ -561,14 +561,15 @@ bool Nemesis::stands_in(const Uuid& topic, const meta::Partition& state, int32_t
                         const SimNode& victim) {
   int32_t others = 0;
   for (const auto& n : nodes_) {
-    if (n.get() == &victim || !contains(state.replicas, n->id())) continue;
+    if (n.get() == &victim || !std::ranges::contains(state.replicas, n->id())) continue;
     if (n->state() != SimNode::State::serving) return false;  // its log cannot be checked now
     const broker::PartitionRef* p = n->view().partition(topic, number);
     if (p == nullptr) return false;
     for (const std::string& path : rotten_segments(n->disk())) {
       if (io::parent_path(path) == io::join_path((*p)->directory(), (*p)->name().text())) return false;
     }
-    if (contains(state.isr, n->id()) && !(*p)->offline() && (*p)->usage().durable_end.v >= end) ++others;
+    if (std::ranges::contains(state.isr, n->id()) && !(*p)->offline() && (*p)->usage().durable_end.v >= end)
+      ++others;
   }
   const auto all = static_cast<int32_t>(state.replicas.size()) - 1;
   return others >= std::max(std::min(world_.knobs.min_insync, all), 1);
@@ -589,7 +590,8 @@ void Nemesis::rot(SimNode& node) {
     int32_t number = -1;
     for (const broker::PartitionRef& p : topic->partitions) {
       const meta::Partition* state = image->partition(id, PartitionId(++number));
-      if (!p || p->offline() || state == nullptr || !contains(state->replicas, node.id())) continue;
+      if (!p || p->offline() || state == nullptr || !std::ranges::contains(state->replicas, node.id()))
+        continue;
       const int64_t noted = p->usage().recovery_point.v;
       for (ClosedSegment& s : closed_segments(disk, io::join_path(p->directory(), p->name().text()))) {
         if (s.end > noted || !stands_in(id, *state, number, s.end, node)) break;

@@ -59,12 +59,12 @@ int64_t epochs_behind(std::string_view message) {
 void NodeLines::write(TraceLevel, std::string_view component, std::string_view message) {
   if (told_) world_.say(fmt::format("  {} {}: {}", node_, component, message));
   for (const std::string_view part : kShortLived)
-    if (message.find(part) != std::string_view::npos) world_.look_now = true;
+    if (message.contains(part)) world_.look_now = true;
   if (message.starts_with("group group was empty and unused") ||
       message.starts_with("group epochs was empty and unused"))
     world_.group_expired = true;
   for (const Mark& mark : kMarks) {
-    if (message.find(mark.part) == std::string_view::npos) continue;
+    if (!message.contains(mark.part)) continue;
     world_.meet(mark.state);
     if (mark.state == rare("follower-cut") && epochs_behind(message) > 1)
       world_.meet(rare("follower-cut-epochs"));

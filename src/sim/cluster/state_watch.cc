@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <string>
 
-#include "base/contains.h"
 #include "broker/cluster/membership.h"
 #include "broker/quorum/metadata_ledger.h"
 #include "broker/request/internal_topics.h"
@@ -53,7 +52,8 @@ void note_partition_change(World& world, const meta::Image& was, const meta::Ima
                            const meta::Partition& before, const meta::Partition& now, int32_t min_insync) {
   const bool same_replicas = before.replicas == now.replicas;
   const bool new_leader = now.leader != before.leader && now.leader != kNoBroker;
-  if (new_leader && contains(before.elr, now.leader) && !contains(before.isr, now.leader))
+  if (new_leader && std::ranges::contains(before.elr, now.leader) &&
+      !std::ranges::contains(before.isr, now.leader))
     world.meet(rare("elr-election"));
   if (now.leader == kNoBroker && before.leader != kNoBroker) world.meet(rare("no-leader"));
   if (now.leader != kNoBroker && before.leader == kNoBroker) world.meet(rare("leader-again"));
@@ -74,8 +74,8 @@ void note_partition_change(World& world, const meta::Image& was, const meta::Ima
   const bool was_moving = !before.adding_replicas.empty() || !before.removing_replicas.empty();
   const bool moves = !now.adding_replicas.empty() || !now.removing_replicas.empty();
   if (was_moving && !moves) {
-    const bool called_off =
-        std::ranges::any_of(before.adding_replicas, [&](BrokerId id) { return !contains(now.replicas, id); });
+    const bool called_off = std::ranges::any_of(
+        before.adding_replicas, [&](BrokerId id) { return !std::ranges::contains(now.replicas, id); });
     world.meet(called_off ? rare("move-called-off") : rare("move-done"));
   }
   if (moves && std::ranges::any_of(now.adding_replicas, [&](BrokerId id) { return is_fenced(is, id); }))
@@ -143,7 +143,8 @@ void StateWatch::look_at_image() {
           unlocated_[fmt::format("{}-{}", name, i)] = {topic->id, PartitionId(static_cast<int32_t>(i)),
                                                        p.leader_epoch, p.elr};
         for (const BrokerId id : b.replicas) {
-          if (!contains(p.replicas, id) && following_.contains({id.v, name, static_cast<int32_t>(i)}))
+          if (!std::ranges::contains(p.replicas, id) &&
+              following_.contains({id.v, name, static_cast<int32_t>(i)}))
             world_.meet(rare("removed-as-follower"));
         }
       }
@@ -176,7 +177,7 @@ void StateWatch::note_drain(const meta::Image& image) {
     const meta::Topic* topic = image.topic(name);
     if (topic == nullptr) return;
     for (const meta::Partition& p : topic->partitions) {
-      if (contains(p.replicas, BrokerId(world_.draining))) return;
+      if (std::ranges::contains(p.replicas, BrokerId(world_.draining))) return;
     }
   }
   world_.meet(rare("broker-drained"));

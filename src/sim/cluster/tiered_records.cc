@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <deque>
 
-#include "base/contains.h"
 #include "broker/cluster/cluster_clock.h"
 #include "sim/world/log_files.h"
 #include "tier/block.h"
@@ -25,7 +25,7 @@ std::string garbage_in(const SimObjectStore& store, const meta::Image& root, con
   bool is_lender = false;
   root.tiers().for_each([&](const meta::TierKey& other, const meta::TierRef& borrower) {
     if (other.partition != key.partition || root.topic(other.topic_id) == nullptr ||
-        !contains(borrower->borrowed.topics, key.topic_id))
+        !std::ranges::contains(borrower->borrowed.topics, key.topic_id))
       return;
     is_lender = true;
     reached.merge(TieredRecords(store, *borrower).keys);

@@ -117,7 +117,7 @@ bool StorageFaults::judge_error(const Slot& slot, const Error& error, std::strin
     // Once the damage has put the partition offline, later callers get only the error code.
     const bool told =
         !slot.ref || slot.ref->role() == partition::Partition::Role::none || error.message.empty();
-    if (!told && error.message.find(slot.path) == std::string::npos && !faulty(slot))
+    if (!told && !error.message.contains(slot.path) && !faulty(slot))
       report_.fail("{}: {}: damage without a name: {}", slot.name(), what, error.message);
     return true;
   }
@@ -135,7 +135,7 @@ bool StorageFaults::excused(const Slot& slot, const Error& error, const std::vec
   const bool ahead = slot.model.loose_epochs && error.code == ErrorCode::unknown_leader_epoch;
   if (error.code != ErrorCode::corrupt && !storage && !ahead) return false;
   report_.saw(slot.model.damaged ? "damage found at the start" : "damaged small file found at the start");
-  if (error.message.find("/" + slot.name()) == std::string::npos)
+  if (!error.message.contains("/" + slot.name()))
     report_.fail("{}: damage without a name: {}", slot.name(), error.message);
   return true;
 }
@@ -169,7 +169,7 @@ void StorageFaults::charge(const std::string& file, ByteView after) {
   damaged_files_[file] = to_bytes(after);
   const std::string name = file.substr(file.rfind('/') + 1);
   if (Slot* slot = slot_of(file)) {
-    if (name.find(log::kLogSuffix) != std::string::npos) {
+    if (name.contains(log::kLogSuffix)) {
       slot->model.damaged = true;
       slot->allowed.unrecorded_end |= starting_;
     }
@@ -186,7 +186,7 @@ void StorageFaults::charge(const std::string& file, ByteView after) {
                                  ? disk_.content(file)
                                  : disk_.content(io::join_path(io::parent_path(file), log::kTailIndexName));
   for (const auto& slot : slots_) {
-    if (index == nullptr || as_text(*index).find(slot->name()) == std::string_view::npos) continue;
+    if (index == nullptr || !as_text(*index).contains(slot->name())) continue;
     slot->cut_unseen = true;  // records that were only in this file are lost, as they are in a power cut
     slot->allowed.refusal |= has_synced;
     slot->allowed.unrecorded_end |= has_synced;
@@ -212,7 +212,7 @@ bool StorageFaults::before_read_flip(const std::string& file, uint64_t position,
   const Bytes* const content = disk_.content(file);
   // A file that was renamed is still read under its old name.
   if (content == nullptr || position >= content->size() || !may_damage(file)) return false;
-  if (Slot* slot = slot_of(file); slot != nullptr && file.find(log::kLogSuffix) != std::string::npos) {
+  if (Slot* slot = slot_of(file); slot != nullptr && file.contains(log::kLogSuffix)) {
     const std::optional<PlaceInBatch> place = place_in_batch(*content, position);
     // A wrong base offset shows only beside the next batch, and not where gaps are normal (docs/operating/known-limits.md).
     if (place && place->position < kOffsetEnd && (place->last || slot->model.compacted)) return false;

@@ -1,5 +1,6 @@
 // Starts, stops and crashes.
-#include "base/contains.h"
+#include <algorithm>
+
 #include "log/directory/partition_metadata.h"
 #include "log/directory/tail_index.h"
 #include "log/inspect/verify.h"
@@ -16,7 +17,7 @@ constexpr int kStartsMax = 12;  // in a row that may be disturbed by faults
 bool awaits_lost_segments(const SimDisk& disk, const Slot& slot, const std::string& path,
                           const Error& error) {
   const auto is_segment = [](const std::string& file) { return file.ends_with(log::kLogSuffix); };
-  return error.message.find("has their newest records") != std::string::npos && slot.cut_unseen &&
+  return error.message.contains("has their newest records") && slot.cut_unseen &&
          std::ranges::none_of(disk.files_under(path), is_segment);
 }
 
@@ -221,7 +222,7 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
     const Result<log::DirectoryVerdict> directory = log::verify_directory(disk_, root);
     if (!directory.ok()) return report_.fail("{}: {}", root, directory.error().message);
     // What a power failure left of a partition that could not be opened since is still there.
-    const bool all_open = !contains(was_open, false);
+    const bool all_open = !std::ranges::contains(was_open, false);
     for (const log::Finding& f : directory->findings.list) {
       if (f.severity == log::Severity::damage && all_open && !faults_.was_damaged(f.path))
         return report_.fail("after a clean stop: {}", log::text_of(f));

@@ -568,7 +568,7 @@ Status SimDisk::rename(const std::string& from, const std::string& to) {
   if (!powered()) return no_power(from);
   if (std::optional<Error> error = refuses(DiskCall::rename, device_of(from), from)) return *error;
   if (bugs.keep_old_epochs && to.ends_with("/leader-epoch-checkpoint") && find(to)) return {};
-  if (bugs.keep_old_checkpoints && to.find("-offset-checkpoint") != std::string::npos && find(to)) return {};
+  if (bugs.keep_old_checkpoints && to.contains("-offset-checkpoint") && find(to)) return {};
   if (const std::shared_ptr<Inode> old = find(to)) give_back(*old);
   find(io::parent_path(from))->change({Inode::NameChange::Kind::rename, leaf_of(from), leaf_of(to), nullptr});
   return {};

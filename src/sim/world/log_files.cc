@@ -100,8 +100,8 @@ std::vector<ClosedSegment> closed_segments(const SimDisk& disk, const std::strin
 std::vector<std::string> rotten_segments(const SimDisk& disk) {
   std::vector<std::string> out;
   for (const std::string& path : disk.files_under("/")) {
-    if (path.ends_with(".log") && disk.is_rotten(path) && path.find(".stray/") == std::string::npos &&
-        path.find("-delete/") == std::string::npos)
+    if (path.ends_with(".log") && disk.is_rotten(path) && !path.contains(".stray/") &&
+        !path.contains("-delete/"))
       out.push_back(path);
   }
   return out;

@@ -144,7 +144,7 @@ class MirrorRun {
 
   void await_phase(const std::string& name, MirrorPhase phase, std::string_view reason = "") {
     await_topic(name, fmt::format("{} {}", name_of(phase), reason), [&](const auto& topic) {
-      return topic.phase == static_cast<int8_t>(phase) && topic.problem.find(reason) != std::string::npos;
+      return topic.phase == static_cast<int8_t>(phase) && topic.problem.contains(reason);
     });
   }
 

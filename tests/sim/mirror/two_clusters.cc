@@ -82,7 +82,7 @@ void TwoClusters::write(TraceLevel, std::string_view component, std::string_view
 void TwoClusters::step() {
   constexpr int64_t kStepUs = 5'000;
   scheduler_.run_until(scheduler_.now_us() + kStepUs);
-  for (size_t i = 0; Cluster * cluster : {&source, &target}) {
+  for (size_t i = 0; Cluster* cluster : {&source, &target}) {
     for (const auto& node : cluster->nodes) {
       if (const std::string why = node->reap(); !why.empty())
         expect(false, fmt::format("node {} has ended: {}", node->id().v, why));

@@ -353,7 +353,7 @@ class Run final : private TraceSink {
         say("settled");
         break;
       }
-      failed_for_good_ = doomed_ && last_error().find("create it again") != std::string::npos;
+      failed_for_good_ = doomed_ && last_error().contains("create it again");
       if (now_ms() > until_ms) return failure("the query does not catch up. " + last_error());
     }
     check_reads();

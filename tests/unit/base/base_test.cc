@@ -174,10 +174,10 @@ TEST_CASE("metrics expose sums, histograms and computed values") {
   h.observe_ns(100'000'000'000);
   r.gauge("topics", "Topics.", [](MetricsRegistry::Samples& s) { s.push_back({{{"name", "a\"b"}}, 7}); });
   const std::string text = r.expose();
-  CHECK(text.find("requests_total{api=\"Fetch\"} 5\n") != std::string::npos);
-  CHECK(text.find("latency_seconds_bucket{le=\"2e-06\"} 1\n") != std::string::npos);
-  CHECK(text.find("latency_seconds_count 2\n") != std::string::npos);
-  CHECK(text.find("topics{name=\"a\\\"b\"} 7\n") != std::string::npos);
+  CHECK(text.contains("requests_total{api=\"Fetch\"} 5\n"));
+  CHECK(text.contains("latency_seconds_bucket{le=\"2e-06\"} 1\n"));
+  CHECK(text.contains("latency_seconds_count 2\n"));
+  CHECK(text.contains("topics{name=\"a\\\"b\"} 7\n"));
   CHECK(h.quantile(0.0) < 1e-5);
 }
 

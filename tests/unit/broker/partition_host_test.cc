@@ -95,7 +95,7 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
       ++served;
     } else {
       CHECK(p.code() == ErrorCode::kafka_storage_error);
-      CHECK(p.error().message.find("/b") != std::string::npos);
+      CHECK(p.error().message.contains("/b"));
     }
   }
   CHECK(served == 2);
@@ -216,7 +216,7 @@ TEST_CASE("without the metadata log's directory nothing starts, and it says so",
   r.fail_reads_below("/a");
   const Status opened = r.open();
   CHECK(opened.code() == ErrorCode::io_error);
-  CHECK(opened.error().message.find("/a holds the metadata log") != std::string::npos);
+  CHECK(opened.error().message.contains("/a holds the metadata log"));
 }
 
 TEST_CASE("an empty disk in the place of a full one: its partitions are missed, not empty", "[broker]") {
@@ -273,7 +273,7 @@ TEST_CASE("what lies in a missing directory is not recreated beside a directory 
   }
   const Result<OpenPlan> plan = r.host->plan(r.spec(1, false));
   REQUIRE(plan.code() == ErrorCode::kafka_storage_error);
-  CHECK(plan.error().message.find("/b") != std::string::npos);
+  CHECK(plan.error().message.contains("/b"));
 }
 
 TEST_CASE("a directory without a name belongs to the topic that it was opened for", "[broker]") {
@@ -519,7 +519,7 @@ TEST_CASE("a damaged partition is rebuilt once others have it, and what was ther
   CHECK((*opened)->usage().offsets.log_end == Offset(0));
   const std::vector<std::string> files = r.files.paths();
   CHECK(std::any_of(files.begin(), files.end(), [&](const std::string& f) {
-    return f.starts_with(path + ".") && f.find(".stray/") != std::string::npos;
+    return f.starts_with(path + ".") && f.contains(".stray/");
   }));
   CHECK(std::none_of(files.begin(), files.end(),
                      [&](const std::string& f) { return f.starts_with(path + "/"); }));
@@ -579,7 +579,7 @@ TEST_CASE("new partitions go where there is room", "[broker]") {
   (void)r.host->data_directories().states()[1]->note_room(2, 1000, 100);
   const Status full = r.host->data_directories().may_place();
   CHECK(full.code() == ErrorCode::kafka_storage_error);
-  CHECK(full.error().message.find("2 bytes free") != std::string::npos);
+  CHECK(full.error().message.contains("2 bytes free"));
 }
 
 TEST_CASE("a new partition whose directory fails as it is opened finds another", "[broker]") {
@@ -795,7 +795,7 @@ TEST_CASE("two directories of one name do not keep the broker from starting", "[
     const Result<OpenPlan> plan = start();
     REQUIRE_FALSE(plan.ok());
     CHECK(plan.code() == ErrorCode::corrupt);
-    CHECK(plan.error().message.find("/a/t-0 and in /b/t-0") != std::string::npos);
+    CHECK(plan.error().message.contains("/a/t-0 and in /b/t-0"));
     // Others have it and count on neither: both are put aside, and it is copied.
     PartitionSpec spec = r.spec(0, true);
     spec.expendable = true;

@@ -134,8 +134,8 @@ TEST_CASE("a partition moves to another directory while it is written and read",
   CHECK(r.committed() == Offset(26));
   for (const std::string& path : r.files.paths()) {
     CHECK_FALSE(path.starts_with("/a/t-0"));
-    CHECK(path.find("future") == std::string::npos);
-    CHECK(path.find("unconfirmed") == std::string::npos);
+    CHECK(!path.contains("future"));
+    CHECK(!path.contains("unconfirmed"));
   }
   r.files.crash();
   r.start(true);

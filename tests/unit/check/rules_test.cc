@@ -541,9 +541,9 @@ TEST_CASE("a timeline shows the evidence and its neighbours") {
   REQUIRE(v.violations.size() == 1);
   const std::string t = timeline(r.h, v.violations.front());
   CHECK(t.find("inconsistent-offset: t-0 offset 5 holds 101 and 103") == 0);
-  CHECK(t.find("> [") != std::string::npos);
-  CHECK(t.find("p send ok 10..20 t-0@5=101") != std::string::npos);
-  CHECK(t.find("c2 poll ok 50..60 t-0@5=103") != std::string::npos);
+  CHECK(t.contains("> ["));
+  CHECK(t.contains("p send ok 10..20 t-0@5=101"));
+  CHECK(t.contains("c2 poll ok 50..60 t-0@5=103"));
   CHECK(describe(r.h, r.h.operations[1]) == "p send info 15..never t-0@?=102");
 }
 

@@ -161,7 +161,7 @@ TEST_CASE("a segment, its records, its damage") {
   CHECK(j["records"][0]["topic"] == "t");
   CHECK(j["records"][0]["partition"] == 3);
   REQUIRE(rig.dump(path, options, Output::text).ok());
-  CHECK(rig.out.find("1 batch, 1 record") != std::string::npos);
+  CHECK(rig.out.contains("1 batch, 1 record"));
 
   segment.back() ^= 1;
   rig.put(path, segment);

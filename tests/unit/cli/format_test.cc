@@ -55,7 +55,7 @@ TEST_CASE("format strings") {
     CAPTURE(bad);
     CHECK(RecordFormat::parse(bad).code() == ErrorCode::invalid_argument);
   }
-  CHECK(RecordFormat::parse("ab%q").error().message.find("character 3") != std::string::npos);
+  CHECK(RecordFormat::parse("ab%q").error().message.contains("character 3"));
 }
 
 TEST_CASE("records as JSON") {
@@ -83,7 +83,7 @@ TEST_CASE("a number in a JSON line keeps its digits") {
   r.value =
       to_bytes(GENERATE("1.123456789012345678", R"({"id":12345678901234567890123,"a":[1e-400,1.50,-0.0]})"));
   const std::string line = record_json(r, {.value = true});
-  CHECK(line.find(as_text(*r.value)) != line.npos);
+  CHECK(line.contains(as_text(*r.value)));
   CHECK(read_back(line)->value == r.value);
 }
 
@@ -150,7 +150,7 @@ TEST_CASE("pairs and lists of partitions") {
   CHECK(parse_pair("a=")->second.empty());
   CHECK(parse_pair("=b").code() == ErrorCode::invalid_argument);
   CHECK(parse_pair("ab").code() == ErrorCode::invalid_argument);
-  CHECK(parse_pair("password:secret").error().message.find("secret") == std::string::npos);
+  CHECK(!parse_pair("password:secret").error().message.contains("secret"));
   CHECK(*parse_partitions("0,3,5-7") == std::vector<int32_t>{0, 3, 5, 6, 7});
   for (const char* bad : {"", ",", "a", "1-", "-1", "7-5", "1,,2", "0-2147483648", "0-99999999"}) {
     CAPTURE(bad);
@@ -213,11 +213,10 @@ TEST_CASE("errors have exit codes and advice") {
     CAPTURE(error_name(code));
     CHECK(exit_code_of(Error(code)) == exit_code);
   }
-  CHECK(advice(Error(ErrorCode::closed)).find("MILLRACE_BOOTSTRAP") != std::string::npos);
+  CHECK(advice(Error(ErrorCode::closed)).contains("MILLRACE_BOOTSTRAP"));
   for (const ExitCode c : {ExitCode::ok, ExitCode::failed, ExitCode::usage, ExitCode::unreachable,
                            ExitCode::not_found, ExitCode::refused, ExitCode::interrupted}) {
-    CHECK(std::string_view(kExitCodesHelp).find(std::to_string(static_cast<int>(c)) + " ") !=
-          std::string_view::npos);
+    CHECK(std::string_view(kExitCodesHelp).contains(std::to_string(static_cast<int>(c)) + " "));
   }
 }
 
@@ -229,11 +228,11 @@ TEST_CASE("completion scripts know the tree") {
                     {"dump", "Files", {"--records"}, {}}}};
   const auto bash = completion_script(root, "bash");
   REQUIRE(bash.ok());
-  CHECK(bash->find("\"topic create\") words=\"--config -c\"") != std::string::npos);
-  CHECK(bash->find("complete -o default -F _millrace_complete millrace") != std::string::npos);
+  CHECK(bash->contains("\"topic create\") words=\"--config -c\""));
+  CHECK(bash->contains("complete -o default -F _millrace_complete millrace"));
   const auto fish = completion_script(root, "fish");
-  CHECK(fish->find("-l config") != std::string::npos);
-  CHECK(fish->find("'It\\'s topics'") != std::string::npos);
+  CHECK(fish->contains("-l config"));
+  CHECK(fish->contains("'It\\'s topics'"));
   CHECK(completion_script(root, "zsh")->starts_with("#compdef millrace"));
   CHECK(completion_script(root, "cmd").code() == ErrorCode::invalid_argument);
 }

@@ -28,8 +28,8 @@ TEST_CASE("a history is read in pieces and judged") {
   const VerifyHistory options{"h", 1};
   const std::string text = render_verdict(*history, verdict, options, Output::text);
   CHECK(text.find("inconsistent-offset: t-0 offset 0 holds 7 and 8") == 0);
-  CHECK(text.find('\x1b') == std::string::npos);
-  CHECK(text.find("violated: 2 operations, 1 value, 0 transactions\n") != std::string::npos);
+  CHECK(!text.contains('\x1b'));
+  CHECK(text.contains("violated: 2 operations, 1 value, 0 transactions\n"));
   const Json j = Json::parse(render_verdict(*history, verdict, options, Output::json));
   CHECK(j["ok"] == false);
   CHECK(j["found"]["inconsistent-offset"] == 1);

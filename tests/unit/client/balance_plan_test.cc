@@ -4,7 +4,6 @@
 #include <numeric>
 #include <random>
 
-#include "base/contains.h"
 #include "support/catch.h"
 
 namespace millrace::client {
@@ -29,7 +28,7 @@ std::map<BalanceGoal, int> balance_fully(BalanceInput& input) {
       REQUIRE(std::set<int32_t>(move.to.begin(), move.to.end()).size() == move.from.size());
       if (input.lost.empty()) REQUIRE(rack_count(input, move.to) >= rack_count(input, move.from));
       for (const int32_t id : move.to) {
-        if (contains(move.from, id)) continue;
+        if (std::ranges::contains(move.from, id)) continue;
         input.disks.at(id).used_bytes += input.bytes.at({move.topic, move.partition});
         REQUIRE_FALSE(input.disks.at(id).exceeds(70));
       }

@@ -48,8 +48,8 @@ TEST_CASE("nobody there is told at once, with every address") {
   ClientRig rig(1, o);
   const Status s = rig.refresh(100);
   CHECK(s.code() == ErrorCode::closed);
-  CHECK(s.error().message.find("nowhere:1") != std::string::npos);
-  CHECK(s.error().message.find("elsewhere:2") != std::string::npos);
+  CHECK(s.error().message.contains("nowhere:1"));
+  CHECK(s.error().message.contains("elsewhere:2"));
 }
 
 TEST_CASE("a missing login is suspected after five lost connections, however many requests they had") {
@@ -64,7 +64,7 @@ TEST_CASE("a missing login is suspected after five lost connections, however man
     rig.cluster.drop_connections();
   }
   REQUIRE(outcomes.size() == 8);
-  CHECK(outcomes[0].error().message.find("requires a login") != std::string::npos);
+  CHECK(outcomes[0].error().message.contains("requires a login"));
 }
 
 TEST_CASE("the highest common version is spoken") {

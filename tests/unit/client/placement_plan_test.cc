@@ -169,7 +169,7 @@ TEST_CASE("a drain needs as many other brokers as replicas") {
   const auto plan = plan_drain(layout, 3);
   REQUIRE(!plan.ok());
   CHECK(plan.code() == ErrorCode::invalid_replication_factor);
-  CHECK(plan.error().message.find("t-1") != std::string::npos);
+  CHECK(plan.error().message.contains("t-1"));
   layout.brokers[4] = {"", true};
   CHECK(plan_drain(layout, 3).ok());
   layout.brokers[4].alive = false;

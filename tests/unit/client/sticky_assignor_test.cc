@@ -1,9 +1,9 @@
 #include "client/sticky_assignor.h"
 
+#include <algorithm>
 #include <random>
 #include <set>
 
-#include "base/contains.h"
 #include "support/catch.h"
 
 namespace millrace::client {
@@ -32,8 +32,10 @@ TEST_CASE("cooperative assignment never gives a partition two owners, and settle
       assigned.clear();
       for (const auto& m : members) {
         for (const TopicPartition& where : next[m.member_id]) {
-          const auto other_owner = [&](const auto& o) { return &o != &m && contains(o.owned, where); };
-          REQUIRE((assigned.insert(where).second && contains(m.topics, where.topic) &&
+          const auto other_owner = [&](const auto& o) {
+            return &o != &m && std::ranges::contains(o.owned, where);
+          };
+          REQUIRE((assigned.insert(where).second && std::ranges::contains(m.topics, where.topic) &&
                    std::none_of(members.begin(), members.end(), other_owner)));
         }
         if (uniform) REQUIRE(next[m.member_id].size() >= std::min(m.owned.size(), 13 / members.size()));

@@ -156,7 +156,7 @@ TEST_CASE_METHOD(ConverterRig, "the outbox router does not take the days of a da
     return after("EventRouter", {{"table.field.event.timestamp", "at"}}, event);
   };
   CHECK(routed(R"("type":"int64","name":"io.debezium.time.Timestamp")") == R"("p")");
-  CHECK(routed(R"("type":"int32","name":"io.debezium.time.Date")").find("no timestamp") != std::string::npos);
+  CHECK(routed(R"("type":"int32","name":"io.debezium.time.Date")").contains("no timestamp"));
 }
 
 TEST_CASE_METHOD(ConverterRig, "Confluent's transforms drop parts and records, and choose the topic") {

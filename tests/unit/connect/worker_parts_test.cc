@@ -17,7 +17,7 @@ TEST_CASE("passwords are found inside URLs and connection strings") {
     Secrets secrets;
     secrets.add_embedded(value);
     CHECK(secrets.remove_from("me was refused with h@sh1") == "me was refused with [hidden]");
-    CHECK(secrets.remove_from(value).find("sh1") == std::string::npos);
+    CHECK(!secrets.remove_from(value).contains("sh1"));
   }
 }
 

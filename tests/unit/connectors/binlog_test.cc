@@ -34,7 +34,7 @@ TEST_CASE("an unknown event of the binary log is an error, unless the server mar
   CHECK_FALSE(reader.transactions.is_inside());
   const Result<bool> added = reader.add(event_packet(unknown, {}));
   REQUIRE_FALSE(added.ok());
-  CHECK(added.error().message.find("type 99") != std::string::npos);
+  CHECK(added.error().message.contains("type 99"));
 }
 
 TEST_CASE("an event of the binary log with a wrong checksum is an error") {
@@ -42,7 +42,7 @@ TEST_CASE("an event of the binary log with a wrong checksum is an error") {
   REQUIRE(reader.add(format_packet(true)).ok());
   const Result<bool> added = reader.add(query_packet("BEGIN1234"));
   REQUIRE_FALSE(added.ok());
-  CHECK(added.error().message.find("checksum") != std::string::npos);
+  CHECK(added.error().message.contains("checksum"));
 }
 
 TEST_CASE("a transaction that a crash has cut off in the binary log is dropped") {

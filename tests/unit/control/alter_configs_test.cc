@@ -157,9 +157,11 @@ TEST_CASE("without a setting of the cluster, min.insync.replicas stays what it i
   const auto own = meta::ConfigView(f.image(), BrokerId(1), no_file).broker_value(key);
   for (const bool replaced : {false, true}) {
     REQUIRE(alter_one(f, kAllBrokers, {{key, AlterOp::set, "3"}}).ok());
-    const Outcome removed =
-        replaced ? replace_all(f, kAllBrokers, {}) : alter_one(f, kAllBrokers, {{key, AlterOp::remove, {}}});
-    CHECK(removed.ok());
+    if (replaced) {
+      CHECK(replace_all(f, kAllBrokers, {}).ok());
+    } else {
+      CHECK(alter_one(f, kAllBrokers, {{key, AlterOp::remove, {}}}).ok());
+    }
     CHECK(override_of(f, kAllBrokers, key.c_str()) == own.value_or("?"));
   }
 }

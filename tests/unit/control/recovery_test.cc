@@ -176,7 +176,7 @@ TEST_CASE("a reset on another broker names the replaced one only once") {
       c.run(ElectLeaders{ElectionType::reset, {{{"t", PartitionId(0)}}}}).partitions.at(0).outcome;
   CAPTURE(reset.message);
   CHECK(c.leader() == 4);
-  CHECK(reset.message.find("broker 1 is down") != std::string::npos);
+  CHECK(reset.message.contains("broker 1 is down"));
   CHECK(reset.message.find("broker 1 is down") == reset.message.rfind("broker 1 is down"));
 }
 

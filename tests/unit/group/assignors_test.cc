@@ -1,8 +1,8 @@
 #include "group/consumer/assignors.h"
 
+#include <algorithm>
 #include <random>
 
-#include "base/contains.h"
 #include "group/consumer/balance.h"
 #include "unit/group/consumer_rig.h"
 
@@ -34,7 +34,7 @@ TEST_CASE("assignors: random pools are balanced, and a second run moves nothing"
       for (const size_t m : pools[i].members) least = std::min(least, loads[m]);
       for (size_t u = 0; u < pools[i].units.size(); ++u) {
         const size_t owner = pools[i].units[u].owner;
-        REQUIRE((contains(pools[i].members, owner) && loads[owner] <= least + 1));
+        REQUIRE((std::ranges::contains(pools[i].members, owner) && loads[owner] <= least + 1));
         REQUIRE(again[i].units[u].owner == owner);
       }
     }

@@ -1,8 +1,8 @@
 // A consumer group (KIP-848) of up to 50 members of both protocols under random joins, crashes, lost responses,
 // refused appends, topic changes and coordinator changes.
+#include <algorithm>
 #include <random>
 
-#include "base/contains.h"
 #include "unit/group/consumer_rig.h"
 
 namespace millrace::group::testing {
@@ -60,7 +60,7 @@ class ConsumerChurn : public ConsumerRig {
     PartitionSet wanted;
     for (const TestConsumer& c : clients_) {
       for (const std::string topic : {"t", "u"}) {
-        if (c.regex.empty() && !contains(c.topics, topic)) continue;
+        if (c.regex.empty() && !std::ranges::contains(c.topics, topic)) continue;
         for (const TopicIdPartition& each : all_of(topic)) wanted.push_back(each);
       }
     }

@@ -25,7 +25,7 @@ std::string body_of(const std::string& response) {
   return response.substr(response.find("\r\n\r\n") + 4);
 }
 bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 TEST_CASE("routes match decoded segments, the most specific first") {

@@ -32,7 +32,7 @@ class HookedStore final : public BlockingStore {
  private:
   template <class Request>
   std::invoke_result_t<Request> hooked(const std::string& key, const Request& request) {
-    if (key.find("markers") != std::string::npos) return request();
+    if (key.contains("markers")) return request();
     around_();
     auto result = request();
     around_();

@@ -129,9 +129,8 @@ struct RunnerLines final : TraceSink {
   std::vector<std::string> lines;
   void write(TraceLevel, std::string_view, std::string_view message) override { lines.emplace_back(message); }
   size_t count(std::string_view what) const {
-    return static_cast<size_t>(std::count_if(lines.begin(), lines.end(), [&](const std::string& line) {
-      return line.find(what) != std::string::npos;
-    }));
+    return static_cast<size_t>(std::count_if(lines.begin(), lines.end(),
+                                             [&](const std::string& line) { return line.contains(what); }));
   }
 };
 

@@ -221,7 +221,7 @@ TEST_CASE("a full disk holds entries back and refuses more, until there is room"
   CHECK(r.committed.size() == 1);
   const Result<LogIndex> refused = r.propose("three");
   CHECK(refused.code() == ErrorCode::kafka_storage_error);
-  CHECK(refused.error().message.find("full") != std::string::npos);
+  CHECK(refused.error().message.contains("full"));
   for (int i = 0; i < 20; ++i) {
     r.loop.advance(250);
     r.run_disk();

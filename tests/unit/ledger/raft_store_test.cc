@@ -152,7 +152,7 @@ TEST_CASE("a batch that is no entry is damage", "[ledger]") {
   r.disk.put(r.segment(), content);
   const Status opened = r.try_open();
   REQUIRE(opened.code() == ErrorCode::corrupt);
-  CHECK(opened.error().message.find("offset 1") != std::string::npos);
+  CHECK(opened.error().message.contains("offset 1"));
 }
 
 TEST_CASE("the hard state is durable when the write returns", "[ledger]") {
@@ -199,7 +199,7 @@ TEST_CASE("a damaged hard state is not guessed at", "[ledger]") {
   r.disk.put(kQuorumState, to_bytes(text));
   const Status opened = r.try_open();
   REQUIRE(opened.code() == ErrorCode::corrupt);
-  CHECK(opened.error().message.find("quorum-state") != std::string::npos);
+  CHECK(opened.error().message.contains("quorum-state"));
 }
 
 TEST_CASE("a hard state without a checksum is read, as it once was written", "[ledger]") {

@@ -18,7 +18,7 @@ TEST_CASE("a full set refuses connections and says so", "[link]") {
   CHECK(c->closed());
   CHECK(r.set().size() == 2);
   REQUIRE(r.trace.lines.size() == 1);
-  CHECK(r.trace.lines[0].find("max.connections") != std::string::npos);
+  CHECK(r.trace.lines[0].contains("max.connections"));
   CHECK(r.service.closed.empty());  // it never was one
   r.on_loop([&] { a->hang_up(); });
   const auto d = r.connect();

@@ -193,8 +193,8 @@ TEST_CASE("a bad frame closes the connection with one complaint", "[link]") {
   CHECK(peer->closed());
   CHECK(r.service.asked.empty());
   REQUIRE(r.trace.lines.size() == 1);
-  CHECK(r.trace.lines[0].find(said) != std::string::npos);
-  CHECK(r.trace.lines[0].find("192.0.2.7:40000") != std::string::npos);
+  CHECK(r.trace.lines[0].contains(said));
+  CHECK(r.trace.lines[0].contains("192.0.2.7:40000"));
   CHECK(r.set().size() == 0);
   CHECK(r.service.closed.size() == 1);
 }

@@ -630,7 +630,7 @@ TEST_CASE("damage ends the run and changes nothing") {
   const size_t segments = f.log->segment_count();
   const Result<CompactionStats> r = f.try_compact(0);
   CHECK(r.code() == ErrorCode::corrupt);
-  CHECK(r.error().message.find("00000000000000000000.log") != std::string::npos);
+  CHECK(r.error().message.contains("00000000000000000000.log"));
   CHECK(f.disk.content(f.path(Offset(0), FileKind::log)) == before);
   CHECK(f.log->segment_count() == segments);
   CHECK(f.log->compactor().cleaned_end() == Offset(0));

@@ -27,10 +27,10 @@ TEST_CASE("a new directory gets an identity, an old one keeps it") {
     CHECK_FALSE((*made)->was_clean());
     CHECK((*made)->id() == directory_params().new_directory_id);
     const std::string text(as_text(disk.content("/var/lib/millrace/meta.properties")));
-    CHECK(text.find("version=1\n") != std::string::npos);
-    CHECK(text.find("cluster.id=MkU3OEVBNTcwNTJENDM2Qg\n") != std::string::npos);
-    CHECK(text.find("node.id=3\n") != std::string::npos);
-    CHECK(text.find("directory.id=QkJCQkJCQkJCQkJCQkJCQg\n") != std::string::npos);
+    CHECK(text.contains("version=1\n"));
+    CHECK(text.contains("cluster.id=MkU3OEVBNTcwNTJENDM2Qg\n"));
+    CHECK(text.contains("node.id=3\n"));
+    CHECK(text.contains("directory.id=QkJCQkJCQkJCQkJCQkJCQg\n"));
     CHECK(DataDirectory::open(disk, directory_params(), Trace()).code() == ErrorCode::already_exists);
   }
   REQUIRE(disk.sync_directory("/").ok());
@@ -52,13 +52,13 @@ TEST_CASE("another cluster's or node's directory is refused in words") {
   p.cluster_id = "other";
   auto refused = DataDirectory::open(disk, p, Trace());
   CHECK(refused.code() == ErrorCode::inconsistent_cluster_id);
-  CHECK(refused.error().message.find("MkU3OEVBNTcwNTJENDM2Qg") != std::string::npos);
-  CHECK(refused.error().message.find("other") != std::string::npos);
+  CHECK(refused.error().message.contains("MkU3OEVBNTcwNTJENDM2Qg"));
+  CHECK(refused.error().message.contains("other"));
   p = directory_params();
   p.node_id = BrokerId(4);
   refused = DataDirectory::open(disk, p, Trace());
   CHECK(refused.code() == ErrorCode::invalid_config);
-  CHECK(refused.error().message.find("node 3") != std::string::npos);
+  CHECK(refused.error().message.contains("node 3"));
 }
 
 TEST_CASE("absent or damaged identities") {
@@ -198,7 +198,7 @@ TEST_CASE("checkpoints: absent, written, torn, damaged") {
   disk.put("/var/lib/millrace/" + std::string(kLogStartCheckpoint), to_bytes("0\n5\n"));
   const auto damaged = (*d)->read_checkpoint(kLogStartCheckpoint);
   CHECK(damaged.code() == ErrorCode::corrupt);
-  CHECK(damaged.error().message.find(kLogStartCheckpoint) != std::string::npos);
+  CHECK(damaged.error().message.contains(kLogStartCheckpoint));
 }
 
 TEST_CASE("after a clean stop the checkpoint has the log start that a damaged commit file has lost") {

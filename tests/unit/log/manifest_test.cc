@@ -146,7 +146,7 @@ TEST_CASE("partitions that the manifest names are listed without reading a file"
   REQUIRE(listing->partitions.size() == 2);
   CHECK(listing->partitions[0].topic_id == manifest_id(1));
   CHECK(listing->partitions[1].topic_id == manifest_id(7));
-  for (const std::string& path : opened) CHECK(path.find("orders") == std::string::npos);
+  for (const std::string& path : opened) CHECK(!path.contains("orders"));
 }
 
 // --- a log at rest ---

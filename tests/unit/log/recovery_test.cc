@@ -223,9 +223,8 @@ TEST_CASE("a flipped bit beyond the recovery point cuts there, before it refuses
       f.disk.put(f.path(Offset(0), FileKind::log), file);
       const Status refused = f.try_open(p);
       REQUIRE(refused.code() == ErrorCode::corrupt);
-      REQUIRE(refused.error().message.find(".log") != std::string::npos);
-      REQUIRE(refused.error().message.find("position " + std::to_string(tail.ends[batch])) !=
-              std::string::npos);
+      REQUIRE(refused.error().message.contains(".log"));
+      REQUIRE(refused.error().message.contains("position " + std::to_string(tail.ends[batch])));
       REQUIRE(f.disk.content(f.path(Offset(0), FileKind::log)) == file);  // nothing was cut away
     }
   }
@@ -586,7 +585,7 @@ TEST_CASE("damage in a closed segment below the recovery point stays where it is
   f.reopen_unclean(Offset(60));
   const auto read = f.log->reader().read(segments[1].base_offset + 1, 10, Offset(60), true);
   CHECK(read.code() == ErrorCode::corrupt);
-  CHECK(read.error().message.find(victim) != std::string::npos);
+  CHECK(read.error().message.contains(victim));
   CHECK_FALSE(f.read(segments[2].base_offset).empty());
   CHECK(f.disk.content(victim).size() == segments[1].bytes);
 }

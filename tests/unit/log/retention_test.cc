@@ -57,7 +57,7 @@ TEST_CASE("a log that begins beyond its recorded start misses data; one that beg
   p.log_start_exact = true;
   const Status missing = f.try_open(p);
   REQUIRE(missing.code() == ErrorCode::corrupt);
-  CHECK(missing.error().message.find("segments are missing") != std::string::npos);
+  CHECK(missing.error().message.contains("segments are missing"));
   // Also where it begins beyond what was known to be synced.
   p.recovery_point = Offset(3);
   p.log_start_offset = Offset(5);

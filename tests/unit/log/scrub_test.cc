@@ -77,7 +77,7 @@ TEST_CASE("a flipped bit anywhere in a closed segment is found, told once and no
   CHECK(found.damaged[0].segment == hurt.base_offset);
   CHECK(found.damaged[0].position == first);
   CHECK(found.damaged[0].end >= 2 * first);
-  CHECK(found.damaged[0].what.find(path) != std::string::npos);
+  CHECK(found.damaged[0].what.contains(path));
   CHECK(f.scrub(1 << 20).damaged.empty());
   CHECK(f.log->damage().damaged_ranges() == 1);
   // What precedes it is served, it is not, what follows is.

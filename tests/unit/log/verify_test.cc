@@ -63,7 +63,7 @@ void put_manifest_of_closed_partitions(Fixture& f, int32_t count) {
 
 bool names(const Findings& findings, Severity severity, const std::string& what) {
   return std::any_of(findings.list.begin(), findings.list.end(), [&](const Finding& finding) {
-    return finding.severity == severity && text_of(finding).find(what) != std::string::npos;
+    return finding.severity == severity && text_of(finding).contains(what);
   });
 }
 

@@ -118,8 +118,8 @@ TEST_CASE("values are checked by type, range, choice and special rule") {
 
   const Status bad = check_option_value(*find_topic_option("retention.ms"), "soon");
   REQUIRE(bad.code() == ErrorCode::invalid_config);
-  CHECK(bad.error().message.find("retention.ms") != std::string::npos);
-  CHECK(bad.error().message.find("soon") != std::string::npos);
+  CHECK(bad.error().message.contains("retention.ms"));
+  CHECK(bad.error().message.contains("soon"));
 }
 
 TEST_CASE("a value is shown as it counts") {
@@ -157,5 +157,5 @@ TEST_CASE("a sensitive value is not repeated in the message") {
   OptionDef secret{.name = "secret", .type = ConfigType::int32, .sensitive = true};
   const Status bad = check_option_value(secret, "hunter2");
   REQUIRE_FALSE(bad.ok());
-  CHECK(bad.error().message.find("hunter2") == std::string::npos);
+  CHECK(!bad.error().message.contains("hunter2"));
 }

@@ -31,7 +31,7 @@ TEST_CASE("connecting checks the host name and the issuer", "[tls]") {
   Rig rig(echo, nullptr, options);
   const Result<Bytes> got = frames_until_closed(rig, {stranger ? "localhost" : "127.0.0.1", rig.port()}, {});
   REQUIRE(got.code() == ErrorCode::permission_denied);
-  CHECK(got.error().message.find(stranger ? "self-signed" : "mismatch") != std::string::npos);
+  CHECK(got.error().message.contains(stranger ? "self-signed" : "mismatch"));
 }
 
 TEST_CASE("a TLS handshake that does not finish is ended", "[tls]") {

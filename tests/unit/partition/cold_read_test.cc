@@ -144,8 +144,8 @@ TEST_CASE("a batch with a wrong checksum is never given out; the others are", "[
   CHECK(ColdRig::offsets_of(before->verified) == std::vector<int64_t>{0});
   const auto at = r.fetch_cold(Offset(1));
   CHECK(at.code() == ErrorCode::kafka_storage_error);
-  CHECK(at.error().message.find(r.log_file()) != std::string::npos);
-  CHECK(at.error().message.find("position " + std::to_string(batch)) != std::string::npos);
+  CHECK(at.error().message.contains(r.log_file()));
+  CHECK(at.error().message.contains("position " + std::to_string(batch)));
   const auto behind = r.fetch_cold(Offset(2));
   REQUIRE(behind.ok());
   CHECK(ColdRig::offsets_of(behind->verified) == std::vector<int64_t>{2});

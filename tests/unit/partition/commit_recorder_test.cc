@@ -429,8 +429,8 @@ TEST_CASE("damage below the recorded end keeps the log closed and is named; abov
     const Status status = r.reopen();
     CHECK(status.code() == ErrorCode::corrupt);
     INFO(status.error().message);
-    CHECK(status.error().message.find(r.log_file()) != std::string::npos);
-    CHECK(status.error().message.find("position " + std::to_string(synced / 2)) != std::string::npos);
+    CHECK(status.error().message.contains(r.log_file()));
+    CHECK(status.error().message.contains("position " + std::to_string(synced / 2)));
     CHECK(r.files.content(r.log_file()) == flipped);  // never truncated
   }
   SECTION("below: the file is shorter") {

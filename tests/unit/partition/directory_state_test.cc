@@ -44,8 +44,8 @@ TEST_CASE("a directory below its floor refuses clients with the figures, and nob
   CHECK(state.full());
   const Status refused = state.may_append(Origin::client);
   CHECK(refused.code() == ErrorCode::kafka_storage_error);
-  CHECK(refused.error().message.find("log dir /data has 499 bytes free") != std::string::npos);
-  CHECK(refused.error().message.find("minimum of 500") != std::string::npos);
+  CHECK(refused.error().message.contains("log dir /data has 499 bytes free"));
+  CHECK(refused.error().message.contains("minimum of 500"));
   CHECK(state.may_append(Origin::broker).ok());
   CHECK(state.usable().ok());
 }
@@ -84,7 +84,7 @@ TEST_CASE("a failed directory stays failed and remembers the first reason", "[pa
   for (const Origin origin : {Origin::client, Origin::broker}) {
     const Status refused = state.may_append(origin);
     CHECK(refused.code() == ErrorCode::kafka_storage_error);
-    CHECK(refused.error().message.find("sync x: Input/output error") != std::string::npos);
+    CHECK(refused.error().message.contains("sync x: Input/output error"));
   }
   CHECK(state.usable().code() == ErrorCode::kafka_storage_error);
 }
@@ -146,7 +146,7 @@ TEST_CASE("a checkpoint that finds no space is made again, and nothing is fenced
   r.run_all();
   bool full = true;
   r.files.fault = [&](test::DiskOp op, const std::string& path) {
-    const bool small = path.find(".log") == std::string::npos;
+    const bool small = !path.contains(".log");
     return full && small && op == test::DiskOp::write ? ErrorCode::no_space : ErrorCode::none;
   };
   r.append();
@@ -169,8 +169,7 @@ TEST_CASE("a broker started on a full disk leads what it holds", "[partition]") 
   r.run_all();
   r.partition->stop(ErrorCode::not_leader_or_follower);
   r.files.fault = [&](test::DiskOp op, const std::string& path) {
-    return op == test::DiskOp::write && path.find("leader-epoch") != std::string::npos ? ErrorCode::no_space
-                                                                                       : ErrorCode::none;
+    return op == test::DiskOp::write && path.contains("leader-epoch") ? ErrorCode::no_space : ErrorCode::none;
   };
   CHECK(r.partition->lead({LeaderEpoch(6), {BrokerId(1)}, 1}).ok());
   CHECK(r.failures.empty());

@@ -253,7 +253,7 @@ TEST_CASE("a snapshot larger than the limit is not gathered") {
   const SnapshotMeta meta{LogIndex(5), Term(1), {{NodeId(1), NodeId(2)}, {}}};
   s[2].step({NodeId(1), NodeId(2), Term(1), SnapshotRequest{meta, 0, 11, slice_of("x")}}, s.now());
   s.settle();
-  CHECK(s.tell().find("snapshot") == std::string::npos);
+  CHECK(!s.tell().contains("snapshot"));
 }
 
 TEST_CASE("entries behind a snapshot are kept for followers that lag a little") {

@@ -77,7 +77,7 @@ TEST_CASE("a rule that cannot be registered here does not hide a stored schema")
   CHECK(log.post("s", R"("int")", rules) == 42210);
   log.add({R"({"keytype":"SCHEMA","subject":"s","version":1,"magic":1})",
            R"({"id":7,"schema":"[]")" + rules + "}"});
-  CHECK(log.run(get_by_id, {{"id", "7"}}).find(rules) != std::string::npos);
+  CHECK(log.run(get_by_id, {{"id", "7"}}).contains(rules));
 }
 
 TEST_CASE("a comparison that runs out of time registers nothing") {

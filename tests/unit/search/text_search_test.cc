@@ -20,7 +20,7 @@ TEST_CASE("text search: gives the answer of the plain way, at every length and p
   size_t hits = 0;
   for (size_t round = 0; round < 20'000; ++round) {
     const std::string wanted = random_text(round % 6), bytes = random_text(random() % 70);
-    const bool expected = lower_case(bytes).find(lower_case(wanted)) != std::string::npos;
+    const bool expected = lower_case(bytes).contains(lower_case(wanted));
     hits += expected ? 1 : 0;
     if (TextSearch::of(wanted)->is_in(bytes) != expected) FAIL(wanted << " in " << bytes);
   }

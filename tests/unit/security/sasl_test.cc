@@ -201,7 +201,7 @@ TEST_CASE("sasl: JAAS") {
   CHECK(*parse_jaas("a.Module required a=\"x\\\";//\" /* ; */ user_b-c = 'y' // ;\n d=true;") == expected);
   for (const char* text :
        {"M;", "M required a=\"secret", "M required secret;", "M required a=secret", "M required; secret"})
-    CHECK(parse_jaas(text).error().message.find("secret") == std::string::npos);
+    CHECK(!parse_jaas(text).error().message.contains("secret"));
   const char* file =
       "Client { x.Plain required a=1; };\nServer {\n x.Scram required a=2;\n x.Plain required a=3; };";
   CHECK(parse_jaas_file(file, "Server", "Plain")->value().at("a") == "3");

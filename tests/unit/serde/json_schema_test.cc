@@ -28,7 +28,7 @@ std::string outcome(const Result<T>& result) {
 
 void check_mentions(const std::string& text, const std::string& part) {
   INFO(text);
-  CHECK(text.find(part) != text.npos);
+  CHECK(text.contains(part));
 }
 
 ParsedSchemaPtr schema_of(const std::string& text, const std::vector<Reference>& references = {}) {

@@ -112,7 +112,7 @@ TEST_CASE("protobuf: invalid and oversized schemas") {
   for (const auto& [text, reason] : cases) {
     const std::string found = outcome(try_proto(text));
     INFO(found);
-    CHECK(found.find(reason) != found.npos);
+    CHECK(found.contains(reason));
   }
   CHECK(outcome(parse_protobuf("edition = '2023';", {})).starts_with("Protobuf editions"));
   CHECK(outcome(parse_protobuf("AAAA", {})).starts_with("neither"));

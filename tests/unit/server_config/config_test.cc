@@ -31,7 +31,7 @@ std::string fault(std::string_view text, Variables environment = {}, std::vector
 }
 
 bool contains(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
+  return text.contains(part);
 }
 
 size_t notes_with(const ServerConfig& config, TraceLevel level, std::string_view part) {

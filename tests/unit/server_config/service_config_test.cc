@@ -57,8 +57,7 @@ TEST_CASE("a registry that has only the address of ZooKeeper names the variable 
   inputs.environment.emplace_back("SCHEMA_REGISTRY_KAFKASTORE_CONNECTION_URL", "z:2181");
   inputs.service = implied_service(inputs);
   REQUIRE(inputs.service == &kServiceRoles[0]);
-  CHECK(load_config(inputs).error().message.find("SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS") !=
-        std::string::npos);
+  CHECK(load_config(inputs).error().message.contains("SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS"));
   inputs.environment.emplace_back("SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS", "b:1");
   CHECK(load_config(inputs).ok());
 }

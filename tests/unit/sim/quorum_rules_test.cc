@@ -72,7 +72,7 @@ class Quorum {
 };
 
 bool tells(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ class ExpressionTables {
         rows.empty() ? rig_.outcome(compile_case(syntax, type)) : aggregate(syntax, rows);
     if (expected.starts_with("fails: ") || expected.starts_with("refused: ")) {
       CHECK_THAT(actual, Catch::Matchers::StartsWith(std::string(take_until(expected, ' '))));
-      if (actual.find(expected) == actual.npos) FAIL_CHECK(actual);
+      if (!actual.contains(expected)) FAIL_CHECK(actual);
     } else {
       CHECK(std::string(trim(actual)) == std::string(expected));
       note_calls(syntax);
@@ -143,7 +143,7 @@ TEST_CASE("the function reference agrees with the registry") {
                                              : MILLRACE_SOURCE_DIR "/docs/reference/sql-functions.md")
                  .rdbuf();
   const std::string page = content.str();
-  REQUIRE(page.find(kMark) != page.npos);
+  REQUIRE(page.contains(kMark));
   const std::string wanted = page.substr(0, page.find(kMark) + kMark.size()).append(function_reference());
   if (target != nullptr) {
     std::ofstream(target) << wanted;

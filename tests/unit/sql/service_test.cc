@@ -32,7 +32,7 @@ TEST_CASE("the first command of each sequence counts, and none after damage") {
     ServiceState damaged = state;
     damaged.fold(text, functions);
     damaged.fold(stored_command(1, "DROP TYPE a;"), functions);
-    CHECK(damaged.damage.find(advice) != std::string::npos);
+    CHECK(damaged.damage.contains(advice));
     CHECK(damaged.sequence == 1);
   }
 }

@@ -61,7 +61,7 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: each kind of assertion can fail
     const std::string text = fmt::format("{}\nINSERT INTO s VALUES ('a', 1);\n{}", kCreate, line);
     const std::string failure = run_test_file("t.sql", text, functions).at(0).failure;
     CAPTURE(line, failure);
-    CHECK((failure.starts_with("t.sql:3: ") && failure.find(expected) != failure.npos));
+    CHECK((failure.starts_with("t.sql:3: ") && failure.contains(expected)));
   }
 }
 
@@ -89,7 +89,7 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: a command of the first plan ver
   old.facts[fact] = value;
   const Result<Change> change = sql::apply(old, sandbox.environment().catalog, functions);
   REQUIRE(change.code() == ErrorCode::unsupported_version);
-  CHECK(change.error().message.find("ksql.service.id") != std::string::npos);
+  CHECK(change.error().message.contains("ksql.service.id"));
 }
 
 TEST_CASE_METHOD(SandboxWithStream,

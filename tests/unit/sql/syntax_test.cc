@@ -29,7 +29,7 @@ std::string copies(std::string_view text, int count) {
 }
 
 bool script_fails_with(const std::string& script, std::string_view part) {
-  return reprinted(script).find(part) != std::string::npos;
+  return reprinted(script).contains(part);
 }
 
 }  // namespace

@@ -80,7 +80,7 @@ TEST_CASE("user functions: values cross the C interface and are checked") {
     const Result<std::string> result = run_user_case(given, registry);
     const std::string found = result.ok() ? *result : result.error().message;
     INFO(given.declaration << " gave " << found);
-    CHECK(found.find(given.expected) != std::string::npos);
+    CHECK(found.contains(given.expected));
   }
   CHECK(add_user_functions({MILLRACE_SQL_ABI_VERSION + 1, 0, nullptr}, registry).code() ==
         ErrorCode::invalid_config);

@@ -75,8 +75,7 @@ TEST_CASE("state: a directory is refused with the way out") {
     const auto opened = StateDirectory::open(folder.path(), service);
     REQUIRE_FALSE(opened.ok());
     CAPTURE(opened.error().message);
-    CHECK(opened.error().message.find(fmt::format("{} {}: set state.dir", folder.path(), reason)) !=
-          std::string::npos);
+    CHECK(opened.error().message.contains(fmt::format("{} {}: set state.dir", folder.path(), reason)));
   };
   std::filesystem::create_directory(folder.at("photos"));
   check_refusal("one", "has files of another program");

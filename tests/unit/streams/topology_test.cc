@@ -75,7 +75,7 @@ TEST_CASE("topology: wrong aggregations are refused") {
     b.aggregate(b.to_stream(b.rows("t")), aggregation);
     const std::string message = b.build().error().message;
     CAPTURE(message);
-    CHECK(message.find(reason) != std::string::npos);
+    CHECK(message.contains(reason));
   }
 }
 

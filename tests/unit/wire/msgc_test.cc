@@ -39,8 +39,8 @@ void check_complaint(const std::string& text, int line, const std::string& about
   INFO(text << "\n-> " << out.output);
   CHECK(out.exit_code != 0);
   const std::string place = line > 0 ? "x.schema:" + std::to_string(line) + ": " : "x.schema: ";
-  CHECK(out.output.find(place) != std::string::npos);
-  CHECK(out.output.find(about) != std::string::npos);
+  CHECK(out.output.contains(place));
+  CHECK(out.output.contains(about));
 }
 
 TEST_CASE("a sound schema passes, and is understood") {
@@ -55,11 +55,9 @@ TEST_CASE("a sound schema passes, and is understood") {
       "    Flag bool 0-2 = true\n");
   INFO(out.output);
   CHECK(out.exit_code == 0);
-  CHECK(out.output.find("\"name\":\"Name\",\"type\":\"string\",\"versions\":[1,4],\"nullable\":[2,3]") !=
-        std::string::npos);
-  CHECK(out.output.find(
-            "\"name\":\"Parts\",\"type\":\"[]Part\",\"versions\":[3,4],\"nullable\":[3,4],\"tag\":7") !=
-        std::string::npos);
+  CHECK(out.output.contains("\"name\":\"Name\",\"type\":\"string\",\"versions\":[1,4],\"nullable\":[2,3]"));
+  CHECK(out.output.contains(
+      "\"name\":\"Parts\",\"type\":\"[]Part\",\"versions\":[3,4],\"nullable\":[3,4],\"tag\":7"));
 }
 
 TEST_CASE("mistakes are told with their line") {

@@ -4,8 +4,6 @@
 #include <optional>
 #include <tuple>
 
-#include "base/contains.h"
-
 namespace millrace::client {
 namespace {
 
@@ -66,7 +64,7 @@ class BalancePlanner {
 
   bool may_take(const Candidate& c, int32_t giver, int32_t taker, BalanceGoal goal) {
     if (goal == BalanceGoal::replicas && loads_[giver].replicas < loads_[taker].replicas + 2) return false;
-    if (contains(c.placed->replicas, taker)) return false;
+    if (std::ranges::contains(c.placed->replicas, taker)) return false;
     if (!has_room(taker, c.bytes)) return false;
     if (goal == BalanceGoal::lost_broker || !shares_rack(*c.placed, giver, taker)) return true;
     return goal != BalanceGoal::racks && shares_rack(*c.placed, giver, giver);

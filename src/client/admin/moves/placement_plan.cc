@@ -10,7 +10,6 @@
 #include <tuple>
 
 #include "base/assert.h"
-#include "base/contains.h"
 
 namespace millrace::client {
 namespace {
@@ -236,7 +235,8 @@ void even_replicas(Board& board) {
     bool moved = false;
     for (const Hop& h : hops) {
       // Two moves of a chain may have chosen the same partition: then the rest is planned again.
-      if (!contains(board.replicas(h.item), h.from) || !board.may_replace(h.item, h.from, h.to)) break;
+      if (!std::ranges::contains(board.replicas(h.item), h.from) || !board.may_replace(h.item, h.from, h.to))
+        break;
       board.replace(h.item, h.from, h.to);
       moved = true;
     }
@@ -273,7 +273,7 @@ bool exchange(Board& board) {
 void even_preferred(Board& board) {
   const Choose reorderable = [&](int32_t from, int32_t to) {
     return *std::ranges::find_if(board.held(from), [&](size_t i) {
-      return board.replicas(i).front() == from && contains(board.replicas(i), to);
+      return board.replicas(i).front() == from && std::ranges::contains(board.replicas(i), to);
     });
   };
   while (true) {
@@ -287,7 +287,8 @@ void even_preferred(Board& board) {
 }  // namespace
 
 size_t PartitionMove::copies() const {
-  return static_cast<size_t>(std::ranges::count_if(to, [this](int32_t b) { return !contains(from, b); }));
+  return static_cast<size_t>(
+      std::ranges::count_if(to, [this](int32_t b) { return !std::ranges::contains(from, b); }));
 }
 
 std::map<int32_t, BrokerLoad> loads_of(const Layout& layout) {
@@ -317,7 +318,7 @@ Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t brok
   Board board(without);
   const int32_t leaving = board.number_of(broker);
   for (size_t i = 0; i < board.size(); ++i) {
-    if (!contains(board.replicas(i), leaving)) continue;
+    if (!std::ranges::contains(board.replicas(i), leaving)) continue;
     std::set<size_t> racks;
     for (const int32_t b : board.replicas(i)) {
       if (b != leaving) racks.insert(board.rack(b));
@@ -325,7 +326,7 @@ Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t brok
     std::optional<int32_t> best;
     const auto rank = [&](int32_t b) { return std::tuple(racks.contains(board.rack(b)), board.load(b), b); };
     for (const int32_t b : board.living()) {
-      if (contains(board.replicas(i), b)) continue;
+      if (std::ranges::contains(board.replicas(i), b)) continue;
       if (!best || rank(b) < rank(*best)) best = b;
     }
     if (!best) {

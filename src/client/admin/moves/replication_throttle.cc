@@ -6,7 +6,6 @@
 #include <map>
 #include <set>
 
-#include "base/contains.h"
 #include "client/admin/config_codes.h"
 #include "client/admin/configs.h"
 #include "wire/messages/describe_configs.h"
@@ -81,7 +80,7 @@ Status set_throttle(Session& session, const ClusterState& state, const std::vect
       brokers.insert(b);
     }
     for (const int32_t b : m.to) {
-      if (contains(m.from, b)) continue;
+      if (std::ranges::contains(m.from, b)) continue;
       followers.insert(fmt::format("{}:{}", m.partition, b));
       brokers.insert(b);
     }

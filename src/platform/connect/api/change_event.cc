@@ -1,6 +1,7 @@
 #include "platform/connect/api/change_event.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 
 namespace millrace::connect {
@@ -9,7 +10,7 @@ namespace {
 bool is_envelope_field(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"before", "after", "source", "op", "ts_ms", "ts_us", "ts_ns", "transaction", "message"});
-  return contains(kNames, name);
+  return std::ranges::contains(kNames, name);
 }
 
 bool has_only_envelope_fields(Datum object) {

@@ -94,7 +94,7 @@ class ConnectorReader {
     out_.secrets.add_embedded(*resolved);
     // The TLS and login code of the clients opens these files itself.
     std::string_view path = *resolved;
-    const bool is_tls_file = key.ends_with(".location") && key.find("ssl.") != std::string::npos;
+    const bool is_tls_file = key.ends_with(".location") && key.contains("ssl.");
     const bool is_token_file = key.ends_with("token.endpoint.url") && take_prefix(path, "file:");
     if (!path.empty() && (is_tls_file || is_token_file)) {
       const Result<std::string> allowed = out_.access.allowed_path(path);
@@ -283,7 +283,7 @@ class ConnectorReader {
       if (!option.topic || !out_.transforms.empty()) continue;
       for (const std::string_view key : {option.name, option.older_name}) {
         const std::string name = out_.all.text(key);
-        if (name.find("${") == name.npos) check_topic(std::string(key), trim(name));
+        if (!name.contains("${")) check_topic(std::string(key), trim(name));
       }
     }
     const service::Options options = out_.kind_options();
@@ -323,7 +323,7 @@ void ConnectorConfig::add_problem(const std::string& prefix, const Error& error)
   const std::string_view word = std::string_view(error.message).substr(0, colon);
   const service::OptionTable own =
       prefix.empty() && connector.plugin != nullptr ? connector.plugin->info.options : service::OptionTable();
-  const bool names_key = colon != std::string::npos && word.find(' ') == std::string_view::npos &&
+  const bool names_key = colon != std::string::npos && !word.contains(' ') &&
                          (error.code == ErrorCode::invalid_config || row_of(own, word) != nullptr);
   std::string key = prefix.empty() ? "connector.class" : prefix.substr(0, prefix.size() - 1);
   // Any other error of a connector comes from the test of its connection.

@@ -41,7 +41,7 @@ fs::path real_path(const fs::path& path) {
 
 Result<std::string> path_within(const std::vector<std::string>& folders, std::string_view path,
                                 std::string_view key) {
-  if (!folders.empty() && path.find('\0') == std::string_view::npos) {
+  if (!folders.empty() && !path.contains('\0')) {
     const std::string real = real_path(fs::path(folders.front()) / path);
     for (const std::string& folder : folders) {
       const fs::path root = real_path(folder);
@@ -121,7 +121,7 @@ Result<std::string> LocalAccess::resolve(std::string_view value, Secrets& secret
             fmt::format("this worker has no provider '{}'; add it to the worker's config.providers", name));
       out += value.substr(0, end + 1);  // a connector's own placeholder, such as ${topic}
     } else {
-      if (reference.find("${") != std::string_view::npos)
+      if (reference.contains("${"))
         return Error(ErrorCode::invalid_config, "a reference cannot contain another one");
       TRY_ASSIGN(const std::string secret, look_up(provider->second, reference));
       secrets.add(secret);

@@ -78,7 +78,7 @@ void Secrets::add(std::string_view secret) {
   if (secret.size() < 3) return;
   keep(secret);
   keep(http::percent_encode(secret));
-  if (secret.find('/') == std::string_view::npos || secret.size() > kPathBytesMax) return;
+  if (!secret.contains('/') || secret.size() > kPathBytesMax) return;
   keep(std::filesystem::path(secret).lexically_normal().native());
   if (take_prefix(secret, "http://") || take_prefix(secret, "https://")) {
     take_until(secret, '/');

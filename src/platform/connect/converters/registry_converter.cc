@@ -205,7 +205,7 @@ class RegistryConverter final : public Converter {
     TRY_ASSIGN(const std::string text, export_schema(settings_.format, *schema, style));
     Result<serde::ParsedSchemaPtr> parsed = serde::parse_schema(settings_.format, text);
     if (parsed) return parsed;
-    const bool about_name = parsed.error().message.find("the name") != std::string::npos;
+    const bool about_name = parsed.error().message.contains("the name");
     return bad_record("the record's schema cannot be represented in {}: {}{}",
                       serde::format_name(settings_.format), parsed.error().message,
                       about_name ? "; set scrub.invalid.names=true" : "");

@@ -1,8 +1,8 @@
 // export_schema() of registry_schemas.h.
 
+#include <algorithm>
 #include <map>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/connect/converters/json_data.h"
 #include "platform/connect/converters/registry_schemas.h"
@@ -128,7 +128,7 @@ class AvroExport {
   Use use_of(const std::string& given, const Schema& type) {
     std::string base = style_.scrub_invalid_names ? scrubbed_full_name(given) : given;
     if (style_.for_any_reader && serde::avro::primitive_named(simple_name(base))) base += '_';
-    const bool can_refer = !style_.for_any_reader || base.find('.') != base.npos || !in_namespace_;
+    const bool can_refer = !style_.for_any_reader || base.contains('.') || !in_namespace_;
     for (size_t number = 1;; ++number) {
       std::string name = number == 1 ? base : fmt::format("{}_{}", base, number);
       const auto [first, is_new] = defined_.try_emplace(name, &type);
@@ -143,7 +143,7 @@ class AvroExport {
   }
 
   void add_record(const std::string& name, std::span<const serde::Field> fields, std::string& out) {
-    const bool outer = std::exchange(in_namespace_, name.find('.') != name.npos);
+    const bool outer = std::exchange(in_namespace_, name.contains('.'));
     out += named("record", name);
     add_member("fields", fields_of(fields), out);
     in_namespace_ = outer;
@@ -372,7 +372,7 @@ class ProtobufExport {
   };
 
   void add_import(std::string_view path) {
-    if (!contains(imports_, path)) imports_.push_back(path);
+    if (!std::ranges::contains(imports_, path)) imports_.push_back(path);
   }
 
   /// Names go into source text, so each one is checked.

@@ -1,6 +1,7 @@
 // import_schema() of registry_schemas.h.
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/serde/avro/names.h"
 #include "platform/serde/json/codec.h"
@@ -68,7 +69,7 @@ class SchemaImport {
       return bad_record("the schema is too large");
     const Schema& type = model.non_null();
     Schema out{.type = Type::string, .name = std::string(kJsonTextName)};
-    if (type.type != Type::any && !contains(open_, &type)) {
+    if (type.type != Type::any && !std::ranges::contains(open_, &type)) {
       out.name = name_of(type);
       if (type.element == nullptr && type.logical == Logical::none)
         out.name = debezium_name_of(field).value_or(out.name);

@@ -33,7 +33,7 @@ serde::Json shown_settings(Worker& worker, const std::string& name, const Stored
 /// Refuses settings that were copied from a response or from the console: they would replace the real secrets.
 Status check_nothing_hidden(const Properties& properties) {
   for (const auto& [key, value] : properties) {
-    if (value.find(kHidden) != std::string::npos)
+    if (value.contains(kHidden))
       return Error(
           ErrorCode::invalid_argument,
           fmt::format(

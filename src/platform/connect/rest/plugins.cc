@@ -119,7 +119,7 @@ Answer get_plugin_options(const Call& call) {
   std::string similar;
   for (const auto& [info, type] : typed_plugins(call.config().plugins, false)) {
     const std::string_view known = simple_name(info->class_name);
-    if (lower_case(known).find(lower_case(name)) != std::string::npos)
+    if (lower_case(known).contains(lower_case(name)))
       similar.append(similar.empty() ? " Similar names: " : ", ").append(known);
   }
   return Error(ErrorCode::not_found, fmt::format("Unknown plugin {}.{}", name, similar));

@@ -44,7 +44,7 @@ struct EventField {
     EventField out{.name = std::string(trim(item).empty() ? path : trim(item))};
     if (trim(item).empty()) std::ranges::replace(out.name, '.', '_');
     out.name.insert(0, prefix);
-    if (path.find('.') != path.npos) {
+    if (path.contains('.')) {
       out.part = take_until(path, '.');
     } else if (path == "id" || path == "total_order" || path == "data_collection_order") {
       out.part = "transaction";

@@ -1,6 +1,7 @@
 // The transforms that add, remove, hide or copy fields: InsertField, ReplaceField, MaskField, HeaderFrom, ValueToKey.
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/transforms/part_transform.h"
@@ -161,7 +162,8 @@ class ReplaceField final : public PartTransform {
   }
 
   bool keeps(std::string_view name) const {
-    return !contains(excluded_, name) && (included_.empty() || contains(included_, name));
+    return !std::ranges::contains(excluded_, name) &&
+           (included_.empty() || std::ranges::contains(included_, name));
   }
 
   std::string_view renamed(std::string_view name) const {
@@ -252,7 +254,7 @@ class MaskField final : public PartTransform {
     Selection selection;
     TRY_ASSIGN(selection.schema, struct_of(schema));
     for (size_t i = 0; i < selection.schema->fields.size(); ++i) {
-      if (contains(names_, selection.schema->fields[i].name)) selection.indexes.push_back(i);
+      if (std::ranges::contains(names_, selection.schema->fields[i].name)) selection.indexes.push_back(i);
     }
     // A masked value is no UUID, and does not have the size of a fixed type.
     Schema result = *selection.schema;
@@ -337,7 +339,7 @@ class HeaderFrom final : public PartTransform {
     }
     Schema rest = basics_of(*type);
     for (size_t i = 0; i < type->fields.size(); ++i) {
-      if (contains(out.sources, i)) continue;
+      if (std::ranges::contains(out.sources, i)) continue;
       rest.fields.push_back(type->fields[i]);
       out.rest.indexes.push_back(i);
     }
@@ -382,7 +384,7 @@ constexpr Option kValueToKeyOptions[] = {
 class ValueToKey final : public PartTransform {
   Status configure(const service::Options& options) override {
     for (const std::string& name : options.list("fields")) {
-      if (!contains(names_, name)) names_.push_back(name);
+      if (!std::ranges::contains(names_, name)) names_.push_back(name);
     }
     if (names_.empty()) return wrong_setting("fields", "names no field");
     // The bytes of a key select its partition and decide about compaction, so they must be those that Java writes.

@@ -110,7 +110,7 @@ Result<Parameters> pairs_of(const service::Options& options, std::string_view ke
   for (const std::string& item : options.list(key)) {
     std::string_view second = item;
     const std::string_view first = take_until(second, ':');
-    if (second.empty() || second.find(':') != second.npos)
+    if (second.empty() || second.contains(':'))
       return wrong_setting(key,
                            fmt::format("'{}' must have one colon between two names", bounded_text(item)));
     pairs.emplace_back(trim(first), trim(second));

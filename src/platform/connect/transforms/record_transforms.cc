@@ -1,6 +1,7 @@
 // The transforms of a record's topic, timestamp and headers, Filter, and the predicates.
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
@@ -244,7 +245,7 @@ class DropHeaders final : public Transform {
 
   Result<bool> apply(Record& record, Arena& arena) override {
     const std::span<Header> kept = new_headers(arena, record.headers.size());
-    const auto is_kept = [&](const Header& header) { return !contains(names_, header.name); };
+    const auto is_kept = [&](const Header& header) { return !std::ranges::contains(names_, header.name); };
     record.headers = {kept.begin(), std::ranges::copy_if(record.headers, kept.begin(), is_kept).out};
     return true;
   }

@@ -42,7 +42,7 @@ Status Renaming::configure(const service::Options& options, std::string_view reg
 
 /// As in Java, a further digit belongs to the number only if there is such a group. -1 for none.
 int Renaming::take_group(std::string_view& text) const {
-  if (text.find('}') != text.npos && take_prefix(text, "{")) {
+  if (text.contains('}') && take_prefix(text, "{")) {
     const auto named = regex_->NamedCapturingGroups().find(std::string(take_until(text, '}')));
     return named == regex_->NamedCapturingGroups().end() ? -1 : named->second;
   }

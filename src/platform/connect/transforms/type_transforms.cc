@@ -115,7 +115,7 @@ std::optional<double> parse_real(std::string_view text, Type type) {
   const double sign = take_prefix(text, "-") ? -1 : 1;
   if (sign > 0) take_prefix(text, "+");
   if (text == "NaN" || text == "Infinity") return text == "NaN" ? std::nan("") : sign * HUGE_VAL;
-  if (!text.empty() && std::string_view("fFdD").find(text.back()) != text.npos) text.remove_suffix(1);
+  if (!text.empty() && std::string_view("fFdD").contains(text.back())) text.remove_suffix(1);
   if (text.empty() || text[0] == '+' || text[0] == '-' ||
       text.find_first_not_of("0123456789.eE+-") != text.npos)
     return std::nullopt;

@@ -47,14 +47,12 @@ class Sink final : public BatchSink {
       if (answer) {
         TRY_ASSIGN(delay, judge(rows, *answer));
         if (rows.empty()) return {};
-      } else if (response.status == 404 ||
-                 (rows[0].record->value.schema != nullptr &&
-                  answer.error().message.find("table has no schema") != std::string::npos)) {
+      } else if (response.status == 404 || (rows[0].record->value.schema != nullptr &&
+                                            answer.error().message.contains("table has no schema"))) {
         delay = answer.error().message;  // a new table or schema is not known to all servers at once
       } else {
-        const bool too_large =
-            response.status == 413 ||
-            (response.status == 400 && response.body.find("payload size exceeds") != std::string::npos);
+        const bool too_large = response.status == 413 ||
+                               (response.status == 400 && response.body.contains("payload size exceeds"));
         return too_large ? Error(ErrorCode::invalid_record, answer.error().message) : answer.error();
       }
       TRY(project_.wait_to_repeat(attempt, connect::unavailable(delay)));

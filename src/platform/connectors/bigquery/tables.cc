@@ -53,9 +53,9 @@ Result<std::string> Tables::prepare(HttpCaller& project, const connect::Record& 
 
   const auto mapped = names_.find(record.topic);
   std::string_view name = mapped != names_.end() ? mapped->second : record.topic;
-  const std::string dataset(name.find(':') != std::string_view::npos ? take_until(name, ':') : dataset_);
+  const std::string dataset(name.contains(':') ? take_until(name, ':') : dataset_);
   const std::string table = sanitizes_ && mapped == names_.end() ? sanitized(name) : std::string(name);
-  if (table.empty() || (dataset + table).find('.') != std::string::npos)
+  if (table.empty() || (dataset + table).contains('.'))
     return connect::wrong_setting(
         "sanitizeTopics",
         fmt::format("'{}' is not a valid table name; set this key, or topic2TableMap", table));

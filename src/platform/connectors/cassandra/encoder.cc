@@ -184,7 +184,7 @@ Status Encoder::put_from_text(TypeId type, std::string_view text, std::string& o
                         type == TypeId::uuid ? "uuid" : "timeuuid");
     out += *bytes;
   } else if (type == TypeId::inet) {
-    const bool is_v6 = text.find(':') != text.npos;
+    const bool is_v6 = text.contains(':');
     char address[16];
     if (::inet_pton(is_v6 ? AF_INET6 : AF_INET, std::string(text).c_str(), address) != 1)
       return bad_record("'{}' is not an IP address", bounded_text(text));

@@ -92,7 +92,7 @@ Error parse_error(std::string_view body) {
   const std::string text = fmt::format("Cassandra: {}", take_sized(in, 2).substr(0, 1000));
   const auto says = [lower = lower_case(text)](std::string_view phrases) {
     return std::ranges::any_of(split_list(phrases),
-                               [&](std::string_view phrase) { return lower.find(phrase) != lower.npos; });
+                               [&](std::string_view phrase) { return lower.contains(phrase); });
   };
   // Section 9. 0x1xxx are timeouts, overload and missing replicas. After 0x2500 a new task prepares the statement again.
   // A login also fails while the replicas of the roles are missing.

@@ -77,7 +77,7 @@ class Recorder final : public Events {
   Recorder(const service::Options& options, connect::Context& context, const Product& product,
            TableRules rules);
   void make_schemas();
-  bool skips(char operation) const { return skipped_.find(operation) != std::string::npos; }
+  bool skips(char operation) const { return skipped_.contains(operation); }
   static Status check_required(const Table& table, Row row);
   Value key_of(const Table& table, Row row);
   Value image_of(const Table& table, Row row, std::span<const size_t> unavailable = {});

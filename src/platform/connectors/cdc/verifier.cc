@@ -1,8 +1,9 @@
 #include "platform/connectors/cdc/verifier.h"
 
+#include <algorithm>
+
 #include <nlohmann/json.hpp>
 
-#include "base/contains.h"
 #include "platform/connectors/cdc/backfill.h"
 #include "platform/connectors/database/source_rows.h"
 #include "platform/connectors/placeholder.h"
@@ -31,7 +32,7 @@ class CaptureVerifier final : public connect::SourceVerifier {
     TRY_ASSIGN(readers[0], log_->open_reader());
     TRY(log_->start_at_end(readers));
     TRY_ASSIGN(const std::vector<TableName> tables, log_->tables());
-    const bool skips_deletes = contains(options.list("skipped.operations"), "d");
+    const bool skips_deletes = std::ranges::contains(options.list("skipped.operations"), "d");
     if (skips_deletes)
       notes.insert("skipped.operations leaves out deletes, so extra keys were not looked for.");
     std::vector<TableRead> reads;

@@ -1,6 +1,7 @@
 #include "platform/connectors/database/address.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "platform/connectors/database/dialect.h"
 
@@ -26,7 +27,7 @@ Error bad_url(std::string message) {
 
 bool has_only(std::string_view text, std::string_view punctuation) {
   return std::ranges::all_of(text, [&](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.find(c) != punctuation.npos;
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.contains(c);
   });
 }
 
@@ -115,7 +116,7 @@ class UrlParameters {
     take(kTuningParameters);
     if (values_.empty()) return {};
     const auto& [name, value] = *values_.begin();
-    if (name.find("store") != name.npos)
+    if (name.contains("store"))
       return bad_url("Java's key stores cannot be read: name PEM files with sslrootcert, sslcert and sslkey");
     // Without a value, it is probably the end of a password.
     if (value.empty())
@@ -148,8 +149,9 @@ Status read_tls(UrlParameters& parameters, const connect::Context& context, Addr
     constexpr std::string_view kSpellings[] = {"disable,disabled", "allow,prefer,preferred",
                                                "require,required,trust", "verify-ca,verify_ca",
                                                "verify-full,verify_identity"};
-    const auto* found = std::ranges::find_if(
-        kSpellings, [&](std::string_view names) { return contains(split_list(names), lower_case(*mode)); });
+    const auto* found = std::ranges::find_if(kSpellings, [&](std::string_view names) {
+      return std::ranges::contains(split_list(names), lower_case(*mode));
+    });
     if (found == std::end(kSpellings))
       return bad_url("sslmode must be disable, prefer, require, verify-ca or verify-full");
     address.tls = static_cast<TlsMode>(found - kSpellings);
@@ -168,7 +170,7 @@ Status read_postgres_parameters(UrlParameters& parameters, Address& address) {
     address.keywords["channel_binding"] = *binding;
   if (auto schema = parameters.take("currentschema")) address.variables["search_path"] = *schema;
   if (auto type = parameters.take("targetservertype")) {
-    if (!contains(split_list("any,primary,master,secondary,preferSecondary"), *type))
+    if (!std::ranges::contains(split_list("any,primary,master,secondary,preferSecondary"), *type))
       return bad_url("targetServerType must be any, primary or secondary");
     address.keywords["target_session_attrs"] = *type == "secondary"                      ? "standby"
                                                : *type == "primary" || *type == "master" ? "primary"
@@ -198,8 +200,7 @@ Status read_mysql_parameters(UrlParameters& parameters, Address& address) {
 }  // namespace
 
 Result<Address> parse_jdbc_url(std::string_view url, const connect::Context& context) {
-  if (url.find('\0') != url.npos || !take_prefix(url, "jdbc:"))
-    return bad_url("the URL must begin with jdbc:");
+  if (url.contains('\0') || !take_prefix(url, "jdbc:")) return bad_url("the URL must begin with jdbc:");
   const std::string_view product = take_until(url, ':');
   std::string_view location = take_until(url, '?');
   UrlParameters parameters(url);

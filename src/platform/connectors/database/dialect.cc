@@ -1,9 +1,10 @@
 #include "platform/connectors/database/dialect.h"
 
+#include <algorithm>
+
 #include <sql.h>
 #include <sqlext.h>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::connectors::database {
@@ -141,8 +142,8 @@ std::string_view Dialect::parameter_text(const Column& column, std::string_view 
 
 std::string_view Dialect::state_of(std::string_view reported, int32_t number) const {
   const std::string digits = std::to_string(number);
-  if (contains(split_list(row_errors), digits)) return "22000";
-  if (contains(split_list(passing_errors), digits)) return "08S01";
+  if (std::ranges::contains(split_list(row_errors), digits)) return "22000";
+  if (std::ranges::contains(split_list(passing_errors), digits)) return "08S01";
   // These have the state of a bad row, but would reject every row: a value for an IDENTITY column, and in Snowflake
   // all but the errors of data (100xxx), such as a missing schema.
   const bool is_setup = (kind == Kind::sql_server && number == 544) ||

@@ -3,9 +3,9 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <functional>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "io/posix_clock.h"
 #include "io/shared_library.h"
@@ -284,7 +284,7 @@ class Mysql final : public Connection {
         described[i].rewrites_values |= r[1].starts_with(type);
       described[i].is_padded = r[1].starts_with("char(");
       described[i].nullable = r[2] == "YES";
-      described[i].auto_increment = r[5].find("auto_increment") != std::string::npos;
+      described[i].auto_increment = r[5].contains("auto_increment");
       described[i].has_default = !r[4].empty() || described[i].auto_increment;
     }
     return described;
@@ -299,8 +299,9 @@ class Mysql final : public Connection {
           WHERE table_schema = {0} AND table_name = {1} AND constraint_type = 'FOREIGN KEY')",
                                                    schema, mysql_literal(table.name)),
                                        1));
-    TableConstraints out{.has_foreign_keys = contains(found, std::vector<std::string>{"foreign"}),
-                         .has_triggers = contains(found, std::vector<std::string>{"trigger"})};
+    TableConstraints out{
+        .has_foreign_keys = std::ranges::contains(found, std::vector<std::string>{"foreign"}),
+        .has_triggers = std::ranges::contains(found, std::vector<std::string>{"trigger"})};
     // Table, not unique, index, position in it, column, order, cardinality, length of the prefix.
     TRY_ASSIGN(const Rows indexes, query("SHOW INDEX FROM " + quoted(table), 8));
     std::map<std::string, std::vector<std::string>> keys;
@@ -308,7 +309,7 @@ class Mysql final : public Connection {
       if (r[1] == "0") keys[r[2]].push_back(r[7].empty() ? r[4] : "");
     }
     for (auto& [index, columns] : keys) {
-      if (contains(columns, "")) columns.clear();
+      if (std::ranges::contains(columns, "")) columns.clear();
       out.unique_keys.push_back(std::move(columns));
     }
     TRY_ASSIGN(const Rows columns,
@@ -323,8 +324,7 @@ class Mysql final : public Connection {
       if (column == nullptr || column->type != SqlType::text) continue;
       const std::string& collation = r[2];  // empty for MariaDB's UUID and INET6
       if (collation.empty() || collation.ends_with("_ci")) out.caseless_columns.push_back(r[0]);
-      if (collation.find("_nopad_") == collation.npos && collation.find("_0900_") == collation.npos)
-        out.padded_columns.push_back(r[0]);
+      if (!collation.contains("_nopad_") && !collation.contains("_0900_")) out.padded_columns.push_back(r[0]);
     }
     return out;
   }
@@ -506,7 +506,9 @@ class Mysql final : public Connection {
   /// Many errors have the general SQLSTATE HY000 or 42000, so their numbers decide.
   Error last_error() const {
     const unsigned number = my_.error_number(connection_);
-    const auto is = [&](std::initializer_list<unsigned> numbers) { return contains(numbers, number); };
+    const auto is = [&](std::initializer_list<unsigned> numbers) {
+      return std::ranges::contains(numbers, number);
+    };
     std::string message = fmt::format("{} (error {})", my_.error(connection_), number);
     // The library's own errors; a full disk, too many connections, a lock's timeout, read-only, a changed table.
     if (number / 1000 == 2 || is({1021, 1114, 1203, 1205, 1226, 1290, 1412, 1836, 4031}))

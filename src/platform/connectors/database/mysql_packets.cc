@@ -2,12 +2,13 @@
 // non-blocking form. But mysql_read_query_result() has one, and calls a method that plug-ins may replace.
 #include "platform/connectors/database/mysql_packets.h"
 
+#include <algorithm>
+
 #include <fcntl.h>
 #include <mariadb/mysql.h>
 #include <poll.h>
 #include <sys/socket.h>
 
-#include "base/contains.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/drivers.h"
 
@@ -85,14 +86,14 @@ class LibraryPackets final : public MysqlPackets {
     const unsigned number = handle_->net.last_errno;
     std::string message = fmt::format("{} (error {})", handle_->net.last_error, number);
     // The server's error for a missing part of the log is also that for a replaced reader, and for its own shutdown.
-    if (message.find("same server_") != std::string::npos)
+    if (message.contains("same server_"))
       return connect::unavailable(
           "another reader of the binary log has the same server id, so change or remove "
           "database.server.id: " +
           message);
-    if (number == 1236 && message.find("nknown error") == std::string::npos)
+    if (number == 1236 && !message.contains("nknown error"))
       return Error(ErrorCode::offset_out_of_range, std::move(message));
-    if (contains(std::initializer_list<unsigned>{1045, 1227}, number))
+    if (std::ranges::contains(std::initializer_list<unsigned>{1045, 1227}, number))
       return Error(ErrorCode::permission_denied, std::move(message));
     return connect::unavailable(std::move(message));
   }

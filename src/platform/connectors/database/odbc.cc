@@ -2,11 +2,11 @@
 #include <sql.h>
 #include <sqlext.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "io/shared_library.h"
 #include "platform/connectors/database/dialect.h"
@@ -107,7 +107,7 @@ class Odbc final : public Connection {
     TRY_ASSIGN(type_info_, catalog_rows(odbc_.GetTypeInfo(fresh_statement(), SQL_ALL_TYPES), 6));
     char product[64] = {};
     odbc_.GetInfo(connection_, SQL_DBMS_NAME, product, sizeof(product), nullptr);
-    is_mysql_ = contains(split_list("MariaDB,MySQL"), std::string_view(product));
+    is_mysql_ = std::ranges::contains(split_list("MariaDB,MySQL"), std::string_view(product));
     dialect_ = Dialect::of_product(product);
     return dialect_ != nullptr ? prepare_session(address.time_zone) : Status();
   }
@@ -166,8 +166,8 @@ class Odbc final : public Connection {
         catalog_rows(odbc_.Tables(fresh_statement(), nullptr, 0, nullptr, 0, nullptr, 0, nullptr, 0), 4));
     std::vector<ListedTable> listed;
     for (const auto& r : rows) {
-      if (dialect_ != nullptr && contains(split_list(dialect_->system_schemas), r[1])) continue;
-      if (is_mysql_ && contains(split_list("mysql,performance_schema,sys"), r[0])) continue;
+      if (dialect_ != nullptr && std::ranges::contains(split_list(dialect_->system_schemas), r[1])) continue;
+      if (is_mysql_ && std::ranges::contains(split_list("mysql,performance_schema,sys"), r[0])) continue;
       if (!r[2].starts_with("sqlite_")) listed.push_back({{r[0], r[1], r[2]}, r[3]});
     }
     return listed;
@@ -196,7 +196,7 @@ class Odbc final : public Connection {
         column.precision = 0;
       // Snowflake's driver gives these the code of a text.
       if (r != rows.end() && is(Dialect::Kind::snowflake) &&
-          contains(split_list("VARIANT,OBJECT,STRUCT,ARRAY"), upper_case((*r)[5])))
+          std::ranges::contains(split_list("VARIANT,OBJECT,STRUCT,ARRAY"), upper_case((*r)[5])))
         column.type = SqlType::json;
     }
     return described;
@@ -302,15 +302,14 @@ class Odbc final : public Connection {
     if (message.starts_with("[SQLite]") && (native == 19 || native == 5))
       state = native == 19 ? "23000" : "HYT00";
     // MariaDB's driver has that state for a server that is unreachable.
-    if (message.find("[ma-") != message.npos && (native == 2002 || native == 2003 || native == 2013))
-      state = "08001";
+    if (message.contains("[ma-") && (native == 2002 || native == 2003 || native == 2013)) state = "08001";
     if (state.starts_with("IM002"))
       message = "the worker's odbc.ini has no section with the name after jdbc:odbc:";
     // A login that has failed has not named its product.
-    const Dialect* dialect = dialect_ != nullptr                            ? dialect_
-                             : message.find("[Oracle]") != message.npos     ? Dialect::of_scheme("oracle")
-                             : message.find("[SQL Server]") != message.npos ? Dialect::of_scheme("sqlserver")
-                                                                            : nullptr;
+    const Dialect* dialect = dialect_ != nullptr                ? dialect_
+                             : message.contains("[Oracle]")     ? Dialect::of_scheme("oracle")
+                             : message.contains("[SQL Server]") ? Dialect::of_scheme("sqlserver")
+                                                                : nullptr;
     if (dialect != nullptr) state = dialect->state_of(state, native);
     return error_of_state(dead == SQL_CD_TRUE ? "08S01" : state.c_str(), message.c_str());
   }
@@ -384,7 +383,7 @@ class Odbc final : public Connection {
   /// Not one that counts by itself, or that needs a length. MariaDB's driver says of all numbers that they count.
   std::string driver_name(SQLSMALLINT code) const {
     for (const auto& r : type_info_) {
-      const bool needs_length = r[5].find("length") != std::string::npos;
+      const bool needs_length = r[5].contains("length");
       if (r[1] == std::to_string(code) && !needs_length && (is_mysql_ || r.size() < 12 || r[11] != "1") &&
           r[0] != "lo")
         return r[0];
@@ -412,7 +411,7 @@ class Odbc final : public Connection {
       return *own;
     // The text of a date would be read by the session's language.
     using enum SqlType;
-    if (!contains(std::array{binary, text, timestamp, date}, column.type)) return SQL_VARCHAR;
+    if (!std::ranges::contains(std::array{binary, text, timestamp, date}, column.type)) return SQL_VARCHAR;
     return parse_integer<SQLSMALLINT>(column.native_type).value_or(SQL_VARCHAR);
   }
 

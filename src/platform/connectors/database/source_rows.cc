@@ -23,7 +23,7 @@ void append_canonical(serde::Value value, std::string& out) {
   if (value.kind() == real) append_number(std::bit_cast<int64_t>(value.as_real()));
   if (value.kind() == decimal) {
     std::string digits = serde::decimal_to_text(value);
-    if (digits.find('.') == std::string::npos) digits += '.';
+    if (!digits.contains('.')) digits += '.';
     out.append(digits, 0, digits.find_last_not_of('0') + 1) += ';';
   }
   if (value.kind() == string || value.kind() == bytes) {

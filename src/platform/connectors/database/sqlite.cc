@@ -50,8 +50,7 @@ Column sqlite_column(std::string name, std::string_view declared) {
       {"BOOL", boolean}, {"DATETIME", timestamp}, {"TIMESTAMP", timestamp}, {"DATE", date},
       {"TIME", time},    {"DECIMAL", decimal},    {"NUMERIC", decimal}};
   const std::string upper = upper_case(declared);
-  const auto* word =
-      std::ranges::find_if(kWords, [&](const auto& w) { return upper.find(w.first) != upper.npos; });
+  const auto* word = std::ranges::find_if(kWords, [&](const auto& w) { return upper.contains(w.first); });
   Column column{.name = std::move(name), .type = word == std::end(kWords) ? other : word->second};
   column.has_affinity = !declared.empty() && column.type != text && column.type != binary;
   if (column.type == time || column.type == timestamp) column.scale = 9;  // they are stored as text
@@ -287,7 +286,7 @@ class Sqlite final : public Connection {
         break;
     }
     const bool is_missing = message.starts_with("no such table") || message.starts_with("no such column") ||
-                            message.find("has no column named") != message.npos;
+                            message.contains("has no column named");
     return Error(is_missing ? ErrorCode::not_found : ErrorCode::invalid_config, std::move(message));
   }
 

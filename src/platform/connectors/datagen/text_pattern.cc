@@ -99,7 +99,7 @@ class TextPattern::Parser {
     if (std::ranges::any_of(members, [](unsigned char c) { return c > '~'; }))
       return wrong("a class may have only ASCII characters; write (a|b) for others");
     std::string out = span_of(' ', '~');
-    std::erase_if(out, [&](char c) { return (members.find(c) != std::string::npos) == negated; });
+    std::erase_if(out, [&](char c) { return (members.contains(c)) == negated; });
     if (out.empty()) return wrong("a class has no printable character");
     return out;
   }

@@ -56,7 +56,7 @@ const Json* property_of(const Json* mapping, std::string_view name) {
 }
 
 TimeForms::Form form_for_format(std::string_view format) {
-  const auto has = [format](std::string_view part) { return format.find(part) != std::string_view::npos; };
+  const auto has = [format](std::string_view part) { return format.contains(part); };
   if (has("optional_time")) return TimeForms::Form::text;
   return has("epoch_millis")   ? TimeForms::Form::milliseconds
          : has("epoch_second") ? TimeForms::Form::seconds

@@ -386,9 +386,7 @@ Status test_connection(const service::Options& options, connect::Context& contex
   if (response.status == 401)
     return connect::wrong_setting("connection.username", "the server has refused the login");
   // A user who may only write gets 403.
-  if (response.status == 403 ||
-      (response.status == 200 && response.body.find("\"version\"") != std::string::npos))
-    return {};
+  if (response.status == 403 || (response.status == 200 && response.body.contains("\"version\""))) return {};
   return connect::wrong_setting(
       "connection.url", fmt::format("this is not Elasticsearch or OpenSearch (HTTP {})", response.status));
 }

@@ -2,11 +2,12 @@
 // offset, so the task that repeats the file also deletes what a killed one has left. Source: Hadoop's "WebHDFS REST API".
 #include "platform/connectors/hdfs/hdfs.h"
 
+#include <algorithm>
+
 #include <re2/re2.h>
 
 #include <nlohmann/json.hpp>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "io/posix_random.h"
 #include "platform/connectors/s3/options.h"
@@ -81,8 +82,8 @@ Status status_of(const http::Response& response) {
       serde::string_member(failure, "message").value_or("this is not the HTTP port of a name node");
   std::string message = fmt::format("HTTP {} {}: {:.400}", response.status, bounded_text(name),
                                     text.substr(0, text.find('\n')));
-  const bool lasts =
-      name.empty() ? !is_transient_status(response.status) : contains(split_list(kLastingExceptions), name);
+  const bool lasts = name.empty() ? !is_transient_status(response.status)
+                                  : std::ranges::contains(split_list(kLastingExceptions), name);
   return lasts ? Error(ErrorCode::invalid_request, std::move(message))
                : connect::unavailable(std::move(message));
 }

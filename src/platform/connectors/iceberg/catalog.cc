@@ -148,8 +148,7 @@ Status Catalog::connect() {
 
 std::string Catalog::path_of(std::string_view table) const {
   std::vector<std::string> levels;
-  while (table.find('.') != std::string_view::npos)
-    levels.push_back(http::percent_encode(take_until(table, '.')));
+  while (table.contains('.')) levels.push_back(http::percent_encode(take_until(table, '.')));
   const std::string separator = text_of(offered_, "namespace-separator", "%1F");
   return fmt::format("{}/{}/tables/{}", namespaces_path_, fmt::join(levels, separator),
                      http::percent_encode(table));
@@ -171,7 +170,7 @@ Status Catalog::create(const std::string& table, const Field& row, const Partiti
                        const Properties& properties) {
   std::string_view name = table;
   Status has_namespace;
-  for (std::vector<std::string> levels; name.find('.') != std::string_view::npos;) {
+  for (std::vector<std::string> levels; name.contains('.');) {
     levels.push_back(json_quoted(take_until(name, '.')));
     const Result<Json> made = call(
         namespaces_path_, fmt::format(R"({{"namespace":[{}],"properties":{{}}}})", fmt::join(levels, ",")));

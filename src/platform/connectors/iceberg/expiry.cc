@@ -129,7 +129,7 @@ Status expire_snapshots(Table& table) {
     // Files that were imported from elsewhere may have other users.
     const bool is_own = location.starts_with(canonical_location(table.folder("data"))) ||
                         location.starts_with(canonical_location(table.folder("metadata")));
-    if (is_own && location.find("/../") == std::string::npos) TRY(table.storage().remove(location));
+    if (is_own && !location.contains("/../")) TRY(table.storage().remove(location));
   }
   return {};
 }

@@ -1,6 +1,7 @@
 #include "platform/connectors/iceberg/settings.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "platform/connectors/placeholder.h"
 
@@ -45,11 +46,10 @@ Status read_tables(const service::Options& options, Settings& out) {
     const std::string key = "iceberg.tables.default-" + name;
     TRY(set_for_table(key, name, options.text(key), out.defaults));
   }
-  const bool all_are_listed =
-      !dynamic && options.text("iceberg.tables").find("${topic}") == std::string::npos;
+  const bool all_are_listed = !dynamic && !options.text("iceberg.tables").contains("${topic}");
   for (const auto& [rest, value] : options.settings().with_prefix("iceberg.table.")) {
     const std::string key = "iceberg.table." + rest, table = rest.substr(0, rest.rfind('.'));
-    if (all_are_listed && !contains(out.tables, table))
+    if (all_are_listed && !std::ranges::contains(out.tables, table))
       return wrong_setting(key, "the table is not in iceberg.tables");
     TRY(set_for_table(key, rest.substr(rest.rfind('.') + 1), value,
                       out.by_table.try_emplace(table, out.defaults).first->second));

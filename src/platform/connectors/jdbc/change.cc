@@ -1,6 +1,7 @@
 #include "platform/connectors/jdbc/change.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "platform/connectors/placeholder.h"
 
@@ -158,7 +159,8 @@ Status Change::add_key(const connect::Record& record, Datum value, const SinkSet
 
 void Change::restore_key_types(const connect::Record& record, Datum row, const SinkSettings& settings) {
   for (size_t i = 0; i < key_count; ++i) {
-    if (contains(settings.timestamp_fields, fields[i].name)) continue;  // the user has given the unit
+    if (std::ranges::contains(settings.timestamp_fields, fields[i].name))
+      continue;  // the user has given the unit
     const auto typed = key_types_.restore(*record.origin.where, fields[i], row, kind == Kind::remove);
     fields[i].datum = typed.datum;
     type_sources[i] = typed.source;

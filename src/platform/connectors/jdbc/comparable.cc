@@ -1,10 +1,10 @@
 #include "platform/connectors/jdbc/comparable.h"
 
+#include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/document.h"
@@ -20,7 +20,7 @@ std::optional<std::string> comparable_decimal(std::string_view text, std::option
   std::string digits = serde::decimal_to_text(*number);
   const bool is_negative = digits.starts_with('-');
   digits.replace(0, is_negative ? 1 : 0, "0");  // room for a carry
-  if (digits.find('.') == std::string::npos) digits += '.';
+  if (!digits.contains('.')) digits += '.';
   if (const size_t end = digits.find('.') + 1 + static_cast<size_t>(scale.value_or(0));
       scale && end < digits.size()) {
     bool carries = digits[end] >= '5';
@@ -69,9 +69,7 @@ void append_sorted_json(const serde::Json& json, std::string& out) {
 bool decimal_loses_digits(std::string_view number, int scale) {
   // Most numbers have no exponent and no more places than the column.
   const size_t places = number.size() - std::min(number.find('.'), number.size() - 1) - 1;
-  if (std::cmp_less_equal(places, scale) && number.find('e') == number.npos &&
-      number.find('E') == number.npos)
-    return false;
+  if (std::cmp_less_equal(places, scale) && !number.contains('e') && !number.contains('E')) return false;
   const serde::Digits digits = serde::significant_digits(number);
   return !digits.text.empty() && digits.places > scale;
 }
@@ -113,7 +111,7 @@ bool may_lose_part_of_time(std::string_view given, const database::Column& colum
   if (type == time && given.find_first_not_of("0123456789 ", 1) < colon) return true;
   const bool keeps_zone = column.rounds_like == time;
   return !keeps_zone && !rest.empty() &&
-         !contains(split_list(type == time ? "AM,PM,Z,+00,+00:00" : "AM,PM"), rest);
+         !std::ranges::contains(split_list(type == time ? "AM,PM,Z,+00,+00:00" : "AM,PM"), rest);
 }
 
 bool scalar_loses_precision(std::string_view given, const database::Column& column) {
@@ -168,7 +166,8 @@ std::string comparable_text(std::string_view given, const database::Column& colu
   std::optional<std::string> out;
   switch (column.type) {
     case boolean:
-      return contains(split_list("1,t,true,y,yes,on"), lower_case(trim(given))) ? "true" : "false";
+      return std::ranges::contains(split_list("1,t,true,y,yes,on"), lower_case(trim(given))) ? "true"
+                                                                                             : "false";
     case int8:
     case int16:
     case int32:

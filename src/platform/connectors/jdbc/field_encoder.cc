@@ -2,9 +2,9 @@
 
 #include <fmt/compile.h>
 
+#include <algorithm>
 #include <cmath>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/api/schemas.h"
@@ -68,7 +68,7 @@ bool is_temporal(SqlType type) {
 
 FieldType FieldType::of(std::string_view name, const serde::Schema* schema, const SinkSettings& settings) {
   FieldType result{.column = {.name = std::string(name)}};
-  if (schema == nullptr && !contains(settings.timestamp_fields, name)) return result;
+  if (schema == nullptr && !std::ranges::contains(settings.timestamp_fields, name)) return result;
   database::Column& column = result.column;
   if (schema != nullptr) {
     const serde::Schema* type = &schema->non_null();
@@ -95,7 +95,7 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
       result.is_local = true;
     }
   }
-  if (!is_temporal(column.type) && contains(settings.timestamp_fields, name)) {
+  if (!is_temporal(column.type) && std::ranges::contains(settings.timestamp_fields, name)) {
     column.type = SqlType::timestamp;
     result.per_second = settings.timestamp_per_second;
   }

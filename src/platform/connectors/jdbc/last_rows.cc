@@ -6,7 +6,6 @@
 #include <map>
 
 #include "base/binary/crc32c.h"
-#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::connectors::jdbc {
@@ -80,12 +79,14 @@ bool LastRows::is_replaced(const Row& row, const Row& present) const {
   if (row.hashes[0] == 0 || present.hashes[0] == 0) return false;
   bool has_own_value = false;
   for (const uint32_t hash : row.hashes) {
-    const auto has_it = [&](const Row& other) { return contains(other.hashes, hash); };
+    const auto has_it = [&](const Row& other) { return std::ranges::contains(other.hashes, hash); };
     if (hash == 0 || std::ranges::count_if(rows_, has_it) > 1) continue;
     if (has_it(present)) return false;
     has_own_value = true;
   }
-  const auto is_kept = [&](uint32_t hash) { return hash != 0 && contains(present.hashes, hash); };
+  const auto is_kept = [&](uint32_t hash) {
+    return hash != 0 && std::ranges::contains(present.hashes, hash);
+  };
   return has_own_value || std::ranges::none_of(row.hashes, is_kept);
 }
 

@@ -42,7 +42,7 @@ Status RowBatch::isolate(Rows rows, Scope scope) {
   if (rows.size() == 1) {
     Error why = std::move(status).error();
     const std::string& lacking = rows[0].layout->lacking_column;
-    if (!lacking.empty() && why.message.find(lacking) != std::string::npos)
+    if (!lacking.empty() && why.message.contains(lacking))
       why.message += fmt::format(
           ". The record has no field {}; if the source has dropped or renamed that column, drop "
           "it from this table, or allow NULL in it",

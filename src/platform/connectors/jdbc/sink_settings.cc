@@ -63,7 +63,7 @@ Result<SinkSettings> SinkSettings::read(const service::Options& options, bool is
   if (s.table_format.empty()) return connect::wrong_setting(format_key, "must not be empty");
   for (size_t at = 0; (at = s.table_format.find("${", at)) != std::string::npos; ++at) {
     const std::string_view rest = std::string_view(s.table_format).substr(at + 2);
-    if (!rest.starts_with("topic}") && !(rest.starts_with("source.") && rest.find('}') != rest.npos))
+    if (!rest.starts_with("topic}") && !(rest.starts_with("source.") && rest.contains('}')))
       return connect::wrong_setting(format_key, "only ${topic} and ${source.FIELD} can be replaced");
   }
 

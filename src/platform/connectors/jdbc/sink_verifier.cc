@@ -1,8 +1,9 @@
 #include "platform/connectors/jdbc/sink_verifier.h"
 
+#include <algorithm>
+
 #include <fmt/ranges.h>
 
-#include "base/contains.h"
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
 #include "platform/connectors/jdbc/comparable.h"
@@ -138,8 +139,9 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
     std::string text;
     if (value) text = is_too_precise ? std::string(*value) : comparable_text(*value, column, rounds_times_);
     if (!is_key) return row_.add(column.name, value ? database::Cell(text) : std::nullopt);
-    if (contains(table.constraints.caseless_columns, column.name)) text = lower_case(text);
-    if (contains(table.constraints.padded_columns, column.name)) text.erase(text.find_last_not_of(' ') + 1);
+    if (std::ranges::contains(table.constraints.caseless_columns, column.name)) text = lower_case(text);
+    if (std::ranges::contains(table.constraints.padded_columns, column.name))
+      text.erase(text.find_last_not_of(' ') + 1);
     row_.key.append(row_.key.empty() ? "" : ", ").append(column.name) += '=';
     if (column.type == database::SqlType::binary) {
       row_.key += fmt::format("0x{:02x}", fmt::join(as_bytes(text), ""));
@@ -181,7 +183,7 @@ Result<std::unique_ptr<connect::SinkVerifier>> make_sink_verifier(SinkSettings s
   if (settings.login.address.product == database::Product::mysql) {
     TRY_ASSIGN(const database::Rows modes, connection->query("SELECT VERSION(), @@sql_mode", 2));
     for (const auto& row : modes) {
-      const auto has = [&](size_t i, const char* word) { return row[i].find(word) != std::string::npos; };
+      const auto has = [&](size_t i, const char* word) { return row[i].contains(word); };
       rounds_times =
           has(0, "MariaDB") ? has(1, "TIME_ROUND_FRACTIONAL") : !has(1, "TIME_TRUNCATE_FRACTIONAL");
     }

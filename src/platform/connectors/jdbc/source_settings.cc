@@ -1,9 +1,10 @@
 #include "platform/connectors/jdbc/source_settings.h"
 
+#include <algorithm>
+
 #include <re2/re2.h>
 
 #include "base/binary/crc32c.h"
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/connectors/database/sink_offsets.h"
 
@@ -68,14 +69,13 @@ Status check_query(const SourceSettings& settings) {
       return connect::wrong_setting("topic.prefix", "must name the topic of the query");
   }
   const std::string suffix = lower_case(settings.query_suffix);
-  if (settings.by_time && !settings.by_number &&
-      (suffix.find("limit") != suffix.npos || suffix.find("fetch") != suffix.npos))
+  if (settings.by_time && !settings.by_number && (suffix.contains("limit") || suffix.contains("fetch")))
     return connect::wrong_setting(
         "query.suffix", "a limit would lose rows that have the same time; use mode=timestamp+incrementing");
   // A driver may run in this process, as SQLite's does, where other statements reach the worker's files.
   if (settings.login.address.product == database::Product::odbc) {
     const std::string query = lower_case(settings.query);
-    if ((query + suffix).find(';') != query.npos ||
+    if ((query + suffix).contains(';') ||
         !(query.empty() || query.starts_with("select") || query.starts_with("with")))
       return connect::wrong_setting(
           "query", "with ODBC it must be one SELECT, and neither it nor query.suffix may contain ';'");
@@ -144,7 +144,7 @@ std::optional<size_t> SourceSettings::slot_of(const database::ListedTable& table
   const std::vector<std::string> names = spellings(table.name);
   const auto is_named = [&](std::string entry) {
     std::erase_if(entry, [](char c) { return c == '"' || c == '`'; });
-    return contains(names, entry);
+    return std::ranges::contains(names, entry);
   };
   const auto matches = [&](const Pattern& pattern) {
     return std::ranges::any_of(names,
@@ -154,7 +154,7 @@ std::optional<size_t> SourceSettings::slot_of(const database::ListedTable& table
     return !pattern || part.empty() || RE2::FullMatch(part, *pattern);
   };
   if (whitelist.empty() && lower_case(table.name.name) == database::kSinkOffsetsTable) return std::nullopt;
-  if (!contains(table_types, table.type) || !is_in(table.name.schema, schemas) ||
+  if (!std::ranges::contains(table_types, table.type) || !is_in(table.name.schema, schemas) ||
       !is_in(table.name.catalog, catalogs) || std::ranges::any_of(blacklist, is_named) ||
       std::ranges::any_of(excluded, matches))
     return std::nullopt;
@@ -163,7 +163,8 @@ std::optional<size_t> SourceSettings::slot_of(const database::ListedTable& table
     return entry == whitelist.end() ? std::nullopt
                                     : std::optional(static_cast<size_t>(entry - whitelist.begin()));
   }
-  if (included.empty() ? !contains(names, table.name.name) : std::ranges::none_of(included, matches))
+  if (included.empty() ? !std::ranges::contains(names, table.name.name)
+                       : std::ranges::none_of(included, matches))
     return std::nullopt;
   return crc32c(as_bytes(table.name.text()));
 }

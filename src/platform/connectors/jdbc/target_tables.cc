@@ -1,6 +1,7 @@
 #include "platform/connectors/jdbc/target_tables.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 
 namespace millrace::connectors::jdbc {
@@ -21,7 +22,8 @@ WriteRules WriteRules::of(const database::TableConstraints& constraints, databas
                           std::span<const database::Column> all) {
   const std::span<const database::Column> key = written.first(key_count);
   const auto key_is_in = [&](const std::vector<std::string>& names) {
-    return std::ranges::all_of(key, [&](const database::Column& c) { return contains(names, c.name); });
+    return std::ranges::all_of(
+        key, [&](const database::Column& c) { return std::ranges::contains(names, c.name); });
   };
   const auto is_generated = [&](const std::string& name) {
     const database::Column* column = find_column(all, name);
@@ -114,8 +116,8 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
     if (position < change.key_count && change.type_sources[position] >= connect::KeyTypes::Source::row &&
         !holds_times(column))
       field.type = FieldType::of(field.type.column.name, nullptr, settings_);
-    const bool may_round =
-        contains(settings_.rounded_columns, "*") || contains(settings_.rounded_columns, column.name);
+    const bool may_round = std::ranges::contains(settings_.rounded_columns, "*") ||
+                           std::ranges::contains(settings_.rounded_columns, column.name);
     field.checks_digits = (is_key || !may_round) && can_lose_precision(field.type.column.type, column);
     layout->columns.push_back(column);
   }

@@ -112,7 +112,7 @@ Status test_connection(const service::Options& options, connect::Context& contex
 }
 
 bool is_topic_filter(const std::string& text) {
-  return text.find('\0') == text.npos && loaded_library().sub_topic_check(text.c_str()) == MOSQ_ERR_SUCCESS;
+  return !text.contains('\0') && loaded_library().sub_topic_check(text.c_str()) == MOSQ_ERR_SUCCESS;
 }
 
 std::string client_id(const service::Options& options, const connect::Context& context) {
@@ -248,7 +248,7 @@ Result<int> Client::unsubscribe(const std::string& filter) {
 Result<int> Client::publish(const std::string& topic, std::string_view payload, int qos, bool retain) {
   int id = 0;
   const auto size = static_cast<int>(std::min<size_t>(payload.size(), INT32_MAX));
-  const int code = topic.find('\0') != topic.npos
+  const int code = topic.contains('\0')
                        ? MOSQ_ERR_INVAL
                        : library_.publish(handle_, &id, topic.c_str(), size, payload.data(), qos, retain);
   if (code == MOSQ_ERR_INVAL || code == MOSQ_ERR_MALFORMED_UTF8)

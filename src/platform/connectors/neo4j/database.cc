@@ -33,7 +33,7 @@ Result<std::string> http_address(std::string_view uri, bool encrypted) {
                      take_prefix(uri, "bolt+routing://");
   std::string_view host = uri.substr(0, uri.find_first_of("/?"));
   if (host.ends_with(":7687")) host.remove_suffix(5);
-  if (!known || host.empty() || (host.find(':') != std::string_view::npos && !host.ends_with(']')))
+  if (!known || host.empty() || (host.contains(':') && !host.ends_with(']')))
     return connect::wrong_setting(
         "neo4j.uri",
         "this sink uses Neo4j's HTTP interface. Give its address, such as http://HOST:7474. It is derived "
@@ -65,7 +65,7 @@ Status outcome_of(const http::Response& response) {
   const auto is_code = [&](std::string_view end) { return code.ends_with(end); };
   // Two faults of a value have general codes: a wrong type for date() and the like, and a text too long for an index.
   if (std::ranges::any_of(kCodesOfValues, is_code) || reason.starts_with("Invalid call signature") ||
-      reason.find("too large to index") != std::string::npos)
+      reason.contains("too large to index"))
     return Error(ErrorCode::invalid_record, std::move(message));
   if (!code.starts_with("Neo.ClientError.") || std::ranges::any_of(kCodesThatPass, is_code))
     return connect::unavailable(std::move(message));

@@ -33,7 +33,7 @@ Result<Template> template_with_variables(const service::Options& options, std::s
     const std::string variable = options.text(key);
     if (!std::ranges::all_of(variable, [](char c) { return http::is_alphanumeric_or(c, "_"); }))
       return connect::wrong_setting(key, "a variable has letters, digits and _");
-    const bool is_used = !variable.empty() && cypher.find(variable) != std::string_view::npos;
+    const bool is_used = !variable.empty() && cypher.contains(variable);
     if (is_used) result.statement += fmt::format(", __message.{} AS `{}`", part, variable);
     if (is_used || part == "value") result.parts.push_back(part);
   }

@@ -26,8 +26,7 @@ std::string md5_of(ByteView bytes) {
 
 Status status_of(const http::Response& response, std::string_view method, std::string_view name_key) {
   // CompleteMultipartUpload can fail after it has sent the status 200.
-  const bool failed_late =
-      method != "GET" && response.status == 200 && response.body.find("<Error>") != std::string::npos;
+  const bool failed_late = method != "GET" && response.status == 200 && response.body.contains("<Error>");
   if (response.status / 100 == 2 && !failed_late) return {};
   const std::string code = element_of(response.body, "Code");
   std::string message = fmt::format("HTTP {} {}: {}", response.status, bounded_text(code),

@@ -43,7 +43,7 @@ void read_section(const std::string& path, std::initializer_list<std::string> ti
     line = line.substr(0, std::min(line.find(" #"), line.find(" ;")));
     if (take_prefix(line, "[")) {
       is_inside = std::ranges::count(titles, trim(take_until(line, ']'))) > 0;
-    } else if (is_inside && line.find('=') != line.npos) {
+    } else if (is_inside && line.contains('=')) {
       const std::string name = lower_case(trim(take_until(line, '=')));
       profile[name] = trim(line);
     }

@@ -296,7 +296,8 @@ class ParquetFormat final : public Format {
     const bool wrapped = schema->non_null().type != serde::Type::record;
     auto found = layouts_.find(schema);
     if (found == layouts_.end()) {
-      const serde::Schema* row = wrapped ? wrappers_.record("", {{column_, schema}}) : &schema->non_null();
+      const serde::Schema* row = &schema->non_null();
+      if (wrapped) row = wrappers_.record("", {{column_, schema}});
       found = layouts_.emplace(schema, parquet::Layout::of(*row)).first;
     }
     if (!found->second) return found->second.error();

@@ -118,7 +118,7 @@ Status Partitioner::read_pattern(const service::Options& options, const std::str
   std::string letters;
   for (std::string_view rest = text; !rest.empty(); take_until(rest, '\'')) letters += take_until(rest, '\'');
   const std::string locale = lower_case(options.text("locale"));
-  const bool has_names = letters.find("MMM") != std::string::npos || letters.find('E') != std::string::npos;
+  const bool has_names = letters.contains("MMM") || letters.contains('E');
   if (has_names && !locale.empty() && !locale.starts_with("en") && locale != "us")
     return wrong_setting("locale", "the names of months and days are known only in English");
   Result<connect::DatePattern> pattern =
@@ -234,7 +234,7 @@ int64_t Partitioner::next_on_schedule(int64_t wall_ms, int64_t interval_ms) cons
 
 bool Partitioner::hides_field(std::string_view name) const {
   if (by_ == By::partition) return name == "partition";
-  return ("/" + formatted_).find(fmt::format("/{}=", name)) != std::string::npos;
+  return ("/" + formatted_).contains(fmt::format("/{}=", name));
 }
 
 }  // namespace millrace::connectors::s3

@@ -114,7 +114,7 @@ class Parser {
       while (take_char(text, ' ')) {
         const std::string_view name = take_until(text, '=');
         const size_t end = take_char(text, '"') ? find_unescaped(text, '"') : text.npos;
-        if (end == text.npos || name.find(' ') != name.npos ||
+        if (end == text.npos || name.contains(' ') ||
             !add_pair(name, unescaped(text.substr(0, end), "\"\\]")))
           return false;
         text.remove_prefix(end + 1);
@@ -202,11 +202,10 @@ class Parser {
 
   /// A backslash before a character that is not `special` stays.
   Value unescaped(std::string_view text, std::string_view special) {
-    if (text.find('\\') == text.npos) return Value::string(text);
+    if (!text.contains('\\')) return Value::string(text);
     std::string plain;
     for (size_t i = 0; i < text.size(); ++i) {
-      const bool escapes =
-          text[i] == '\\' && i + 1 < text.size() && special.find(text[i + 1]) != special.npos;
+      const bool escapes = text[i] == '\\' && i + 1 < text.size() && special.contains(text[i + 1]);
       if (escapes) ++i;
       plain += text[i];
       if (escapes && text[i] == 'n') plain.back() = '\n';

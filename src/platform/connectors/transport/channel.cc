@@ -33,7 +33,7 @@ Result<net::SocketDescriptor> connected_socket(const net::Address& address, cons
 }  // namespace
 
 std::optional<io::Endpoint> endpoint_of(std::string_view text, int64_t default_port) {
-  const bool has_port = text.find(':') != text.npos && !text.ends_with(']');
+  const bool has_port = text.contains(':') && !text.ends_with(']');
   const auto parsed =
       client::parse_bootstrap(has_port ? std::string(text) : fmt::format("{}:{}", text, default_port));
   if (!parsed.ok() || text.find_first_of("/@,") != text.npos) return std::nullopt;

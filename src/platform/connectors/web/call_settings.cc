@@ -62,8 +62,7 @@ Status add_headers(const service::Options& options, std::string_view key, std::s
     const std::string name = lower_case(trim(take_until(value, ':')));
     if (!http::is_token(name) || trim(value).empty() || !http::is_field_value(value))
       return connect::wrong_setting(key, fmt::format("expected NAME:VALUE{}NAME:VALUE...", separator));
-    if (value.find("${") != std::string_view::npos)
-      return connect::wrong_setting(key, "a header cannot have variables");
+    if (value.contains("${")) return connect::wrong_setting(key, "a header cannot have variables");
     if (name == "content-length" || name == "transfer-encoding")
       return connect::wrong_setting(key, name + " cannot be set");
     headers.emplace_back(name, trim(value));

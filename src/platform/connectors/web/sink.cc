@@ -66,7 +66,7 @@ struct SinkSettings {
     TRY(s.read_format(options));
     TRY_ASSIGN(s.url, url_setting(options, s.slack_text ? "slack.webhook.url" : "http.api.url"));
     s.delete_url = s.url;
-    if (s.url.find("${key}") == std::string::npos && s.url.find("${key.") == std::string::npos) {
+    if (!s.url.contains("${key}") && !s.url.contains("${key.")) {
       const size_t path_end = std::min(s.url.find('?'), s.url.size());
       s.delete_url.insert(path_end, s.url[path_end - 1] == '/' ? "${key}" : "/${key}");
     }

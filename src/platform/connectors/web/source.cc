@@ -62,7 +62,7 @@ std::string next_link(const http::Fields& headers) {
       std::string parameters = lower_case(take_until(rest, '<'));
       std::ranges::replace_if(parameters, [](char c) { return c == '"' || c == ',' || c == '='; }, ' ');
       for (const std::string& parameter : split_at(parameters, ";")) {
-        if (trim(parameter).starts_with("rel ") && (parameter + ' ').find(" next ") != std::string::npos)
+        if (trim(parameter).starts_with("rel ") && (parameter + ' ').contains(" next "))
           return std::string(target);
       }
     }
@@ -88,8 +88,7 @@ class Pages final : public Feed {
                              options.text("http.request.parameters.separator"))),
         page_records_(options.number("http.page.size")),
         as_text_(options.text("value.format") == "STRING"),
-        sends_offset_((url_ + body_ + options.text("http.request.parameters")).find("${offset}") !=
-                      std::string::npos),
+        sends_offset_((url_ + body_ + options.text("http.request.parameters")).contains("${offset}")),
         position_{options.text("http.initial.offset")} {}
 
   /// Error: wrong_setting().
@@ -197,8 +196,8 @@ class Pages final : public Feed {
       const std::string_view name = take_until(parameter, '=');
       TRY_ASSIGN(const std::string value, filled(parameter, Place::text));
       if (value.empty() && !parameter.empty()) continue;
-      url += fmt::format("{}{}={}", url.find('?') == std::string::npos ? '?' : '&',
-                         http::percent_encode(name), http::percent_encode(value));
+      url += fmt::format("{}{}={}", !url.contains('?') ? '?' : '&', http::percent_encode(name),
+                         http::percent_encode(value));
     }
     return url;
   }

@@ -40,7 +40,7 @@ Result<std::string> expand(std::string_view text, Place place, const Variables& 
     text.remove_prefix(start + 2);
     const std::string_view name = take_until(text, '}');
     TRY_ASSIGN(const std::string value, variables(name));
-    if (place == Place::url && (value == "." || value == "..") && out.find('?') == std::string::npos)
+    if (place == Place::url && (value == "." || value == "..") && !out.contains('?'))
       return Error(ErrorCode::invalid_record,
                    fmt::format("${{{}}} is '{}', which cannot be a part of a path", name, value));
     out += escaped(value, place);

@@ -56,8 +56,7 @@ void note_change(const Call& call, ErrorCode outcome) {
 
 std::string message_of(const Error& error) {
   const auto with_detail = [&](std::string_view sentence) {
-    const bool adds =
-        !error.message.empty() && error.message.find(error_name(error.code)) == std::string::npos;
+    const bool adds = !error.message.empty() && !error.message.contains(error_name(error.code));
     return adds ? fmt::format("{} ({})", sentence, error.message) : std::string(sentence);
   };
   if (error.message.ends_with('.') && error.code != ErrorCode::cluster_authorization_failed)
@@ -201,7 +200,7 @@ Listing::Listing(const Call& call) : sort(call.query("sort")), call_(call) {
 
 void Listing::offer(const std::string& name, std::optional<double> rank) {
   const std::string lower = words_.empty() ? "" : lower_case(name);
-  if (std::ranges::all_of(words_, [&](const std::string& word) { return lower.find(word) != lower.npos; }))
+  if (std::ranges::all_of(words_, [&](const std::string& word) { return lower.contains(word); }))
     rows_.emplace_back(rank, &name);
 }
 

@@ -122,7 +122,7 @@ Answer get_connector(const Call& call) {
 bool redirects(const Json& stored, const Json& settings) {
   for (const Json* side : {&stored, &settings}) {
     for (const auto& setting : side->items()) {
-      const auto has = [&](const char* word) { return setting.key().find(word) != std::string::npos; };
+      const auto has = [&](const char* word) { return setting.key().contains(word); };
       if (member(stored, setting.key()) != member(settings, setting.key()) &&
           std::ranges::any_of(
               std::array{"connector.class", "url", "uri", "host", ".port", "endpoint", "servers"}, has))
@@ -148,7 +148,7 @@ Result<Json> submitted_settings(const Call& call) {
     if (!setting.value().is_string())
       return bad_request(fmt::format("The value of {} must be text.", setting.key()));
     const std::string value = setting.value();
-    if (value.find(connect::kHidden) == value.npos) continue;
+    if (!value.contains(connect::kHidden)) continue;
     const std::optional<std::string> old = serde::string_member(stored, setting.key());
     if (!old || secrets.shown(setting.key(), *old) != value)
       return bad_request(fmt::format(
@@ -202,7 +202,7 @@ auto command_connector(const char* method, const char* rest_of_path) {
   return [=](const Call& call) -> Answer {
     TRY(call.visitor->check_administrator(kConnectorRefusal));  // the worker may have no login of its own
     TRY_ASSIGN(const std::string path, connector_path(call));
-    if (call.request.body.find(connect::kHidden) != std::string::npos)
+    if (call.request.body.contains(connect::kHidden))
       return bad_request("A part of this is hidden. Use `millrace connect offsets` instead.");
     const Result<std::string> done =
         to_connect(call, method, path + rest_of_path, call.body.empty() ? Json() : call.body);

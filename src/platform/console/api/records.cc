@@ -169,7 +169,7 @@ std::string csv_cell(const PartText& part) {
   if (!is_readable(text)) text = "base64:" + security::to_base64(as_bytes(text));
   const std::string_view visible = trim(text);
   const bool formula = !text.empty() && (visible.empty() || visible.data() != text.data() ||
-                                         std::string_view("=+-@").find(visible[0]) != text.npos);
+                                         std::string_view("=+-@").contains(visible[0]));
   std::string out = formula ? "\"'" : "\"";
   for (const char c : text) out.append(c == '"' ? 2 : 1, c);
   return out + '"';

@@ -188,7 +188,7 @@ class Script {
       logged_out = call_.has_logged_out();
       if (logged_out) return false;
       std::string lines;
-      while (piece.find('\n') != piece.npos) {
+      while (piece.contains('\n')) {
         pending += take_until(piece, '\n');
         if (!pending.empty()) lines += "{\"line\":" + json_quoted(std::exchange(pending, {})) + "}\n";
       }
@@ -219,8 +219,7 @@ class Script {
 /// The syntax errors of a script, at their places in it.
 Answer check_script(const Call& call) {
   const std::string text = call.text("text");
-  const auto parsed =
-      text.find("${") != text.npos ? std::vector<sql::ast::Statement>() : sql::parse_script(text);
+  const auto parsed = text.contains("${") ? std::vector<sql::ast::Statement>() : sql::parse_script(text);
   return json_answer({{"error", parsed.ok() ? Json() : Json(parsed.error().message)}});
 }
 

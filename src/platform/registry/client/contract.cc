@@ -8,7 +8,6 @@
 #include <set>
 #include <span>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::registry {
@@ -71,7 +70,7 @@ Result<Json> canonical_value(const Json& value, const ContractMember& member) {
     case Shape::text: {
       if (value.is_structured()) return wrong;
       const std::string text = value.is_string() ? value.get<std::string>() : serde::dump_json(value);
-      if (!member.choices.empty() && !contains(split_list(member.choices), text)) return wrong;
+      if (!member.choices.empty() && !std::ranges::contains(split_list(member.choices), text)) return wrong;
       return Json(text);
     }
     case Shape::flag:
@@ -172,8 +171,7 @@ std::string_view rule_problem(const Json& rule, std::string_view list) {
   if (migrates != (list == "migrationRules"))
     return migrates ? "needs the mode WRITE, READ or WRITEREAD"
                     : "needs the mode UPGRADE, DOWNGRADE or UPDOWN";
-  if (mode != "WRITEREAD" && mode != "UPDOWN" &&
-      (text("onSuccess") + text("onFailure")).find(',') != std::string::npos)
+  if (mode != "WRITEREAD" && mode != "UPDOWN" && (text("onSuccess") + text("onFailure")).contains(','))
     return "can have two actions only with the mode WRITEREAD or UPDOWN";
   return {};
 }

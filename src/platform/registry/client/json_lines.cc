@@ -1,10 +1,11 @@
 #include "platform/registry/client/json_lines.h"
 
+#include <algorithm>
+
 #include <fmt/core.h>
 
 #include <nlohmann/json.hpp>
 
-#include "base/contains.h"
 #include "base/strings/similar_names.h"
 #include "base/strings/utf8.h"
 #include "platform/registry/client/client.h"
@@ -71,7 +72,7 @@ Status check_record_fields(const Json& object, const char* what, const std::vect
   if (!object.is_object() || !object.contains("value"))
     return not_a_record(std::string(what) + " must be a JSON object with the field \"value\"");
   for (const auto& field : object.items()) {
-    if (!contains(known, field.key()))
+    if (!std::ranges::contains(known, field.key()))
       return not_a_record(what + (" has no field " + field.key()) +
                           did_you_mean(similar_names(field.key(), known)));
   }

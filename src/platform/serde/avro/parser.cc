@@ -7,7 +7,6 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/serde/avro/json_encoding.h"
 #include "platform/serde/avro/names.h"
@@ -57,7 +56,7 @@ bool takes_any_string(const Schema& type) {
 std::string qualified(std::string_view name, std::string_view space) {
   // A leading dot names the null namespace.
   if (name.rfind('.') == 0) return std::string(name.substr(1));
-  return space.empty() || name.find('.') != name.npos ? std::string(name) : fmt::format("{}.{}", space, name);
+  return space.empty() || name.contains('.') ? std::string(name) : fmt::format("{}.{}", space, name);
 }
 
 Result<std::string> required_string(const Json& json, std::string_view key) {
@@ -394,7 +393,7 @@ class SchemaParser {
   Status add_properties(const Json& json, std::span<const std::string_view> reserved,
                         std::vector<Property>& properties) {
     for (const auto& [key, value] : json.get_ref<const Json::object_t&>()) {
-      if (!contains(reserved, key)) properties.push_back({key, property_text(value)});
+      if (!std::ranges::contains(reserved, key)) properties.push_back({key, property_text(value)});
     }
     return count_parts(properties.size());
   }

@@ -334,7 +334,7 @@ class PlainJsonDecoder final : public Decoder {
     match = member_named(node, name);
     const std::string_view spelling(raw, name.size() + 1);
     if (position < kKnownMembersMax && spelling.size() <= simdjson::SIMDJSON_PADDING &&
-        spelling.find('\\') == spelling.npos) {
+        !spelling.contains('\\')) {
       node.members.resize(std::max(node.members.size(), position + 1));
       node.members[position] = {std::string(spelling), match};
     }
@@ -352,7 +352,7 @@ class PlainJsonDecoder final : public Decoder {
   bool read_plain_scalar(ondemand::value& json, const Schema& schema, Value& value) {
     const std::string_view token = json.raw_json_token();
     if (schema.type == Type::string) {
-      if (token.size() < 2 || token.back() != '"' || token.find('\\') != token.npos ||
+      if (token.size() < 2 || token.back() != '"' || token.contains('\\') ||
           json.get_raw_json_string().error())
         return false;
       value = arena_->string(token.substr(1, token.size() - 2));

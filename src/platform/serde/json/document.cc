@@ -101,7 +101,7 @@ Result<Json> build_json(std::string_view text, const JsonLimits& limits, bool ex
                  fmt::format("the JSON text has more than {} bytes", limits.bytes_max));
   }
   // The library would take it for the end of the text.
-  if (text.find('\0') != text.npos) return Error(ErrorCode::parse_error, "invalid JSON: a zero byte");
+  if (text.contains('\0')) return Error(ErrorCode::parse_error, "invalid JSON: a zero byte");
   BoundedJsonBuilder builder(limits, exact);
   Json::sax_parse(text, &builder, Json::input_format_t::json, true, limits.allow_comments);
   return builder.result();

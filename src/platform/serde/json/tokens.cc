@@ -51,7 +51,7 @@ void append_compact_json(std::string_view json, std::string& out) {
   Arena arena;
   while (!json.empty()) {
     const std::string_view token = take_json_token(json);
-    if (token.find('\\') == token.npos) {
+    if (!token.contains('\\')) {
       out += token;
       continue;
     }

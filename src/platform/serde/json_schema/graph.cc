@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/json/document.h"
@@ -61,7 +61,7 @@ Draft draft_of(Value schema, Draft otherwise) {
   if (schema.kind() != Kind::map) return otherwise;
   const std::string_view uri = string_or_empty(schema.find("$schema"));
   for (const auto& [part, draft] : kDrafts) {
-    if (uri.find(part) != uri.npos) return draft;
+    if (uri.contains(part)) return draft;
   }
   return otherwise;
 }
@@ -148,7 +148,7 @@ class Compiler {
     places_[source].resource = resource;
     for (const auto& [keyword, value] : sorted_members(*source)) {
       if (!has_subschemas(keyword)) continue;
-      if (value->kind() == (contains(kSchemaMaps, keyword) ? Kind::map : Kind::array)) {
+      if (value->kind() == (std::ranges::contains(kSchemaMaps, keyword) ? Kind::map : Kind::array)) {
         for (const Value& item : value->items()) index(&item, resource);
       } else {
         index(value, resource);
@@ -451,7 +451,7 @@ Result<Graph> compile(std::string_view text, std::span<const Reference> referenc
 }
 
 bool has_subschemas(std::string_view keyword) {
-  return contains(kSchemaMaps, keyword) || contains(kSchemaHolders, keyword);
+  return std::ranges::contains(kSchemaMaps, keyword) || std::ranges::contains(kSchemaHolders, keyword);
 }
 
 }  // namespace millrace::serde::json_schema

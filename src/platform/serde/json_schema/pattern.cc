@@ -28,7 +28,7 @@ std::string translate_escape(std::string_view& rest, bool in_class) {
   if (letter == 'S' && !in_class) return fmt::format("[^{}]", kEcmaSpaces);
   if (letter == 'b' && in_class) return "\\x08";
   if (letter == 'p' && take_prefix(rest, "{Letter}")) return "\\pL";
-  if ((letter == 'p' || letter == 'P') && rest.starts_with('{') && rest.find('}') != rest.npos)
+  if ((letter == 'p' || letter == 'P') && rest.starts_with('{') && rest.contains('}'))
     return fmt::format("\\{}{}}}", letter, take_until(rest, '}'));
   // PCRE2 has other meanings for these two.
   if (letter == 'v') return "\\x0b";

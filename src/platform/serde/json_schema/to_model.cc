@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
@@ -50,7 +49,8 @@ bool is_kept_as_property(std::string_view keyword) {
   constexpr auto kInterpreted =
       std::to_array<std::string_view>({"type", "enum", "required", "title", "description", "default", "id",
                                        "logicalType", "connect.type", "connect.index"});
-  return !keyword.starts_with('$') && !has_subschemas(keyword) && !contains(kInterpreted, keyword);
+  return !keyword.starts_with('$') && !has_subschemas(keyword) &&
+         !std::ranges::contains(kInterpreted, keyword);
 }
 
 // The subschemas that all apply to a value: a node and those that it includes by "$ref" and "allOf".
@@ -60,7 +60,7 @@ struct Conjunction {
   bool is_complete = true;
 
   void add(const SchemaNode* node) {
-    if (!node || contains(nodes, node)) return;
+    if (!node || std::ranges::contains(nodes, node)) return;
     is_complete = is_complete && nodes.size() + node->all_of.size() < kConjunctsMax && !node->dynamic_ref;
     if (!is_complete) return;
     nodes.push_back(node);

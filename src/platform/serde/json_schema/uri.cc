@@ -16,7 +16,7 @@ size_t scheme_size(std::string_view uri) {
 std::string without_dot_segments(std::string_view path) {
   std::string result = take_prefix(path, "/") ? "/" : "";
   while (!path.empty()) {
-    const bool is_folder = path.find('/') != path.npos;
+    const bool is_folder = path.contains('/');
     const std::string_view segment = take_until(path, '/');
     if (segment == "..") {
       if (result.size() > 1) result.resize(result.rfind('/', result.size() - 2) + 1);

@@ -109,7 +109,7 @@ std::string built_in_path(std::string_view full_name) {
     if (!take_prefix(name, package_of(file) + '.')) continue;
     const std::string head = std::string(take_until(name, '.')) + " {";
     for (const char* keyword : {"message ", "enum "}) {
-      if (file.declarations.find(keyword + head) != std::string_view::npos) return std::string(file.path);
+      if (file.declarations.contains(keyword + head)) return std::string(file.path);
     }
   }
   return {};

@@ -91,7 +91,7 @@ const Symbol* Symbols::find(const Table& table, const std::string& name, std::st
     const auto found = table.find(absolute ? name.substr(1) : scoped_name(std::string(scope), name));
     if (found != table.end()) return &found->second;
     if (scope.empty()) return nullptr;
-    scope = scope.substr(0, scope.find('.') == scope.npos ? 0 : scope.rfind('.'));
+    scope = scope.substr(0, !scope.contains('.') ? 0 : scope.rfind('.'));
   }
 }
 

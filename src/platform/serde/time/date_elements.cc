@@ -8,7 +8,7 @@ namespace millrace::serde {
 
 bool DateElement::is_number() const {
   if (letter == 'M' || letter == 'L') return count < 3;
-  return letter != 0 && std::string_view("GEazZX").find(letter) == std::string_view::npos;
+  return letter != 0 && !std::string_view("GEazZX").contains(letter);
 }
 
 Result<std::vector<DateElement>> parse_date_pattern(std::string_view pattern, std::string_view letters,
@@ -19,7 +19,7 @@ Result<std::vector<DateElement>> parse_date_pattern(std::string_view pattern, st
     const char c = pattern[0];
     if (!is_quoted && (c | 0x20) >= 'a' && (c | 0x20) <= 'z') {
       const size_t count = std::min(pattern.find_first_not_of(c), pattern.size());
-      if (letters.find(c) == letters.npos || (c == 'X' && count > 3))
+      if (!letters.contains(c) || (c == 'X' && count > 3))
         return Error(ErrorCode::invalid_argument,
                      fmt::format("the time pattern has no field {0}. For literal text, write {1}{0}{1}",
                                  pattern.substr(0, count), quote));

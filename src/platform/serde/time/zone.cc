@@ -15,8 +15,7 @@ std::string_view region_prefix(std::string_view text) {
 }
 
 bool is_region(std::string_view name) {
-  if (name.empty() || name[0] < 'A' || name[0] > 'Z' || region_prefix(name) != name ||
-      name.find("//") != std::string_view::npos)
+  if (name.empty() || name[0] < 'A' || name[0] > 'Z' || region_prefix(name) != name || name.contains("//"))
     return false;
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* folder = std::getenv("TZDIR");

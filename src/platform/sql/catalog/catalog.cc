@@ -1,6 +1,7 @@
 #include "platform/sql/catalog/catalog.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/syntax/printer.h"
@@ -63,7 +64,7 @@ Result<PersistentQueryPtr> Catalog::query(const ast::Name& id) const {
 std::vector<PersistentQueryPtr> Catalog::readers(std::string_view source_name) const {
   std::vector<PersistentQueryPtr> found;
   for (const auto& entry : queries) {
-    if (contains(entry.second->sources, source_name)) found.push_back(entry.second);
+    if (std::ranges::contains(entry.second->sources, source_name)) found.push_back(entry.second);
   }
   return found;
 }

@@ -1,6 +1,7 @@
 #include "platform/sql/catalog/command.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "base/strings/topic_name.h"
 #include "platform/sql/catalog/definition.h"
@@ -215,12 +216,13 @@ class CommandRun {
                           .overrides = prepared_.command.overrides,
                           .plan = std::make_shared<const QueryPlan>(std::move(plan))};
     for (const PlanInput& input : query.plan->inputs) {
-      if (!contains(query.sources, input.source->name)) query.sources.push_back(input.source->name);
-      if (!contains(prepared_.topics_read, input.source->topic))
+      if (!std::ranges::contains(query.sources, input.source->name))
+        query.sources.push_back(input.source->name);
+      if (!std::ranges::contains(prepared_.topics_read, input.source->topic))
         prepared_.topics_read.push_back(input.source->topic);
     }
     if (const SourcePtr& sink = query.plan->sink) {
-      if (contains(prepared_.topics_read, sink->topic))
+      if (std::ranges::contains(prepared_.topics_read, sink->topic))
         return refusal(name_.position, "The query would read its own output, the topic '{}'.", sink->topic);
       TRY(check_writable(sink->topic));
       TRY(definition().check_sink(*sink));
@@ -268,7 +270,7 @@ class CommandRun {
     if (const PersistentQueryPtr creator = catalog_.creator(name_.text)) catalog_.queries.erase(creator->id);
     std::vector<std::string> users;
     for (const auto& [id, query] : catalog_.queries) {
-      if (query->sink == name_.text || contains(query->sources, name_.text)) users.push_back(id);
+      if (query->sink == name_.text || std::ranges::contains(query->sources, name_.text)) users.push_back(id);
     }
     if (!users.empty())
       return refusal(name_.position,

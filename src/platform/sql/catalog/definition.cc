@@ -1,8 +1,8 @@
 #include "platform/sql/catalog/definition.h"
 
+#include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "base/strings/topic_name.h"
 #include "platform/sql/functions/time_pattern.h"
@@ -22,10 +22,9 @@ Status check_column_role(const Column& column, bool table, Position position) {
     return refusal(position, "Tables have a PRIMARY KEY, and streams have a KEY. Write {} {} {}KEY.",
                    quote_name(column.name), column.type.to_string(), table ? "PRIMARY " : "");
   }
+  const SqlType pair = SqlType::structure({{"KEY", TypeId::string}, {"VALUE", TypeId::bytes}});
   const SqlType header_type =
-      column.role == ast::ColumnRole::header
-          ? SqlType(TypeId::bytes)
-          : SqlType::array(SqlType::structure({{"KEY", TypeId::string}, {"VALUE", TypeId::bytes}}));
+      column.role == ast::ColumnRole::header ? SqlType(TypeId::bytes) : SqlType::array(pair);
   if (!column.is_header() || column.type == header_type) return {};
   return refusal(position, "The header column `{}` must have the type {}.", column.name,
                  header_type.to_string());
@@ -129,7 +128,7 @@ Status Definition::check_property_names() const {
                  {"WINDOW_TYPE", "WINDOW_SIZE", "SOURCED_BY_CONNECTOR", "SOURCE_CONNECTOR", "KEY"});
   for (const ast::Property& property : statement_.properties) {
     const ast::Name& name = property.name;
-    if (!contains(known, name.text))
+    if (!std::ranges::contains(known, name.text))
       return refusal(name.position, "Invalid property in the WITH clause: {}.{}", name.text,
                      suggest_name(name.text, known));
   }

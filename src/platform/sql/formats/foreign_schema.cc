@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
-#include "base/contains.h"
 #include "base/floor_division.h"
 #include "base/strings/text.h"
 #include "platform/serde/avro/names.h"
@@ -142,7 +142,7 @@ class TypeInference {
     if (++visited_ > kVisitsMax || open_.size() > serde::kValueDepthMax)
       return Error(ErrorCode::invalid_argument, "the schema is too large");
     // A type that contains itself has no SQL type. The field that closes the cycle is left out.
-    if (schema.type == serde::Type::null || contains(open_, &schema)) return SqlType();
+    if (schema.type == serde::Type::null || std::ranges::contains(open_, &schema)) return SqlType();
     open_.push_back(&schema);
     Result<SqlType> type = describe(schema);
     open_.pop_back();

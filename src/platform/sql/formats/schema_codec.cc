@@ -15,7 +15,7 @@ namespace {
 bool can_be_reshaped(const SqlType& type) {
   return type.id() == TypeId::map || std::ranges::any_of(type.fields(), [](const SqlField& field) {
            const std::string name = upper_case(field.name);
-           return name.find("ONEOF.FIELD.") != name.npos || name.starts_with("CONNECT_UNION_FIELD_") ||
+           return name.contains("ONEOF.FIELD.") || name.starts_with("CONNECT_UNION_FIELD_") ||
                   can_be_reshaped(field.type);
          });
 }

@@ -39,7 +39,7 @@ std::span<Value> merge_sorted(Value a, Value b, int direction, Arena& arena) {
   const auto key = [](Value item) { return item.kind() == serde::Kind::record ? item[0] : item; };
   const auto x = items_or_none(a), y = items_or_none(b);
   const auto all = arena.values(x.size() + y.size());
-  for (size_t i = 0, j = 0; Value & item : all) {
+  for (size_t i = 0, j = 0; Value& item : all) {
     const bool from_b = i == x.size() || (j < y.size() && compare_values(key(x[i]), key(y[j])) == direction);
     item = from_b ? y[j++] : x[i++];
   }

@@ -61,7 +61,7 @@ std::string_view compact_json(FunctionCall& call, size_t argument, bool plain_nu
     const std::string_view token = serde::take_json_token(json);
     if (serde::json_number_size(token) > 0) {
       append_json_number(call, token, plain_numbers, out);
-    } else if (token.find('\\') == token.npos) {
+    } else if (!token.contains('\\')) {
       out += token;
     } else if (const auto text = decode_json_text(call, token)) {
       serde::append_json_string(text->as_string(), out);
@@ -73,7 +73,7 @@ std::string_view compact_json(FunctionCall& call, size_t argument, bool plain_nu
 /// The content of a JSON string; other JSON is unchanged.
 Value unquote_json(FunctionCall& call, std::string_view json) {
   if (!json.starts_with('"')) return Value::string(json);
-  if (json.find('\\') == json.npos) return Value::string(json.substr(1, json.size() - 2));
+  if (!json.contains('\\')) return Value::string(json.substr(1, json.size() - 2));
   return decode_json_text(call, json).value_or(Value());
 }
 

@@ -35,8 +35,7 @@ std::string escape_in_pcre_syntax(std::string_view& rest, bool in_class) {
   std::string_view name = take_until(rest, '}');
   // Without "sc=", a script would include the punctuation that it shares with others.
   if (take_prefix(name, "Is")) return fmt::format("\\{}{{{}{}}}", letter, is_script(name) ? "sc=" : "", name);
-  if (kPosixClasses.find(fmt::format(" {} ", name)) == kPosixClasses.npos)
-    return fmt::format("\\{}{{{}}}", letter, name);
+  if (!kPosixClasses.contains(fmt::format(" {} ", name))) return fmt::format("\\{}{{{}}}", letter, name);
   // PCRE2 knows Java's \p{Alpha} and its like only as POSIX classes.
   const std::string posix = fmt::format("[:{}{}:]", letter == 'P' ? "^" : "", lower_case(name));
   return in_class ? posix : fmt::format("[{}]", posix);

@@ -157,7 +157,7 @@ class PatternCompiler {
     if (first == '{' || first == '}' || first == '#')
       return refuse(fmt::format("needs quotes around {}", first));
     while (first == '\'') {
-      if (rest_.find('\'') == std::string_view::npos) return refuse("has a quote that is not closed");
+      if (!rest_.contains('\'')) return refuse("has a quote that is not closed");
       text += take_until(rest_, '\'');
       if (!take_prefix(rest_, "'")) break;
       text += '\'';

@@ -9,7 +9,7 @@ namespace {
 constexpr int32_t kOffsetPartSeconds[] = {3600, 60, 1};
 
 std::optional<int32_t> whole_offset(std::string_view text) {
-  const bool colons = text.find(':') != std::string_view::npos;
+  const bool colons = text.contains(':');
   const auto offset = take_offset(text, {.parts_min = 1, .colons = colons, .short_hours = text.size() == 2});
   return text.empty() ? offset : std::nullopt;
 }

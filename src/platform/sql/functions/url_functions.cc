@@ -87,7 +87,7 @@ UrlParts split_url(FunctionCall& call) {
 }
 
 Value decode_url_part(FunctionCall& call, Value part) {
-  if (part.kind() != serde::Kind::string || part.as_string().find('%') == std::string_view::npos) return part;
+  if (part.kind() != serde::Kind::string || !part.as_string().contains('%')) return part;
   const auto decoded = http::percent_decode(part.as_string());
   return decoded ? call.arena().string(valid_utf8(*decoded, call.arena()))
                  : call.fail("% needs two hex digits");

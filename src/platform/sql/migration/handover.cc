@@ -292,8 +292,7 @@ class HandoverPlanner {
 
   Result<bool> is_compacted(const std::string& topic) {
     TRY_ASSIGN(const auto found, client::describe_configs(session_, {.topic = topic}, {"cleanup.policy"}));
-    return found.configs.size() != 1 ||
-           found.configs[0].value.value_or("").find("compact") != std::string::npos;
+    return found.configs.size() != 1 || found.configs[0].value.value_or("").contains("compact");
   }
 
   const Succession& succession_;

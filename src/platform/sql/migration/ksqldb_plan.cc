@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/query_plan.h"
@@ -47,9 +47,10 @@ Result<Encoding> read_plan_format(const Json& formats, serde::RecordPart part) {
     return plan_error(
         fmt::format("its {} has the unknown format '{}'", side, bounded_text(text_member(format, "format"))));
   Encoding encoding{.format = *known, .part = part};
-  encoding.wrapped =
-      *known != DataFormat::kafka && !contains(plan_texts(formats, side + "Features"), "UNWRAP_SINGLES") &&
-      (part == serde::RecordPart::key || !contains(plan_texts(formats, "options"), "UNWRAP_SINGLE_VALUES"));
+  encoding.wrapped = *known != DataFormat::kafka &&
+                     !std::ranges::contains(plan_texts(formats, side + "Features"), "UNWRAP_SINGLES") &&
+                     (part == serde::RecordPart::key ||
+                      !std::ranges::contains(plan_texts(formats, "options"), "UNWRAP_SINGLE_VALUES"));
   if (const std::string word = text_member(options, "delimiter"); !word.empty())
     encoding.delimiter = word == "TAB" ? '\t' : word == "SPACE" ? ' ' : word[0];
   if (const std::string word = lower_case(text_member(options, "nullableRepresentation")); !word.empty())

@@ -1,8 +1,8 @@
 #include "platform/sql/planner/analyzer.h"
 
+#include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/planner/clauses.h"
 #include "platform/sql/planner/dialect.h"
@@ -129,7 +129,7 @@ class QueryAnalyzer {
       // Here a column hides an alias of SELECT; in HAVING it is the other way round.
       const ast::Expression* selected = from_.has_column(written.text) ? nullptr : aliased(written);
       TRY_ASSIGN(const ast::Expression value, from_.qualify(selected != nullptr ? *selected : written));
-      if (contains(new_key_, value))
+      if (std::ranges::contains(new_key_, value))
         return refusal(written.position, "The key contains {} twice.", to_sql(value));
       new_key_.push_back(value);
       key_.push_back({value});
@@ -162,7 +162,8 @@ class QueryAnalyzer {
 
   bool reads_only_key(const ast::Expression& part) const {
     if (part.kind == ast::ExpressionKind::column)
-      return std::ranges::any_of(from_.key(), [&](const KeyAliases& key) { return contains(key, part); });
+      return std::ranges::any_of(from_.key(),
+                                 [&](const KeyAliases& key) { return std::ranges::contains(key, part); });
     return std::ranges::all_of(part.operands,
                                [&](const ast::Expression& operand) { return reads_only_key(operand); });
   }
@@ -215,7 +216,7 @@ class QueryAnalyzer {
   bool is_grouped_by(const ast::Expression& written) {
     if (!std::ranges::count(new_key_, written.kind, &ast::Expression::kind)) return false;
     const Result<ast::Expression> qualified = from_.qualify(written);
-    return qualified && contains(new_key_, *qualified);
+    return qualified && std::ranges::contains(new_key_, *qualified);
   }
 
   /// In HAVING, an alias hides a column, except in aggregates and in the expressions of GROUP BY.
@@ -299,7 +300,7 @@ class QueryAnalyzer {
   /// See QueryPlan::key_slots.
   std::optional<size_t> key_slot(const ast::Expression& expression) const {
     for (size_t i = 0; i < key_.size(); ++i) {
-      if (contains(key_[i], expression)) return kFirstColumnSlot + i;
+      if (std::ranges::contains(key_[i], expression)) return kFirstColumnSlot + i;
     }
     if (expression.kind != ast::ExpressionKind::column || plan_.windows.kind == streams::WindowKind::none)
       return std::nullopt;
@@ -359,7 +360,8 @@ class QueryAnalyzer {
   bool is_pseudo_key(const ast::Expression& value) const {
     return target_.persistent && !input_scope_.ksql5 && plan_.partition_by &&
            value.kind == ast::ExpressionKind::column &&
-           pseudo_slot(value.text).value_or(kWindowStartSlot) < kWindowStartSlot && contains(new_key_, value);
+           pseudo_slot(value.text).value_or(kWindowStartSlot) < kWindowStartSlot &&
+           std::ranges::contains(new_key_, value);
   }
 
   /// A field keeps its name; other expressions are KSQL_COL_0, KSQL_COL_1, ... Names of the inputs are avoided.
@@ -416,7 +418,8 @@ class QueryAnalyzer {
     for (const ast::SelectItem& item : items_) {
       if (item.alias == kRowKey)
         return refusal(item.position, "ROWKEY is the key. Change it with PARTITION BY.");
-      if (plan_.key_field.empty() && contains(aliases, item.expression)) plan_.key_field = item.alias;
+      if (plan_.key_field.empty() && std::ranges::contains(aliases, item.expression))
+        plan_.key_field = item.alias;
     }
     return items_.empty() ? refusal(query_.position, "The projection contains no value columns.") : Status();
   }

@@ -1,6 +1,7 @@
 #include "platform/sql/planner/from_clause.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "platform/sql/planner/dialect.h"
 #include "platform/sql/planner/messages.h"
@@ -107,7 +108,7 @@ bool FromClause::has_column(std::string_view name) const {
 
 bool FromClause::has_key(const std::vector<ast::Expression>& values) const {
   return std::equal(exact_key_.begin(), exact_key_.end(), values.begin(), values.end(),
-                    contains<KeyAliases, ast::Expression>);
+                    std::ranges::contains);
 }
 
 Result<ast::Expression> FromClause::qualify(ast::Expression expression) {

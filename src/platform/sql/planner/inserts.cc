@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
 #include "platform/sql/execution/steps.h"
 #include "platform/sql/formats/row_codec.h"
 #include "platform/sql/planner/dialect.h"
@@ -29,7 +28,8 @@ Result<std::vector<size_t>> listed_slots(const ast::Statement& statement, const 
     if (!slot)
       return refusal(name.position, "Column name `{}` does not exist.{}", name.text,
                      suggest_name(name.text, names));
-    if (contains(slots, *slot)) return refusal(name.position, "The column `{}` is listed twice.", name.text);
+    if (std::ranges::contains(slots, *slot))
+      return refusal(name.position, "The column `{}` is listed twice.", name.text);
     slots.push_back(*slot);
   }
   if (slots.size() == statement.values.size()) return slots;

@@ -54,7 +54,11 @@ Status FromClause::add_join(const ast::Join& join) {
   TRY(check_key_type(type, join.on.position));
 
   // A side that has the key stays in its partitions, so the other side adopts its encoding.
-  step.key = right_keyed ? plan_.inputs.back().key : left_keyed ? plan_.key : internal_key({{.type = type}});
+  if (right_keyed || left_keyed) {
+    step.key = right_keyed ? plan_.inputs.back().key : plan_.key;
+  } else {
+    step.key = internal_key({{.type = type}});
+  }
   const bool left_stays = left_keyed && plan_.key.same_bytes(step.key);
   TRY(check_join_windows(plan_.windows, right.source->windows, left_stays && right_keyed, join.position));
   if (left_stays && plan_.joins.empty()) plan_.inputs[0].keyed = true;

@@ -23,7 +23,7 @@ const std::string* similar_name(std::string_view wrong, const std::vector<std::s
     if (name.size() > kComparedBytesMax) continue;
     const std::string candidate = upper_case(name);
     size_t edits = edit_distance(wanted, candidate);
-    if (edits_max > 0 && candidate.find(wanted) != candidate.npos) edits = std::min(edits, edits_max);
+    if (edits_max > 0 && candidate.contains(wanted)) edits = std::min(edits, edits_max);
     if (edits >= fewest) continue;
     fewest = edits;
     similar = &name;

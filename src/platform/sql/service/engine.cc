@@ -187,7 +187,7 @@ Status create_resources(const Prepared& prepared, Caller& caller) {
     const auto added = caller.registry_client()->call(
         "POST", fmt::format("/subjects/{}/versions", http::percent_encode(schema.subject)), body);
     if (added.ok()) continue;
-    const bool is_open_object = added.error().message.find("OPEN_CONTENT_MODEL") != std::string::npos;
+    const bool is_open_object = added.error().message.contains("OPEN_CONTENT_MODEL");
     return Error(
         added.code(),
         fmt::format(

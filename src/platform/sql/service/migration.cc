@@ -243,7 +243,7 @@ class Migration {
         std::ranges::none_of(columns, [](const ast::Column& column) { return column.name.text == "ROWKEY"; }))
       return prepared;
     // They count the items of arrays from 1, unlike KSQL 5.
-    if (theirs.text.find('[') != std::string::npos) return prepared;
+    if (theirs.text.contains('[')) return prepared;
     call_.overrides[kDialectKey] = "5";
     Result<Prepared> older = with_their_columns(theirs, statement, catalog);
     if (!older) return prepared;
@@ -295,8 +295,8 @@ class Migration {
   void delete_other_attempts(const std::string& mark, const std::string& own_suffix) {
     blocking::Session& session = call_.engine.callers.own().session();
     const auto is_other = [&](const std::string& name) {
-      return name.starts_with(call_.engine.config.application_prefix()) && name.find(mark) != name.npos &&
-             name.find(own_suffix) == name.npos;
+      return name.starts_with(call_.engine.config.application_prefix()) && name.contains(mark) &&
+             !name.contains(own_suffix);
     };
     const Result<client::ClusterView> view = session.metadata(std::nullopt);
     const auto groups = client::list_groups(session);

@@ -1,9 +1,10 @@
 #include "platform/sql/service/service_config.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <re2/re2.h>
 #include <unistd.h>
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "io/local_file.h"
 #include "io/posix_host.h"
@@ -262,7 +263,7 @@ Result<std::string> session_property(std::string_view name) {
   }
   // These tune ksqlDB, or switch on what is always on here.
   if (name.starts_with("ksql.query.pull.") || name.starts_with("ksql.query.push.") ||
-      name.starts_with("ksql.query.retry.") || contains(std::span(kTuningKeys), stem) ||
+      name.starts_with("ksql.query.retry.") || std::ranges::contains(std::span(kTuningKeys), stem) ||
       (name.starts_with("ksql.") && name.ends_with(".enabled")))
     return std::string();
   return bad_statement(fmt::format("'{}' is not a property that a session can set.{}", bounded_text(name),

@@ -88,9 +88,7 @@ Result<Json> function_entity(const FunctionRegistry& functions, const ast::Name&
 
 Json list_properties(const ClientCall& call) {
   const ServiceConfig& config = call.engine.config;
-  const auto shown = [](const std::string& url) {
-    return url.find('@') == std::string::npos ? url : "[hidden]";
-  };
+  const auto shown = [](const std::string& url) { return !url.contains('@') ? url : "[hidden]"; };
   SqlSettings values = config.with(call.overrides);
   values.insert({{"ksql.service.id", config.service_id},
                  {"ksql.streams.bootstrap.servers", config.brokers.bootstrap},

@@ -94,8 +94,7 @@ Token Lexer::next() {
   }
   if (Token{TokenKind::symbol, rest_.substr(0, 2)}.is_any("-> => := <= >= <> != || == && ::"))
     return take(TokenKind::symbol, 2);
-  if (std::string_view("()[],.;+-*/%<>=").find(first) != std::string_view::npos)
-    return take(TokenKind::symbol, 1);
+  if (std::string_view("()[],.;+-*/%<>=").contains(first)) return take(TokenKind::symbol, 1);
   return take(TokenKind::unknown, skip_while(1, continues_code_point));
 }
 

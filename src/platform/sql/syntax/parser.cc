@@ -114,7 +114,7 @@ std::vector<StatementText> split_statements(std::string_view script) {
 }
 
 Result<ast::Statement> parse_statement(const StatementText& source, const Variables* variables) {
-  if (variables != nullptr && source.text.find("${") != std::string_view::npos) {
+  if (variables != nullptr && source.text.contains("${")) {
     TRY_ASSIGN(const std::string replaced, replace_variables(source, *variables));
     return parse_statement(StatementText{replaced, source.start});
   }

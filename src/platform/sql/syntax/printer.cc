@@ -327,10 +327,10 @@ std::string to_sql(const ast::Expression& e) {
       return std::to_string(e.integer);
     case decimal_literal:
       // The point and the exponent make the parser read the same type again: 5. is a DECIMAL, 5E0 a DOUBLE.
-      return e.text.find('.') == std::string::npos ? e.text + '.' : e.text;
+      return !e.text.contains('.') ? e.text + '.' : e.text;
     case double_literal: {
       const std::string digits = upper_case(fmt::format("{}", e.real));
-      return digits.find('E') == std::string::npos ? digits + "E0" : digits;
+      return !digits.contains('E') ? digits + "E0" : digits;
     }
     case string_literal:
       return quote_string(e.text);
@@ -389,7 +389,7 @@ bool mentions_secret(std::string_view text) {
   const std::string lower = lower_case(text);
   for (std::string_view words = "password secret token credential jaas user.info keystore.key";
        !words.empty();) {
-    if (lower.find(take_until(words, ' ')) != std::string::npos) return true;
+    if (lower.contains(take_until(words, ' '))) return true;
   }
   return false;
 }

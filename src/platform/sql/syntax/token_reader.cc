@@ -102,8 +102,7 @@ ast::Name TokenReader::member_name(std::string_view what) {
   if (peek().kind != TokenKind::word && !peek().is_name()) fail_expecting(what);
   const Token& token = take();
   ast::Name result{token.value(), token.position};
-  if (result.text.empty() || result.text.size() > kNameBytesMax ||
-      result.text.find('\0') != std::string::npos)
+  if (result.text.empty() || result.text.size() > kNameBytesMax || result.text.contains('\0'))
     fail(token.position, fmt::format("a name has 1 to {} bytes, none of which is zero", kNameBytesMax));
   return result;
 }

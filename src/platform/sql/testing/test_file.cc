@@ -94,7 +94,7 @@ Result<streams::TestRecord> directive_record(std::string_view text, int64_t defa
 }
 
 Status expect_text(std::string_view what, std::string_view expected, std::string_view actual, bool whole) {
-  if (whole || expected.empty() ? actual == expected : actual.find(expected) != actual.npos) return {};
+  if (whole || expected.empty() ? actual == expected : actual.contains(expected)) return {};
   return refusal({}, "Unexpected {}.\n  expected: {}\n  actual:   {}", what, expected, actual);
 }
 

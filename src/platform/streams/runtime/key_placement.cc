@@ -1,8 +1,9 @@
 #include "platform/streams/runtime/key_placement.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "client/partitioner.h"
 #include "platform/streams/graph.h"
@@ -39,7 +40,7 @@ Status KeyPlacement::check(const client::FetchedBatch& batch, TaskOutput& output
     if (!record.key || record.key->size() < window_bytes_) continue;
     const ByteView key = record.key->first(record.key->size() - window_bytes_);
     const int32_t expected = client::partition_of_key(key, partitions_);
-    if (expected == batch.where.partition || contains(reported_, client::murmur2(key))) continue;
+    if (expected == batch.where.partition || std::ranges::contains(reported_, client::murmur2(key))) continue;
     reported_.push_back(client::murmur2(key));
     const std::string message = fmt::format(
         "the key '{}' is in partition {}, but belongs in {}. Lookups by key and joins can miss its row. "

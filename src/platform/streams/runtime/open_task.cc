@@ -1,9 +1,9 @@
 #include "platform/streams/runtime/open_task.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/binary/crc32c.h"
-#include "base/contains.h"
 #include "platform/streams/state/state_directory.h"
 
 namespace millrace::streams {
@@ -143,7 +143,8 @@ Status OpenTask::promote(const client::GroupOffsets& committed, const Offsets& s
   for (TaskFeed& input : inputs_) {
     // Internal topics, and partitions that were created since the start, are read from their beginning.
     const auto first_end = instance_.first_ends->find(input.where);
-    if (first_end != instance_.first_ends->end() && contains(instance_.first_topic_ids, input.topic_id)) {
+    if (first_end != instance_.first_ends->end() &&
+        std::ranges::contains(instance_.first_topic_ids, input.topic_id)) {
       if (options.transient && options.stop_at_end) input.stop = first_end->second;
       if (!options.from_beginning && !options.whole_topics.contains(input.where.topic))
         input.next = first_end->second;
@@ -162,7 +163,7 @@ Status OpenTask::promote(const client::GroupOffsets& committed, const Offsets& s
     for (const SubTopology& writer : instance_.topology->sub_topologies) {
       if (inputs_.size() > 1 && input.repartition && !options.stop_at_end &&
           reads_only_a_table(instance_, writer) &&
-          contains(writer.outputs, sub_topology_.inputs[input.index]))
+          std::ranges::contains(writer.outputs, sub_topology_.inputs[input.index]))
         input.awaited = INT64_MAX;
     }
   }

@@ -1,6 +1,7 @@
 #include "platform/streams/runtime/stream_thread.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "platform/blocking/session.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/streams/runtime/task_group.h"
@@ -196,7 +197,7 @@ bool StreamThread::publish(GroupAssignment assignment, const TopicLayout& layout
     if (assignment.hosts[task].active != instance_.options.endpoint) return false;
   }
   for (const TaskId task : assignment.tasks.standby) {
-    if (!contains(assignment.hosts[task].standbys, instance_.options.endpoint)) return false;
+    if (!std::ranges::contains(assignment.hosts[task].standbys, instance_.options.endpoint)) return false;
   }
   const std::lock_guard lock(instance_.mutex);
   instance_.hosts = std::move(assignment.hosts);
@@ -221,7 +222,7 @@ void StreamThread::remove_unused_state(const TopicLayout& layout) {
   const int64_t now = session_->mono_ms();
   for (const TaskId task : layout.tasks) {
     if (const std::lock_guard lock(instance_.mutex);
-        instance_.tasks.contains(task) || !contains(on_disk, task.name())) {
+        instance_.tasks.contains(task) || !std::ranges::contains(on_disk, task.name())) {
       unused_since_ms_.erase(task);
       continue;
     }

@@ -1,6 +1,7 @@
 #include "platform/streams/runtime/task_set.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "client/admin/records.h"
 #include "platform/blocking/session.h"
 #include "platform/streams/state/state_directory.h"
@@ -429,7 +430,7 @@ MemberHoldings TaskSet::holdings() const {
   }
   const std::vector<std::string> on_disk = instance_.directory.tasks(instance_.topology->application_id);
   for (const TaskId id : layout_.tasks) {
-    if (contains(on_disk, id.name())) out.stored.insert(id);
+    if (std::ranges::contains(on_disk, id.name())) out.stored.insert(id);
   }
   return out;
 }

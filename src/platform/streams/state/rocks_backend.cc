@@ -120,7 +120,7 @@ class RocksError {
   ~RocksError() {
     if (text_ == nullptr) return;
     const std::string_view text = text_;
-    const bool damaged = text.starts_with("Corruption") || text.find("No such file") != text.npos;
+    const bool damaged = text.starts_with("Corruption") || text.contains("No such file");
     if (status_.ok())
       status_ = Error(damaged ? ErrorCode::corrupt : ErrorCode::io_error, fmt::format("RocksDB: {}", text));
     rocks().free(text_);

@@ -1,6 +1,7 @@
 #include "platform/connectors/cdc/mysql/emitter.h"
 
-#include "base/contains.h"
+#include <algorithm>
+
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 
 namespace millrace::connectors::cdc::mysql {
@@ -243,7 +244,7 @@ Status Emitter::note_cascade(std::string_view change, const std::vector<Qualifie
             "cascade.handling.mode=warn",
             change, decoder_->table().name.text(), children.front().text()));
   for (const QualifiedName& child : children) {
-    if (contains(cascaded_, child)) continue;
+    if (std::ranges::contains(cascaded_, child)) continue;
     cascaded_.push_back(child);
     TRY(events_.lost_rows({.catalog = child.database, .name = child.table}));
   }

@@ -1,6 +1,6 @@
 #include "platform/connectors/cdc/mysql/snapshot_start.h"
 
-#include "base/contains.h"
+#include <algorithm>
 
 namespace millrace::connectors::cdc::mysql {
 namespace {
@@ -44,7 +44,7 @@ Result<bool> has_only_short_statements(Server& server) {
     TRY_ASSIGN(database::Rows now, server.session().query("SHOW OPEN TABLES WHERE In_use > 0", 2));
     for (auto& row : now) row.resize(2);
     if (waited_ms == 0) busy = now;
-    std::erase_if(busy, [&](const auto& table) { return !contains(now, table); });
+    std::erase_if(busy, [&](const auto& table) { return !std::ranges::contains(now, table); });
     if (busy.empty()) return true;
     server.context().sleep(kWatchMs / 40);
   }

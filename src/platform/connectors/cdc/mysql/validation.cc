@@ -2,9 +2,9 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <set>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/dump.h"
 
@@ -112,7 +112,7 @@ class Validation {
   Status check_any_select() {
     TRY_ASSIGN(const database::Rows grants, session().query("SHOW GRANTS", 1));
     const auto may_give_it = [](const std::vector<std::string>& row) {
-      const bool is_role = row[0].find(" ON ") == std::string::npos;
+      const bool is_role = !row[0].contains(" ON ");
       return is_role || row[0].starts_with("GRANT SELECT") || row[0].starts_with("GRANT ALL");
     };
     if (std::ranges::none_of(grants, may_give_it)) grant("SELECT", "*.*", "read any table");
@@ -138,7 +138,7 @@ class Validation {
   void check_filters(const std::vector<std::string_view>& only,
                      const std::vector<std::string_view>& ignored) {
     for (const std::string& database : databases_) {
-      if (only.empty() ? contains(ignored, database) : !contains(only, database))
+      if (only.empty() ? std::ranges::contains(ignored, database) : !std::ranges::contains(only, database))
         problems_.push_back(
             fmt::format("The server does not log the database {}. Change binlog-{}-db in the option file "
                         "and restart it, or exclude the database.",

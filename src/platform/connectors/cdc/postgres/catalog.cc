@@ -1,8 +1,9 @@
 #include "platform/connectors/cdc/postgres/catalog.h"
 
+#include <algorithm>
+
 #include <fmt/ranges.h>
 
-#include "base/contains.h"
 #include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::postgres {
@@ -35,7 +36,7 @@ Result<Visibility> Visibility::of(database::Connection& session) {
 }
 
 bool Visibility::sees(uint32_t xid) const {
-  return precedes(xid, next_xid_) && !contains(running_, xid);
+  return precedes(xid, next_xid_) && !std::ranges::contains(running_, xid);
 }
 
 Result<Catalog> Catalog::open(std::unique_ptr<database::Connection> session, std::string_view publication) {
@@ -110,8 +111,8 @@ Result<std::map<Oid, CatalogTable>> Catalog::tables() {
                                  .identity = letter_of(r[6]),
                                  .identity_index = r[7],
                                  .has_primary_key = r[8] == "t",
-                                 .has_stored_column = contains(r[9], 's'),
-                                 .has_virtual_column = contains(r[9], 'v'),
+                                 .has_stored_column = std::ranges::contains(r[9], 's'),
+                                 .has_virtual_column = std::ranges::contains(r[9], 'v'),
                                  .is_named = !r[10].empty(),
                                  .is_owned = r[11] == "t",
                                  .is_readable = r[12] == "t",

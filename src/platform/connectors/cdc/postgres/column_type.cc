@@ -1,8 +1,9 @@
 #include "platform/connectors/cdc/postgres/column_type.h"
 
+#include <algorithm>
+
 #include <fmt/ranges.h>
 
-#include "base/contains.h"
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
 
@@ -221,7 +222,7 @@ std::string_view zero_text(Syntax syntax) {
 bool is_function_call(std::string_view expression) {
   constexpr std::string_view kClocks[] = {"CURRENT_TIMESTAMP", "CURRENT_DATE", "CURRENT_TIME", "LOCALTIME",
                                           "LOCALTIMESTAMP"};
-  if (contains(std::span(kClocks), expression)) return true;
+  if (std::ranges::contains(std::span(kClocks), expression)) return true;
   take_prefix(expression, "(");
   const size_t end = lower_case(expression).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.");
   return end > 0 && end != expression.npos && expression[end] == '(';

@@ -57,7 +57,7 @@ std::optional<Value> postgis_of(Syntax syntax, std::string_view text, Arena& are
   const ByteView bytes = wkb->as_bytes();
   const auto number_at = [&](size_t at) {
     const auto number = load_be<uint32_t>(&bytes[at]);
-    return static_cast<int32_t>(bytes[0] == 0 ? number : __builtin_bswap32(number));
+    return static_cast<int32_t>(bytes[0] == 0 ? number : std::byteswap(number));
   };
   const Value srid = (number_at(1) & 0x20000000) != 0 ? Value::integer(number_at(5)) : Value();
   return syntax == Syntax::geography ? arena.record({*wkb, srid}) : arena.record({*wkb, srid, Value()});

@@ -1,8 +1,8 @@
 #include "platform/connectors/cdc/postgres/publication.h"
 
-#include <fmt/ranges.h>
+#include <algorithm>
 
-#include "base/contains.h"
+#include <fmt/ranges.h>
 
 namespace millrace::connectors::cdc::postgres {
 namespace {
@@ -123,8 +123,8 @@ Status Publication::check_operations() const {
   std::vector<std::string_view> withheld, needed;
   std::vector<char> letters;
   for (const auto& [letter, name] : kOperations) {
-    const bool is_sent = contains(publication_->operations, letter);
-    const bool is_skipped = contains(settings_.skipped_operations, letter);
+    const bool is_sent = std::ranges::contains(publication_->operations, letter);
+    const bool is_skipped = std::ranges::contains(settings_.skipped_operations, letter);
     if (!is_sent && !is_skipped) withheld.push_back(name);
     if (is_sent || !is_skipped) needed.push_back(name);
     if (!is_sent || is_skipped) letters.push_back(letter);
@@ -258,7 +258,7 @@ std::vector<std::string> Publication::obstacles() const {
   for (const auto& [oid, table] : tables_) {
     if (table.is_partitioned || topic_table(oid) == 0) continue;
     std::string text = obstacle(oid, is_created);
-    is_created = is_created || text.find("run: CREATE PUBLICATION") != std::string::npos;
+    is_created = is_created || text.contains("run: CREATE PUBLICATION");
     if (!text.empty()) found.push_back(std::move(text));
     if (wanted_identity(oid) != nullptr && !table.is_owned)
       found.push_back(fmt::format(

@@ -1,8 +1,7 @@
 #include "platform/connectors/cdc/postgres/row_decoder.h"
 
+#include <algorithm>
 #include <numeric>
-
-#include "base/contains.h"
 
 namespace millrace::connectors::cdc::postgres {
 namespace {
@@ -165,7 +164,8 @@ Status RowDecoder::admit_null(Column& column, uint32_t xid) {
 Status RowDecoder::admit_labels(Column& column, Value value) {
   ColumnType& type = column.type;
   for (const Value label : type.format.is_array ? value.items() : std::span<const Value>(&value, 1)) {
-    if (label.is_null() ? type.has_optional_elements : contains(type.labels, label.as_string())) continue;
+    if (label.is_null() ? type.has_optional_elements : std::ranges::contains(type.labels, label.as_string()))
+      continue;
     if (label.is_null()) {
       type.has_optional_elements = true;
     } else {
@@ -173,7 +173,7 @@ Status RowDecoder::admit_labels(Column& column, Value value) {
       TRY_ASSIGN(std::vector<std::string> labels, environment_.catalog.labels(type.enumeration));
       type.labels.emplace_back(label.as_string());
       for (const std::string& known : type.labels) {
-        if (!contains(labels, known)) labels.push_back(known);
+        if (!std::ranges::contains(labels, known)) labels.push_back(known);
       }
       type.labels = std::move(labels);
     }

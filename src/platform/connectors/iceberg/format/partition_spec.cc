@@ -126,7 +126,7 @@ Result<PartitionSpec> PartitionSpec::parse_setting(std::string_view text) {
 }
 
 Status PartitionSpec::choose_columns(const Field& row, bool ignore_case) {
-  for (int64_t next_id = kFirstPartitionFieldId; PartitionField & field : fields) {
+  for (int64_t next_id = kFirstPartitionFieldId; PartitionField& field : fields) {
     const Field* column = &row;
     for (std::string_view rest = field.name; column != nullptr && !rest.empty();) {
       const std::optional<size_t> index = column->find(take_until(rest, '.'), ignore_case);

@@ -1,7 +1,8 @@
 #include "platform/sql/service/queries/query_runner.h"
 
+#include <algorithm>
+
 #include "base/binary/crc32c.h"
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "client/admin/topics.h"
 #include "platform/blocking/without_exceptions.h"
@@ -197,7 +198,8 @@ void QueryRunner::clean_up(const ServiceState& state) {
     if (const Status removed = directory_.remove_application(application); !removed.ok())
       trace_.warn("cannot delete the state of query {}: {}", id, removed.error().message);
   }
-  std::erase_if(cleaned_, [&](const PersistentQueryPtr& query) { return !contains(state.ended, query); });
+  std::erase_if(cleaned_,
+                [&](const PersistentQueryPtr& query) { return !std::ranges::contains(state.ended, query); });
   for (const PersistentQueryPtr& query : state.ended) {
     if (cleaned_.contains(query)) continue;
     const auto topology = build_topology(query->plan, config_.application_id(*query), server_.schemas());
@@ -215,7 +217,7 @@ void QueryRunner::clean_up(const ServiceState& state) {
 // Completes DELETE TOPIC if the server that took the statement did not. By id, so that a later topic of the same
 // name stays.
 void QueryRunner::finish_deletions(const ServiceState& state) {
-  std::erase_if(deleted_, [&](const Uuid& id) { return !contains(state.deleted_topics, id); });
+  std::erase_if(deleted_, [&](const Uuid& id) { return !std::ranges::contains(state.deleted_topics, id); });
   if (std::ranges::all_of(state.deleted_topics, [this](const Uuid& id) { return deleted_.contains(id); }))
     return;
   const Result<client::ClusterView> view = server_.session().metadata(std::nullopt);

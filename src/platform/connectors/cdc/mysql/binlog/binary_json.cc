@@ -117,7 +117,7 @@ void append_json_real(double number, std::string& out) {
   }
   const std::string_view fixed(text,
                                std::to_chars(text, std::end(text), number, std::chars_format::fixed).ptr);
-  out.append(fixed).append(fixed.find('.') == std::string_view::npos ? ".0" : "");
+  out.append(fixed).append(!fixed.contains('.') ? ".0" : "");
 }
 
 class JsonPrinter {
@@ -286,8 +286,8 @@ Status apply_json_change(JsonNode& root, ByteReader& changes, size_t& budget, se
     // Keys are sorted by their length first.
     const size_t before = std::min(step.index, members.size());
     auto at =
-        step.key           ? std::ranges::lower_bound(members, std::pair(step.key->size(), *step.key), {},
-                                                      [](const JsonNode& m) { return std::pair(m.key.size(), m.key); })
+        step.key ? std::ranges::lower_bound(members, std::pair(step.key->size(), *step.key), {},
+                                            [](const JsonNode& m) { return std::pair(m.key.size(), m.key); })
         : step.is_from_end ? members.end() - static_cast<ptrdiff_t>(std::min(before + 1, members.size()))
                            : members.begin() + static_cast<ptrdiff_t>(before);
     const bool exists = at != members.end() && (!step.key || at->key == *step.key);

@@ -26,11 +26,9 @@ std::string_view domain_of(const Gtid& gtid) {
 }  // namespace
 
 Gtid Gtid::parse(std::string_view text) {
-  const bool is_mariadb = text.find(':') == std::string_view::npos;
+  const bool is_mariadb = !text.contains(':');
   const size_t last = text.rfind(is_mariadb ? '-' : ':');
-  if (last == std::string_view::npos || text.find(',') != std::string_view::npos ||
-      !GtidSet::parse(text).ok())
-    return {};
+  if (last == std::string_view::npos || text.contains(',') || !GtidSet::parse(text).ok()) return {};
   const std::optional<uint64_t> number = parse_integer<uint64_t>(text.substr(last + 1));
   return number ? Gtid{lower_case(text.substr(0, last)), *number, is_mariadb} : Gtid();
 }
@@ -50,7 +48,7 @@ Result<GtidSet> GtidSet::parse(std::string_view text) {
   const std::string lower = lower_case(text);
   GtidSet set;
   for (std::string_view item : split_list(lower)) {
-    if (item.find(':') == std::string_view::npos) {
+    if (!item.contains(':')) {
       const auto domain = parse_integer<uint32_t>(take_until(item, '-'));
       const auto server = parse_integer<uint32_t>(take_until(item, '-'));
       const auto number = parse_integer<uint64_t>(item);

@@ -2,14 +2,12 @@
 
 #include <algorithm>
 
-#include "base/contains.h"
-
 namespace millrace::connectors::cdc::mysql {
 namespace {
 
 template <typename T>
 void add_once(std::vector<T>& items, const T& item) {
-  if (!contains(items, item)) items.push_back(item);
+  if (!std::ranges::contains(items, item)) items.push_back(item);
 }
 
 }  // namespace

@@ -58,7 +58,7 @@ class FollowingCatalog final : public Catalog {
     // A temporary table hides the table of the same name from its session.
     if (logged.is_session_specific &&
         (statement.kind == Kind::alter_table || statement.kind == Kind::truncate) &&
-        lower_case(sql).find("connection_id") == std::string::npos)
+        !lower_case(sql).contains("connection_id"))
       return StatementEffect();
     if (statement.kind == Kind::dml || statement.kind == Kind::call || statement.has_select) {
       TRY_ASSIGN(const std::string table, table_hit_by(statement));
@@ -231,7 +231,7 @@ class FollowingCatalog final : public Catalog {
   /// copies a temporary table only if the server has written it, which its layout shows.
   static bool copies_temporary_table(const Running& running) {
     return running.logged.is_session_specific &&
-           (!running.statement.is_replacing || running.sql.find("` (\n  `") != std::string_view::npos);
+           (!running.statement.is_replacing || running.sql.contains("` (\n  `"));
   }
 
   /// Nothing if the statement is not understood or does not fit.

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/binary/short_bytes.h"
-#include "base/contains.h"
 #include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/connectors/cdc/mysql/tables/ddl.h"
@@ -49,7 +48,7 @@ class Alteration {
     TRY(place_columns());
     keep_generated_key_first();
     for (const ColumnEdit& edit : changes_.edits) {
-      if (contains(done_edits_, &edit)) continue;
+      if (std::ranges::contains(done_edits_, &edit)) continue;
       // Of a column that this statement adds or changes.
       const std::optional<size_t> at = new_.find(edit.column);
       if (edit.is_conditional && !old_.find(edit.column)) continue;
@@ -175,7 +174,7 @@ class Alteration {
   Status place_columns() {
     for (const ColumnClause& clause : changes_.columns) {
       const std::string& name = clause.column.name;
-      const bool is_done = contains(done_clauses_, &clause), is_added = clause.replaces.empty();
+      const bool is_done = std::ranges::contains(done_clauses_, &clause), is_added = clause.replaces.empty();
       if (clause.is_conditional &&
           (is_added ? old_.find(name) || new_.find(name) : !old_.find(clause.replaces)))
         continue;

@@ -94,7 +94,7 @@ MaybeText temporal_text(const ColumnDefinition& column, std::string_view text, b
 
   if (column.type->kind == ColumnKind::time) {
     std::vector<int32_t> parts = time_parts(text, 2);
-    if (text.find(' ') == std::string_view::npos) parts.insert(parts.begin(), 0);  // days
+    if (!text.contains(' ')) parts.insert(parts.begin(), 0);  // days
     if (parts.size() < 2 || parts.size() > 4) return std::nullopt;
     parts.resize(4);
     return (is_negative ? "-" : "") +

@@ -103,7 +103,7 @@ uint32_t take_folded(std::string_view& text) {
 }  // namespace
 
 ServerVersion ServerVersion::parse(std::string_view text) {
-  ServerVersion version{.is_mariadb = text.find("MariaDB") != std::string_view::npos};
+  ServerVersion version{.is_mariadb = text.contains("MariaDB")};
   text = text.substr(0, text.find_first_not_of("0123456789."));
   for (int part = 0; part < 3; ++part)
     version.number = version.number * 100 + parse_integer<int32_t>(take_until(text, '.'), 0, 99).value_or(0);

@@ -15,8 +15,7 @@ void restore_printed(const std::string& followed, std::string& shown) {
     std::erase_if(text, [](char c) { return c == '?' || (c & 0x80) != 0; });
     return text;
   };
-  if (shown.find('?') != std::string::npos && !is_ascii(followed) && visible(followed) == visible(shown))
-    shown = followed;
+  if (shown.contains('?') && !is_ascii(followed) && visible(followed) == visible(shown)) shown = followed;
 }
 
 void restore_column(const ColumnDefinition& followed, ColumnDefinition& shown) {

@@ -23,7 +23,7 @@ Status FollowedTables::load(LogPosition start, const CatalogState& stored) {
   history_.load(version);
   for (const QualifiedName& name : history_.names()) {
     if (captures(name) && !is_sequence(name)) captured_.insert(name);
-    if (history_.find(name).find(" REFERENCES ") != std::string::npos) set(name, known(name), true);
+    if (history_.find(name).contains(" REFERENCES ")) set(name, known(name), true);
   }
   if (!stored.has_foreign_keys) {
     for (const QualifiedName& name : history_.names()) TRY(add_foreign_keys(name));

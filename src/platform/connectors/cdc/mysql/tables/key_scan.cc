@@ -70,7 +70,7 @@ std::string KeyScan::compared(const ColumnDefinition& column, std::string_view c
     std::string numbers;
     for (size_t i = 0; i <= column.labels.size(); ++i) {
       const char relation = i < number ? '<' : '>';
-      if (comparison.find(i == number ? '=' : relation) != std::string_view::npos)
+      if (comparison.contains(i == number ? '=' : relation))
         numbers += fmt::format("{}{}", numbers.empty() ? "" : ",", i);
     }
     return numbers.empty() ? "FALSE" : fmt::format("{} IN ({})", name, numbers);

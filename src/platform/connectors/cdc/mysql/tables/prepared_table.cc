@@ -1,5 +1,6 @@
 // Debezium's schema for each type of column.
-#include "base/contains.h"
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "platform/connectors/cdc/mysql/tables/charset.h"
 #include "platform/connectors/cdc/mysql/tables/column_format.h"
@@ -14,10 +15,10 @@ ValueForm geometry_form(bool is_point, const TypeModes& types) {
       srid{"srid", schemas.optional(schemas.primitive(Type::int32))};
   const Schema *real = schemas.primitive(Type::float64), *text = schemas.primitive(Type::string);
   const Schema* extensions = schemas.optional(schemas.add({.type = Type::map, .key = text, .element = text}));
-  Schema schema =
-      is_point ? *types.structure("io.debezium.data.geometry.Point", {{"x", real}, {"y", real}, wkb, srid}, 1)
-               : *types.structure("io.debezium.data.geometry.Geometry",
-                                  {wkb, srid, {"extensions", extensions}}, 2);
+  const std::vector<serde::Field> point{{"x", real}, {"y", real}, wkb, srid};
+  const std::vector<serde::Field> geometry{wkb, srid, {"extensions", extensions}};
+  Schema schema = is_point ? *types.structure("io.debezium.data.geometry.Point", point, 1)
+                           : *types.structure("io.debezium.data.geometry.Geometry", geometry, 2);
   schema.doc = is_point ? "Geometry (POINT)" : "Geometry";
   return {schemas.add(std::move(schema))};
 }
@@ -147,7 +148,7 @@ Result<PreparedTable> prepare_table(const TableName& name, const TableDefinition
         .is_boolean = column.synonym.starts_with("bool"),
     });
     if (column.is_row_end) prepared.row_end = at;
-    if (!contains(key, at) && !modes.events.captures_column(name, column.name)) continue;
+    if (!std::ranges::contains(key, at) && !modes.events.captures_column(name, column.name)) continue;
 
     format.index = shape.columns.size();
     if (!column.charset.empty()) {

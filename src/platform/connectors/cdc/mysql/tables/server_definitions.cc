@@ -164,7 +164,7 @@ Status ServerDefinitions::recover_labels(const QualifiedName& name, ColumnDefini
   };
   const std::string quoted = quoted_name(column.name);
   for (size_t i = 0; i < column.labels.size() && character_bytes_max(column.charset) == 4; ++i) {
-    if (column.labels[i].find('?') == std::string::npos) continue;
+    if (!column.labels[i].contains('?')) continue;
     const bool is_set = column.is("set");
     const uint64_t number = is_set ? uint64_t{1} << (i % 64) : i + 1;
     Result<database::Rows> rows = database::Rows();

@@ -173,9 +173,7 @@ bool MappedTable::fits(const ColumnDefinition& column, size_t at) const {
   if (mapped.type->kind != kind) return false;
   if (kind == ColumnKind::integer) return !has_signs_ || mapped.is_unsigned == column.is_unsigned;
   if (kind == ColumnKind::enumeration || kind == ColumnKind::set) {
-    const auto is_same = [](const std::string& a, const std::string& b) {
-      return a == b || b.find('?') != std::string::npos;
-    };
+    const auto is_same = [](const std::string& a, const std::string& b) { return a == b || b.contains('?'); };
     return mapped.labels.empty() || std::ranges::equal(mapped.labels, column.labels, is_same);
   }
   const bool has_length = kind == ColumnKind::decimal || kind == ColumnKind::bit ||
