@@ -3,6 +3,14 @@
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME server)
 
 install(TARGETS millrace DESTINATION bin)
+# The C++ library of the target system may be older than the compiler's. It is not linked statically, because Debian's C++ libraries
+# would then load a second one into the process.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${gcc_option} -print-file-name=libstdc++.so OUTPUT_VARIABLE cxx_library
+  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+file(REAL_PATH ${cxx_library} cxx_library)
+install(FILES ${cxx_library} DESTINATION lib/millrace RENAME libstdc++.so.6)
+install(FILES packaging/libstdc++.copyright DESTINATION share/doc/millrace)
+set_target_properties(millrace PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/millrace" BUILD_WITH_INSTALL_RPATH ON)
 install(FILES config/millrace.service config/millrace@.service DESTINATION lib/systemd/system)
 install(FILES config/millrace.sysusers DESTINATION lib/sysusers.d RENAME millrace.conf)
 install(FILES config/millrace.tmpfiles DESTINATION lib/tmpfiles.d RENAME millrace.conf)

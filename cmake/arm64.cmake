@@ -1,9 +1,13 @@
-# Cross-compiles for arm64 with Debian's compiler, against the libraries that scripts/dev/arm64_sysroot has unpacked.
+# Cross-compiles for arm64 with clang, against the libraries that scripts/dev/arm64_sysroot has unpacked. Debian's cross GCC is too old.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_CXX_COMPILER clang++-22)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
+set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
 get_filename_component(CMAKE_SYSROOT ${CMAKE_CURRENT_LIST_DIR}/../build/roots/arm64 ABSOLUTE)
+file(GLOB MILLRACE_GCC_DIRECTORY ${CMAKE_SYSROOT}/opt/gcc/lib/gcc/aarch64-conda-linux-gnu/*)
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-fuse-ld=lld --gcc-install-dir=${MILLRACE_GCC_DIRECTORY}")
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
 set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)

@@ -1,9 +1,10 @@
 # One Millrace node. Build from the repository's root:  docker build -f docker/Dockerfile -t millrace .
 FROM docker.io/library/debian:12 AS build
 WORKDIR /src
-COPY scripts/dev/install_packages scripts/dev/
+COPY --from=docker.io/mambaorg/micromamba:2.9.0 /bin/micromamba /usr/local/bin/
+COPY scripts/dev/install_packages scripts/dev/install_toolchain scripts/dev/
 COPY scripts/dev/packages scripts/dev/packages
-RUN apt-get update && scripts/dev/install_packages build
+RUN apt-get update && scripts/dev/install_packages build && scripts/dev/install_toolchain
 COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY cmake cmake
 COPY proto proto

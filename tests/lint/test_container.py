@@ -33,7 +33,7 @@ def test_the_container_files_hold_together():
             words = rest.split()
             source = next((w[7:] for w in words if w.startswith("--from=")), None)
             if source is not None:
-                assert source in stages[:-1], f"COPY --from={source}: there is no such stage"
+                assert source in stages[:-1] or re.search(r"/.+:\d", source), f"COPY --from={source}: no stage, no pinned image"
                 continue
             for path in [w for w in words if not w.startswith("--")][:-1]:
                 assert glob.glob(str(ROOT / path)), f"COPY {path}: there is no such file"

@@ -120,7 +120,11 @@ def build_image(work, build):
     base = "docker.io/library/debian:12"
     sh(f"podman import --change ENV=PATH=/usr/sbin:/usr/bin {debian_root('minbase')} {base}; podman tag {base} {base}-slim")
     given = ""
-    if build:
+    if not build:
+        sh(f'install -D "$(command -v micromamba)" {work}/micromamba/bin/micromamba')
+        image = re.search(r"--from=(\S+/micromamba\S+)", (ROOT / "docker/Dockerfile").read_text())[1]
+        sh(f"tar -C {work}/micromamba -c . | podman import - {image}")
+    else:
         print("NOT TESTED: the Dockerfile's build stage; --build replaces it")
         sh(f"cmake --install {build} --component server --prefix {work}/given/out --strip")
         given = f"--build-context build={work}/given"
