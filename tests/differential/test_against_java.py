@@ -1,6 +1,5 @@
 """Millrace's libraries beside Java's, on generated cases. Each folder has a script `compare` that repeats one case."""
 
-import re
 import subprocess
 
 import pytest
@@ -48,9 +47,6 @@ def test_java_time(more):
 @pytest.mark.long_kafka
 @pytest.mark.builds("test_sql")
 def test_numbers_and_strings_of_the_jdk(folder):
-    version = int(re.search(r"\d+", subprocess.check_output(["java", "--version"], text=True))[0])
-    if version < 19:
-        pytest.skip(f"needs JDK 19 or later, which prints the shortest digits of a double; this is {version}")
     with (folder / "jdk.txt").open("w") as table:
         subprocess.run(["java", ROOT / "tests/sql/expressions/JdkCases.java", "2000"], stdout=table, check=True)
     assert "All tests passed" in passes(RELEASE / "test_sql", "expression tables*", EXPRESSION_TABLE=table.name)

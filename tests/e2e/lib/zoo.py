@@ -4,10 +4,9 @@ import contextlib
 import dataclasses
 import fcntl
 import hashlib
-import json
+import math
 import os
 import pathlib
-import platform
 import re
 import shutil
 import subprocess
@@ -122,7 +121,18 @@ def install_java(module, main):
             libs,
             lambda: (
                 shutil.rmtree(libs, ignore_errors=True),
-                run(["mvn", "-B", "-q", "-f", source / "pom.xml", f"-Dzoo.libs={libs}", "dependency:copy-dependencies"]),
+                run(
+                    [
+                        "mvn",
+                        "-B",
+                        "-q",
+                        "-f",
+                        source / "pom.xml",
+                        f"-Dzoo.libs={libs}",
+                        "validate",
+                        "dependency:copy-dependencies",
+                    ]
+                ),
             ),
         )
         others = ["Transactions", "Steady", "Copier", "Logins"] if main == "Clients" else ["CoordinatorTools", "SecurityTools"]
@@ -132,7 +142,7 @@ def install_java(module, main):
             f"javac-{module}",
             [*sources, *poms],
             target,
-            lambda: run(["javac", "-nowarn", "-d", target, "-cp", f"{libs}/{module}/*", *sources]),
+            lambda: run(["javac", "--release", "25", "-nowarn", "-d", target, "-cp", f"{libs}/{module}/*", *sources]),
         )
 
 
@@ -149,54 +159,19 @@ def java_command(module, main, *more_jars):
     ]
 
 
-def go_tool(wanted):
-    """A go command of at least the wanted version, and its environment."""
+def go_build(source, target, *packages):
+    """An older Go fetches the version that go.mod asks for."""
     need("go")
-    found = re.search(r"go(\d+)\.(\d+)", run(["go", "version"], cwd="/", env={**os.environ, "GOTOOLCHAIN": "local"}))
-    version, numbers = tuple(int(n) for n in found.groups()), tuple(int(n) for n in wanted.split("."))
-    if version >= numbers[:2]:
-        return "go", {**os.environ, "GOTOOLCHAIN": "local"}
-    if version >= (1, 21):  # it can fetch a newer toolchain by itself
-        return "go", {**os.environ, "GOTOOLCHAIN": f"go{wanted}"}
-    # An older one cannot, but a toolchain is a module like any other; only the executable bits are lost.
-    machine = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine())
-    if machine is None:
-        raise Missing(f"go {wanted} is needed")
-    module = f"golang.org/toolchain@v0.0.1-go{wanted}.linux-{machine}"
-    root = pathlib.Path(json.loads(run(["go", "mod", "download", "-json", module], cwd="/"))["Dir"])
-    for folder in (root / "bin", root / "pkg" / "tool"):
-        for path in folder.rglob("*"):
-            if path.is_file():
-                path.chmod(path.stat().st_mode | 0o111)
-    return root / "bin" / "go", {**os.environ, "GOTOOLCHAIN": "local", "GOROOT": str(root)}
+    run(["go", "build", "-buildvcs=false", "-mod=readonly", "-o", target, *packages], cwd=source)
 
 
 def install_go():
     source = SOURCES / "go"
-    wanted = re.search(r"^go (\S+)$", (source / "go.mod").read_text(), re.M).group(1)
+    programs = ["franz", "sarama", "franz-steady", "sarama-steady", "franz-copier", "logins", "registry"]
 
     def body():
-        go, environment = go_tool(wanted)
         (BUILD / "go").mkdir(exist_ok=True)
-        run(
-            [
-                go,
-                "build",
-                "-buildvcs=false",
-                "-mod=readonly",
-                "-o",
-                f"{BUILD}/go/",
-                "./franz",
-                "./sarama",
-                "./franz-steady",
-                "./sarama-steady",
-                "./franz-copier",
-                "./logins",
-                "./registry",
-            ],
-            cwd=source,
-            env=environment,
-        )
+        go_build(source, f"{BUILD}/go/", *(f"./{program}" for program in programs))
 
     with lock("go"):
         once("go", [source / "go.mod", source / "go.sum", *source.glob("*/*.go")], BUILD / "go" / "sarama", body)
@@ -208,8 +183,7 @@ def install_confluent_go():
 
     def body():
         need("cc")
-        go, environment = go_tool("1.26.0")
-        run([go, "build", "-buildvcs=false", "-mod=readonly", "-o", target, "."], cwd=source, env=environment)
+        go_build(source, target, ".")
 
     once(target.name, source.iterdir(), target, body)
 
@@ -258,13 +232,15 @@ def install_wheels(name):
     once(target.name, [source, ROOT / ".python-version"], target, body)
 
 
-def java_home(least):
-    """A Java of at least this version."""
-    for home in [*filter(None, [os.environ.get("JAVA_HOME")]), *sorted(pathlib.Path("/usr/lib/jvm").glob("*"))]:
+def java_home(least=25, most=math.inf):
+    """A Java within these versions."""
+    on_path = shutil.which("java")
+    preferred = [os.environ.get("JAVA_HOME"), on_path and pathlib.Path(on_path).resolve().parents[1]]
+    for home in [*filter(None, preferred), *sorted(pathlib.Path("/usr/lib/jvm").glob("*"))]:
         release = pathlib.Path(home, "release")
-        if release.exists() and int(re.search(r'JAVA_VERSION="(\d+)', release.read_text()).group(1)) >= least:
+        if release.exists() and least <= int(re.search(r'JAVA_VERSION="(\d+)', release.read_text()).group(1)) <= most:
             return home
-    raise Missing(f"Java {least} or later is not installed")
+    raise Missing(f"Java {least} is not installed")
 
 
 def install_debian(name, *packages):
@@ -285,7 +261,13 @@ def install_kubernetes():
     install_debian("containerd", "containerd", "runc")
 
 
+def java_of_cassandra():
+    """Cassandra 5.0 does not start on Java 25."""
+    return pathlib.Path(java_home(17, 17), "bin/java")
+
+
 def install_cassandra():
+    java_of_cassandra()
     install_jars("cassandra")
     install_wheels("cassandra-driver")
 
@@ -297,13 +279,13 @@ def install_jars(name):
 
 
 def install_opensearch():
-    java_home(21)
+    java_home()
     install_conda("opensearch", "--no-deps")
 
 
 def copy_jars(pom, target):
     need("java", "mvn")
-    copy = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
+    copy = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"
     run(["mvn", "-B", "-q", "-f", pom, f"-DoutputDirectory={target.resolve()}", copy])
 
 

@@ -54,7 +54,7 @@ class Cassandra(OutsideServer):
         )
 
     def command(self):
-        jars = zoo.BUILD / "cassandra/lib"
+        java, jars = zoo.java_of_cassandra(), zoo.BUILD / "cassandra/lib"
         properties = [
             f"config=file://{self.folder}/cassandra.yaml",
             f"storagedir={self.folder}",
@@ -62,7 +62,7 @@ class Cassandra(OutsideServer):
             "superuser_setup_delay_ms=0",
         ]
         return [
-            *["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-javaagent:{next(jars.glob('jamm*'))}"],
+            *[java, "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", f"-javaagent:{next(jars.glob('jamm*'))}"],
             *(f"--add-opens=java.base/{name}=ALL-UNNAMED" for name in OPENED),
             *(f"-Dcassandra.{name}" for name in properties),
             *["-Dcassandra-foreground=yes", "-cp", f"{self.folder}:{jars}/*", "org.apache.cassandra.service.CassandraDaemon"],

@@ -74,7 +74,7 @@ class OpenSearch(SearchServer):
             file.seek(0)
             file.truncate()
             file.writelines([*kept, *(f"\n{option}" for option in JAVA_OPTIONS)])
-        self.environment = {"OPENSEARCH_JAVA_HOME": str(zoo.java_home(21)), "OPENSEARCH_TMPDIR": f"{self.home}/logs"}
+        self.environment = {"OPENSEARCH_JAVA_HOME": str(zoo.java_home()), "OPENSEARCH_TMPDIR": f"{self.home}/logs"}
         if os.geteuid() == 0:
             nobody = pwd.getpwnam("nobody")
             zoo.run(["chown", "-R", nobody.pw_uid, self.home])

@@ -65,7 +65,7 @@ func shareConsumer() (string, error) {
 	defer client.Close()
 	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: topic,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest")}}}}}
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}}}}}
 	zoo.Require(kerr.ErrorForCode(zoo.Must(request.RequestWith(within(10), client)).Resources[0].ErrorCode))
 	want := map[string]int{"3/2": 1}
 	for i := range 40 {

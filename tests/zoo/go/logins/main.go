@@ -33,7 +33,7 @@ func must[T any](value T, err error) T {
 
 func load(file string) login {
 	s := map[string]string{}
-	for _, line := range strings.Split(string(must(os.ReadFile(file))), "\n") {
+	for line := range strings.SplitSeq(string(must(os.ReadFile(file))), "\n") {
 		key, value, _ := strings.Cut(line, "=")
 		s[key] = value
 	}

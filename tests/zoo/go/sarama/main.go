@@ -71,8 +71,7 @@ func send(topic string, messages []*sarama.ProducerMessage, c *sarama.Config) er
 		message.Topic = topic
 	}
 	err = producer.SendMessages(messages)
-	var failed sarama.ProducerErrors
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[sarama.ProducerErrors](err); ok {
 		err = failed[0].Err
 	}
 	return zoo.First(err, producer.Close())

@@ -53,7 +53,7 @@ func Start(name, module string) (victim []string) {
 	asVictim := flag.Bool("victim", false, "be a group member that dies: TOPIC GROUP")
 	flag.Parse()
 	only = map[string]bool{}
-	for _, check := range strings.Split(*names, ",") {
+	for check := range strings.SplitSeq(*names, ",") {
 		if check != "" {
 			only[check] = true
 		}
@@ -85,11 +85,9 @@ func Run(checks ...Check) {
 func RunTogether(checks ...Check) {
 	var all sync.WaitGroup
 	for _, check := range checks {
-		all.Add(1)
-		go func() {
-			defer all.Done()
+		all.Go(func() {
 			run(check)
-		}()
+		})
 	}
 	all.Wait()
 }
@@ -299,13 +297,11 @@ func Group(members int, topic, group string, member func(name string, seen *Seen
 	}
 	var running sync.WaitGroup
 	for i := range survivors {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			if err := member(fmt.Sprint("m", i), seen, stop); err != nil {
 				seen.Fail(err)
 			}
-		}()
+		})
 	}
 	err := WaitUntil("every member holds partitions", 20*time.Second, func() bool { return seen.balanced(members) })
 	if err == nil {
