@@ -6,7 +6,7 @@ services:
     extends: {file: ../shared/compose.yaml, service: load}
     working_dir: /examples/movie-ratings
   movies-1:
-    image: docker.io/library/maven:3.9-eclipse-temurin-17
+    image: docker.io/library/maven:3.10-eclipse-temurin-25
     command:
       - sh
       - -c
@@ -18,7 +18,7 @@ services:
     depends_on:
       load: {condition: service_completed_successfully}
   movies-2:
-    image: docker.io/library/maven:3.9-eclipse-temurin-17
+    image: docker.io/library/maven:3.10-eclipse-temurin-25
     command:
       - sh
       - -c

@@ -118,11 +118,11 @@ account=() # options of setpriv: the databases and OpenSearch refuse to run as r
 # has PROGRAM PACKAGE
 has() { command -v "$1" >/dev/null || missing+=("$1: $2"); }
 
-# find_java VERSION: sets JAVA_HOME to a Java of at least this version.
+# Sets JAVA_HOME to Java 25 or later.
 find_java() {
   local home
   for home in "${JAVA_HOME:-}" "$(dirname "$(readlink -f "$(command -v java || echo /)")")/.." /usr/lib/jvm/*; do
-    if [ "$(sed -n 's/^JAVA_VERSION="\([0-9]*\).*/\1/p' "$home/release" 2>/dev/null)" -ge "$1" ] 2>/dev/null; then
+    if [ "$(sed -n 's/^JAVA_VERSION="\([0-9]*\).*/\1/p' "$home/release" 2>/dev/null)" -ge 25 ] 2>/dev/null; then
       export JAVA_HOME=$home
       return
     fi
@@ -146,7 +146,7 @@ needs() {
         ;;
       opensearch)
         has opensearch "conda-forge's package opensearch"
-        find_java 21 || missing+=("Java 21 or later: conda-forge's package openjdk")
+        find_java || missing+=("Java 25 or later: conda-forge's package openjdk")
         claim DEMO_OPENSEARCH_PORT
         ;;
       minio)
@@ -155,13 +155,13 @@ needs() {
         ;;
       neo4j)
         [ -d "${NEO4J_HOME:-/usr/share/neo4j}/lib" ] || missing+=("Neo4j 5.26: its jars in \$NEO4J_HOME/lib")
-        find_java 17 || missing+=("Java 17 or later: Debian's package default-jdk-headless")
+        find_java || missing+=("Java 25 or later: conda-forge's package openjdk")
         claim DEMO_NEO4J_PORT
         ;;
       nginx) has nginx "Debian's package nginx" ;;
       maven)
-        has mvn "Debian's package maven"
-        has javac "Debian's package default-jdk-headless"
+        has mvn "Maven 3.10 or later, from maven.apache.org"
+        find_java || missing+=("Java 25 or later: conda-forge's package openjdk")
         ;;
       confluent_kafka)
         python3 -c 'import confluent_kafka' 2>/dev/null || missing+=("confluent_kafka: Debian's package python3-confluent-kafka")

@@ -5,6 +5,7 @@ The entry points in stand_ins/ are ours, and implement only those features of th
 The containers have no access to the internet, so the images of Maven and Python contain the libraries that the examples install.
 """
 
+import re
 import shutil
 import sys
 
@@ -28,21 +29,22 @@ def build(image, **contexts):
 
 
 def build_java_images(work):
-    import_root("java", "openjdk-17-jdk-headless", "maven")
+    """Java and Maven are those of this machine, because Debian's are too old."""
+    build("docker.io/library/eclipse-temurin:25-jre", jdk=zoo.java_home())
     source = shutil.copytree(APPLICATION, work / "application")
     zoo.run(["mvn", "-B", "-q", f"-Dmaven.repo.local={DOWNLOADS}/maven", "package"], cwd=source)
-    build("docker.io/library/maven:3.9-eclipse-temurin-17", files=DOWNLOADS / "maven")
-    sh("podman tag debian-java docker.io/library/eclipse-temurin:17-jre")
+    maven = re.search("Maven home: (.*)", zoo.run(["mvn", "-B", "--version"]))[1]
+    build("docker.io/library/maven:3.10-eclipse-temurin-25", files=DOWNLOADS / "maven", tool=maven)
 
 
 def build_all_images(work):
     build_java_images(work)
     import_root("servers", "mariadb-server", "postgresql-15", "nginx", "python3-pip")
-    sh(f"{sys.executable} -m pip download --python-version 3.11 --no-deps -d {DOWNLOADS}/wheels confluent-kafka==2.16.1")
-    build("docker.io/library/python:3.11-slim", files=DOWNLOADS / "wheels")
+    sh(f"{sys.executable} -m pip download --python-version 3.11 --no-deps -d {DOWNLOADS}/wheels confluent-kafka==2.16.2")
+    build("docker.io/library/python:3.15-slim", files=DOWNLOADS / "wheels")  # with Debian's Python 3.11 in its place
     build("docker.io/library/mariadb:10.11")
     build("docker.io/library/postgres:15")
     build("docker.io/library/nginx:1.22")
     build("docker.io/library/neo4j:5.26", files=zoo.BUILD / "neo4j")
-    build("docker.io/opensearchproject/opensearch:3.5.0", files=zoo.BUILD / "opensearch", jdk=zoo.java_home(21))
+    build("docker.io/opensearchproject/opensearch:3.5.0", files=zoo.BUILD / "opensearch", jdk=zoo.java_home())
     build("quay.io/minio/minio:RELEASE.2025-01-20T14-49-07Z", files=zoo.BUILD / "object-stores")

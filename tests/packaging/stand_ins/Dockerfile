@@ -1,6 +1,12 @@
-# ../stand_in_images.py builds each stage as an image, and provides the base images and the contexts `files` and `jdk`.
+# ../stand_in_images.py builds each stage as an image, and provides the base images and the contexts `files`, `jdk` and `tool`.
 # TieredStopAtLevel only shortens the start of the Java programs.
-FROM localhost/debian-java AS maven
+FROM docker.io/library/debian:12 AS eclipse-temurin
+COPY --from=jdk . /jdk
+ENV JAVA_HOME=/jdk PATH=/jdk/bin:/usr/sbin:/usr/bin
+
+FROM docker.io/library/eclipse-temurin:25-jre AS maven
+COPY --from=tool . /maven
+ENV PATH=/maven/bin:$PATH
 COPY --from=files . /root/.m2/repository
 RUN find /root/.m2 -name _remote.repositories -delete && echo '<settings><offline>true</offline></settings>' >/root/.m2/settings.xml
 ENV JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1
@@ -27,7 +33,7 @@ CMD ["postgres"]
 FROM localhost/debian-servers AS nginx
 CMD ["nginx", "-p", "/etc/nginx", "-g", "daemon off;"]
 
-FROM localhost/debian-java AS neo4j
+FROM docker.io/library/eclipse-temurin:25-jre AS neo4j
 COPY --from=files lib /neo4j/lib
 COPY neo4j /entrypoint
 ENTRYPOINT ["/entrypoint"]

@@ -16,7 +16,7 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
 import org.springframework.kafka.annotation.EnableKafkaStreams;
-import org.springframework.kafka.support.serializer.JsonSerde;
+import org.springframework.kafka.support.serializer.JacksonJsonSerde;
 
 /** The topology: raw-movies and raw-ratings become rated-movies, a topic and a store. */
 @SpringBootApplication
@@ -36,14 +36,14 @@ public class Movies {
   @Bean
   KTable<Long, RatedMovie> ratedMovies(StreamsBuilder builder) {
     KTable<Long, String> titles = fields(builder, "raw-movies")
-        .map((key, movie) -> KeyValue.pair(Long.valueOf(movie[0]), movie[1]))
+        .map((_, movie) -> KeyValue.pair(Long.valueOf(movie[0]), movie[1]))
         .toTable(Materialized.with(Serdes.Long(), Serdes.String()));
     KTable<Long, Tally> tallies = fields(builder, "raw-ratings")
-        .map((key, rating) -> KeyValue.pair(Long.valueOf(rating[1]), Double.valueOf(rating[2])))
+        .map((_, rating) -> KeyValue.pair(Long.valueOf(rating[1]), Double.valueOf(rating[2])))
         .groupByKey(Grouped.with(Serdes.Long(), Serdes.Double()))
         .aggregate(
             () -> new Tally(0, 0),
-            (id, rating, tally) -> new Tally(tally.count() + 1, tally.sum() + rating),
+            (_, rating, tally) -> new Tally(tally.count() + 1, tally.sum() + rating),
             Materialized.with(Serdes.Long(), json(Tally.class)));
     KTable<Long, RatedMovie> rated = tallies.join(
         titles,
@@ -60,6 +60,6 @@ public class Movies {
   }
 
   private static <T> Serde<T> json(Class<T> type) {
-    return new JsonSerde<>(type).noTypeInfo();
+    return new JacksonJsonSerde<>(type).noTypeInfo();
   }
 }
