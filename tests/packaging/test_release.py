@@ -32,7 +32,9 @@ def test_the_files_of_a_release(folder):
         "the SBOM has linked, loaded and compiled-in libraries"
     )
     for program in there("ls */bin/millrace").split():
-        assert "/bin/../lib/millrace/libstdc++.so.6" in there(f"ldd {program}"), "the program uses the C++ library that comes with it"
+        assert "/bin/../lib/millrace/libstdc++.so.6" in there(f"ldd {program}"), (
+            "the program uses the C++ library that comes with it"
+        )
     assert there("cat DEBIAN/conffiles") == "/etc/millrace/millrace.properties", "an upgrade keeps the configuration"
     assert there("ls lib/systemd/system").split() == ["millrace.service", "millrace@.service"], "the package has the units"
     assert r"\-\-partitions" in there("zcat usr/share/man/man1/millrace-topic.1.gz"), "the manual has the options"
