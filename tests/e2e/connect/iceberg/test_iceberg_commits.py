@@ -41,6 +41,7 @@ def add_snapshot(table, branch, manifest_list, parent=None):
     metadata = table.metadata()
     snapshot = {"snapshot-id": 2, "manifest-list": manifest_list, "summary": {"operation": "delete"}}
     snapshot |= {"sequence-number": metadata["last-sequence-number"] + 1, "timestamp-ms": metadata["last-updated-ms"]}
+    snapshot["schema-id"] = metadata["current-schema-id"]  # optional, but DuckDB 2.0 reads no table that lacks one
     table.update({"action": "add-snapshot", "snapshot": snapshot | ({"parent-snapshot-id": parent} if parent else {})})
     table.set_reference(branch, 2)
 
