@@ -73,6 +73,7 @@ class TcpListener final : public io::Listener {
   /// One acceptor per address; `bound` is the endpoint of the first.
   TcpListener(std::vector<std::shared_ptr<Acceptor>> acceptors, io::Endpoint bound)
       : acceptors_(std::move(acceptors)), bound_(std::move(bound)) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): shared_from_this() cannot fail, because we own the object
   ~TcpListener() override {
     for (const auto& acceptor : acceptors_) acceptor->stop();
   }

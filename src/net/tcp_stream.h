@@ -102,6 +102,7 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
 class TcpStream final : public io::Stream {
  public:
   explicit TcpStream(std::shared_ptr<TcpConnection> connection) : connection_(std::move(connection)) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): shared_from_this() cannot fail, because we own the object
   ~TcpStream() override { connection_->abandon(); }
 
   void send(Payload payload) override { connection_->send(std::move(payload)); }

@@ -20,6 +20,7 @@ std::string InputEntry::locate(std::string_view message) const {
   unsigned line = 0;
   unsigned column = 0;
   int prefix = 0;
+  // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): nine digits cannot overflow
   if (std::sscanf(std::string(message).c_str(), "line %9u:%9u: %n", &line, &column, &prefix) != 2)
     return std::string(message);
   const sql::Position position{start.line + line - 1, line == 1 ? start.column + column - 1 : column};

@@ -17,6 +17,7 @@ class SimStream final : public io::Stream {
  public:
   SimStream(std::shared_ptr<Connection> connection, size_t end)
       : connection_(std::move(connection)), end_(end) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): shared_from_this() cannot fail, because we own the object
   ~SimStream() override { connection_->abandon(end_); }
 
   void send(Payload payload) override { connection_->send(end_, payload); }

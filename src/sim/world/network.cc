@@ -31,6 +31,8 @@ class SimHost::PortListener final : public io::Listener {
   const std::shared_ptr<Port> port_;
 };
 
+SimNetwork::SimNetwork(Scheduler& scheduler, Dice dice) : scheduler_(scheduler), dice_(dice) {}
+
 SimNetwork::~SimNetwork() = default;
 
 SimHost& SimNetwork::add_host(const std::string& name, io::Loop& acceptor) {

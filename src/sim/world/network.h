@@ -45,7 +45,7 @@ class SimNetwork {
     int64_t clogged_until_us = 0;  // bytes sent before this time arrive after it
   };
 
-  SimNetwork(Scheduler& scheduler, Dice dice) : scheduler_(scheduler), dice_(dice) {}
+  SimNetwork(Scheduler& scheduler, Dice dice);
   ~SimNetwork();
   SimNetwork(const SimNetwork&) = delete;
   SimNetwork& operator=(const SimNetwork&) = delete;

@@ -32,8 +32,10 @@ inline bool is_optional(const Schema& schema) {
   return schema.type == Type::variant;
 }
 inline const Schema& required(const Schema& schema) {
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): the overload below refuses temporaries
   return is_optional(schema) ? *schema.fields[1].schema : schema;
 }
+const Schema& required(Schema&&) = delete;
 
 /// `value`, or the default of `schema` if the value is null and `replace_null` is set.
 inline Value or_default(const Schema& schema, Value value, bool replace_null) {

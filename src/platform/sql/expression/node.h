@@ -13,6 +13,7 @@ class NodeCache {
  public:
   NodeCache() = default;
   NodeCache(const NodeCache&) {}
+  // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): an empty cache is always valid
   NodeCache& operator=(const NodeCache&) {
     object_.reset();
     return *this;

@@ -7,6 +7,7 @@
 
 #include <filesystem>
 
+#include "base/strings/text.h"
 #include "io/posix_error.h"
 #include "io/shared_library.h"
 
@@ -262,7 +263,7 @@ class RocksBackend final : public StateBackend {
     const char* file = batch_path_.c_str();
     rocks().ingest_external_file(database_.get(), &file, 1, settings_->ingest.get(), RocksError(status_));
     char* files = rocks().property_value(database_.get(), "rocksdb.num-files-at-level0");
-    if (files != nullptr && std::atoi(files) >= kLevel0FilesMax)
+    if (files != nullptr && parse_integer<int>(files) >= kLevel0FilesMax)
       rocks().compact_range(database_.get(), nullptr, 0, nullptr, 0);
     rocks().free(files);
   }
