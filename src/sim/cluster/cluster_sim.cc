@@ -78,6 +78,8 @@ class ClusterRun {
     invariants_ = std::make_unique<Invariants>(world_, nodes_);
     committed_ends_ = std::make_unique<CommittedEnds>(world_, nodes_);
     watch_ = std::make_unique<StateWatch>(world_, nodes_, members_);
+    for (const auto& node : nodes_)
+      node->before_end = [this, &ending = *node] { watch_->look_at_tier_start(ending); };
     world_.recovered_since = [this](const std::string& topic, int32_t partition, int64_t offset,
                                     int64_t since_us) {
       return recovered_since(topic, partition, offset, since_us);

@@ -184,6 +184,7 @@ std::string SimNode::reap() {
 }
 
 void SimNode::drop_process() {
+  if (runs() && before_end) before_end();
   state_ = State::dead;  // callbacks from destructors are ignored
   for (NodeLoop* loop : all_loops()) loop->kill();
   process_.reset();

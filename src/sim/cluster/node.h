@@ -76,6 +76,8 @@ class SimNode final : private io::Host {
   /// Call it between events. If the process has ended itself, or power has failed, cleans up and returns the
   /// reason, once. Empty: neither happened.
   std::string reap();
+  /// Called whenever a process is about to end, while view() still works.
+  std::function<void()> before_end;
 
   State state() const { return state_; }
   bool is_paused() const { return paused_; }

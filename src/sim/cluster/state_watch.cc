@@ -239,13 +239,17 @@ void StateWatch::look_at_quorum(SimNode& node) {
   if (core->leads() && now.term == controller_term_) note_membership(core->membership(), now.last);
 }
 
+// A replica may be killed between the commit of a new start and the next look at it, and so may all other nodes.
+void StateWatch::look_at_tier_start(SimNode& node) {
+  const meta::Image& image = *node.view().image;
+  if (!meta::is_tiered(image, SimRetained::kTopic)) return;
+  const meta::TierRef tier = image.tier(image.topic(SimRetained::kTopic)->id, PartitionId(0));
+  int64_t& start = world_.offsets.starts[{SimRetained::kTopic, 0}];
+  if (tier) start = std::max(start, tier->start.v);
+}
+
 void StateWatch::look_at_partitions(SimNode& node) {
-  // A replica may be killed between the commit of a new start and the next look at it.
-  if (const meta::Image& image = *node.view().image; meta::is_tiered(image, SimRetained::kTopic)) {
-    const meta::TierRef tier = image.tier(image.topic(SimRetained::kTopic)->id, PartitionId(0));
-    int64_t& start = world_.offsets.starts[{SimRetained::kTopic, 0}];
-    if (tier) start = std::max(start, tier->start.v);
-  }
+  look_at_tier_start(node);
   const int32_t id = node.id().v;
   const auto mine = [id](std::set<Place>& places) {
     std::erase_if(places, [id](const Place& p) { return std::get<0>(p) == id; });

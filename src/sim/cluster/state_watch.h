@@ -33,6 +33,8 @@ class StateWatch {
       : world_(world), nodes_(nodes), members_(std::move(members)) {}
 
   void look();
+  /// The part of look() that notes where the tier of the retained topic starts. Also call it before a node's process ends.
+  void look_at_tier_start(SimNode& node);
   /// Whether the only replica that could lead the partition TOPIC-N registered without one of its data directories before the
   /// controller knew which of them has it, or had lost its disk before it became the only one; and whether the partition has not
   /// changed since. It waits for an unclean election.
