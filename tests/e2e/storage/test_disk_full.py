@@ -36,7 +36,7 @@ def fill(path, leave):
     # What was deleted before may still hold the last block that a new name needs.
     if not poll_until(lambda: touch(path), 10, 0.1):
         return time.monotonic()
-    with path.open("wb") as f:
+    with path.open("wb", buffering=0) as f:  # a buffer would be written again by close(), and fail again
         while True:
             status = os.statvfs(path.parent)
             free = status.f_bavail * status.f_frsize
@@ -45,7 +45,6 @@ def fill(path, leave):
                 break
             try:
                 f.write(b"\0" * max(size, 4096))
-                f.flush()
             except OSError:
                 break
         try:
