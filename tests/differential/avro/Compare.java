@@ -112,7 +112,7 @@ public final class Compare {
         try {
             expect("value", read(reader, writer, written), ours);
             count("records read with equal values");
-        } catch (AvroRuntimeException | AssertionError difference) {
+        } catch (AvroRuntimeException | EOFException | AssertionError difference) {
             var helps = EnumSet.noneOf(Help.class);
             for (Help help : Help.values()) {
                 helps.add(help);
@@ -120,7 +120,7 @@ public final class Compare {
                     expect("value", readWith(helps, written), ours);
                     count("records read with equal values after help up to " + help);
                     return;
-                } catch (AvroRuntimeException | AssertionError still) {
+                } catch (AvroRuntimeException | EOFException | AssertionError still) {
                     dialog.add(help + ": " + still);
                 }
             }
@@ -135,7 +135,9 @@ public final class Compare {
         /** An alias renames a field that occurs in a default of the writer. Java gets the writer without defaults. */
         WRITER_DEFAULT,
         /** The alias of one of the reader's types is the name of another. Java gets the reader without that alias. */
-        ALIAS_OF_LIVE_TYPE
+        ALIAS_OF_LIVE_TYPE,
+        /** The reader's items are wider than the written ones (findings/avro-refuses-widened-array.sh). Java gets spare bytes. */
+        WIDER_ITEMS
     }
 
     private Object readWith(Set<Help> helps, String base64) throws IOException {
@@ -158,6 +160,10 @@ public final class Compare {
                 if (moved.getType() != old.getType()) continue;
                 moved.addAlias(old.getName(), Objects.toString(old.getNamespace(), ""));
             }
+        }
+        if (helps.contains(Help.WIDER_ITEMS)) {
+            byte[] written = Base64.getDecoder().decode(base64);
+            base64 = Base64.getEncoder().encodeToString(Arrays.copyOf(written, written.length + 4096));
         }
         return read(helped, bare, base64);
     }
