@@ -33,7 +33,8 @@ def test_the_container_files_hold_together():
             words = rest.split()
             source = next((w[7:] for w in words if w.startswith("--from=")), None)
             if source is not None:
-                assert source in stages[:-1] or re.search(r"/.+:\d", source), f"COPY --from={source}: no stage, no pinned image"
+                is_micromamba = re.fullmatch(r"docker\.io/mambaorg/micromamba:[\d.]+", source)  # it fetches the compiler
+                assert source in stages[:-1] or is_micromamba, f"COPY --from={source}: there is no such stage"
                 continue
             for path in [w for w in words if not w.startswith("--")][:-1]:
                 assert glob.glob(str(ROOT / path)), f"COPY {path}: there is no such file"

@@ -113,6 +113,8 @@ public final class Compare {
             expect("value", read(reader, writer, written), ours);
             count("records read with equal values");
         } catch (AvroRuntimeException | EOFException | AssertionError difference) {
+            boolean refusesSize = String.valueOf(difference.getMessage()).matches("(Collection|Map) claims .*");
+            if (difference instanceof EOFException && !refusesSize) throw difference;
             var helps = EnumSet.noneOf(Help.class);
             for (Help help : Help.values()) {
                 helps.add(help);
