@@ -48,6 +48,6 @@ inline constexpr ProducerEpoch kNoProducerEpoch{-1};
 }  // namespace millrace
 
 template <class Tag, class Raw>
-struct std::hash<millrace::Strong<Tag, Raw>> {
+struct std::hash<millrace::Strong<Tag, Raw>> {  // NOLINT(bugprone-std-namespace-modification): it is allowed
   size_t operator()(millrace::Strong<Tag, Raw> s) const noexcept { return std::hash<Raw>()(s.v); }
 };
