@@ -30,14 +30,10 @@ std::string fault(std::string_view text, Variables environment = {}, std::vector
   return config.error().message;
 }
 
-bool contains(std::string_view text, std::string_view part) {
-  return text.contains(part);
-}
-
 size_t notes_with(const ServerConfig& config, TraceLevel level, std::string_view part) {
   return static_cast<size_t>(
       std::count_if(config.notes().begin(), config.notes().end(),
-                    [&](const ConfigNote& n) { return n.level == level && contains(n.message, part); }));
+                    [&](const ConfigNote& n) { return n.level == level && n.message.contains(part); }));
 }
 
 // The keys and values of a single combined node as Kafka 4.x ships them.
@@ -104,7 +100,7 @@ TEST_CASE("a plug-in that guards the cluster is not ignored") {
   for (const std::string key :
        {"principal.builder.class", "create.topic.policy.class.name", "alter.config.policy.class.name",
         "listener.name.plaintext.plain.sasl.server.callback.handler.class"})
-    CHECK(contains(fault(key + "=com.example.Guard"), "cannot load the Java class com.example.Guard"));
+    CHECK(fault(key + "=com.example.Guard").contains("cannot load the Java class com.example.Guard"));
   (void)good(
       "principal.builder.class=org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder");
 }
@@ -133,7 +129,7 @@ TEST_CASE("nothing given: a single node on the loopback address") {
 }
 
 TEST_CASE("a stock file of a combined node is accepted, except for its open listeners") {
-  CHECK(contains(fault(kStockCombined), "no authentication"));
+  CHECK(fault(kStockCombined).contains("no authentication"));
   const ServerConfig c = good(kStockCombined, {},
                               {"listeners=PLAINTEXT://:9092,CONTROLLER://localhost:9093",
                                "allow.unauthenticated.listeners=PLAINTEXT"});
@@ -214,22 +210,22 @@ TEST_CASE("CLUSTER_ID counts when nothing else gives the id") {
 }
 
 TEST_CASE("an unknown key is an error with the nearest one") {
-  CHECK(contains(fault("log.dir=/a\nlog.dri=/b"),
-                 "test.properties:2: unknown key log.dri; did you mean log.dir?"));
-  CHECK(contains(fault("advertised.listener=PLAINTEXT://a:1"), "did you mean advertised.listeners?"));
-  CHECK(contains(fault("", {{"KAFKA_NUM_PARTITION", "1"}}),
-                 "KAFKA_NUM_PARTITION: unknown key num.partition; did you mean num.partitions?"));
-  CHECK(contains(fault("", {}, {"node.idd=1"}), "--set: unknown key node.idd; did you mean node.id?"));
+  CHECK(fault("log.dir=/a\nlog.dri=/b")
+            .contains("test.properties:2: unknown key log.dri; did you mean log.dir?"));
+  CHECK(fault("advertised.listener=PLAINTEXT://a:1").contains("did you mean advertised.listeners?"));
+  CHECK(fault("", {{"KAFKA_NUM_PARTITION", "1"}})
+            .contains("KAFKA_NUM_PARTITION: unknown key num.partition; did you mean num.partitions?"));
+  CHECK(fault("", {}, {"node.idd=1"}).contains("--set: unknown key node.idd; did you mean node.id?"));
   const std::string strange = fault("colour.of.the.sky=blue");
-  CHECK(contains(strange, "colour.of.the.sky"));
-  CHECK_FALSE(contains(strange, "did you mean"));
+  CHECK(strange.contains("colour.of.the.sky"));
+  CHECK_FALSE(strange.contains("did you mean"));
   CHECK(nearest_key("").empty());
   CHECK(nearest_key(std::string(5000, 'a')).empty());
 }
 
 TEST_CASE("a topic key in the broker's file names the broker's key") {
-  CHECK(contains(fault("retention.ms=1000"),
-                 "retention.ms is a topic key; the broker's default for it is log.retention.ms"));
+  CHECK(fault("retention.ms=1000")
+            .contains("retention.ms is a topic key; the broker's default for it is log.retention.ms"));
 }
 
 TEST_CASE("another program's variable is only mentioned") {
@@ -253,17 +249,17 @@ TEST_CASE("every fault is told at once") {
       fault("num.partitions=many\nloops=-1\nlog.level=loud\nauto.create.topics.enable=maybe\nfoo\n", {},
             {"nonsense", "=1"});
   CHECK(std::count(all.begin(), all.end(), '\n') == 6);
-  CHECK(contains(all, "test.properties:1: "));
-  CHECK(contains(all, "num.partitions"));
-  CHECK(contains(all, "test.properties:2: "));
-  CHECK(contains(all, "must be at least 0"));
-  CHECK(contains(all, "log.level"));
-  CHECK(contains(all, "auto.create.topics.enable"));
-  CHECK(contains(all, "--set nonsense: expected key=value"));
+  CHECK(all.contains("test.properties:1: "));
+  CHECK(all.contains("num.partitions"));
+  CHECK(all.contains("test.properties:2: "));
+  CHECK(all.contains("must be at least 0"));
+  CHECK(all.contains("log.level"));
+  CHECK(all.contains("auto.create.topics.enable"));
+  CHECK(all.contains("--set nonsense: expected key=value"));
 }
 
 TEST_CASE("a malformed file is an error that names it") {
-  CHECK(contains(fault("a=\\u1"), "test.properties: line 1"));
+  CHECK(fault("a=\\u1").contains("test.properties: line 1"));
 }
 
 TEST_CASE("the last of two equal keys counts, with a warning") {
@@ -280,19 +276,19 @@ TEST_CASE("node.id and its older spelling") {
   CHECK(good("node.id=0").node_id_given);
   CHECK(good("node.id=8\nbroker.id=8").node_id == BrokerId(8));
   CHECK_FALSE(good("broker.id=-1").node_id_given);
-  CHECK(contains(fault("node.id=8\nbroker.id=9"), "differ"));
-  CHECK(contains(fault("node.id=-2"), "node.id"));
-  CHECK(contains(fault("node.id=2147483648"), "node.id"));
+  CHECK(fault("node.id=8\nbroker.id=9").contains("differ"));
+  CHECK(fault("node.id=-2").contains("node.id"));
+  CHECK(fault("node.id=2147483648").contains("node.id"));
 }
 
 TEST_CASE("data directories") {
   CHECK(good("log.dir=/a").log_dirs == std::vector<std::string>{"/a"});
   CHECK(good("log.dir=/a\nlog.dirs=/b, /c").log_dirs == std::vector<std::string>{"/b", "/c"});
-  CHECK(contains(fault("log.dirs=/b,/c\nmetadata.log.dir=/m"), "first of log.dirs"));
+  CHECK(fault("log.dirs=/b,/c\nmetadata.log.dir=/m").contains("first of log.dirs"));
   CHECK(good("log.dirs=/b,/c\nmetadata.log.dir=/b").log_dirs.size() == 2);
-  CHECK(contains(fault("log.dirs=/b,/b"), "/b"));
-  CHECK(contains(fault("log.dirs="), "at least one"));
-  CHECK(contains(fault("log.dirs=/b,,/c"), "empty"));
+  CHECK(fault("log.dirs=/b,/b").contains("/b"));
+  CHECK(fault("log.dirs=").contains("at least one"));
+  CHECK(fault("log.dirs=/b,,/c").contains("empty"));
 }
 
 TEST_CASE("synonyms: a given spelling beats a default") {
@@ -315,9 +311,9 @@ TEST_CASE("what is advertised") {
   CHECK(all.listeners[2].advertised == HostPort{"10.0.0.1", 9094});
   CHECK(good("advertised.listeners=PLAINTEXT://outside:19092").listeners[0].advertised ==
         HostPort{"outside", 19092});
-  CHECK(contains(fault("advertised.listeners=CLIENT://outside:19092"), "no listener is called CLIENT"));
-  CHECK(contains(fault("advertised.listeners=PLAINTEXT://0.0.0.0:9092"), "0.0.0.0"));
-  CHECK(contains(fault("advertised.listeners=outside:9092"), "test.properties:1: advertised.listeners: "));
+  CHECK(fault("advertised.listeners=CLIENT://outside:19092").contains("no listener is called CLIENT"));
+  CHECK(fault("advertised.listeners=PLAINTEXT://0.0.0.0:9092").contains("0.0.0.0"));
+  CHECK(fault("advertised.listeners=outside:9092").contains("test.properties:1: advertised.listeners: "));
 }
 
 TEST_CASE("listeners of a stronger source replace what a weaker one advertises") {
@@ -341,13 +337,12 @@ TEST_CASE("two client listeners, inside and outside") {
 }
 
 TEST_CASE("listeners that cannot be served are refused in words") {
-  CHECK(
-      contains(fault("listeners=CLIENT://:9092"), "add CLIENT:PLAINTEXT to listener.security.protocol.map"));
-  CHECK(contains(fault("listeners="), "a broker needs a listener"));
-  CHECK(contains(fault("listeners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER"),
-                 "a broker needs a listener"));
-  CHECK(contains(fault("inter.broker.listener.name=INSIDE"), "INSIDE"));
-  CHECK(contains(fault("listeners=PLAINTEXT://:99999"), "port"));
+  CHECK(fault("listeners=CLIENT://:9092").contains("add CLIENT:PLAINTEXT to listener.security.protocol.map"));
+  CHECK(fault("listeners=").contains("a broker needs a listener"));
+  CHECK(fault("listeners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER")
+            .contains("a broker needs a listener"));
+  CHECK(fault("inter.broker.listener.name=INSIDE").contains("INSIDE"));
+  CHECK(fault("listeners=PLAINTEXT://:99999").contains("port"));
 }
 
 TEST_CASE("off loopback a listener needs authentication or consent") {
@@ -355,17 +350,17 @@ TEST_CASE("off loopback a listener needs authentication or consent") {
        {"listeners=PLAINTEXT://:1", "listeners=SSL://10.0.0.1:1\nssl.client.auth=requested",
         "listeners=SSL://:1\nssl.client.auth=required\nlistener.name.SSL.ssl.client.auth=none",
         "listeners=PLAINTEXT://[::]:1\nallow.unauthenticated.listeners=OTHER"}) {
-    CHECK(contains(fault(open), "no authentication"));
+    CHECK(fault(open).contains("no authentication"));
   }
   CHECK(good("listeners=SSL://:1\nssl.client.auth=required").exposures.empty());
   const std::string names = "controller.listener.names=C\n";
   const std::string both = "PLAINTEXT://:1,C://:2";
-  CHECK(contains(fault(names + "allow.unauthenticated.listeners=PLAINTEXT,C\nlisteners=" + both),
-                 "act as a node"));
+  CHECK(fault(names + "allow.unauthenticated.listeners=PLAINTEXT,C\nlisteners=" + both)
+            .contains("act as a node"));
   CHECK(good(names, {{"KAFKA_LISTENERS", both}}).exposures.size() == 2);
-  CHECK(contains(fault(names, {{"MILLRACE_LISTENERS", both}}), "no authentication"));
-  CHECK(contains(fault(names, {{"KAFKA_LISTENERS", "PLAINTEXT://localhost:1"}}, {"listeners=" + both}),
-                 "no authentication"));
+  CHECK(fault(names, {{"MILLRACE_LISTENERS", both}}).contains("no authentication"));
+  CHECK(fault(names, {{"KAFKA_LISTENERS", "PLAINTEXT://localhost:1"}}, {"listeners=" + both})
+            .contains("no authentication"));
 }
 
 TEST_CASE("SASL_SSL asks for client certificates only by the listener's own key") {
@@ -380,8 +375,8 @@ TEST_CASE("the protections of passwords apply to a listener's own keys") {
   const std::string own = "listener.name.sasl_plaintext.";
   const std::string plain = "sasl.enabled.mechanisms=PLAIN\n";
   CHECK(load(plain, kafka).ok());
-  CHECK(contains(fault(plain + own + "sasl.plain.allow.cleartext=false", kafka), "unencrypted"));
-  CHECK(contains(fault(own + "sasl.jaas.file=/etc/passwd", kafka), "every user can read"));
+  CHECK(fault(plain + own + "sasl.plain.allow.cleartext=false", kafka).contains("unencrypted"));
+  CHECK(fault(own + "sasl.jaas.file=/etc/passwd", kafka).contains("every user can read"));
 }
 
 TEST_CASE("listener.name keys") {
@@ -393,10 +388,10 @@ TEST_CASE("listener.name keys") {
                    "no listener is called CLIENT") == 1);
   CHECK(notes_with(good("listener.name.plaintext.gssapi.sasl.kerberos.kinit.cmd=x"), TraceLevel::warn,
                    "without effect") == 1);
-  CHECK(contains(fault("listener.name.plaintext.max.conections=5"), "did you mean max.connections?"));
-  CHECK(contains(fault("listener.name.plaintext.max.connections=x"), "max.connections"));
-  CHECK(contains(fault("listener.name.plaintext=5"), "listener.name.<listener>.<key>"));
-  CHECK(contains(fault("listener.name..max.connections=5"), "listener.name.<listener>.<key>"));
+  CHECK(fault("listener.name.plaintext.max.conections=5").contains("did you mean max.connections?"));
+  CHECK(fault("listener.name.plaintext.max.connections=x").contains("max.connections"));
+  CHECK(fault("listener.name.plaintext=5").contains("listener.name.<listener>.<key>"));
+  CHECK(fault("listener.name..max.connections=5").contains("listener.name.<listener>.<key>"));
 }
 
 TEST_CASE("the quorum") {
@@ -411,15 +406,14 @@ TEST_CASE("the quorum") {
   CHECK(c.bootstrap_controllers.size() == 2);
   CHECK(c.controller_listeners.size() == 1);
   CHECK(notes_with(c, TraceLevel::warn, "cannot be reached by the other nodes") == 1);
-  CHECK(contains(fault("node.id=4\ncontroller.quorum.voters=1@a:9093"), "node.id 4 is not among the voters"));
-  CHECK(contains(fault("controller.quorum.voters=1@a:1,1@b:1"), "twice"));
+  CHECK(fault("node.id=4\ncontroller.quorum.voters=1@a:9093").contains("node.id 4 is not among the voters"));
+  CHECK(fault("controller.quorum.voters=1@a:1,1@b:1").contains("twice"));
   for (const char* voter : {"a:9093", "x@a:9093", "-1@a:9093", "1@a", "1@a:99999", "4294967296@a:1"}) {
     INFO(voter);
-    CHECK(contains(fault(std::string("controller.quorum.voters=") + voter), "id@host:port"));
+    CHECK(fault(std::string("controller.quorum.voters=") + voter).contains("id@host:port"));
   }
-  CHECK(
-      contains(fault("controller.quorum.bootstrap.servers=nowhere"), "controller.quorum.bootstrap.servers"));
-  CHECK(contains(fault("node.id=1\ncontroller.quorum.voters=1@a:1,2@b:1"), "needs a listener of its own"));
+  CHECK(fault("controller.quorum.bootstrap.servers=nowhere").contains("controller.quorum.bootstrap.servers"));
+  CHECK(fault("node.id=1\ncontroller.quorum.voters=1@a:1,2@b:1").contains("needs a listener of its own"));
 }
 
 TEST_CASE("roles") {
@@ -430,29 +424,29 @@ TEST_CASE("roles") {
   CHECK_FALSE(c.is_broker);
   CHECK(c.listeners.empty());
   CHECK(c.controller_listeners.size() == 1);
-  CHECK(contains(fault("process.roles=controller"), "needs a listener of its own"));
-  CHECK(contains(fault("process.roles=controller\nlisteners=PLAINTEXT://:1,CONTROLLER://:2\n"
-                       "controller.listener.names=CONTROLLER"),
-                 "this node does not have the broker role"));
+  CHECK(fault("process.roles=controller").contains("needs a listener of its own"));
+  CHECK(fault("process.roles=controller\nlisteners=PLAINTEXT://:1,CONTROLLER://:2\n"
+              "controller.listener.names=CONTROLLER")
+            .contains("this node does not have the broker role"));
   const ServerConfig b = good(
       "process.roles=broker\nnode.id=4\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n"
       "controller.listener.names=CONTROLLER\ncontroller.quorum.voters=3@127.0.0.1:9094\n");
   CHECK_FALSE(b.is_controller);
   CHECK(b.controller_listeners.size() == 1);
-  CHECK(contains(fault("process.roles=broker\nnode.id=4\ncontroller.quorum.voters=3@127.0.0.1:9094"),
-                 "other nodes connect to it"));
-  CHECK(contains(fault("process.roles="), "process.roles"));
-  CHECK(contains(fault("process.roles=leader"), "process.roles"));
+  CHECK(fault("process.roles=broker\nnode.id=4\ncontroller.quorum.voters=3@127.0.0.1:9094")
+            .contains("other nodes connect to it"));
+  CHECK(fault("process.roles=").contains("process.roles"));
+  CHECK(fault("process.roles=leader").contains("process.roles"));
 }
 
 TEST_CASE("the admin listener") {
-  CHECK(contains(fault("admin.listener=:8000"), "allow.unauthenticated.listeners=METRICS"));
-  CHECK(contains(fault("admin.security.protocol=BASIC"), "admin.security.protocol"));
+  CHECK(fault("admin.listener=:8000").contains("allow.unauthenticated.listeners=METRICS"));
+  CHECK(fault("admin.security.protocol=BASIC").contains("admin.security.protocol"));
   CHECK(good("admin.listener=:8000\nadmin.security.protocol=SASL_PLAINTEXT").admin_login);
   CHECK(*good("admin.listener=:8000\nallow.unauthenticated.listeners=METRICS").admin_listener ==
         HostPort{"", 8000});
   CHECK_FALSE(good("admin.listener=").admin_listener.has_value());
-  CHECK(contains(fault("admin.listener=here"), "test.properties:1: admin.listener"));
+  CHECK(fault("admin.listener=here").contains("test.properties:1: admin.listener"));
 }
 
 TEST_CASE("values are trimmed, as Kafka does") {
@@ -465,6 +459,6 @@ TEST_CASE("a file that is not there") {
   const auto text = read_config_file("/nonexistent/millrace.properties");
   REQUIRE_FALSE(text.ok());
   CHECK(text.code() == ErrorCode::not_found);
-  CHECK(contains(text.error().message, "/nonexistent/millrace.properties"));
+  CHECK(text.error().message.contains("/nonexistent/millrace.properties"));
   CHECK_FALSE(read_config_file("/").ok());
 }
