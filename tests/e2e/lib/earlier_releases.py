@@ -17,6 +17,7 @@ def earlier_release(revision):
             source.mkdir(parents=True, exist_ok=True)
             archive = subprocess.check_output(["git", "archive", revision], cwd=ROOT)
             subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
-            subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
+            compilers = ["-DCMAKE_C_COMPILER=gcc-12", "-DCMAKE_CXX_COMPILER=g++-12"]  # those that built these releases
+            subprocess.run(["cmake", "--preset", "release", *compilers], cwd=source, check=True)
             subprocess.run(["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True)
     return source / "build/release/millrace"
