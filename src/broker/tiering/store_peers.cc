@@ -7,8 +7,13 @@
 namespace millrace::broker {
 namespace {
 
-// The object is gone if the store was set back to an older copy, and only the other brokers would notice that.
-constexpr int64_t kStepsUntilRewrite = 60;
+constexpr int64_t kStepsOfRound = 60;
+// A round may pass until the next object is written, and another one until it is listed.
+constexpr int64_t kStepsUntilOverdue = 3 * kStepsOfRound;
+
+std::string prefix_of(const meta::Image& image, const meta::Broker& broker) {
+  return tier::broker_prefix(image.cluster_id(), broker.id, broker.epoch, broker.incarnation);
+}
 
 std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
   std::vector<BrokerId> live;
@@ -23,16 +28,18 @@ std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
 void StorePeers::step(const meta::Image& image) {
   const meta::Broker* self = image.broker(self_);
   if (is_busy_ || self == nullptr) return;
-  const bool must_write = !has_seen(image, self_) || ++steps_since_write_ >= kStepsUntilRewrite;
+  const BrokerEpoch newest = image.next_broker_epoch() - 1;
+  const std::string key = tier::broker_key(prefix_of(image, *self), newest, ++steps_ / kStepsOfRound);
+  const bool must_write = key != own_key_ || !has_seen(image, self_);
   if (!must_write && !is_needed_) return;
   is_busy_ = true;
   folder_ = tier::brokers_folder(image.cluster_id());
-  own_key_ = tier::broker_key(image.cluster_id(), self_, self->epoch, self->incarnation);
   if (!must_write) return list("");
-  store_.put(own_key_, Payload(to_bytes("This broker of a Millrace cluster uses this store.\n")), loop_,
-             [this](const Status& written) {
-               if (written) steps_since_write_ = 0;
-               written && (is_needed_ || !seen_.contains(own_key_)) ? list("") : finish(written);
+  store_.put(key, Payload(to_bytes("This broker of a Millrace cluster uses this store.\n")), loop_,
+             [this, key](const Status& written) {
+               if (!written) return finish(written);
+               own_key_ = key;
+               list("");
              });
 }
 
@@ -41,11 +48,11 @@ void StorePeers::list(const std::string& after) {
   store_.list(folder_, after, loop_, [this](const Result<io::ObjectListing>& listing) {
     if (!listing) return finish(listing.error());
     for (const auto& object : listing->objects) {
-      // What is not removed now is found again after the next start.
+      // What is not removed now is found again in the next round.
       if (tier::is_earlier_broker_key(object.key, own_key_))
         store_.remove(object.key, loop_, [](const Status&) {});
       else
-        seen_.insert(object.key);
+        seen_.try_emplace(object.key, steps_).first->second.last = steps_;
     }
     listing->next.empty() || seen_.size() > kSeenMax ? finish({}) : list(listing->next);
   });
@@ -54,13 +61,21 @@ void StorePeers::list(const std::string& after) {
 void StorePeers::finish(Status status) {
   is_busy_ = false;
   is_needed_ = !status;
+  if (status)
+    std::erase_if(seen_, [this](const auto& seen) { return steps_ - seen.second.last > kStepsUntilOverdue; });
   status_ = std::move(status);
 }
 
 bool StorePeers::has_seen(const meta::Image& image, BrokerId id) const {
   const meta::Broker* broker = image.broker(id);
-  return broker != nullptr &&
-         seen_.contains(tier::broker_key(image.cluster_id(), id, broker->epoch, broker->incarnation));
+  const meta::Broker* self = image.broker(self_);
+  if (broker == nullptr || self == nullptr) return false;
+  const std::string prefix = prefix_of(image, *broker);
+  for (auto seen = seen_.lower_bound(tier::broker_key(prefix, self->epoch, 0));
+       seen != seen_.end() && seen->first.starts_with(prefix); ++seen) {
+    if (broker->fenced || steps_ - seen->second.first <= kStepsUntilOverdue) return true;
+  }
+  return false;
 }
 
 Status StorePeers::check(const meta::Image& image, const std::vector<BrokerId>& brokers) {
@@ -84,12 +99,11 @@ Status StorePeers::look_again(const meta::Image& image, BrokerId unseen) {
   if (!has_seen(image, self_))
     return Error(ErrorCode::timed_out,
                  fmt::format("broker {} still waits for the first answer of the object store", self_.v));
-  return Error(
-      ErrorCode::invalid_config,
-      fmt::format("broker {} has not written to the object store of broker {} since its start. Check that "
-                  "remote.log.storage.url names the same bucket or shared folder on all brokers, "
-                  "and that they can reach it. If that broker is gone for good, decommission it",
-                  unseen.v, self_.v));
+  return Error(ErrorCode::invalid_config,
+               fmt::format("broker {} has not written to the object store of broker {} lately. Check that "
+                           "remote.log.storage.url names the same bucket or shared folder on all brokers, "
+                           "and that they can reach it. If that broker is gone for good, decommission it",
+                           unseen.v, self_.v));
 }
 
 Status StorePeers::check_live(const meta::Image& image) {

@@ -1,10 +1,10 @@
 // Proves that brokers use the same object store: each writes a small object, and looks for those of the others. Without this,
 // a leader with a wrong bucket, or with a folder on its own disk, would make the other replicas delete records that they
-// could never read again. The object has a new name after each start of its broker, so that neither a copy of the store nor an
-// earlier run of that broker passes for the proof. Runs on the control loop.
+// could never read again. A copy of the store has these objects too, so an object counts only if it was written after both
+// brokers had started, and that of a live broker only until its successor is overdue (decision 188). Runs on the control loop.
 #pragma once
 
-#include <set>
+#include <map>
 
 #include "base/ids.h"
 #include "base/uuid.h"
@@ -18,7 +18,7 @@ class StorePeers {
   StorePeers(io::Loop& loop, io::ObjectStore& store, BrokerId self)
       : loop_(loop), store_(store), self_(self) {}
 
-  /// Writes this broker's object now and then, and lists the others if that is needed. Call it regularly.
+  /// Writes this broker's next object if it is due, and lists the others then or if that is needed. Call it regularly.
   void step(const meta::Image& image);
   /// Fails unless the objects of all these brokers were seen, and that of at least one other broker if the cluster has any.
   /// The next step() then looks again.
@@ -31,6 +31,12 @@ class StorePeers {
   const Status& status() const { return status_; }
 
  private:
+  /// The steps at which an object was listed.
+  struct Sightings {
+    int64_t first = 0;
+    int64_t last = 0;
+  };
+
   bool has_seen(const meta::Image& image, BrokerId id) const;
   Status look_again(const meta::Image& image, BrokerId unseen);
   void list(const std::string& after);
@@ -40,10 +46,10 @@ class StorePeers {
   io::ObjectStore& store_;
   const BrokerId self_;
   std::string folder_;
-  std::string own_key_;
-  std::set<std::string> seen_;
+  std::string own_key_;  // the last one that was written
+  std::map<std::string, Sightings> seen_;
   Status status_;
-  int64_t steps_since_write_ = 0;
+  int64_t steps_ = 0;  // without those that have waited for the store
   bool is_needed_ = true;
   bool is_busy_ = false;
 };

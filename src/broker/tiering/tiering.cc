@@ -101,8 +101,12 @@ std::string Tiering::report() {
   for (const auto& [name, t] : topics_) {
     text += fmt::format("{} {} {} {} {} {} {} {} {}\n", name, t.partitions, t.local_bytes, t.remote_bytes,
                         t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, in_one_line(t.problem));
-    for (const std::string& problem : read_problems_.of_topic(views_.image(), name))
+    for (std::string problem : read_problems_.of_topic(views_.image(), name)) {
+      // An operator who believed the problem alone would delete records that are intact in the right store.
+      if (const Status shared = with_store_->peers.check_live(views_.image()); !shared)
+        problem += ". Do not give up these records yet, because " + shared.error().message;
       text += fmt::format("{} 0 0 0 0 0 0 0 {}\n", name, in_one_line(problem));
+    }
   }
   return text;
 }

@@ -200,13 +200,15 @@ def test_the_brokers_show_again_that_they_use_a_store_that_was_set_back(folder):
     with tiered_cluster(folder, in_folder(folder / "store")):
 
         def objects():
-            return sorted(folder.glob("store/*/brokers/*[!p]"))  # without *.tmp
+            return list(folder.glob("store/*/brokers/*[!p]"))  # without *.tmp
 
-        assert_becomes(lambda: len(objects()), 3, "the objects of the brokers")
-        written = objects()
-        for path in written:
-            path.unlink()
-        assert_becomes(objects, written, "the objects of the brokers", 60)
+        def writers():
+            return sorted(path.name.split("-")[0] for path in objects())
+
+        assert_becomes(writers, ["1", "2", "3"], "the objects of the brokers")
+        for path in objects():
+            path.unlink(missing_ok=True)
+        assert_becomes(writers, ["1", "2", "3"], "the objects of the brokers", 60)
 
 
 @pytest.mark.parametrize("replicas", [1, 3])
@@ -223,17 +225,97 @@ def test_a_broker_that_keeps_the_old_url_of_a_moved_store_uploads_nothing(folder
             node.start()
             cluster.wait_full("t")
 
-        subprocess.run(["cp", "-r", folder / "old", folder / "new"])  # it may miss garbage that is being collected
+        copy_store(folder)
         for node in others:
             move(node)
         assert leader_of(cluster) is stale
-        values += write(cluster.servers, "t", 10)
-        eventually(lambda: "t-0 cannot be uploaded: broker" in cluster.tool("tier", "status")[1], 30, 0.5)
-        assert offset(stale, "t", EARLIEST_LOCAL) == 10
+        values += assert_uploads_wait(cluster, stale)
         move(stale)
         await_local_start(leader_of(cluster), "t", 20)
         assert read(cluster.servers, "t") == values
         assert_becomes(lambda: len(list(folder.glob("new/*/brokers/*"))), 3, "the objects of the brokers")
+
+
+def copy_store(folder):
+    subprocess.run(["cp", "-r", folder / "old", folder / "new"])  # it may miss garbage that is being collected
+
+
+def restart_as_leader(cluster, node, store):
+    node.terminate()
+    node.own = in_folder(store)
+    node.start()
+    cluster.wait_full("t")
+    eventually(lambda: cluster.tool("partition", "elect", "t:0") and cluster.leader("t") == node.number, 60, 0.5)
+
+
+def assert_uploads_wait(cluster, leader):
+    """Writes ten records after the ten that are uploaded, and returns them."""
+    values = write(cluster.servers, "t", 10)
+    eventually(lambda: "t-0 cannot be uploaded: broker" in cluster.tool("tier", "status")[1], 30, 0.5)
+    assert offset(leader, "t", EARLIEST_LOCAL) == 10
+    return values
+
+
+@pytest.mark.parametrize("replicas", [1, 3])
+def test_a_leader_that_starts_on_a_copy_of_the_store_uploads_nothing(folder, replicas):
+    with tiered_cluster(folder, [], replicas, own=lambda _: in_folder(folder / "old")) as cluster:
+        leader = leader_of(cluster)
+        values = write(cluster.servers, "t", 10)
+        await_local_start(leader, "t", 10)
+        copy_store(folder)
+        restart_as_leader(cluster, leader, folder / "new")
+        values += assert_uploads_wait(cluster, leader)
+        restart_as_leader(cluster, leader, folder / "old")
+        await_local_start(leader, "t", 20)
+        assert read(cluster.servers, "t") == values
+
+
+def test_the_object_of_a_broker_that_is_still_down_does_not_prove_the_store(folder):
+    with tiered_cluster(folder, [], 1, own=lambda _: in_folder(folder / "old")) as cluster:
+        stale = leader_of(cluster)
+        write(cluster.servers, "t", 10)
+        await_local_start(stale, "t", 10)
+        moved = next(node for node in cluster.nodes.values() if node is not stale)
+        cluster.stop()
+        copy_store(folder)
+        moved.own = in_folder(folder / "new")
+        stale.spawn()
+        moved.start()
+        eventually(lambda: cluster.leader("t") == stale.number, 60)
+        assert_uploads_wait(cluster, stale)
+
+
+def test_a_leader_whose_store_is_replaced_by_a_copy_while_it_runs_stops_uploading(folder):
+    (folder / "old").mkdir()
+    for number in 1, 2, 3:
+        (folder / f"mount{number}").symlink_to(folder / "old")
+    with tiered_cluster(folder, [], own=lambda number: [*in_folder(folder / f"mount{number}"), ON_REQUEST]) as cluster:
+        leader = leader_of(cluster)
+        write(cluster.servers, "t", 10)
+        await_local_start(leader, "t", 10)
+        copy_store(folder)
+        (folder / "next").symlink_to(folder / "new")
+        (folder / "next").rename(folder / f"mount{leader.number}")
+
+        def rounds():
+            return {path.name for path in folder.glob(f"new/*/brokers/{leader.number}-*[!p]")}
+
+        seen = rounds()
+        eventually(lambda: seen.update(rounds()) or len(seen) > 5, 120)  # the objects of the others are overdue by then
+        assert_uploads_wait(cluster, leader)
+
+
+def test_verify_warns_against_giving_up_records_that_a_new_broker_seeks_in_another_store(folder):
+    with tiered_cluster(folder, [], own=lambda _: in_folder(folder / "old")) as cluster:
+        leader = leader_of(cluster)
+        write(cluster.servers, "t", 10)
+        await_local_start(leader, "t", 10)
+        leader.terminate()
+        (leader.directory / "object-store-marker").unlink()
+        restart_as_leader(cluster, leader, folder / "empty")
+        code, rows, _ = cluster.tool("tier", "verify", "--timeout", "5s")
+        assert code == 1
+        assert "before offset 10). Do not give up these records yet, because broker" in rows
 
 
 @contextlib.contextmanager
