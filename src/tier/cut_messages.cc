@@ -10,11 +10,12 @@ Bytes CutMessage::encode() const {
   message.set_step(static_cast<uint32_t>(step));
   message.set_id(id);
   message.set_problem(problem);
+  message.set_key(key);
   for (const Uuid& topic : topics) message.add_topics(protobuf_uuid(topic));
-  for (const auto& [key, position] : positions) {
+  for (const auto& [where, position] : positions) {
     auto& out = *message.add_positions();
-    out.set_topic_id(protobuf_uuid(key.topic_id));
-    out.set_partition(key.partition.v);
+    out.set_topic_id(protobuf_uuid(where.topic_id));
+    out.set_partition(where.partition.v);
     out.set_start(position.start.v);
     out.set_stable(position.cut.stable.v);
     out.set_end(position.cut.end.v);
@@ -27,20 +28,20 @@ Bytes CutMessage::encode() const {
 Result<CutMessage> CutMessage::decode(ByteView bytes) {
   const auto damaged = [] { return Error(ErrorCode::corrupt, "this is not a message about a cut"); };
   internal::v1::CutMessage message;
-  if (!parse_protobuf(bytes, message) || message.step() > static_cast<uint32_t>(Step::renew))
-    return damaged();
+  if (!parse_protobuf(bytes, message) || message.step() > static_cast<uint32_t>(Step::find)) return damaged();
   CutMessage out{static_cast<Step>(message.step()), message.id()};
   out.problem = message.problem();
+  out.key = message.key();
   for (const std::string& topic : message.topics()) {
     if (!parse_protobuf_uuid(topic, out.topics.emplace_back())) return damaged();
   }
   for (const auto& in : message.positions()) {
-    meta::TierKey key{{}, PartitionId(in.partition())};
+    meta::TierKey where{{}, PartitionId(in.partition())};
     const bool ascends = in.start() >= 0 && in.start() <= in.stable() && in.stable() <= in.end();
-    if (!parse_protobuf_uuid(in.topic_id(), key.topic_id) || !ascends) return damaged();
-    out.positions[key] = {Offset(in.start()),
-                          {Offset(in.stable()), Offset(in.end()), LeaderEpoch(in.last_epoch()),
-                           LeaderEpoch(in.leader_epoch())}};
+    if (!parse_protobuf_uuid(in.topic_id(), where.topic_id) || !ascends) return damaged();
+    out.positions[where] = {Offset(in.start()),
+                            {Offset(in.stable()), Offset(in.end()), LeaderEpoch(in.last_epoch()),
+                             LeaderEpoch(in.leader_epoch())}};
   }
   return out;
 }

@@ -21,16 +21,12 @@ std::string brokers_folder(const Uuid& cluster) {
   return cluster_folder(cluster) + "brokers/";
 }
 
-std::string broker_prefix(const Uuid& cluster, BrokerId id, BrokerEpoch epoch, const Uuid& incarnation) {
-  return fmt::format("{}{}-{:016x}-{}-", brokers_folder(cluster), id.v, epoch.v, hex_of(incarnation.bytes));
+std::string broker_prefix(const Uuid& cluster, BrokerId id) {
+  return fmt::format("{}{}-", brokers_folder(cluster), id.v);
 }
 
-std::string broker_key(std::string_view prefix, BrokerEpoch newest, int64_t round) {
-  return fmt::format("{}{:016x}-{:012x}", prefix, newest.v, round);
-}
-
-bool is_earlier_broker_key(std::string_view key, std::string_view current) {
-  return key.starts_with(current.substr(0, current.find('-') + 1)) && key < current;
+std::string broker_key(const Uuid& cluster, BrokerId id, uint64_t random) {
+  return fmt::format("{}{:016x}", broker_prefix(cluster, id), random);
 }
 
 std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition) {

@@ -1,6 +1,6 @@
 // The keys of tiered storage. Ids and numbers in the name of an object are hexadecimal, so that names sort by sequence.
 //
-//   CLUSTER/brokers/ID-EPOCH-INCARNATION-NEWEST-ROUND         shows that this run of a broker uses this store
+//   CLUSTER/brokers/ID-RANDOM                                 the other brokers must find it in their store
 //   CLUSTER/markers/RANDOM                                    by this a node recognizes the store (io/marked_store.h)
 //   CLUSTER/points/NUMBER-TIME.point                          a restore point
 //   CLUSTER/t/TOPIC_ID/PARTITION/SEQUENCE-EPOCH-RANDOM.piece  or .page, or .manifest
@@ -22,12 +22,9 @@ std::string cluster_folder(const Uuid& cluster);
 /// nullopt if `folder` is not a result of cluster_folder().
 std::optional<Uuid> cluster_of(std::string_view folder);
 std::string brokers_folder(const Uuid& cluster);
-/// What the keys of one registration of a broker begin with.
-std::string broker_prefix(const Uuid& cluster, BrokerId id, BrokerEpoch epoch, const Uuid& incarnation);
-/// `newest` is the greatest epoch of any broker that the writer knows. Keys sort by it, and then by `round`.
-std::string broker_key(std::string_view prefix, BrokerEpoch newest, int64_t round);
-/// Whether `key` is an earlier one of the broker whose key is `current`.
-bool is_earlier_broker_key(std::string_view key, std::string_view current);
+/// What all keys of the broker begin with.
+std::string broker_prefix(const Uuid& cluster, BrokerId id);
+std::string broker_key(const Uuid& cluster, BrokerId id, uint64_t random);
 std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId partition);
 /// All keys of this sequence begin with the result.
 std::string sequence_prefix(std::string_view folder, int64_t sequence);

@@ -97,7 +97,7 @@ void PointMaker::step() {
 }
 
 void PointMaker::make(int64_t deadline_ms, std::function<void(Result<int64_t>)> done) {
-  if (const Status shared = peers_.check_live(c_.views.image()); !shared)
+  if (const Status shared = peers_.check(c_.views.image()); !shared)
     return done(Error(ErrorCode::broker_not_available, shared.error().message));
   check_store_is_new([this, deadline_ms, done](const Status& is_new) {
     if (!is_new) return done(is_new.error());

@@ -44,7 +44,7 @@ void Collector::begin_pass(const meta::Image& root) {
   });
   const meta::Image& image = views_.image();
   // In a wrong store this broker would find nothing, and have the topics forgotten.
-  const bool takes_deleted = peers_.is_first_of_live(image) && peers_.check_live(image);
+  const bool takes_deleted = peers_.is_first_of_live(image) && peers_.check(image);
   const std::map<meta::TierKey, int64_t> was_clean = std::exchange(clean_at_, {});
   root.tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     const meta::Partition* partition = image.partition(key.topic_id, key.partition);

@@ -2,18 +2,14 @@
 
 #include <fmt/format.h>
 
+#include "broker/quorum/peers.h"
 #include "tier/object_names.h"
 
 namespace millrace::broker {
 namespace {
 
-constexpr int64_t kStepsOfRound = 60;
-// A round may pass until the next object is written, and another one until it is listed.
-constexpr int64_t kStepsUntilOverdue = 3 * kStepsOfRound;
-
-std::string prefix_of(const meta::Image& image, const meta::Broker& broker) {
-  return tier::broker_prefix(image.cluster_id(), broker.id, broker.epoch, broker.incarnation);
-}
+constexpr int64_t kStepsBetweenWrites = 60;
+constexpr int64_t kFindRequestMs = 5'000;
 
 std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
   std::vector<BrokerId> live;
@@ -26,88 +22,134 @@ std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
 }  // namespace
 
 void StorePeers::step(const meta::Image& image) {
-  const meta::Broker* self = image.broker(self_);
-  if (is_busy_ || self == nullptr) return;
-  const BrokerEpoch newest = image.next_broker_epoch() - 1;
-  const std::string key = tier::broker_key(prefix_of(image, *self), newest, ++steps_ / kStepsOfRound);
-  const bool must_write = key != own_key_ || !has_seen(image, self_);
-  if (!must_write && !is_needed_) return;
-  is_busy_ = true;
-  folder_ = tier::brokers_folder(image.cluster_id());
-  if (!must_write) return list("");
-  store_.put(key, Payload(to_bytes("This broker of a Millrace cluster uses this store.\n")), loop_,
-             [this, key](const Status& written) {
-               if (!written) return finish(written);
+  // A broker may have started on a copy that has the present object.
+  const bool has_new_broker = image.next_broker_epoch() != next_epoch_at_write_;
+  if (!is_writing_ && (has_new_broker || --steps_until_write_ <= 0)) write(image);
+  // An earlier release would close the connection, because it does not know the request.
+  if (own_key_.empty() || image.format_level() < meta::kFormatTiering) return;
+  for (const BrokerId id : unfenced_brokers(image)) {
+    if (id != self_ && image.broker(id)->epoch < next_epoch_at_write_) ask(*image.broker(id));
+  }
+}
+
+void StorePeers::write(const meta::Image& image) {
+  is_writing_ = true;
+  const std::string key = tier::broker_key(image.cluster_id(), self_, env_.random->next_u64());
+  store_.put(key, Payload(to_bytes("This broker of a Millrace cluster uses this store.\n")),
+             *env_.control_loop,
+             [this, key, cluster = image.cluster_id(),
+              next_epoch = image.next_broker_epoch()](const Status& written) {
+               written_ = written;
+               is_writing_ = written.ok();
+               if (!written) return;
                own_key_ = key;
-               list("");
+               next_epoch_at_write_ = next_epoch;
+               steps_until_write_ = kStepsBetweenWrites;
+               remove_earlier(tier::broker_prefix(cluster, self_), tier::brokers_folder(cluster));
              });
 }
 
-void StorePeers::list(const std::string& after) {
-  constexpr size_t kSeenMax = 100'000;
-  store_.list(folder_, after, loop_, [this](const Result<io::ObjectListing>& listing) {
-    if (!listing) return finish(listing.error());
+// What is not removed now is found again after the next write.
+void StorePeers::remove_earlier(const std::string& prefix, const std::string& folder) {
+  store_.list(folder, prefix, *env_.control_loop, [this, prefix](const Result<io::ObjectListing>& listing) {
+    is_writing_ = false;
+    if (!listing) return;
     for (const auto& object : listing->objects) {
-      // What is not removed now is found again in the next round.
-      if (tier::is_earlier_broker_key(object.key, own_key_))
-        store_.remove(object.key, loop_, [](const Status&) {});
-      else
-        seen_.try_emplace(object.key, steps_).first->second.last = steps_;
+      if (object.key.starts_with(prefix) && object.key != own_key_)
+        store_.remove(object.key, *env_.control_loop, [](const Status&) {});
     }
-    listing->next.empty() || seen_.size() > kSeenMax ? finish({}) : list(listing->next);
   });
 }
 
-void StorePeers::finish(Status status) {
-  is_busy_ = false;
-  is_needed_ = !status;
-  if (status)
-    std::erase_if(seen_, [this](const auto& seen) { return steps_ - seen.second.last > kStepsUntilOverdue; });
-  status_ = std::move(status);
+void StorePeers::ask(const meta::Broker& broker) {
+  Witness& witness = witnesses_[broker.id];
+  if (witness.is_asked || (witness.incarnation == broker.incarnation && witness.found == own_key_)) return;
+  witness.is_asked = true;
+  const tier::CutMessage request{
+      .step = tier::CutMessage::Step::find, .id = static_cast<uint64_t>(self_.v), .key = own_key_};
+  const auto on_reply = [this, &witness, key = own_key_,
+                         incarnation = broker.incarnation](const Result<MutableByteView>& bytes) {
+    witness.is_asked = false;
+    const Result<tier::CutMessage> reply = bytes ? tier::CutMessage::decode(*bytes) : bytes.error();
+    if (!reply || key != own_key_) return;  // an earlier object may be removed already
+    if (reply->step == tier::CutMessage::Step::find)
+      witness = {incarnation, reply->key, reply->key.empty(), "", false};
+    else if (!reply->problem.empty())
+      witness.failure = reply->problem;
+  };
+  nodes_.ask(broker.id, ledger::kCutApi, request.encode(), kFindRequestMs, on_reply);
 }
 
-bool StorePeers::has_seen(const meta::Image& image, BrokerId id) const {
-  const meta::Broker* broker = image.broker(id);
-  const meta::Broker* self = image.broker(self_);
-  if (broker == nullptr || self == nullptr) return false;
-  const std::string prefix = prefix_of(image, *broker);
-  for (auto seen = seen_.lower_bound(tier::broker_key(prefix, self->epoch, 0));
-       seen != seen_.end() && seen->first.starts_with(prefix); ++seen) {
-    if (broker->fenced || steps_ - seen->second.first <= kStepsUntilOverdue) return true;
-  }
-  return false;
-}
-
-Status StorePeers::check(const meta::Image& image, const std::vector<BrokerId>& brokers) {
-  for (const BrokerId id : brokers) {
-    if (!has_seen(image, id)) return look_again(image, id);
-  }
-  // Fenced brokers count here: when they return, they delete the records that this one has uploaded.
-  std::optional<BrokerId> unseen;
-  bool has_seen_another = false;
-  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef&) {
-    if (id == self_ || has_seen_another) return;
-    has_seen_another = has_seen(image, id);
-    unseen = id;
+tier::CutMessage StorePeers::on_request(const meta::Image& image, const tier::CutMessage& request) {
+  const BrokerId asker(static_cast<int32_t>(request.id));
+  if (image.broker(asker) == nullptr ||
+      !request.key.starts_with(tier::broker_prefix(image.cluster_id(), asker)))
+    return {};
+  Search& search = searches_[asker];
+  if (search.is_running) return {};
+  const std::optional<Status> result = search.key == request.key ? search.result : std::nullopt;
+  if (result && result->ok()) return {.step = request.step, .key = request.key};
+  search = {request.key, std::nullopt, true};
+  store_.get(request.key, 0, 1, nullptr, *env_.control_loop, [&search](const Result<Slice>& found) {
+    search.result = found ? Status() : Status(found.error());
+    search.is_running = false;
   });
-  return has_seen_another || !unseen ? Status() : look_again(image, *unseen);
+  if (!result) return {};
+  if (result->code() == ErrorCode::not_found) return {.step = request.step};
+  return {.problem = result->error().message};
 }
 
-Status StorePeers::look_again(const meta::Image& image, BrokerId unseen) {
-  is_needed_ = true;
-  TRY(status_);
-  if (!has_seen(image, self_))
+const StorePeers::Witness* StorePeers::witness_of(const meta::Image& image, BrokerId id) const {
+  const auto found = witnesses_.find(id);
+  const bool is_current =
+      found != witnesses_.end() && found->second.incarnation == image.broker(id)->incarnation;
+  return is_current ? &found->second : nullptr;
+}
+
+Status StorePeers::check(const meta::Image& image) const {
+  if (own_key_.empty()) {
+    TRY(written_);
     return Error(ErrorCode::timed_out,
                  fmt::format("broker {} still waits for the first answer of the object store", self_.v));
-  return Error(ErrorCode::invalid_config,
-               fmt::format("broker {} has not written to the object store of broker {} lately. Check that "
-                           "remote.log.storage.url names the same bucket or shared folder on all brokers, "
-                           "and that they can reach it. If that broker is gone for good, decommission it",
-                           unseen.v, self_.v));
+  }
+  for (const BrokerId id : unfenced_brokers(image)) {
+    const Witness* witness = witness_of(image, id);
+    if (id != self_ && (witness == nullptr || witness->found.empty())) return unproven(image, id);
+  }
+  // Fenced brokers count here: when they return, they delete the records that this one has uploaded.
+  std::optional<BrokerId> other;
+  bool has_witness = false;
+  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef&) {
+    if (id == self_) return;
+    other = id;
+    has_witness |= witnesses_.contains(id) && !witnesses_.at(id).found.empty();
+  });
+  return has_witness || !other ? Status() : unproven(image, *other);
 }
 
-Status StorePeers::check_live(const meta::Image& image) {
-  return check(image, unfenced_brokers(image));
+Error StorePeers::unproven(const meta::Image& image, BrokerId id) const {
+  std::string text = fmt::format("broker {} has not found the object that broker {} has written to the store",
+                                 id.v, self_.v);
+  const auto witness = witnesses_.find(id);
+  if (image.broker(id)->fenced) {
+    text += ". Start that broker, or decommission it if it is gone for good";
+  } else if (witness != witnesses_.end() && !witness->second.failure.empty()) {
+    text += ": " + witness->second.failure;
+  } else {
+    text +=
+        ". Check that remote.log.storage.url names the same bucket or shared folder on all brokers, and not "
+        "a copy of it";
+  }
+  return Error(ErrorCode::invalid_config, text);
+}
+
+std::string StorePeers::problem(const meta::Image& image) const {
+  if (!written_) return "the object store cannot be used: " + written_.error().message;
+  for (const BrokerId id : unfenced_brokers(image)) {
+    const Witness* witness = witness_of(image, id);
+    if (witness != nullptr && witness->has_missed) return unproven(image, id).message;
+  }
+  return "";
 }
 
 bool StorePeers::is_first_of_live(const meta::Image& image) const {

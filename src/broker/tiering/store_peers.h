@@ -1,57 +1,71 @@
-// Proves that brokers use the same object store: each writes a small object, and looks for those of the others. Without this,
-// a leader with a wrong bucket, or with a folder on its own disk, would make the other replicas delete records that they
-// could never read again. A copy of the store has these objects too, so an object counts only if it was written after both
-// brokers had started, and that of a live broker only until its successor is overdue (decision 188). Runs on the control loop.
+// Proves that brokers use the same object store: each writes a small object with a random name, and asks the others whether they
+// find it in theirs. Without this, a leader with a wrong bucket, a folder on its own disk or a copy of the store would make all
+// replicas delete records that they could never read again (decision 188). Runs on the control loop.
 #pragma once
 
 #include <map>
 
-#include "base/ids.h"
-#include "base/uuid.h"
+#include "broker/request/broker_config.h"
 #include "io/object_store.h"
 #include "meta/image.h"
+#include "tier/cut_messages.h"
 
 namespace millrace::broker {
 
+class Peers;
+
 class StorePeers {
  public:
-  StorePeers(io::Loop& loop, io::ObjectStore& store, BrokerId self)
-      : loop_(loop), store_(store), self_(self) {}
+  StorePeers(const BrokerEnvironment& env, io::ObjectStore& store, Peers& nodes, BrokerId self)
+      : env_(env), store_(store), nodes_(nodes), self_(self) {}
 
-  /// Writes this broker's next object if it is due, and lists the others then or if that is needed. Call it regularly.
+  /// Writes a new object now and then and when a broker has started, and asks the live brokers that have not found it yet. Call it regularly.
   void step(const meta::Image& image);
-  /// Fails unless the objects of all these brokers were seen, and that of at least one other broker if the cluster has any.
-  /// The next step() then looks again.
-  Status check(const meta::Image& image, const std::vector<BrokerId>& brokers);
-  /// The same for all brokers that are not fenced.
-  Status check_live(const meta::Image& image);
+  /// The reply to another broker's request `find`. It has the result of the previous search, and starts the next one, because a slow
+  /// store must not delay the other replies on that connection.
+  tier::CutMessage on_request(const meta::Image& image, const tier::CutMessage& request);
+
+  /// Fails unless each other live broker has found an object of this one since both have started, and has missed none since. If
+  /// all others are down, one of them must have.
+  Status check(const meta::Image& image) const;
+  /// Why this broker cannot write to the store, or which live broker has another store; empty if neither is the case.
+  std::string problem(const meta::Image& image) const;
   /// Whether this broker does the work that concerns no single partition: it has the lowest id of those that are not fenced.
   bool is_first_of_live(const meta::Image& image) const;
-  /// The outcome of the last request.
-  const Status& status() const { return status_; }
 
  private:
-  /// The steps at which an object was listed.
-  struct Sightings {
-    int64_t first = 0;
-    int64_t last = 0;
+  /// What another broker has said about the objects of this one.
+  struct Witness {
+    Uuid incarnation;
+    std::string found;  // the last key that it has found; empty after a miss
+    bool has_missed = false;
+    std::string failure;  // why its last search had no result
+    bool is_asked = false;
+  };
+  /// The search for an object of another broker.
+  struct Search {
+    std::string key;
+    std::optional<Status> result;
+    bool is_running = false;
   };
 
-  bool has_seen(const meta::Image& image, BrokerId id) const;
-  Status look_again(const meta::Image& image, BrokerId unseen);
-  void list(const std::string& after);
-  void finish(Status status);
+  void write(const meta::Image& image);
+  void remove_earlier(const std::string& prefix, const std::string& folder);
+  void ask(const meta::Broker& broker);
+  const Witness* witness_of(const meta::Image& image, BrokerId id) const;
+  Error unproven(const meta::Image& image, BrokerId id) const;
 
-  io::Loop& loop_;
+  const BrokerEnvironment& env_;
   io::ObjectStore& store_;
+  Peers& nodes_;
   const BrokerId self_;
-  std::string folder_;
-  std::string own_key_;  // the last one that was written
-  std::map<std::string, Sightings> seen_;
-  Status status_;
-  int64_t steps_ = 0;  // without those that have waited for the store
-  bool is_needed_ = true;
-  bool is_busy_ = false;
+  std::string own_key_;                 // the last one that was written
+  BrokerEpoch next_epoch_at_write_{0};  // brokers with lower epochs had started before that
+  Status written_;
+  int64_t steps_until_write_ = 0;
+  bool is_writing_ = false;
+  std::map<BrokerId, Witness> witnesses_;
+  std::map<BrokerId, Search> searches_;
 };
 
 }  // namespace millrace::broker

@@ -23,7 +23,7 @@ Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Pee
                  owner.read_problems_.add(key, message, owner.env_.clock->now().mono_ms);
                });
              }),
-      peers(*owner.env_.control_loop, store, owner.config_.node_id),
+      peers(owner.env_, store, nodes, owner.config_.node_id),
       collector(owner.env_, owner.config_, owner.views_, controller, peers),
       points({owner.env_, owner.config_, owner.views_, controller, nodes,
               [&owner](const tier::CutMessage& request) { return owner.on_cut_request(request); },
@@ -52,6 +52,12 @@ void Tiering::begin_stop() {
   if (!with_store_) return;
   with_store_->collector.begin_stop();
   with_store_->points.begin_stop();
+}
+
+tier::CutMessage Tiering::on_cut_request(const tier::CutMessage& request) {
+  if (request.step != tier::CutMessage::Step::find) return participant_.on_request(request);
+  if (!with_store_) return {.problem = "it has no remote.log.storage.url"};
+  return stopping_ ? tier::CutMessage() : with_store_->peers.on_request(views_.image(), request);
 }
 
 void Tiering::refresh() {
@@ -89,8 +95,8 @@ std::string Tiering::problem() const {
   for (const auto& [name, topic] : topics_) {
     if (!topic.problem.empty()) return topic.problem;
   }
-  if (with_store_ && !with_store_->peers.status())
-    return "the object store cannot be used: " + with_store_->peers.status().error().message;
+  if (const std::string text = with_store_ ? with_store_->peers.problem(views_.image()) : ""; !text.empty())
+    return text;
   if (with_store_ && !with_store_->points.problem().empty()) return with_store_->points.problem();
   return read_problems_.latest();
 }
@@ -103,7 +109,7 @@ std::string Tiering::report() {
                         t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, in_one_line(t.problem));
     for (std::string problem : read_problems_.of_topic(views_.image(), name)) {
       // An operator who believed the problem alone would delete records that are intact in the right store.
-      if (const Status shared = with_store_->peers.check_live(views_.image()); !shared)
+      if (const Status shared = with_store_->peers.check(views_.image()); !shared)
         problem += ". Do not give up these records yet, because " + shared.error().message;
       text += fmt::format("{} 0 0 0 0 0 0 0 {}\n", name, in_one_line(problem));
     }

@@ -274,9 +274,9 @@ void Uploads::start_next() {
 Result<tier::LeaderContext> Uploads::context_of(const Led& led, const Progress& progress) {
   if (peers_ == nullptr) return Error(ErrorCode::invalid_config, "this broker has no remote.log.storage.url");
   const meta::TierKey key = led.key();
-  const meta::Partition* assignment = views_.image().partition(key.topic_id, key.partition);
-  if (assignment == nullptr) return ErrorCode::unknown_topic_or_partition;
-  TRY(peers_->check(views_.image(), assignment->isr));
+  if (views_.image().partition(key.topic_id, key.partition) == nullptr)
+    return ErrorCode::unknown_topic_or_partition;
+  TRY(peers_->check(views_.image()));
   const meta::TierState state = progress.known ? *progress.known : meta::TierState();
   const auto tiering = led.partition->config()->tiering;
   return tier::LeaderContext{

@@ -190,7 +190,7 @@ def test_a_broker_with_another_store_uploads_nothing_while_it_is_the_only_live_o
         cluster.nodes[2].terminate()
         # This asks for an upload, and keeps trying for some seconds.
         refused = subprocess.run([BINARY, "backup", "now", "-b", cluster.nodes[3].address], capture_output=True, text=True)
-        assert "broker 2 has not written to the object store" in refused.stderr
+        assert "broker 2 has not found the object that broker 3 has written" in refused.stderr
         assert not list(folder.glob("store*/*/t"))
     finally:
         cluster.stop()
@@ -248,6 +248,10 @@ def restart_as_leader(cluster, node, store):
     eventually(lambda: cluster.tool("partition", "elect", "t:0") and cluster.leader("t") == node.number, 60, 0.5)
 
 
+def await_report_of_another_store(node):
+    eventually(lambda: "has not found the object" in str(node.tries(lambda: node.get("/health"))), 60, 0.2)
+
+
 def assert_uploads_wait(cluster, leader):
     """Writes ten records after the ten that are uploaded, and returns them."""
     values = write(cluster.servers, "t", 10)
@@ -285,24 +289,53 @@ def test_the_object_of_a_broker_that_is_still_down_does_not_prove_the_store(fold
         assert_uploads_wait(cluster, stale)
 
 
-def test_a_leader_whose_store_is_replaced_by_a_copy_while_it_runs_stops_uploading(folder):
+@pytest.mark.parametrize("one_is_down", [False, True])
+def test_a_leader_whose_store_is_replaced_by_a_copy_while_it_runs_stops_uploading(folder, one_is_down):
     (folder / "old").mkdir()
     for number in 1, 2, 3:
         (folder / f"mount{number}").symlink_to(folder / "old")
-    with tiered_cluster(folder, [], own=lambda number: [*in_folder(folder / f"mount{number}"), ON_REQUEST]) as cluster:
+    with tiered_cluster(folder, [], 1, own=lambda number: in_folder(folder / f"mount{number}")) as cluster:
+        leader = leader_of(cluster)
+        write(cluster.servers, "t", 10)
+        await_local_start(leader, "t", 10)
+        if one_is_down:
+            next(node for node in cluster.nodes.values() if node is not leader).terminate()
+        copy_store(folder)
+        (folder / "next").symlink_to(folder / "new")
+        (folder / "next").rename(folder / f"mount{leader.number}")
+        await_report_of_another_store(leader)
+        assert_uploads_wait(cluster, leader)
+
+
+def test_a_leader_that_starts_on_a_copy_that_follows_the_store_uploads_nothing(folder):
+    with tiered_cluster(folder, [], own=lambda _: in_folder(folder / "old")) as cluster:
         leader = leader_of(cluster)
         write(cluster.servers, "t", 10)
         await_local_start(leader, "t", 10)
         copy_store(folder)
-        (folder / "next").symlink_to(folder / "new")
-        (folder / "next").rename(folder / f"mount{leader.number}")
+        with subprocess.Popen(["sh", "-c", "while :; do cp -rn old/. new; sleep 0.2; done"], cwd=folder) as replication:
+            try:
+                restart_as_leader(cluster, leader, folder / "new")
+                await_report_of_another_store(leader)
+                assert_uploads_wait(cluster, leader)
+            finally:
+                replication.kill()
 
-        def rounds():
-            return {path.name for path in folder.glob(f"new/*/brokers/{leader.number}-*[!p]")}
 
-        seen = rounds()
-        eventually(lambda: seen.update(rounds()) or len(seen) > 5, 120)  # the objects of the others are overdue by then
-        assert_uploads_wait(cluster, leader)
+def test_two_brokers_on_a_copy_do_not_vouch_for_each_other(folder):
+    with tiered_cluster(folder, [], 2, own=lambda _: in_folder(folder / "old")) as cluster:
+        leader = leader_of(cluster)
+        write(cluster.servers, "t", 10)
+        await_local_start(leader, "t", 10)
+        replicas = [cluster.nodes[number] for number in cluster.placed("t")[0][1]]
+        cluster.stop()
+        copy_store(folder)
+        for node in replicas:
+            node.own = in_folder(folder / "new")
+        cluster.start()
+        for node in cluster.nodes.values():
+            await_report_of_another_store(node)
+        assert_uploads_wait(cluster, leader_of(cluster))
 
 
 def test_verify_warns_against_giving_up_records_that_a_new_broker_seeks_in_another_store(folder):
