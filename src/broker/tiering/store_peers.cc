@@ -61,19 +61,22 @@ void StorePeers::remove_earlier(const std::string& prefix, const std::string& fo
   });
 }
 
+// Each object is judged once. If it appeared in the other store later, someone would have copied it there.
 void StorePeers::ask(const meta::Broker& broker) {
   Witness& witness = witnesses_[broker.id];
-  if (witness.is_asked || (witness.incarnation == broker.incarnation && witness.found == own_key_)) return;
+  if (witness.is_asked || witness.key == own_key_) return;
   witness.is_asked = true;
   const tier::CutMessage request{
       .step = tier::CutMessage::Step::find, .id = static_cast<uint64_t>(self_.v), .key = own_key_};
   const auto on_reply = [this, &witness, key = own_key_,
                          incarnation = broker.incarnation](const Result<MutableByteView>& bytes) {
     witness.is_asked = false;
+    if (key != own_key_) return;  // an earlier object may be removed already
     const Result<tier::CutMessage> reply = bytes ? tier::CutMessage::decode(*bytes) : bytes.error();
-    if (!reply || key != own_key_) return;  // an earlier object may be removed already
-    if (reply->step == tier::CutMessage::Step::find)
-      witness = {incarnation, reply->key, reply->key.empty(), "", false};
+    if (!reply)
+      witness.failure = "it does not answer";
+    else if (reply->step == tier::CutMessage::Step::find)
+      witness = {.incarnation = incarnation, .key = key, .has_found = reply->key == key};
     else if (!reply->problem.empty())
       witness.failure = reply->problem;
   };
@@ -81,22 +84,23 @@ void StorePeers::ask(const meta::Broker& broker) {
 }
 
 tier::CutMessage StorePeers::on_request(const meta::Image& image, const tier::CutMessage& request) {
-  const BrokerId asker(static_cast<int32_t>(request.id));
-  if (image.broker(asker) == nullptr ||
-      !request.key.starts_with(tier::broker_prefix(image.cluster_id(), asker)))
+  const meta::Broker* asker = image.broker(BrokerId(static_cast<int32_t>(request.id)));
+  if (asker == nullptr || !request.key.starts_with(tier::broker_prefix(image.cluster_id(), asker->id)))
     return {};
-  Search& search = searches_[asker];
+  // A new broker has no marker yet, so it relies on ours. Only a write checks that, and a successful get does not.
+  if (!written_) return {.problem = written_.error().message};
+  if (asker->epoch >= next_epoch_at_write_) return {};
+  Search& search = searches_[asker->id];
   if (search.is_running) return {};
   const std::optional<Status> result = search.key == request.key ? search.result : std::nullopt;
   if (result && result->ok()) return {.step = request.step, .key = request.key};
+  if (result && result->code() == ErrorCode::not_found) return {.step = request.step};
   search = {request.key, std::nullopt, true};
   store_.get(request.key, 0, 1, nullptr, *env_.control_loop, [&search](const Result<Slice>& found) {
     search.result = found ? Status() : Status(found.error());
     search.is_running = false;
   });
-  if (!result) return {};
-  if (result->code() == ErrorCode::not_found) return {.step = request.step};
-  return {.problem = result->error().message};
+  return {.problem = result ? result->error().message : ""};
 }
 
 const StorePeers::Witness* StorePeers::witness_of(const meta::Image& image, BrokerId id) const {
@@ -114,7 +118,7 @@ Status StorePeers::check(const meta::Image& image) const {
   }
   for (const BrokerId id : unfenced_brokers(image)) {
     const Witness* witness = witness_of(image, id);
-    if (id != self_ && (witness == nullptr || witness->found.empty())) return unproven(image, id);
+    if (id != self_ && (witness == nullptr || !witness->has_found)) return unproven(image, id);
   }
   // Fenced brokers count here: when they return, they delete the records that this one has uploaded.
   std::optional<BrokerId> other;
@@ -122,7 +126,7 @@ Status StorePeers::check(const meta::Image& image) const {
   image.brokers().for_each([&](BrokerId id, const meta::BrokerRef&) {
     if (id == self_) return;
     other = id;
-    has_witness |= witnesses_.contains(id) && !witnesses_.at(id).found.empty();
+    has_witness |= witnesses_.contains(id) && witnesses_.at(id).has_found;
   });
   return has_witness || !other ? Status() : unproven(image, *other);
 }
@@ -130,15 +134,16 @@ Status StorePeers::check(const meta::Image& image) const {
 Error StorePeers::unproven(const meta::Image& image, BrokerId id) const {
   std::string text = fmt::format("broker {} has not found the object that broker {} has written to the store",
                                  id.v, self_.v);
-  const auto witness = witnesses_.find(id);
+  const auto asked = witnesses_.find(id);
   if (image.broker(id)->fenced) {
     text += ". Start that broker, or decommission it if it is gone for good";
-  } else if (witness != witnesses_.end() && !witness->second.failure.empty()) {
-    text += ": " + witness->second.failure;
-  } else {
+  } else if (witness_of(image, id) != nullptr) {
     text +=
         ". Check that remote.log.storage.url names the same bucket or shared folder on all brokers, and not "
         "a copy of it";
+  } else {
+    const bool has_failed = asked != witnesses_.end() && !asked->second.failure.empty();
+    text += ": " + (has_failed ? asked->second.failure : "it has not finished its search yet");
   }
   return Error(ErrorCode::invalid_config, text);
 }
@@ -147,7 +152,7 @@ std::string StorePeers::problem(const meta::Image& image) const {
   if (!written_) return "the object store cannot be used: " + written_.error().message;
   for (const BrokerId id : unfenced_brokers(image)) {
     const Witness* witness = witness_of(image, id);
-    if (witness != nullptr && witness->has_missed) return unproven(image, id).message;
+    if (witness != nullptr && !witness->has_found) return unproven(image, id).message;
   }
   return "";
 }

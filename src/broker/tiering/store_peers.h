@@ -19,10 +19,10 @@ class StorePeers {
   StorePeers(const BrokerEnvironment& env, io::ObjectStore& store, Peers& nodes, BrokerId self)
       : env_(env), store_(store), nodes_(nodes), self_(self) {}
 
-  /// Writes a new object now and then and when a broker has started, and asks the live brokers that have not found it yet. Call it regularly.
+  /// Writes a new object now and then and when a broker has started, and asks the live brokers that have not judged it yet. Call it about once a second.
   void step(const meta::Image& image);
-  /// The reply to another broker's request `find`. It has the result of the previous search, and starts the next one, because a slow
-  /// store must not delay the other replies on that connection.
+  /// The reply to another broker's request `find`. The first one only starts the search, because a slow store must
+  /// not delay the other replies on that connection.
   tier::CutMessage on_request(const meta::Image& image, const tier::CutMessage& request);
 
   /// Fails unless each other live broker has found an object of this one since both have started, and has missed none since. If
@@ -36,10 +36,10 @@ class StorePeers {
  private:
   /// What another broker has said about the objects of this one.
   struct Witness {
-    Uuid incarnation;
-    std::string found;  // the last key that it has found; empty after a miss
-    bool has_missed = false;
-    std::string failure;  // why its last search had no result
+    Uuid incarnation{};  // at its last verdict
+    std::string key{};   // of that verdict
+    bool has_found = false;
+    std::string failure{};  // why it has given none since
     bool is_asked = false;
   };
   /// The search for an object of another broker.

@@ -7,6 +7,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kTierWarningMs = 30'000;
+constexpr int64_t kPeersStepMsMax = 1'000;
 
 std::string in_one_line(std::string text) {
   std::ranges::replace(text, '\n', ' ');
@@ -73,7 +74,6 @@ void Tiering::step() {
   const meta::Image& image = views_.image();
   refresh();
   if (with_store_) {
-    with_store_->peers.step(image);
     with_store_->collector.step();
     with_store_->points.step();
     with_store_->remote.blocks->set_rate(
@@ -89,6 +89,14 @@ void Tiering::step() {
   }
   env_.control_loop->call_after(config_.setting_int(image, "remote.log.manager.task.interval.ms"),
                                 [this] { step(); });
+}
+
+// All uploads wait for these steps after a broker's start, so they do not follow a long interval such as Kafka's default.
+void Tiering::step_peers() {
+  if (stopping_ || !with_store_) return;
+  with_store_->peers.step(views_.image());
+  const int64_t interval_ms = config_.setting_int(views_.image(), "remote.log.manager.task.interval.ms");
+  env_.control_loop->call_after(std::min(interval_ms, kPeersStepMsMax), [this] { step_peers(); });
 }
 
 std::string Tiering::problem() const {

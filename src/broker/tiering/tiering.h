@@ -23,7 +23,10 @@ class Tiering {
   /// The same. From any thread.
   PointMaker* points() { return with_store_ ? &with_store_->points : nullptr; }
   /// Call it once the broker has registered, because its metadata may be old before that.
-  void start() { step(); }
+  void start() {
+    step();
+    step_peers();
+  }
   void begin_stop();
 
   /// See ImageApplier::Events::on_restore.
@@ -52,6 +55,7 @@ class Tiering {
   };
 
   void step();
+  void step_peers();
   void refresh();
   void register_metrics();
 

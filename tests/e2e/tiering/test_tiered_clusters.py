@@ -322,6 +322,41 @@ def test_a_leader_that_starts_on_a_copy_that_follows_the_store_uploads_nothing(f
                 replication.kill()
 
 
+def test_copying_the_store_once_more_does_not_prove_it(folder):
+    with tiered_cluster(folder, [], own=lambda _: in_folder(folder / "old")) as cluster:
+        leader = leader_of(cluster)
+        write(cluster.servers, "t", 10)
+        await_local_start(leader, "t", 10)
+        copy_store(folder)
+        restart_as_leader(cluster, leader, folder / "new")
+        await_report_of_another_store(leader)
+        subprocess.run(["cp", "-rn", f"{folder}/new/.", folder / "old"])
+        assert_uploads_wait(cluster, leader)
+
+
+def test_brokers_do_not_vouch_for_a_store_that_lacks_their_markers(folder):
+    with tiered_cluster(folder, [], own=lambda _: in_folder(folder / "store")) as cluster:
+        leader = leader_of(cluster)
+        assert cluster.create("other", 1, config=TIERED) is None
+        write(cluster.servers, "other", 1)
+        eventually(lambda: list(folder.glob("store/*/t/*/0/*.manifest")), 60)
+        leader.terminate()
+        (leader.directory / "object-store-marker").unlink()
+        (folder / "store").rename(folder / "unmounted")
+        restart_as_leader(cluster, leader, folder / "store")
+        write(cluster.servers, "t", 10)
+        eventually(lambda: "t-0 cannot be uploaded: broker" in cluster.tool("tier", "status")[1], 30, 0.5)
+        assert "this is not the store that the broker has used before" in cluster.tool("tier", "status")[1]
+        assert not list(folder.glob("store/*/t"))
+
+
+def test_a_long_task_interval_does_not_delay_the_proof_of_the_store(folder):
+    slow = "remote.log.manager.task.interval.ms=3600000"
+    with tiered_cluster(folder, [], own=lambda _: [*in_folder(folder / "store"), ON_REQUEST, slow]) as cluster:
+        write(cluster.servers, "t", 10)
+        eventually(lambda: cluster.tool("backup", "now")[0] == 0, 60, 0.5)
+
+
 def test_two_brokers_on_a_copy_do_not_vouch_for_each_other(folder):
     with tiered_cluster(folder, [], 2, own=lambda _: in_folder(folder / "old")) as cluster:
         leader = leader_of(cluster)
