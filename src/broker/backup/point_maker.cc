@@ -161,7 +161,9 @@ void PointMaker::write(const ClusterCut& cut, std::function<void(Result<int64_t>
 void PointMaker::expire(const tier::RestorePoints& points) {
   const Now now = c_.env.clock->now();
   if (!c_.env.cluster_clock->trusted(now)) return;
-  const bool keeps_newest = makes_backups(c_.config, c_.views.image()) && !points.empty();
+  const bool keeps_newest = makes_backups(c_.config, c_.views.image());
+  // An unfinished point may be in the store all the same, and a restore takes it if there is no later one.
+  const int64_t first_kept = points.empty() ? 0 : points.rbegin()->first;
   const int64_t expired_ms = now.wall_ms - setting("backup.retention.ms");
   control::CommitPoints request;
   bool is_over = false;  // points expire in their order, whatever their times say
@@ -170,8 +172,8 @@ void PointMaker::expire(const tier::RestorePoints& points) {
   c_.views.image().points().for_each([&](int64_t number, const meta::RestorePoint& point) {
     const bool may_be_written = !point.is_finished() && now.wall_ms - point.time_ms < 2 * kPointTimeoutMs;
     if (!is_over && number > must_go) removable = request.records.size();
-    is_over = is_over || point.time_ms > expired_ms || may_be_written ||
-              (keeps_newest && number >= points.rbegin()->first);
+    is_over =
+        is_over || point.time_ms > expired_ms || may_be_written || (keeps_newest && number >= first_kept);
     if (!is_over) request.records.push_back({number});
     must_go = std::max(must_go, point.expires_with);
   });
