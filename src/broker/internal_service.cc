@@ -87,6 +87,10 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     const Result<tier::CutMessage> asked = tier::CutMessage::decode(request.body);
     if (!asked.ok()) return refuse(asked.error().message);
     answer(request.responder, request.header, broker_.tiering().on_cut_request(*asked).encode());
+  } else if (api == ledger::kFindObjectApi) {
+    const Result<tier::FindRequest> asked = tier::FindRequest::decode(request.body);
+    if (!asked.ok()) return refuse(asked.error().message);
+    answer(request.responder, request.header, broker_.tiering().on_find_request(*asked).encode());
   } else if (api == ledger::kControllerApi) {
     Result<control::BrokerRequest> asked = control::decode_broker_request(request.body);
     if (!asked.ok()) return refuse(asked.error().message);

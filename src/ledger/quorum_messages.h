@@ -34,6 +34,8 @@ inline constexpr auto kAutoJoinApi = static_cast<wire::ApiKey>(wire::kFirstPriva
 inline constexpr auto kSafeStopApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 7);
 /// Request and response are a tier::CutMessage.
 inline constexpr auto kCutApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 8);
+/// Takes a tier::FindRequest, and is answered with a tier::FindReply.
+inline constexpr auto kFindObjectApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 9);
 
 /// The file in the first data directory that says how the quorum of this node began (StoredIdentity).
 inline constexpr std::string_view kFoundingFile = "quorum-founding";

@@ -10,7 +10,6 @@ Bytes CutMessage::encode() const {
   message.set_step(static_cast<uint32_t>(step));
   message.set_id(id);
   message.set_problem(problem);
-  message.set_key(key);
   for (const Uuid& topic : topics) message.add_topics(protobuf_uuid(topic));
   for (const auto& [where, position] : positions) {
     auto& out = *message.add_positions();
@@ -28,10 +27,10 @@ Bytes CutMessage::encode() const {
 Result<CutMessage> CutMessage::decode(ByteView bytes) {
   const auto damaged = [] { return Error(ErrorCode::corrupt, "this is not a message about a cut"); };
   internal::v1::CutMessage message;
-  if (!parse_protobuf(bytes, message) || message.step() > static_cast<uint32_t>(Step::find)) return damaged();
+  if (!parse_protobuf(bytes, message) || message.step() > static_cast<uint32_t>(Step::renew))
+    return damaged();
   CutMessage out{static_cast<Step>(message.step()), message.id()};
   out.problem = message.problem();
-  out.key = message.key();
   for (const std::string& topic : message.topics()) {
     if (!parse_protobuf_uuid(topic, out.topics.emplace_back())) return damaged();
   }

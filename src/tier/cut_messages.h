@@ -22,15 +22,12 @@ struct CutMessage {
     release,  ///< refused if the hold has ended before
     upload,   ///< the leader is to upload the records below `positions`
     renew,  ///< the backups of the partitions in `positions` have lost an object, so the leader is to upload them again
-    find,  ///< is the object `key` in the receiver's store? The reply has the key if it is, and is refused until that is known
   };
   Step step = Step::refused;
-  uint64_t id = 0;  ///< of the hold; in `find`, of the broker that asks
+  uint64_t id = 0;  ///< of the hold
   std::vector<Uuid> topics{};
   CutPositions positions{};
-  std::string
-      problem{};  ///< in the reply to `upload`: why one of these uploads keeps failing; to `find`: why the search did
-  std::string key{};
+  std::string problem{};  ///< in the reply to `upload`: why one of these uploads keeps failing
 
   Bytes encode() const;
   /// Error: corrupt.

@@ -8,6 +8,8 @@
 namespace millrace::broker {
 namespace {
 
+using Verdict = tier::FindReply::Verdict;
+
 constexpr int64_t kStepsBetweenWrites = 60;
 constexpr int64_t kFindRequestMs = 5'000;
 
@@ -22,6 +24,7 @@ std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
 }  // namespace
 
 void StorePeers::step(const meta::Image& image) {
+  forget_decommissioned(image);
   // A broker may have started on a copy that has the present object.
   const bool has_new_broker = image.next_broker_epoch() != next_epoch_at_write_;
   if (!is_writing_ && (has_new_broker || --steps_until_write_ <= 0)) write(image);
@@ -30,6 +33,13 @@ void StorePeers::step(const meta::Image& image) {
   for (const BrokerId id : unfenced_brokers(image)) {
     if (id != self_ && image.broker(id)->epoch < next_epoch_at_write_) ask(*image.broker(id));
   }
+}
+
+// An entry stays as long as a callback refers to it.
+void StorePeers::forget_decommissioned(const meta::Image& image) {
+  const auto is_gone = [&](const auto& entry) { return image.broker(entry.first) == nullptr; };
+  std::erase_if(witnesses_, [&](const auto& entry) { return is_gone(entry) && !entry.second.is_asked; });
+  std::erase_if(searches_, [&](const auto& entry) { return is_gone(entry) && !entry.second.is_running; });
 }
 
 void StorePeers::write(const meta::Image& image) {
@@ -66,25 +76,24 @@ void StorePeers::ask(const meta::Broker& broker) {
   Witness& witness = witnesses_[broker.id];
   if (witness.is_asked || witness.key == own_key_) return;
   witness.is_asked = true;
-  const tier::CutMessage request{
-      .step = tier::CutMessage::Step::find, .id = static_cast<uint64_t>(self_.v), .key = own_key_};
   const auto on_reply = [this, &witness, key = own_key_,
                          incarnation = broker.incarnation](const Result<MutableByteView>& bytes) {
     witness.is_asked = false;
     if (key != own_key_) return;  // an earlier object may be removed already
-    const Result<tier::CutMessage> reply = bytes ? tier::CutMessage::decode(*bytes) : bytes.error();
+    const Result<tier::FindReply> reply = bytes ? tier::FindReply::decode(*bytes) : bytes.error();
     if (!reply)
       witness.failure = "it does not answer";
-    else if (reply->step == tier::CutMessage::Step::find)
-      witness = {.incarnation = incarnation, .key = key, .has_found = reply->key == key};
+    else if (reply->verdict != Verdict::unknown)
+      witness = {.incarnation = incarnation, .key = key, .has_found = reply->verdict == Verdict::found};
     else if (!reply->problem.empty())
       witness.failure = reply->problem;
   };
-  nodes_.ask(broker.id, ledger::kCutApi, request.encode(), kFindRequestMs, on_reply);
+  nodes_.ask(broker.id, ledger::kFindObjectApi, tier::FindRequest{self_, own_key_}.encode(), kFindRequestMs,
+             on_reply);
 }
 
-tier::CutMessage StorePeers::on_request(const meta::Image& image, const tier::CutMessage& request) {
-  const meta::Broker* asker = image.broker(BrokerId(static_cast<int32_t>(request.id)));
+tier::FindReply StorePeers::on_request(const meta::Image& image, const tier::FindRequest& request) {
+  const meta::Broker* asker = image.broker(request.asker);
   if (asker == nullptr || !request.key.starts_with(tier::broker_prefix(image.cluster_id(), asker->id)))
     return {};
   // A new broker has no marker yet, so it relies on ours. Only a write checks that, and a successful get does not.
@@ -93,8 +102,8 @@ tier::CutMessage StorePeers::on_request(const meta::Image& image, const tier::Cu
   Search& search = searches_[asker->id];
   if (search.is_running) return {};
   const std::optional<Status> result = search.key == request.key ? search.result : std::nullopt;
-  if (result && result->ok()) return {.step = request.step, .key = request.key};
-  if (result && result->code() == ErrorCode::not_found) return {.step = request.step};
+  if (result && result->ok()) return {Verdict::found};
+  if (result && result->code() == ErrorCode::not_found) return {Verdict::missing};
   search = {request.key, std::nullopt, true};
   store_.get(request.key, 0, 1, nullptr, *env_.control_loop, [&search](const Result<Slice>& found) {
     search.result = found ? Status() : Status(found.error());

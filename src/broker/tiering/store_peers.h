@@ -8,7 +8,7 @@
 #include "broker/request/broker_config.h"
 #include "io/object_store.h"
 #include "meta/image.h"
-#include "tier/cut_messages.h"
+#include "tier/find_messages.h"
 
 namespace millrace::broker {
 
@@ -19,11 +19,12 @@ class StorePeers {
   StorePeers(const BrokerEnvironment& env, io::ObjectStore& store, Peers& nodes, BrokerId self)
       : env_(env), store_(store), nodes_(nodes), self_(self) {}
 
-  /// Writes a new object now and then and when a broker has started, and asks the live brokers that have not judged it yet. Call it about once a second.
+  /// Writes a new object now and then and when a broker has started, and asks the live brokers that have not judged it yet.
+  /// Call it about once a second.
   void step(const meta::Image& image);
-  /// The reply to another broker's request `find`. The first one only starts the search, because a slow store must
+  /// The first request for an object only starts the search, because a slow store must
   /// not delay the other replies on that connection.
-  tier::CutMessage on_request(const meta::Image& image, const tier::CutMessage& request);
+  tier::FindReply on_request(const meta::Image& image, const tier::FindRequest& request);
 
   /// Fails unless each other live broker has found an object of this one since both have started, and has missed none since. If
   /// all others are down, one of them must have.
@@ -49,6 +50,7 @@ class StorePeers {
     bool is_running = false;
   };
 
+  void forget_decommissioned(const meta::Image& image);
   void write(const meta::Image& image);
   void remove_earlier(const std::string& prefix, const std::string& folder);
   void ask(const meta::Broker& broker);

@@ -55,10 +55,9 @@ void Tiering::begin_stop() {
   with_store_->points.begin_stop();
 }
 
-tier::CutMessage Tiering::on_cut_request(const tier::CutMessage& request) {
-  if (request.step != tier::CutMessage::Step::find) return participant_.on_request(request);
+tier::FindReply Tiering::on_find_request(const tier::FindRequest& request) {
   if (!with_store_) return {.problem = "it has no remote.log.storage.url"};
-  return stopping_ ? tier::CutMessage() : with_store_->peers.on_request(views_.image(), request);
+  return stopping_ ? tier::FindReply() : with_store_->peers.on_request(views_.image(), request);
 }
 
 void Tiering::refresh() {
@@ -111,16 +110,16 @@ std::string Tiering::problem() const {
 
 std::string Tiering::report() {
   if (refreshed_at_ && *refreshed_at_ != views_.image().applied_index() && !stopping_) refresh();
+  // An operator who believed a read problem alone would delete records that are intact in the right store.
+  const Status shared = with_store_ ? with_store_->peers.check(views_.image()) : Status();
+  const std::string warning =
+      shared ? "" : ". Do not give up these records yet, because " + shared.error().message;
   std::string text;
   for (const auto& [name, t] : topics_) {
     text += fmt::format("{} {} {} {} {} {} {} {} {}\n", name, t.partitions, t.local_bytes, t.remote_bytes,
                         t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, in_one_line(t.problem));
-    for (std::string problem : read_problems_.of_topic(views_.image(), name)) {
-      // An operator who believed the problem alone would delete records that are intact in the right store.
-      if (const Status shared = with_store_->peers.check(views_.image()); !shared)
-        problem += ". Do not give up these records yet, because " + shared.error().message;
-      text += fmt::format("{} 0 0 0 0 0 0 0 {}\n", name, in_one_line(problem));
-    }
+    for (const std::string& problem : read_problems_.of_topic(views_.image(), name))
+      text += fmt::format("{} 0 0 0 0 0 0 0 {}\n", name, in_one_line(problem + warning));
   }
   return text;
 }

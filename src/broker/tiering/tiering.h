@@ -31,7 +31,10 @@ class Tiering {
 
   /// See ImageApplier::Events::on_restore.
   void restore(const meta::TierKey& partition) { downloads_.add(partition); }
-  tier::CutMessage on_cut_request(const tier::CutMessage& request);
+  tier::CutMessage on_cut_request(const tier::CutMessage& request) {
+    return participant_.on_request(request);
+  }
+  tier::FindReply on_find_request(const tier::FindRequest& request);
   /// Whether transaction coordinators must wait with new commits. From any thread.
   bool holds_commits() const { return participant_.holds_commits(); }
   bool delays_compaction(const partition::Partition& partition) const {
