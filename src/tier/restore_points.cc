@@ -36,6 +36,27 @@ RestorePoints finished_points(const meta::Image& image) {
   return points;
 }
 
+std::vector<int64_t> expired_points(const meta::Image& image, const PointExpiry& expiry) {
+  // An unfinished point may be in the store all the same, and a restore takes it if there is no later one.
+  const RestorePoints finished = finished_points(image);
+  const int64_t first_kept = finished.empty() ? 0 : finished.rbegin()->first;
+  std::vector<int64_t> expired;
+  bool is_over = false;  // points expire in their order, whatever their times say
+  int64_t must_go = 0;   // with the points so far
+  size_t removable = 0;
+  image.points().for_each([&](int64_t number, const meta::RestorePoint& point) {
+    // This matters only if backups are off or a later point is finished, because `first_kept` covers the other cases.
+    const bool may_be_written = !point.is_finished() && point.time_ms > expiry.abandoned_until_ms;
+    if (!is_over && number > must_go) removable = expired.size();
+    is_over = is_over || point.time_ms > expiry.made_until_ms || may_be_written ||
+              (expiry.keeps_newest && number >= first_kept);
+    if (!is_over) expired.push_back(number);
+    must_go = std::max(must_go, point.expires_with);
+  });
+  if (is_over) expired.resize(removable);
+  return expired;
+}
+
 void list_points(io::Loop& loop, io::ObjectStore& store, const Uuid& cluster,
                  io::ObjectStore::Done<RestorePoints> done) {
   list_points_after(loop, store, cluster, "", std::make_shared<RestorePoints>(), done);

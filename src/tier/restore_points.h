@@ -1,4 +1,5 @@
-// Finds and reads the restore points of a cluster in the object store. Call the functions on `loop`, where `done` runs later.
+// Finds and reads the restore points of a cluster, and decides which have expired. Call the functions that take a `loop` on that
+// loop, where `done` runs later.
 #pragma once
 
 #include <map>
@@ -14,6 +15,16 @@ using RestorePoints = std::map<int64_t, meta::RestorePoint>;
 
 /// The finished points of the metadata.
 RestorePoints finished_points(const meta::Image& image);
+
+/// Times are those of the wall clock.
+struct PointExpiry {
+  int64_t made_until_ms = 0;       ///< later points are within the retention
+  int64_t abandoned_until_ms = 0;  ///< a later point that is unfinished may still be being written
+  bool keeps_newest = true;        ///< false if backups are switched off
+};
+/// The numbers of the points that can be removed from the metadata now, in ascending order.
+std::vector<int64_t> expired_points(const meta::Image& image, const PointExpiry& expiry);
+
 /// The points in the store, which needs no metadata. Their ranges lack the checksum.
 void list_points(io::Loop& loop, io::ObjectStore& store, const Uuid& cluster,
                  io::ObjectStore::Done<RestorePoints> done);

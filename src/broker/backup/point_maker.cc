@@ -76,8 +76,7 @@ void PointMaker::step() {
   const meta::Image& image = c_.views.image();
   const tier::RestorePoints points = tier::finished_points(image);
   note_newest(points);
-  if (!is_expiring_ && is_first_with_right_clock(c_.config.node_id, image, *c_.env.cluster_clock))
-    expire(points);
+  if (!is_expiring_ && is_first_with_right_clock(c_.config.node_id, image, *c_.env.cluster_clock)) expire();
   if (!peers_.is_first_of_live(image) || !makes_backups(c_.config, image)) return void(failures_ = 0);
   const int64_t now_ms = c_.env.clock->now().mono_ms;
   const int64_t interval_ms = setting("backup.interval.ms");
@@ -158,26 +157,15 @@ void PointMaker::write(const ClusterCut& cut, std::function<void(Result<int64_t>
                 });
 }
 
-void PointMaker::expire(const tier::RestorePoints& points) {
+void PointMaker::expire() {
   const Now now = c_.env.clock->now();
   if (!c_.env.cluster_clock->trusted(now)) return;
-  const bool keeps_newest = makes_backups(c_.config, c_.views.image());
-  // An unfinished point may be in the store all the same, and a restore takes it if there is no later one.
-  const int64_t first_kept = points.empty() ? 0 : points.rbegin()->first;
-  const int64_t expired_ms = now.wall_ms - setting("backup.retention.ms");
+  const tier::PointExpiry expiry{.made_until_ms = now.wall_ms - setting("backup.retention.ms"),
+                                 .abandoned_until_ms = now.wall_ms - 2 * kPointTimeoutMs,
+                                 .keeps_newest = makes_backups(c_.config, c_.views.image())};
   control::CommitPoints request;
-  bool is_over = false;  // points expire in their order, whatever their times say
-  int64_t must_go = 0;   // with the points so far
-  size_t removable = 0;
-  c_.views.image().points().for_each([&](int64_t number, const meta::RestorePoint& point) {
-    const bool may_be_written = !point.is_finished() && now.wall_ms - point.time_ms < 2 * kPointTimeoutMs;
-    if (!is_over && number > must_go) removable = request.records.size();
-    is_over =
-        is_over || point.time_ms > expired_ms || may_be_written || (keeps_newest && number >= first_kept);
-    if (!is_over) request.records.push_back({number});
-    must_go = std::max(must_go, point.expires_with);
-  });
-  if (is_over) request.records.resize(removable);
+  for (const int64_t number : tier::expired_points(c_.views.image(), expiry))
+    request.records.push_back({number});
   if (request.records.empty()) return;
   is_expiring_ = true;
   commit_points(c_, std::move(request), [this](const Status& removed) {

@@ -33,7 +33,7 @@ class PointMaker {
  private:
   void write(const ClusterCut& cut, std::function<void(Result<int64_t>)> done);
   void note_newest(const tier::RestorePoints& points);
-  void expire(const tier::RestorePoints& points);
+  void expire();
   void remove_expired_objects();
   int64_t setting(std::string_view key) const;
 
