@@ -43,6 +43,14 @@ def leader_of(cluster):
     return eventually(lambda: cluster.nodes.get(cluster.leader("t")), 60)
 
 
+def upload_ten_records(cluster):
+    """Returns the leader and the values, when these are in the store alone."""
+    leader = leader_of(cluster)
+    values = write(cluster.servers, "t", 10)
+    await_local_start(leader, "t", 10)
+    return leader, values
+
+
 def run_transactions(servers, name, stop):
     """Returns the committed values, in their order."""
     producer = Producer({"bootstrap.servers": servers, "transactional.id": name, "log_level": 0})
@@ -214,9 +222,7 @@ def test_the_brokers_show_again_that_they_use_a_store_that_was_set_back(folder):
 @pytest.mark.parametrize("replicas", [1, 3])
 def test_a_broker_that_keeps_the_old_url_of_a_moved_store_uploads_nothing(folder, replicas):
     with tiered_cluster(folder, [], replicas, own=lambda _: in_folder(folder / "old")) as cluster:
-        stale = leader_of(cluster)
-        values = write(cluster.servers, "t", 10)
-        await_local_start(stale, "t", 10)
+        stale, values = upload_ten_records(cluster)
         others = [node for node in cluster.nodes.values() if node is not stale]
 
         def move(node):
@@ -263,9 +269,7 @@ def assert_uploads_wait(cluster, leader):
 @pytest.mark.parametrize("replicas", [1, 3])
 def test_a_leader_that_starts_on_a_copy_of_the_store_uploads_nothing(folder, replicas):
     with tiered_cluster(folder, [], replicas, own=lambda _: in_folder(folder / "old")) as cluster:
-        leader = leader_of(cluster)
-        values = write(cluster.servers, "t", 10)
-        await_local_start(leader, "t", 10)
+        leader, values = upload_ten_records(cluster)
         copy_store(folder)
         restart_as_leader(cluster, leader, folder / "new")
         values += assert_uploads_wait(cluster, leader)
@@ -276,9 +280,7 @@ def test_a_leader_that_starts_on_a_copy_of_the_store_uploads_nothing(folder, rep
 
 def test_the_object_of_a_broker_that_is_still_down_does_not_prove_the_store(folder):
     with tiered_cluster(folder, [], 1, own=lambda _: in_folder(folder / "old")) as cluster:
-        stale = leader_of(cluster)
-        write(cluster.servers, "t", 10)
-        await_local_start(stale, "t", 10)
+        stale, _ = upload_ten_records(cluster)
         moved = next(node for node in cluster.nodes.values() if node is not stale)
         cluster.stop()
         copy_store(folder)
@@ -295,9 +297,7 @@ def test_a_leader_whose_store_is_replaced_by_a_copy_while_it_runs_stops_uploadin
     for number in 1, 2, 3:
         (folder / f"mount{number}").symlink_to(folder / "old")
     with tiered_cluster(folder, [], 1, own=lambda number: in_folder(folder / f"mount{number}")) as cluster:
-        leader = leader_of(cluster)
-        write(cluster.servers, "t", 10)
-        await_local_start(leader, "t", 10)
+        leader, _ = upload_ten_records(cluster)
         if one_is_down:
             next(node for node in cluster.nodes.values() if node is not leader).terminate()
         copy_store(folder)
@@ -309,24 +309,28 @@ def test_a_leader_whose_store_is_replaced_by_a_copy_while_it_runs_stops_uploadin
 
 def test_a_leader_that_starts_on_a_copy_that_follows_the_store_uploads_nothing(folder):
     with tiered_cluster(folder, [], own=lambda _: in_folder(folder / "old")) as cluster:
-        leader = leader_of(cluster)
-        write(cluster.servers, "t", 10)
-        await_local_start(leader, "t", 10)
+        leader, _ = upload_ten_records(cluster)
         copy_store(folder)
-        with subprocess.Popen(["sh", "-c", "while :; do cp -rn old/. new; sleep 0.2; done"], cwd=folder) as replication:
+        stop = threading.Event()
+
+        def follow_the_store():
+            while not stop.wait(0.2):
+                subprocess.run(["cp", "-rn", "old/.", "new"], cwd=folder)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            replication = pool.submit(follow_the_store)
             try:
                 restart_as_leader(cluster, leader, folder / "new")
                 await_report_of_another_store(leader)
                 assert_uploads_wait(cluster, leader)
             finally:
-                replication.kill()
+                stop.set()
+            replication.result()
 
 
 def test_copying_the_store_once_more_does_not_prove_it(folder):
     with tiered_cluster(folder, [], own=lambda _: in_folder(folder / "old")) as cluster:
-        leader = leader_of(cluster)
-        write(cluster.servers, "t", 10)
-        await_local_start(leader, "t", 10)
+        leader, _ = upload_ten_records(cluster)
         copy_store(folder)
         restart_as_leader(cluster, leader, folder / "new")
         await_report_of_another_store(leader)
@@ -359,9 +363,7 @@ def test_a_long_task_interval_does_not_delay_the_proof_of_the_store(folder):
 
 def test_two_brokers_on_a_copy_do_not_vouch_for_each_other(folder):
     with tiered_cluster(folder, [], 2, own=lambda _: in_folder(folder / "old")) as cluster:
-        leader = leader_of(cluster)
-        write(cluster.servers, "t", 10)
-        await_local_start(leader, "t", 10)
+        leader, _ = upload_ten_records(cluster)
         replicas = [cluster.nodes[number] for number in cluster.placed("t")[0][1]]
         cluster.stop()
         copy_store(folder)
@@ -375,9 +377,7 @@ def test_two_brokers_on_a_copy_do_not_vouch_for_each_other(folder):
 
 def test_verify_warns_against_giving_up_records_that_a_new_broker_seeks_in_another_store(folder):
     with tiered_cluster(folder, [], own=lambda _: in_folder(folder / "old")) as cluster:
-        leader = leader_of(cluster)
-        write(cluster.servers, "t", 10)
-        await_local_start(leader, "t", 10)
+        leader, _ = upload_ten_records(cluster)
         leader.terminate()
         (leader.directory / "object-store-marker").unlink()
         restart_as_leader(cluster, leader, folder / "empty")
