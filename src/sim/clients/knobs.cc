@@ -106,7 +106,9 @@ void draw_wrong_node(uint64_t seed, Knobs& k) {
   FaultKinds& f = k.faults;
   f.one_clock = dice.percent(50) && f.clock && k.voters >= 3;
   if (f.one_clock) f.clock = f.drift = false;
-  f.other_defaults = dice.percent(30) && k.nodes > k.first_broker && !f.accidents;
+  const bool may_restart_one = k.nodes > k.first_broker && !f.accidents;
+  f.other_defaults = dice.percent(30) && may_restart_one;
+  f.other_store = dice.percent(40) && may_restart_one && k.tier.enabled;
 }
 
 // Tombstones and markers, also those of the internal topics, are removed while one node is down.
@@ -261,6 +263,7 @@ std::string describe(const Knobs& k) {
   add(f.drift, "drift");
   add(f.one_clock, "one-clock");
   add(f.other_defaults, "other-defaults");
+  add(f.other_store, "other-store");
   add(f.stop, "stop");
   add(f.slow_disk, "slow-disk");
   add(f.client_kill, "client-kill");

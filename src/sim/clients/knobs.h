@@ -20,7 +20,7 @@ struct FaultKinds {
        clog = false, cut = false, disk_error = false, disk_full = false, clock = false, drift = false,
        stop = false, slow_disk = false, client_kill = false, dead_disk = false, empty_disk = false,
        rot = false, client_pause = false, outage = false, accidents = false;
-  bool one_clock = false, other_defaults = false;  // sim/cluster/wrong_node.h
+  bool one_clock = false, other_defaults = false, other_store = false;  // sim/cluster/wrong_node.h
 };
 
 /// How the nodes find their metadata quorum.

@@ -16,15 +16,17 @@ constexpr int64_t kSkewMsMax = int64_t{3'650} * 86'400'000;
 }  // namespace
 
 void WrongNode::begin() {
-  active_ = world_.knobs.faults.one_clock || world_.knobs.faults.other_defaults;
-  if (world_.knobs.faults.one_clock) repeat(&WrongNode::jump_clock);
-  if (world_.knobs.faults.other_defaults && node_.plan().is_broker) repeat(&WrongNode::change_defaults);
+  const FaultKinds& faults = world_.knobs.faults;
+  active_ = faults.one_clock || faults.other_defaults || faults.other_store;
+  if (faults.one_clock) repeat(&WrongNode::jump_clock);
+  if (faults.other_defaults && node_.plan().is_broker) repeat(&WrongNode::change_defaults);
+  if (faults.other_store && node_.plan().is_broker) repeat(&WrongNode::change_store);
 }
 
 void WrongNode::end() {
   active_ = false;
   node_.clock().jump_wall(-std::exchange(skew_ms_, 0));
-  restore_defaults();
+  correct_plan();
 }
 
 void WrongNode::repeat(void (WrongNode::*fault)()) {
@@ -45,21 +47,39 @@ void WrongNode::jump_clock() {
 }
 
 void WrongNode::change_defaults() {
-  if (wrong_life_) return restore_defaults();
+  if (wrong_life_) return correct_plan();
   if (node_.state() != SimNode::State::serving) return;
   const char* key = dice_.percent(50) ? "log.retention.ms" : "log.retention.bytes";
   nemesis_.note("other defaults", fmt::format("node {} restarts with {}=1", node_.id().v, key));
   auto wrong = std::make_shared<meta::ConfigValues>(*node_.plan().settings);
   (*wrong)[key] = "1";
   (*wrong)["log.retention.check.interval.ms"] = "1000";
+  NodePlan plan = node_.plan();
+  plan.settings = wrong;
+  restart_with(std::move(plan));
+}
+
+void WrongNode::change_store() {
+  if (wrong_life_) return correct_plan();
+  if (node_.state() != SimNode::State::serving) return;
+  const bool is_copy = dice_.percent(70);
+  nemesis_.note("other store", fmt::format("node {} restarts with {}", node_.id().v,
+                                           is_copy ? "a copy of the store" : "an empty store"));
+  other_store_.go_back_to(is_copy ? world_.object_store.objects() : SimObjectStore::Objects());
+  NodePlan plan = node_.plan();
+  plan.object_store = &other_store_;
+  restart_with(std::move(plan));
+}
+
+void WrongNode::restart_with(NodePlan wrong) {
   node_.kill();
-  const auto right = std::exchange(node_.plan().settings, wrong);
+  NodePlan right = std::exchange(node_.plan(), std::move(wrong));
   nemesis_.bring_up(node_);
-  node_.plan().settings = right;
+  node_.plan() = std::move(right);
   wrong_life_ = node_.life();
 }
 
-void WrongNode::restore_defaults() {
+void WrongNode::correct_plan() {
   if (std::exchange(wrong_life_, std::nullopt) != node_.life() || !node_.runs()) return;
   node_.kill();
   nemesis_.bring_up(node_);
