@@ -264,8 +264,12 @@ Status read_all(const Consume& options, const RecordRenderer& render, Session& s
     idle = records.empty();
     if (const auto trouble = idle ? reading.trouble() : std::nullopt;
         trouble && trouble->for_ms > session.timeout_ms()) {
-      const Error why(trouble->error, fmt::format("{} cannot be read: {}", to_string(trouble->where),
-                                                  error_name(trouble->error)));
+      Error why(trouble->error,
+                fmt::format("{} cannot be read: {}", to_string(trouble->where), error_name(trouble->error)));
+      if (why.code == ErrorCode::kafka_storage_error)
+        why.message +=
+            ". The leader's /health shows the damaged file or object; for a tiered topic, so does `millrace "
+            "tier verify`";
       if (!options.follows()) return why;
       if (!std::exchange(told, true)) complain(why.message + "; retrying");
     } else if (!idle) {

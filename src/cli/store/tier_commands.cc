@@ -1,10 +1,12 @@
 // `millrace tier status` and `millrace tier verify`.
 #include <algorithm>
+#include <ranges>
 
 #include "cli/output/table.h"
 #include "cli/store/store_commands.h"
 #include "cli/units.h"
 #include "client/admin/backup.h"
+#include "client/admin/configs.h"
 #include "client/admin/records.h"
 #include "client/admin/tier_status.h"
 #include "record/batch_iterator.h"
@@ -73,7 +75,11 @@ std::string reason_of_failure(Session& session, const client::TopicPartition& wh
 Status execute(const TierStatus& options, const CommandContext& context) {
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY_ASSIGN(auto topics, read_tiered_topics(*session, options.topics));
+  TRY_ASSIGN(auto tiered,
+             client::config_of_topics(*session, topics | std::views::keys | std::ranges::to<std::vector>(),
+                                      "remote.storage.enable"));
   Table table({{"topic", "TOPIC"},
+               {"use", "USE"},
                {"local_bytes", "LOCAL", Column::Unit::bytes},
                {"remote_bytes", "REMOTE", Column::Unit::bytes},
                {"waiting_bytes", "NOT UPLOADED", Column::Unit::bytes},
@@ -87,8 +93,10 @@ Status execute(const TierStatus& options, const CommandContext& context) {
     if (const int64_t missing = std::ssize(info.partitions) - sums.partitions; missing > 0)
       sums.problems.push_back("no leader has reported on " + counted(missing, "partition"));
     failing += sums.problems.empty() ? 0u : 1u;
-    table.add({name, sums.local_bytes, sums.remote_bytes, sums.waiting_bytes, sums.lag_ms, sums.restoring,
-               sums.partitions < std::ssize(info.partitions) ? Cell() : Cell(sums.borrowing),
+    const Cell use =
+        tiered.contains(name) ? Cell(std::string(tiered[name] == "true" ? "tiered" : "backup")) : Cell();
+    table.add({name, use, sums.local_bytes, sums.remote_bytes, sums.waiting_bytes, sums.lag_ms,
+               sums.restoring, sums.partitions < std::ssize(info.partitions) ? Cell() : Cell(sums.borrowing),
                sums.problems.empty() ? Cell() : Cell(sums.first_problem())});
   }
   TRY(print_table(table, context.output, kNoUploads));
