@@ -67,7 +67,7 @@ constexpr OptionDef kListedOptions[] = {
      .default_value = "300000",
      .doc = "Time between two restore points, if remote.log.storage.url is set. -1 switches backups off, so "
             "that only tiered "
-            "topics are uploaded.",
+            "topics are uploaded. If the brokers have different values, the shortest interval applies.",
      .min = -1,
      .mode = OptionMode::cluster_wide},
     {.name = "backup.offset.topics",
@@ -82,7 +82,7 @@ constexpr OptionDef kListedOptions[] = {
      .default_value = "86400000",
      .doc = "How long restore points are kept, and with them the records that were deleted since. The newest "
             "point is always kept, "
-            "unless backups are switched off.",
+            "unless backups are switched off. If the brokers have different values, the longest applies.",
      .min = 0,
      .mode = OptionMode::cluster_wide},
     {.name = "backup.schema.topics",

@@ -63,6 +63,21 @@ std::string describe_difference(const Image& image, std::string_view key) {
   return text;
 }
 
+BackupSettings backup_settings(const ConfigView& own) {
+  BackupSettings safest;
+  const auto add = [&](const ConfigView& broker) {
+    const int64_t interval_ms = broker.broker_number("backup.interval.ms");
+    if (interval_ms >= 0 && (safest.interval_ms < 0 || interval_ms < safest.interval_ms))
+      safest.interval_ms = interval_ms;
+    safest.retention_ms = std::max(safest.retention_ms, broker.broker_number("backup.retention.ms"));
+  };
+  add(own);
+  for (const ConfigView& broker : own.of_brokers()) {
+    if (broker.broker_flag("remote.log.storage.system.enable")) add(broker);
+  }
+  return safest;
+}
+
 DisputedTopics::DisputedTopics(const Image& image, Deletion deletion) : image_(image) {
   for (const RetentionKey& key : kRetentionKeys) {
     if (key.decides != deletion && key.decides != Deletion::both) continue;

@@ -13,6 +13,8 @@
 
 namespace millrace::meta {
 
+class ConfigView;
+
 enum class Deletion : uint8_t { retention, compaction, both, expiry };
 
 struct RetentionKey {
@@ -33,8 +35,11 @@ inline constexpr RetentionKey kRetentionKeys[] = {
     {"transactional.id.expiration.ms", Deletion::expiry},
 };
 
-/// The controller applies these keys, but users set them on brokers. They may differ: the safest value counts.
-inline constexpr std::string_view kSafeguardKeys[] = {"default.replication.factor", "delete.topic.enable",
+/// One node applies these keys for the whole cluster, but users set them on brokers. They may differ: the safest value counts.
+inline constexpr std::string_view kSafeguardKeys[] = {"backup.interval.ms",
+                                                      "backup.retention.ms",
+                                                      "default.replication.factor",
+                                                      "delete.topic.enable",
                                                       "remote.log.storage.system.enable",
                                                       "unclean.leader.election.enable"};
 
@@ -51,6 +56,14 @@ std::optional<std::string> cluster_retention_value(const Image& image, std::stri
 
 /// For example "log.retention.ms is -1 on broker 1 and 5 on broker 2". Empty if the registered brokers agree.
 std::string describe_difference(const Image& image, std::string_view key);
+
+struct BackupSettings {
+  int64_t interval_ms = -1;  ///< -1: backups are switched off
+  int64_t retention_ms = 0;
+};
+/// The shortest backup.interval.ms that is not -1, and the longest backup.retention.ms, of this broker and of the registered ones
+/// that have an object store. So one broker's properties file can neither stop the backups nor delete them.
+BackupSettings backup_settings(const ConfigView& own);
 
 /// The topics whose retention, or whose compaction, depends on a default that differs between the brokers.
 /// Must not outlive the image.

@@ -27,7 +27,7 @@ Bytes CutMessage::encode() const {
 Result<CutMessage> CutMessage::decode(ByteView bytes) {
   const auto damaged = [] { return Error(ErrorCode::corrupt, "this is not a message about a cut"); };
   internal::v1::CutMessage message;
-  if (!parse_protobuf(bytes, message) || message.step() > static_cast<uint32_t>(Step::renew))
+  if (!parse_protobuf(bytes, message) || message.step() > static_cast<uint32_t>(Step::check))
     return damaged();
   CutMessage out{static_cast<Step>(message.step()), message.id()};
   out.problem = message.problem();

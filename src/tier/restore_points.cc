@@ -57,6 +57,14 @@ std::vector<int64_t> expired_points(const meta::Image& image, const PointExpiry&
   return expired;
 }
 
+bool is_held_by_restores(const meta::Image& image, int64_t now_ms, int64_t retention_ms) {
+  const RestorePoints points = finished_points(image);
+  if (points.empty()) return false;
+  const auto awaited = points.find(points.begin()->second.expires_with);
+  if (awaited == points.end() || std::next(awaited) == points.end()) return false;
+  return awaited != points.begin() && (now_ms - awaited->second.time_ms) / 2 > retention_ms;
+}
+
 void list_points(io::Loop& loop, io::ObjectStore& store, const Uuid& cluster,
                  io::ObjectStore::Done<RestorePoints> done) {
   list_points_after(loop, store, cluster, "", std::make_shared<RestorePoints>(), done);

@@ -171,13 +171,18 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
   // --- restore points ---
 
   void make_point() {
-    points_.make(deadline_ms_, [this, self = shared_from_this()](const Result<int64_t>& number) {
-      if (!number) return retry_or_finish(number.error(), &BackupJob::make_point);
-      if (const meta::RestorePoint* point = c_.views.image().points().find(*number))
-        response_.points.push_back({*number, point->time_ms, {}});
-      warn_of_borrowing(c_.views.image());
-      finish({});
-    });
+    points_.make(ObjectCheck::await, deadline_ms_,
+                 [this, self = shared_from_this()](const Result<PointMaker::Made>& made) {
+                   if (!made) return retry_or_finish(made.error(), &BackupJob::make_point);
+                   if (!made->problem.empty())
+                     return finish(Error(
+                         ErrorCode::kafka_storage_error,
+                         "A restore point was made, but it may lack records, because " + made->problem));
+                   if (const meta::RestorePoint* point = c_.views.image().points().find(made->number))
+                     response_.points.push_back({made->number, point->time_ms, {}});
+                   warn_of_borrowing(c_.views.image());
+                   finish({});
+                 });
   }
 
   void warn_of_borrowing(const meta::Image& image) {
@@ -410,14 +415,19 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
                                                          "backup.interval.ms, or because it is a mirror."));
     if (!request_.offsets.empty() && request_.offsets.size() != source->partitions.size())
       return finish(wrong_request("A branch needs one offset for each partition."));
-    make_cut(c_, {source->id}, deadline_ms_, [this, self = shared_from_this()](Result<ClusterCut> cut) {
-      if (!cut) return retry_or_finish(cut.error(), &BackupJob::cut_source);
-      cut_ = std::move(*cut);
-      moved_ = 0;
-      tier::retry_while_pending(
-          loop(), kVerifyBlockMs, [this](const tier::WaiterRef& waiter) { return move_cuts(waiter); },
-          [this, self](const Status& moved) { moved ? create_branch() : finish(moved); });
-    });
+    if (const std::string problem = points_.store_problem(); !problem.empty())
+      return retry_or_finish(Error(ErrorCode::operation_not_attempted, problem), &BackupJob::cut_source);
+    make_cut(c_, {source->id}, ObjectCheck::await, deadline_ms_,
+             [this, self = shared_from_this()](Result<ClusterCut> cut) {
+               if (!cut) return retry_or_finish(cut.error(), &BackupJob::cut_source);
+               if (!cut->problem.empty()) return finish(Error(ErrorCode::kafka_storage_error, cut->problem));
+               cut_ = std::move(*cut);
+               moved_ = 0;
+               tier::retry_while_pending(
+                   loop(), kVerifyBlockMs,
+                   [this](const tier::WaiterRef& waiter) { return move_cuts(waiter); },
+                   [this, self](const Status& moved) { moved ? create_branch() : finish(moved); });
+             });
   }
 
   // The copy needs markers for these transactions, because a mirror copies only batches, and not the lists of the blocks.
@@ -475,9 +485,11 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
       for (const auto& [key, position] : cut_.positions)
         TRY(image.apply(meta::TierRecord{source, key.partition,
                                          meta::TierState{.start = position.start}.cut_at(position.cut)}));
-      if (!is_compacted())
-        TRY(image.apply(meta::ConfigRecord{
-            {meta::ResourceType::topic, request_.topic}, "remote.storage.enable", "true"}));
+      const meta::ConfigResource settings{meta::ResourceType::topic, request_.topic};
+      if (!is_compacted()) TRY(image.apply(meta::ConfigRecord{settings, "remote.storage.enable", "true"}));
+      // The key has no effect on a source that is not tiered, but it would leave the branch without a backup.
+      if (meta::topic_flag(image, request_.topic, "remote.log.copy.disable"))
+        TRY(image.apply(meta::ConfigRecord{settings, "remote.log.copy.disable"}));
       return renamed_copy(image, *image.topic(source), request_.new_topic, c_.env.random->uuid());
     };
     Result<meta::Image> copy = plan();

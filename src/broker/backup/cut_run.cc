@@ -23,8 +23,9 @@ std::string partition_text(const meta::Image& image, const meta::TierKey& key) {
 
 class CutRun : public std::enable_shared_from_this<CutRun> {
  public:
-  CutRun(const BackupContext& context, int64_t deadline_ms, std::function<void(Result<ClusterCut>)> done)
-      : c_(context), deadline_ms_(deadline_ms), done_(std::move(done)) {}
+  CutRun(const BackupContext& context, ObjectCheck check, int64_t deadline_ms,
+         std::function<void(Result<ClusterCut>)> done)
+      : c_(context), check_(check), deadline_ms_(deadline_ms), done_(std::move(done)) {}
 
   void start(const std::vector<Uuid>& topics) {
     const Status planned = plan(topics);
@@ -66,9 +67,10 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     for (const Uuid& id : topics) {
       const meta::Topic* topic = before().topic(id);
       if (topic == nullptr) return Error(ErrorCode::unknown_topic_id, "the topic was deleted");
-      Stage& stage = stages_[stage_of(topic->name)];
-      stage.topics.push_back(id);
-      TRY(add_leaders(*topic, stage.leaders));
+      for (Stage* stage : {&stages_[stage_of(topic->name)], &all_}) {
+        stage->topics.push_back(id);
+        TRY(add_leaders(*topic, stage->leaders));
+      }
     }
     if (const meta::Topic* transactions = before().topic(meta::kTransactionsTopic))
       TRY(add_leaders(*transactions, coordinators_));
@@ -99,6 +101,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
                   Error(ErrorCode::request_timed_out,
                         fmt::format("broker {} could not hold its commits for so long", broker.v));
             } else {
+              if (!reply->problem.empty()) cut_.problem = reply->problem;
               for (const auto& [key, position] : reply->positions) {
                 if (leaders.contains(key) && before().partition(key.topic_id, key.partition)->leader_epoch ==
                                                  position.cut.leader_epoch)
@@ -201,7 +204,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
             .first->second.positions.insert(*at);
       ++at;
     }
-    if (waiting_.empty()) return finish({});
+    if (waiting_.empty()) return check_ == ObjectCheck::await ? await_checks() : finish({});
     if (!upload_problem_.empty()) return finish(Error(ErrorCode::kafka_storage_error, upload_problem_));
     if (!requests.empty()) hurry_at_ms_ = now_ms() + kHurryAgainMs;
     // The metadata show the result.
@@ -211,7 +214,20 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
                         if (reply && !reply->problem.empty()) self->upload_problem_ = reply->problem;
                       });
     }
-    after(std::clamp((now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax), &CutRun::await_uploads);
+    after(poll_ms(), &CutRun::await_uploads);
+  }
+
+  int64_t poll_ms() const { return std::clamp((now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax); }
+
+  void await_checks() {
+    unchecked_.clear();
+    ask_all(all_.leaders, {CutStep::check, id_, all_.topics}, unchecked_, [this](const Status& asked) {
+      if (!asked || unchecked_.empty() || !cut_.problem.empty()) return finish(asked);
+      if (now_ms() < deadline_ms_) return after(poll_ms(), &CutRun::await_checks);
+      finish(Error(ErrorCode::request_timed_out, "the leader of " +
+                                                     partition_text(before(), unchecked_.begin()->first) +
+                                                     " has not read its manifest yet"));
+    });
   }
 
   void finish(const Status& status) {
@@ -221,6 +237,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   }
 
   const BackupContext& c_;
+  const ObjectCheck check_;
   const int64_t deadline_ms_;
   const std::function<void(Result<ClusterCut>)> done_;
   const uint64_t id_ = c_.env.random->next_u64();
@@ -228,10 +245,12 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   ClusterCut cut_{c_.views.newest().image};
   bool is_whole_cluster_ = false;
   std::array<Stage, kStages> stages_;
+  Stage all_;
   size_t next_stage_ = 0;
   Leaders coordinators_;
   tier::CutPositions held_;     // the coordinators that are ready
   tier::CutPositions waiting_;  // for their uploads
+  tier::CutPositions unchecked_;
   int64_t hurry_at_ms_ = 0;
   std::string upload_problem_;
 };
@@ -255,9 +274,9 @@ void ask_participant(const BackupContext& context, BrokerId broker, const tier::
                     });
 }
 
-void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,
+void make_cut(const BackupContext& context, std::vector<Uuid> topics, ObjectCheck check, int64_t deadline_ms,
               std::function<void(Result<ClusterCut>)> done) {
-  std::make_shared<CutRun>(context, deadline_ms, std::move(done))->start(topics);
+  std::make_shared<CutRun>(context, check, deadline_ms, std::move(done))->start(topics);
 }
 
 Result<meta::TierState> state_at_cut(const meta::Image& image, const meta::TierKey& key,

@@ -16,6 +16,10 @@ constexpr int64_t kPointRetryMsMax = 30'000;
 // Single failures are normal when leaders change.
 constexpr int kFailuresUntilProblem = 5;
 constexpr size_t kPointsRemovedAtOnce = 1'000;
+constexpr std::string_view kHeldByRestores =
+    "no restore point expires, because topics are restored from older points again and again. Pause these "
+    "restores for "
+    "backup.retention.ms, or use `millrace topic branch --at` instead";
 
 /// The image with the cuts, as a restore point has it.
 Result<meta::Image> image_at_cut(meta::Image image, const ClusterCut& cut) {
@@ -61,7 +65,11 @@ int64_t PointMaker::age_ms() const {
 }
 
 std::string PointMaker::problem() const {
-  return failures_ >= kFailuresUntilProblem ? "no restore point can be made: " + failure_ : "";
+  return failures_ >= kFailuresUntilProblem ? "no restore point can be made: " + failure_ : overdue_;
+}
+
+std::string PointMaker::store_problem() const {
+  return peers_.problem(c_.views.image());
 }
 
 void PointMaker::note_newest(const tier::RestorePoints& points) {
@@ -76,13 +84,14 @@ void PointMaker::step() {
   const meta::Image& image = c_.views.image();
   const tier::RestorePoints points = tier::finished_points(image);
   note_newest(points);
+  overdue_.clear();
   if (!is_expiring_ && is_first_with_right_clock(c_.config.node_id, image, *c_.env.cluster_clock)) expire();
   if (!peers_.is_first_of_live(image) || !makes_backups(c_.config, image)) return void(failures_ = 0);
   const int64_t now_ms = c_.env.clock->now().mono_ms;
-  const int64_t interval_ms = setting("backup.interval.ms");
+  const int64_t interval_ms = backup_settings(c_.config, image).interval_ms;
   if (is_making_ || now_ms < retry_at_ms_ || (!points.empty() && age_ms() < interval_ms)) return;
   is_making_ = true;
-  make(now_ms + kPointTimeoutMs, [this, interval_ms](const Result<int64_t>& made) {
+  make(ObjectCheck::skip, now_ms + kPointTimeoutMs, [this, interval_ms](const Result<Made>& made) {
     is_making_ = false;
     if (made) return;
     failure_ = made.error().message;
@@ -95,12 +104,12 @@ void PointMaker::step() {
   });
 }
 
-void PointMaker::make(int64_t deadline_ms, std::function<void(Result<int64_t>)> done) {
+void PointMaker::make(ObjectCheck check, int64_t deadline_ms, Done done) {
   if (const Status shared = peers_.check(c_.views.image()); !shared)
     return done(Error(ErrorCode::broker_not_available, shared.error().message));
-  check_store_is_new([this, deadline_ms, done](const Status& is_new) {
+  check_store_is_new([this, check, deadline_ms, done](const Status& is_new) {
     if (!is_new) return done(is_new.error());
-    make_cut(c_, {}, deadline_ms,
+    make_cut(c_, {}, check, deadline_ms,
              [this, done](const Result<ClusterCut>& cut) { cut ? write(*cut, done) : done(cut.error()); });
   });
 }
@@ -123,17 +132,17 @@ void PointMaker::check_store_is_new(std::function<void(Status)> done) {
 }
 
 // The time keeps the numbers apart from those of a history that the metadata have lost.
-void PointMaker::write(const ClusterCut& cut, std::function<void(Result<int64_t>)> done) {
+void PointMaker::write(const ClusterCut& cut, Done done) {
   const int64_t last_number = c_.views.image().last_point_number();
   const meta::RestorePoint* last = c_.views.image().points().find(last_number);
   if (last != nullptr && last_number != cut.image->last_point_number() && last->time_ms > cut.time_ms)
     return done(Error(ErrorCode::invalid_update_version, "a later restore point was made meanwhile"));
   const int64_t number = std::max(last_number + 1, cut.time_ms);
-  const auto on_stored = [this, number, done](const meta::RestorePoint& point, const Status& stored) {
+  const auto on_stored = [this, made = Made{number, cut.problem}, done](const meta::RestorePoint& point,
+                                                                        const Status& stored) {
     if (!stored) return done(stored.error());
-    commit_points(c_, {{{number, point}}}, [number, done](const Status& finished) {
-      finished ? done(number) : done(finished.error());
-    });
+    commit_points(c_, {{{made.number, point}}},
+                  [made, done](const Status& finished) { finished ? done(made) : done(finished.error()); });
   };
   commit_points(c_, {{{number, meta::RestorePoint{cut.time_ms}}}},
                 [this, cut, number, done, on_stored](const Status& begun) {
@@ -158,35 +167,43 @@ void PointMaker::write(const ClusterCut& cut, std::function<void(Result<int64_t>
 }
 
 void PointMaker::expire() {
+  const meta::Image& image = c_.views.image();
   const Now now = c_.env.clock->now();
-  if (!c_.env.cluster_clock->trusted(now)) return;
-  const tier::PointExpiry expiry{.made_until_ms = now.wall_ms - setting("backup.retention.ms"),
+  // In another store, this broker would leave the objects of the points behind, while the leaders delete their records.
+  if (!c_.env.cluster_clock->trusted(now) || !peers_.check(image)) return;
+  const int64_t retention_ms = backup_settings(c_.config, image).retention_ms;
+  const tier::PointExpiry expiry{.made_until_ms = now.wall_ms - retention_ms,
                                  .abandoned_until_ms = now.wall_ms - 2 * kPointTimeoutMs,
-                                 .keeps_newest = makes_backups(c_.config, c_.views.image())};
+                                 .keeps_newest = makes_backups(c_.config, image)};
   control::CommitPoints request;
-  for (const int64_t number : tier::expired_points(c_.views.image(), expiry))
-    request.records.push_back({number});
+  for (const int64_t number : tier::expired_points(image, expiry)) request.records.push_back({number});
+  overdue_ = request.records.empty() && tier::is_held_by_restores(image, now.wall_ms, retention_ms)
+                 ? kHeldByRestores
+                 : "";
   if (request.records.empty()) return;
   is_expiring_ = true;
-  commit_points(c_, std::move(request), [this](const Status& removed) {
-    if (removed && setting("remote.log.collect.ms") >= 0) return remove_expired_objects();
+  commit_points(c_, std::move(request), [this, expiry](const Status& removed) {
+    if (removed && setting("remote.log.collect.ms") >= 0) return remove_expired_objects(expiry.made_until_ms);
     is_expiring_ = false;
   });
 }
 
-// What fails is found again when the next point expires.
-void PointMaker::remove_expired_objects() {
+// What fails is found again when the next point expires. After a restore of older disks, the store has points that the metadata
+// never knew. They are the only way back to the topics of that time, so they also stay for the whole retention.
+void PointMaker::remove_expired_objects(int64_t made_until_ms) {
   const meta::Image& image = c_.views.image();
   int64_t first_number = image.last_point_number() + 1;
   image.points().for_each(
       [&](int64_t number, const auto&) { first_number = std::min(first_number, number); });
   io::Loop& loop = *c_.env.control_loop;
   tier::list_points(loop, c_.env.remote->store, image.cluster_id(),
-                    [this, &loop, first_number](const Result<tier::RestorePoints>& found) {
+                    [this, &loop, first_number, made_until_ms](const Result<tier::RestorePoints>& found) {
                       is_expiring_ = false;
                       if (!found) return;
                       for (size_t count = 0; const auto& [number, point] : *found) {
-                        if (number >= first_number || count++ >= kPointsRemovedAtOnce) break;
+                        if (number >= first_number || count >= kPointsRemovedAtOnce) break;
+                        if (point.time_ms > made_until_ms) continue;
+                        ++count;
                         c_.env.remote->store.remove(point.object.key, loop, [](const Status&) {});
                       }
                     });

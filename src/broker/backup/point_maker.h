@@ -15,8 +15,16 @@ class PointMaker {
 
   /// Starts the work that is due.
   void step();
-  /// One attempt. `done` gets the number of the point. `deadline_ms` is monotonic.
-  void make(int64_t deadline_ms, std::function<void(Result<int64_t>)> done);
+  struct Made {
+    int64_t number = 0;
+    std::string
+        problem{};  ///< see ClusterCut. The point is made all the same, because the other partitions need it.
+  };
+  using Done = std::function<void(Result<Made>)>;
+  /// One attempt. `deadline_ms` is monotonic.
+  void make(ObjectCheck check, int64_t deadline_ms, Done done);
+  /// Why this broker cannot write to the store, or which live broker does not have it; empty if neither is the case.
+  std::string store_problem() const;
   /// Errors: inconsistent_cluster_id (the store has the points of an earlier cluster with this id), and those of the store.
   void check_store_is_new(std::function<void(Status)> done);
   void begin_stop() { c_.stopping = true; }
@@ -24,17 +32,17 @@ class PointMaker {
   const BackupContext& context() const { return c_; }
   /// Of the newest point; without one, the time since this broker's start.
   int64_t age_ms() const;
-  /// Why the regular attempts keep failing; empty if they do not.
+  /// Why the regular attempts keep failing, or why no point expires; empty if neither is the case.
   std::string problem() const;
 
   /// Limits the requests of clients that are being worked on. Only ../handlers/21000_backup.cc uses it.
   size_t running_requests = 0;
 
  private:
-  void write(const ClusterCut& cut, std::function<void(Result<int64_t>)> done);
+  void write(const ClusterCut& cut, Done done);
   void note_newest(const tier::RestorePoints& points);
   void expire();
-  void remove_expired_objects();
+  void remove_expired_objects(int64_t made_until_ms);
   int64_t setting(std::string_view key) const;
 
   BackupContext c_;
@@ -46,6 +54,7 @@ class PointMaker {
   int64_t retry_at_ms_ = 0;
   int failures_ = 0;  // since the newest point
   std::string failure_;
+  std::string overdue_;  // why the oldest point has not expired
   bool is_making_ = false;
   bool is_expiring_ = false;
 };

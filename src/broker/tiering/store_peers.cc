@@ -81,9 +81,9 @@ void StorePeers::ask(const meta::Broker& broker) {
     witness.is_asked = false;
     if (key != own_key_) return;  // an earlier object may be removed already
     const Result<tier::FindReply> reply = bytes ? tier::FindReply::decode(*bytes) : bytes.error();
-    if (!reply)
-      witness.failure = "it does not answer";
-    else if (reply->verdict != Verdict::unknown)
+    witness.is_silent = !reply;
+    if (!reply) return;
+    if (reply->verdict != Verdict::unknown)
       witness = {.incarnation = incarnation, .key = key, .has_found = reply->verdict == Verdict::found};
     else if (!reply->problem.empty())
       witness.failure = reply->problem;
@@ -151,8 +151,10 @@ Error StorePeers::unproven(const meta::Image& image, BrokerId id) const {
         ". Check that remote.log.storage.url names the same bucket or shared folder on all brokers, and not "
         "a copy of it";
   } else {
-    const bool has_failed = asked != witnesses_.end() && !asked->second.failure.empty();
-    text += ": " + (has_failed ? asked->second.failure : "it has not finished its search yet");
+    const Witness last = asked == witnesses_.end() ? Witness() : asked->second;
+    text += ": " + (last.is_silent         ? "it does not answer"
+                    : last.failure.empty() ? "it has not finished its search yet"
+                                           : last.failure);
   }
   return Error(ErrorCode::invalid_config, text);
 }
@@ -161,7 +163,9 @@ std::string StorePeers::problem(const meta::Image& image) const {
   if (!written_) return "the object store cannot be used: " + written_.error().message;
   for (const BrokerId id : unfenced_brokers(image)) {
     const Witness* witness = witness_of(image, id);
-    if (witness != nullptr && !witness->has_found) return unproven(image, id).message;
+    // A broker that cannot search may be the one that should make the restore points, and then no other part would report it.
+    const bool cannot_search = witnesses_.contains(id) && !witnesses_.at(id).failure.empty();
+    if (witness != nullptr ? !witness->has_found : cannot_search) return unproven(image, id).message;
   }
   return "";
 }

@@ -29,7 +29,7 @@ class StorePeers {
   /// Fails unless each other live broker has found an object of this one since both have started, and has missed none since. If
   /// all others are down, one of them must have.
   Status check(const meta::Image& image) const;
-  /// Why this broker cannot write to the store, or which live broker has another store; empty if neither is the case.
+  /// Why this broker cannot write to the store, or which live broker has another store or none; empty if neither is the case.
   std::string problem(const meta::Image& image) const;
   /// Whether this broker does the work that concerns no single partition: it has the lowest id of those that are not fenced.
   bool is_first_of_live(const meta::Image& image) const;
@@ -40,7 +40,8 @@ class StorePeers {
     Uuid incarnation{};  // at its last verdict
     std::string key{};   // of that verdict
     bool has_found = false;
-    std::string failure{};  // why it has given none since
+    std::string failure{};  // its reason for giving none since
+    bool is_silent = false;
     bool is_asked = false;
   };
   /// The search for an object of another broker.

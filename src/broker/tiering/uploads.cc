@@ -4,7 +4,7 @@
 #include "broker/request/view_publisher.h"
 #include "broker/tiering/store_peers.h"
 #include "broker/tiering/tier_commit.h"
-#include "meta/retention_defaults.h"
+#include "meta/config_view.h"
 #include "meta/topic_config.h"
 #include "record/batch_iterator.h"
 #include "tier/object_names.h"
@@ -71,13 +71,21 @@ void read_stable(const BrokerEnvironment& env, const PartitionRef& partition, Le
 
 }  // namespace
 
+meta::BackupSettings backup_settings(const BrokerConfig& config, const meta::Image& image) {
+  return meta::backup_settings(meta::ConfigView(image, config.node_id, *config.settings));
+}
+
 bool makes_backups(const BrokerConfig& config, const meta::Image& image) {
-  return image.format_level() >= meta::kFormatTiering && config.setting_int(image, "backup.interval.ms") >= 0;
+  return image.format_level() >= meta::kFormatTiering && backup_settings(config, image).interval_ms >= 0;
 }
 
 Uploads::Uploads(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                  ControllerChannel& controller, const partition::Lease& lease, StorePeers* peers)
     : env_(env), config_(config), views_(views), controller_(controller), lease_(lease), peers_(peers) {}
+
+bool Uploads::Led::keeps_failing(int64_t now_ms) const {
+  return !problem.empty() && now_ms - failing_since_ms >= kUploadProblemAfterMs;
+}
 
 int64_t Uploads::setting(std::string_view key) const {
   return config_.setting_int(views_.image(), key);
@@ -90,6 +98,7 @@ Uploads::Use Uploads::use_of(const std::string& topic) const {
 
 std::map<std::string, TieredTopic> Uploads::step() {
   const View& view = views_.newest();
+  stepped_at_ = view.image->applied_index();
   const meta::DisputedTopics disputed(*view.image, meta::Deletion::retention);
   disputed_.clear();
   upload_interval_ms_ = setting("remote.log.upload.interval.ms");
@@ -137,6 +146,23 @@ std::string Uploads::hurry(const tier::CutPositions& positions) {
   }
   start_next();
   return all.problem;
+}
+
+std::string Uploads::check(const std::vector<Uuid>& topics, tier::CutPositions& unchecked) {
+  if (stepped_at_ != views_.image().applied_index()) step();
+  std::string problem;
+  for (const Uuid& topic : topics) {
+    for (auto at = led_.lower_bound({topic, PartitionId(0)}); at != led_.end() && at->first.topic_id == topic;
+         ++at) {
+      const auto& [key, led] = *at;
+      const bool needs_check =
+          has_objects(views_.image().tier(topic, key.partition)) || !led->problem.empty();
+      if (led->knows_oldest || !needs_check) continue;
+      unchecked[key].cut.leader_epoch = led->epoch;
+      if (led->keeps_failing(env_.clock->now().mono_ms)) problem = led->problem;
+    }
+  }
+  return problem;
 }
 
 bool Uploads::renew(const tier::CutPositions& positions) {
@@ -198,8 +224,7 @@ void Uploads::look(const LedRef& led, TieredTopic& topic) {
   topic.remote_bytes += known ? known->bytes : 0;
   topic.waiting_bytes += backlog.estimated_bytes;
   if (must_upload) topic.lag_ms = std::max(topic.lag_ms, now_ms - led->due_since_ms);
-  if (!led->problem.empty() && now_ms - led->failing_since_ms >= kUploadProblemAfterMs)
-    topic.problem = led->problem;
+  if (led->keeps_failing(now_ms)) topic.problem = led->problem;
 
   if (led->is_queued || now_ms < led->retry_at_ms || lease_.session_over(now_ms)) return;
   // Until a new leader has committed in its epoch, the end of its log is not certain, and neither is a seal.

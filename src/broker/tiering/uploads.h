@@ -7,6 +7,7 @@
 
 #include "broker/request/broker_config.h"
 #include "broker/request/view.h"
+#include "meta/retention_defaults.h"
 #include "tier/cut_messages.h"
 #include "tier/upload.h"
 
@@ -16,6 +17,8 @@ class ControllerChannel;
 class StorePeers;
 class ViewPublisher;
 
+/// The values that count for the cluster, which need not be this broker's own.
+meta::BackupSettings backup_settings(const BrokerConfig& config, const meta::Image& image);
 /// Whether the cluster makes restore points, provided that it has an object store.
 bool makes_backups(const BrokerConfig& config, const meta::Image& image);
 
@@ -41,6 +44,9 @@ class Uploads {
   std::map<std::string, TieredTopic> step();
   /// Makes the records below these cuts due, for the next seconds. Returns the problem of one of the partitions, if any has one.
   std::string hurry(const tier::CutPositions& positions);
+  /// Adds to `unchecked` the led partitions of `topics` whose manifests have not been read since the start of the leader epoch or
+  /// the last failure. Returns the problem of one of them, if it keeps failing.
+  std::string check(const std::vector<Uuid>& topics, tier::CutPositions& unchecked);
   /// Replaces the backups of these partitions by new uploads of their logs. False if one is tiered, or is not led by this broker.
   bool renew(const tier::CutPositions& positions);
   /// True from renew() until the new backup is committed, or cannot be read from the log. A restore point would get the damaged one.
@@ -77,6 +83,7 @@ class Uploads {
     int64_t retry_at_ms = 0;
     std::string problem{};
 
+    bool keeps_failing(int64_t now_ms) const;
     meta::TierKey key() const { return {partition->topic_id(), partition->name().partition}; }
   };
   using LedRef = std::shared_ptr<Led>;
@@ -113,6 +120,7 @@ class Uploads {
   std::deque<std::weak_ptr<Led>> queue_;
   std::set<std::string> disputed_;  // topics whose retention differs between the brokers
   int64_t upload_interval_ms_ = 0;
+  LogIndex stepped_at_{0};  // the metadata by which `led_` was filled
   bool makes_backups_ = false;
   int64_t running_ = 0;
   int64_t rate_ = 0;

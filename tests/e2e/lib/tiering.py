@@ -59,12 +59,12 @@ def await_local_start(node, topic, start, partition=0):
     assert_becomes(lambda: offset(node, topic, EARLIEST_LOCAL, partition), start, f"the local start of {topic}", 60)
 
 
-def write(servers, topic, count, size=100):
-    """Writes random values to partition 0, and returns them."""
+def write(servers, topic, count, size=100, partition=0):
+    """Writes random values, and returns them."""
     values, failures = [random.randbytes(size) for _ in range(count)], []
     producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "log_level": 0})
     for value in values:
-        producer.produce(topic, value, partition=0, on_delivery=lambda error, _: failures.append(error))
+        producer.produce(topic, value, partition=partition, on_delivery=lambda error, _: failures.append(error))
     assert producer.flush(60) == 0 and not any(failures)
     return values
 

@@ -71,6 +71,63 @@ def test_a_deleted_topic_comes_back(folder):
         assert "retention.ms" in broker.tool("config", "get", "--topic", "earlier").stdout
 
 
+@pytest.mark.tiering
+def test_points_that_restored_disks_do_not_know_stay_for_the_whole_retention(folder):
+    with backed_up(folder, "backup.retention.ms=20000", t={}) as broker:
+        broker.rows("backup", "now")
+        known = set(broker.store.glob("*/points/*.point"))
+        broker.copy_disks("older")
+        time.sleep(12)
+        broker.rows("backup", "now")
+        (unknown,) = set(broker.store.glob("*/points/*.point")) - known
+        broker.restore_disks("older")
+        broker.rows("backup", "now")
+        eventually(lambda: not any(point.exists() for point in known), 30, 0.1)
+        time.sleep(0.5)  # the removals of one expiry are sent together
+        assert unknown.exists()
+
+
+@pytest.mark.tiering
+def test_the_lost_manifest_of_an_idle_topic_fails_backups_on_request_and_branches(folder):
+    with backed_up(folder, t=TIERED) as broker:
+        broker.fill(10, 10)
+        broker.rows("backup", "now")
+        broker.stop()
+        for manifest in broker.objects("manifest"):
+            manifest.unlink()
+        broker.start()
+        assert "t-0 cannot be uploaded" in broker.tool("topic", "branch", "t", "b").stderr
+        assert "it may lack records, because t-0 cannot be uploaded" in broker.tool("backup", "now").stderr
+
+
+def test_a_branch_is_backed_up_like_its_source(folder):
+    with backed_up(folder, t={"remote.log.copy.disable": "true"}) as broker:
+        write(broker.servers, "t", 5)
+        broker.rows("topic", "branch", "t", "b")
+        broker.rows("backup", "now")
+        assert {row["topic"]: row["result"] for row in broker.rows("backup", "verify")} == {"t": "ok", "b": "ok"}
+        assert {row["topic"]: row["use"] for row in broker.rows("tier", "status")} == {"t": "backup", "b": "tiered"}
+
+
+@pytest.mark.tiering
+def test_a_chain_of_restores_that_keeps_all_points_is_reported(folder):
+    with backed_up(folder, t={}) as broker:
+        write(broker.servers, "t", 1)
+        times = [broker.rows("backup", "now")[0]["time"]]
+
+        def restore_from_the_point_before_the_last():
+            times.append(broker.rows("backup", "now")[0]["time"])
+            broker.rows("topic", "restore", "t", "--as", f"copy{len(times)}", "--at", times[-2])
+            return "restored from older points again and again" in broker.get("/health")[1]
+
+        restore_from_the_point_before_the_last()
+        assert broker.tool("config", "set", "--broker-default", "backup.retention.ms=4000").returncode == 0
+        eventually(restore_from_the_point_before_the_last, 60, 0.5)
+        broker.rows("backup", "now")
+        assert_becomes(lambda: len(list(broker.store.glob("*/points/*"))), 1, "the points after the last restore")
+        eventually(lambda: "tiering_failing" not in broker.get("/health")[1])
+
+
 def test_a_cluster_without_topics_is_not_restored(folder):
     with backed_up(folder, name="wrong") as wrong, backed_up(folder, name="new") as new:
         wrong.rows("backup", "now")

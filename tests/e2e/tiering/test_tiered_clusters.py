@@ -4,6 +4,7 @@ import collections
 import concurrent.futures
 import contextlib
 import itertools
+import json
 import random
 import subprocess
 import threading
@@ -384,6 +385,61 @@ def test_verify_warns_against_giving_up_records_that_a_new_broker_seeks_in_anoth
         code, rows, _ = cluster.tool("tier", "verify", "--timeout", "5s")
         assert code == 1
         assert "before offset 10). Do not give up these records yet, because broker" in rows
+
+
+def point_times(cluster):
+    return [row["time"] for row in json.loads(cluster.tool("backup", "list", "--json")[1])]
+
+
+@pytest.mark.parametrize("wrong", ["backup.retention.ms=0", "backup.interval.ms=-1"])
+@pytest.mark.parametrize("number", [1, 2])
+def test_the_file_of_one_broker_neither_deletes_restore_points_nor_stops_them(folder, wrong, number):
+    settings = [*in_folder(folder / "store"), "backup.interval.ms=300"]
+    with tiered_cluster(folder, [], own=lambda n: [*settings, wrong] if n == number else settings) as cluster:
+        assert cluster.create("plain", 3) is None
+        first = eventually(lambda: point_times(cluster), 60, 0.2)[0]
+        for partition in range(3):
+            write(cluster.servers, "plain", 1, partition=partition)
+        assert cluster.tool("backup", "now", "--wait", "30")[0] == 0
+        eventually(lambda: len(point_times(cluster)) >= 8, 60, 0.2)
+        assert point_times(cluster)[0] == first
+
+
+def test_the_others_report_that_the_broker_which_makes_the_restore_points_has_no_store(folder):
+    settings = [*in_folder(folder / "store"), ON_REQUEST]
+    cluster = Cluster(folder, Loopback(), 2, [])
+    cluster.nodes[2].own = settings
+    try:
+        cluster.start()
+        node = cluster.nodes[2]
+        eventually(lambda: "it has no remote.log.storage.url" in str(node.tries(lambda: node.get("/health"))), 60, 0.2)
+    finally:
+        cluster.stop()
+
+
+def test_a_broker_on_a_copy_of_the_store_lets_no_restore_point_expire(folder):
+    def on(store):
+        return [*in_folder(folder / store), ON_REQUEST]
+
+    with tiered_cluster(folder, [], own=lambda _: on("old")) as cluster:
+        for _ in range(2):
+            eventually(lambda: cluster.tool("backup", "now")[0] == 0, 60, 0.5)
+        times, first = point_times(cluster), cluster.nodes[1]
+
+        def restart_first(store):
+            first.terminate()
+            first.own = on(store)
+            first.start()
+
+        copy_store(folder)
+        restart_first("new")
+        await_report_of_another_store(first)
+        assert cluster.tool("config", "set", "--broker-default", "backup.retention.ms=0")[0] == 0
+        time.sleep(2)  # twenty steps of the expiry
+        assert point_times(cluster) == times
+        assert "has not found the object" in cluster.tool("topic", "branch", "t", "b", "--wait", "1")[2]
+        restart_first("old")
+        assert_becomes(lambda: len(list(folder.glob("old/*/points/*"))), 1, "the objects of the restore points", 60)
 
 
 @contextlib.contextmanager

@@ -46,7 +46,7 @@ struct CutRig : test_rig::BrokerRig {
   std::string failure_of_cut() {
     std::optional<std::string> failure;
     loop.in_tick([&] {
-      make_cut(backup, {}, clock.now().mono_ms + 1'000,
+      make_cut(backup, {}, ObjectCheck::skip, clock.now().mono_ms + 1'000,
                [&](const Result<ClusterCut>& cut) { failure = cut ? "" : cut.error().message; });
     });
     loop.settle();

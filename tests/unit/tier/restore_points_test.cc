@@ -16,11 +16,15 @@ meta::RestorePoint begun_at(int64_t time_ms) {
 }
 
 /// The points get the numbers 1, 2 and so on.
-Numbers expired_among(const std::vector<meta::RestorePoint>& points, const PointExpiry& expiry) {
+meta::Image image_with(const std::vector<meta::RestorePoint>& points) {
   meta::Image image;
   for (int64_t number = 0; const meta::RestorePoint& point : points)
     REQUIRE(image.apply(meta::PointRecord{++number, point}).ok());
-  return expired_points(image, expiry);
+  return image;
+}
+
+Numbers expired_among(const std::vector<meta::RestorePoint>& points, const PointExpiry& expiry) {
+  return expired_points(image_with(points), expiry);
 }
 
 TEST_CASE("expiry: the newest finished point stays while backups are on", "[backup]") {
@@ -49,6 +53,16 @@ TEST_CASE("expiry: the source of a restored topic waits for the points before th
   const std::vector points{finished_at(10), finished_at(20, 3), finished_at(30), finished_at(40)};
   CHECK(expired_among(points, {25, 25}) == Numbers{1});
   CHECK(expired_among(points, {35, 35}) == Numbers{1, 2, 3});
+}
+
+TEST_CASE("expiry: a chain of restores is reported when it has kept a point for too long", "[backup]") {
+  const meta::Image chain =
+      image_with({finished_at(10, 2), finished_at(20, 3), finished_at(90), finished_at(95)});
+  CHECK_FALSE(is_held_by_restores(chain, 60, 20));
+  CHECK(is_held_by_restores(chain, 100, 20));
+  // These have another reason, such as that no new point can be made.
+  CHECK_FALSE(is_held_by_restores(image_with({finished_at(10, 2), finished_at(20)}), 100, 20));
+  CHECK_FALSE(is_held_by_restores(image_with({finished_at(10), finished_at(20), finished_at(30)}), 100, 20));
 }
 
 }  // namespace
