@@ -230,9 +230,9 @@ void Uploads::look(const LedRef& led, TieredTopic& topic) {
   // Until a new leader has committed in its epoch, the end of its log is not certain, and neither is a seal.
   const bool is_restored = known && known->cut;
   if ((is_restored || must_replace) && !offsets.end_known) return;
-  // If the metadata are older than the store, it may have the records below the local start.
-  const bool is_unknown =
-      !led->knows_oldest && (led->use == Use::tier || has_objects(known) || offsets.local_start > Offset(0));
+  // If the metadata are older than the store, it may have the records below the local start. Only a run clears a problem.
+  const bool is_unknown = !led->knows_oldest && (led->use == Use::tier || has_objects(known) ||
+                                                 offsets.local_start > Offset(0) || !led->problem.empty());
   led->is_queued = is_unknown || must_upload || must_expire(*led, *progress) || must_replace || is_restored ||
                    borrows || led->use == Use::none;
   if (led->is_queued) queue_.push_back(led);
