@@ -49,6 +49,8 @@ def upload_ten_records(cluster):
     leader = leader_of(cluster)
     values = write(cluster.servers, "t", 10)
     await_local_start(leader, "t", 10)
+    # A follower that still had the records would give them back after a change of the leader.
+    assert_becomes(lambda: sum(node.segment_bytes("t") for node in cluster.nodes.values()), 0, "the local bytes")
     return leader, values
 
 
