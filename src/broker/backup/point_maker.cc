@@ -18,8 +18,7 @@ constexpr int kFailuresUntilProblem = 5;
 constexpr size_t kPointsRemovedAtOnce = 1'000;
 constexpr std::string_view kHeldByRestores =
     "no restore point expires, because topics are restored from older points again and again. Pause these "
-    "restores for "
-    "backup.retention.ms, or use `millrace topic branch --at` instead";
+    "restores for backup.retention.ms, or use `millrace topic branch --at` instead";
 
 /// The image with the cuts, as a restore point has it.
 Result<meta::Image> image_at_cut(meta::Image image, const ClusterCut& cut) {

@@ -13,14 +13,15 @@ class PointMaker {
  public:
   PointMaker(BackupContext context, StorePeers& peers) : c_(std::move(context)), peers_(peers) {}
 
-  /// Starts the work that is due.
-  void step();
   struct Made {
     int64_t number = 0;
-    std::string
-        problem{};  ///< see ClusterCut. The point is made all the same, because the other partitions need it.
+    /// That of the ClusterCut. The point is made all the same, because the other partitions need it.
+    std::string problem{};
   };
   using Done = std::function<void(Result<Made>)>;
+
+  /// Starts the work that is due.
+  void step();
   /// One attempt. `deadline_ms` is monotonic.
   void make(ObjectCheck check, int64_t deadline_ms, Done done);
   /// Why this broker cannot write to the store, or which live broker does not have it; empty if neither is the case.
