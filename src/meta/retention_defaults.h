@@ -60,6 +60,8 @@ std::string describe_difference(const Image& image, std::string_view key);
 struct BackupSettings {
   int64_t interval_ms = -1;  ///< -1: backups are switched off
   int64_t retention_ms = 0;
+
+  bool are_on() const { return interval_ms >= 0; }
 };
 /// The shortest backup.interval.ms that is not -1, and the longest backup.retention.ms, of this broker and of the registered ones
 /// that have an object store. So one broker's properties file can neither stop the backups nor delete them.

@@ -36,9 +36,9 @@ RestorePoints finished_points(const meta::Image& image) {
   return points;
 }
 
-std::vector<int64_t> expired_points(const meta::Image& image, const PointExpiry& expiry) {
+std::vector<int64_t> expired_points(const meta::Image& image, const RestorePoints& finished,
+                                    const PointExpiry& expiry) {
   // An unfinished point may be in the store all the same, and a restore takes it if there is no later one.
-  const RestorePoints finished = finished_points(image);
   const int64_t first_kept = finished.empty() ? 0 : finished.rbegin()->first;
   std::vector<int64_t> expired;
   bool is_over = false;  // points expire in their order, whatever their times say
@@ -57,8 +57,7 @@ std::vector<int64_t> expired_points(const meta::Image& image, const PointExpiry&
   return expired;
 }
 
-bool is_held_by_restores(const meta::Image& image, int64_t now_ms, int64_t retention_ms) {
-  const RestorePoints points = finished_points(image);
+bool is_held_by_restores(const RestorePoints& points, int64_t now_ms, int64_t retention_ms) {
   if (points.empty()) return false;
   const auto awaited = points.find(points.begin()->second.expires_with);
   if (awaited == points.end() || std::next(awaited) == points.end()) return false;

@@ -22,12 +22,13 @@ struct PointExpiry {
   int64_t abandoned_until_ms = 0;  ///< a later point that is unfinished may still be being written
   bool keeps_newest = true;        ///< false if backups are switched off
 };
-/// The numbers of the points that can be removed from the metadata now, in ascending order.
-std::vector<int64_t> expired_points(const meta::Image& image, const PointExpiry& expiry);
+/// The numbers of the points that can be removed from the metadata now, in ascending order. `finished` are the image's finished_points().
+std::vector<int64_t> expired_points(const meta::Image& image, const RestorePoints& finished,
+                                    const PointExpiry& expiry);
 
-/// Whether a chain of restores keeps the oldest point: each took a point from before the restore that preceded it. A single
+/// Whether a chain of restores keeps the oldest finished point: each took a point from before the restore that preceded it. A single
 /// restore keeps a point for one more retention at most, so this is true only when a second one has passed.
-bool is_held_by_restores(const meta::Image& image, int64_t now_ms, int64_t retention_ms);
+bool is_held_by_restores(const RestorePoints& points, int64_t now_ms, int64_t retention_ms);
 
 /// The points in the store, which needs no metadata. Their ranges lack the checksum.
 void list_points(io::Loop& loop, io::ObjectStore& store, const Uuid& cluster,

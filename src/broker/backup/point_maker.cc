@@ -82,12 +82,14 @@ void PointMaker::note_newest(const tier::RestorePoints& points) {
 void PointMaker::step() {
   const meta::Image& image = c_.views.image();
   const tier::RestorePoints points = tier::finished_points(image);
+  const meta::BackupSettings settings = backup_settings(c_.config, image);
   note_newest(points);
   overdue_.clear();
-  if (!is_expiring_ && is_first_with_right_clock(c_.config.node_id, image, *c_.env.cluster_clock)) expire();
-  if (!peers_.is_first_of_live(image) || !makes_backups(c_.config, image)) return void(failures_ = 0);
+  if (!is_expiring_ && is_first_with_right_clock(c_.config.node_id, image, *c_.env.cluster_clock))
+    expire(points, settings);
+  if (!peers_.is_first_of_live(image) || !settings.are_on()) return void(failures_ = 0);
   const int64_t now_ms = c_.env.clock->now().mono_ms;
-  const int64_t interval_ms = backup_settings(c_.config, image).interval_ms;
+  const int64_t interval_ms = settings.interval_ms;
   if (is_making_ || now_ms < retry_at_ms_ || (!points.empty() && age_ms() < interval_ms)) return;
   is_making_ = true;
   make(ObjectCheck::skip, now_ms + kPointTimeoutMs, [this, interval_ms](const Result<Made>& made) {
@@ -165,20 +167,21 @@ void PointMaker::write(const ClusterCut& cut, Done done) {
                 });
 }
 
-void PointMaker::expire() {
+void PointMaker::expire(const tier::RestorePoints& finished, const meta::BackupSettings& settings) {
   const meta::Image& image = c_.views.image();
   const Now now = c_.env.clock->now();
   // In another store, this broker would leave the objects of the points behind, while the leaders delete their records.
   if (!c_.env.cluster_clock->trusted(now) || !peers_.check(image)) return;
-  const int64_t retention_ms = backup_settings(c_.config, image).retention_ms;
-  const tier::PointExpiry expiry{.made_until_ms = now.wall_ms - retention_ms,
+  const tier::PointExpiry expiry{.made_until_ms = now.wall_ms - settings.retention_ms,
                                  .abandoned_until_ms = now.wall_ms - 2 * kPointTimeoutMs,
-                                 .keeps_newest = makes_backups(c_.config, image)};
+                                 .keeps_newest = settings.are_on()};
   control::CommitPoints request;
-  for (const int64_t number : tier::expired_points(image, expiry)) request.records.push_back({number});
-  overdue_ = request.records.empty() && tier::is_held_by_restores(image, now.wall_ms, retention_ms)
-                 ? kHeldByRestores
-                 : "";
+  for (const int64_t number : tier::expired_points(image, finished, expiry))
+    request.records.push_back({number});
+  overdue_ =
+      request.records.empty() && tier::is_held_by_restores(finished, now.wall_ms, settings.retention_ms)
+          ? kHeldByRestores
+          : "";
   if (request.records.empty()) return;
   is_expiring_ = true;
   commit_points(c_, std::move(request), [this, expiry](const Status& removed) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "broker/backup/cut_run.h"
+#include "meta/retention_defaults.h"
 #include "tier/restore_points.h"
 
 namespace millrace::broker {
@@ -42,7 +43,7 @@ class PointMaker {
  private:
   void write(const ClusterCut& cut, Done done);
   void note_newest(const tier::RestorePoints& points);
-  void expire();
+  void expire(const tier::RestorePoints& finished, const meta::BackupSettings& settings);
   void remove_expired_objects(int64_t made_until_ms);
   int64_t setting(std::string_view key) const;
 

@@ -72,11 +72,14 @@ void read_stable(const BrokerEnvironment& env, const PartitionRef& partition, Le
 }  // namespace
 
 meta::BackupSettings backup_settings(const BrokerConfig& config, const meta::Image& image) {
-  return meta::backup_settings(meta::ConfigView(image, config.node_id, *config.settings));
+  meta::BackupSettings settings =
+      meta::backup_settings(meta::ConfigView(image, config.node_id, *config.settings));
+  if (image.format_level() < meta::kFormatTiering) settings.interval_ms = -1;
+  return settings;
 }
 
 bool makes_backups(const BrokerConfig& config, const meta::Image& image) {
-  return image.format_level() >= meta::kFormatTiering && backup_settings(config, image).interval_ms >= 0;
+  return backup_settings(config, image).are_on();
 }
 
 Uploads::Uploads(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,

@@ -17,7 +17,7 @@ class ControllerChannel;
 class StorePeers;
 class ViewPublisher;
 
-/// The values that count for the cluster, which need not be this broker's own.
+/// The values that count for the cluster, which need not be this broker's own. Backups are off until an upgrade is finalized.
 meta::BackupSettings backup_settings(const BrokerConfig& config, const meta::Image& image);
 /// Whether the cluster makes restore points, provided that it has an object store.
 bool makes_backups(const BrokerConfig& config, const meta::Image& image);

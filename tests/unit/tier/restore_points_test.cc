@@ -24,7 +24,8 @@ meta::Image image_with(const std::vector<meta::RestorePoint>& points) {
 }
 
 Numbers expired_among(const std::vector<meta::RestorePoint>& points, const PointExpiry& expiry) {
-  return expired_points(image_with(points), expiry);
+  const meta::Image image = image_with(points);
+  return expired_points(image, finished_points(image), expiry);
 }
 
 TEST_CASE("expiry: the newest finished point stays while backups are on", "[backup]") {
@@ -56,13 +57,14 @@ TEST_CASE("expiry: the source of a restored topic waits for the points before th
 }
 
 TEST_CASE("expiry: a chain of restores is reported when it has kept a point for too long", "[backup]") {
-  const meta::Image chain =
-      image_with({finished_at(10, 2), finished_at(20, 3), finished_at(90), finished_at(95)});
+  const RestorePoints chain{
+      {1, finished_at(10, 2)}, {2, finished_at(20, 3)}, {3, finished_at(90)}, {4, finished_at(95)}};
   CHECK_FALSE(is_held_by_restores(chain, 60, 20));
   CHECK(is_held_by_restores(chain, 100, 20));
   // These have another reason, such as that no new point can be made.
-  CHECK_FALSE(is_held_by_restores(image_with({finished_at(10, 2), finished_at(20)}), 100, 20));
-  CHECK_FALSE(is_held_by_restores(image_with({finished_at(10), finished_at(20), finished_at(30)}), 100, 20));
+  CHECK_FALSE(is_held_by_restores({{1, finished_at(10, 2)}, {2, finished_at(20)}}, 100, 20));
+  CHECK_FALSE(
+      is_held_by_restores({{1, finished_at(10)}, {2, finished_at(20)}, {3, finished_at(30)}}, 100, 20));
 }
 
 }  // namespace
