@@ -1,5 +1,7 @@
 #include "tier/cut_messages.h"
 
+#include <utility>
+
 #include "base/binary/protobuf_bytes.h"
 #include "proto/tier.pb.h"
 
@@ -27,7 +29,8 @@ Bytes CutMessage::encode() const {
 Result<CutMessage> CutMessage::decode(ByteView bytes) {
   const auto damaged = [] { return Error(ErrorCode::corrupt, "this is not a message about a cut"); };
   internal::v1::CutMessage message;
-  if (!parse_protobuf(bytes, message) || message.step() > static_cast<uint32_t>(Step::check))
+  if (!parse_protobuf(bytes, message)) return damaged();
+  if (message.step() > std::to_underlying(Step::renew) && message.step() != std::to_underlying(Step::check))
     return damaged();
   CutMessage out{static_cast<Step>(message.step()), message.id()};
   out.problem = message.problem();

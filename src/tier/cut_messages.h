@@ -22,14 +22,16 @@ struct CutMessage {
     release,  ///< refused if the hold has ended before
     upload,   ///< the leader is to upload the records below `positions`
     renew,  ///< the backups of the partitions in `positions` have lost an object, so the leader is to upload them again
-    check,  ///< the reply lists the led partitions of `topics` whose manifests the leader has not read yet
+    // Earlier commits used 6 for another request.
+    check =
+        7,  ///< the reply lists the led partitions of `topics` whose manifests the leader has not read yet
   };
   Step step = Step::refused;
   uint64_t id = 0;  ///< of the hold
   std::vector<Uuid> topics{};
   CutPositions positions{};
-  std::string
-      problem{};  ///< in the replies to `upload` and `check`: why the uploads of one partition keep failing
+  /// In the replies to `upload` and `check`: why the uploads of one partition keep failing.
+  std::string problem{};
 
   Bytes encode() const;
   /// Error: corrupt.

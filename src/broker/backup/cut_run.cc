@@ -67,10 +67,9 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     for (const Uuid& id : topics) {
       const meta::Topic* topic = before().topic(id);
       if (topic == nullptr) return Error(ErrorCode::unknown_topic_id, "the topic was deleted");
-      for (Stage* stage : {&stages_[stage_of(topic->name)], &all_}) {
-        stage->topics.push_back(id);
-        TRY(add_leaders(*topic, stage->leaders));
-      }
+      Stage& stage = stages_[stage_of(topic->name)];
+      stage.topics.push_back(id);
+      TRY(add_leaders(*topic, stage.leaders));
     }
     if (const meta::Topic* transactions = before().topic(meta::kTransactionsTopic))
       TRY(add_leaders(*transactions, coordinators_));
@@ -101,7 +100,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
                   Error(ErrorCode::request_timed_out,
                         fmt::format("broker {} could not hold its commits for so long", broker.v));
             } else {
-              if (!reply->problem.empty()) cut_.problem = reply->problem;
+              if (reply->step == CutStep::check && !reply->problem.empty()) cut_.problem = reply->problem;
               for (const auto& [key, position] : reply->positions) {
                 if (leaders.contains(key) && before().partition(key.topic_id, key.partition)->leader_epoch ==
                                                  position.cut.leader_epoch)
@@ -204,7 +203,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
             .first->second.positions.insert(*at);
       ++at;
     }
-    if (waiting_.empty()) return check_ == ObjectCheck::await ? await_checks() : finish({});
+    if (waiting_.empty()) return check_ == ObjectCheck::await ? begin_checks() : finish({});
     if (!upload_problem_.empty()) return finish(Error(ErrorCode::kafka_storage_error, upload_problem_));
     if (!requests.empty()) hurry_at_ms_ = now_ms() + kHurryAgainMs;
     // The metadata show the result.
@@ -219,15 +218,25 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
 
   int64_t poll_ms() const { return std::clamp((now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax); }
 
+  // The order of the stages does not matter for the check, so one request covers all of them.
+  void begin_checks() {
+    for (Stage& stage : stages_) {
+      checked_.topics.append_range(stage.topics);
+      checked_.leaders.merge(stage.leaders);
+    }
+    await_checks();
+  }
+
   void await_checks() {
     unchecked_.clear();
-    ask_all(all_.leaders, {CutStep::check, id_, all_.topics}, unchecked_, [this](const Status& asked) {
-      if (!asked || unchecked_.empty() || !cut_.problem.empty()) return finish(asked);
-      if (now_ms() < deadline_ms_) return after(poll_ms(), &CutRun::await_checks);
-      finish(Error(ErrorCode::request_timed_out, "the leader of " +
-                                                     partition_text(before(), unchecked_.begin()->first) +
-                                                     " has not read its manifest yet"));
-    });
+    ask_all(
+        checked_.leaders, {CutStep::check, id_, checked_.topics}, unchecked_, [this](const Status& asked) {
+          if (!asked || unchecked_.empty() || !cut_.problem.empty()) return finish(asked);
+          if (now_ms() < deadline_ms_) return after(poll_ms(), &CutRun::await_checks);
+          finish(Error(ErrorCode::request_timed_out, "the leader of " +
+                                                         partition_text(before(), unchecked_.begin()->first) +
+                                                         " has not read its manifest yet"));
+        });
   }
 
   void finish(const Status& status) {
@@ -245,7 +254,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   ClusterCut cut_{c_.views.newest().image};
   bool is_whole_cluster_ = false;
   std::array<Stage, kStages> stages_;
-  Stage all_;
+  Stage checked_;
   size_t next_stage_ = 0;
   Leaders coordinators_;
   tier::CutPositions held_;     // the coordinators that are ready
