@@ -25,6 +25,7 @@ LoopState& ViewPublisher::add_loop(io::Loop& loop, HandlerContext& context) {
 }
 
 void ViewPublisher::publish(std::shared_ptr<const View> view) {
+  ++version_;
   view_ = view;
   for (const std::unique_ptr<LoopState>& state : loop_states_) {
     state->loop->post([s = state.get(), view] { s->show(view); });

@@ -28,12 +28,15 @@ class ViewPublisher {
   /// Both references are valid until the next publish().
   const View& newest() const { return *view_; }
   const meta::Image& image() const { return *view_->image; }
+  /// Grows with each new view, also if that has the same metadata.
+  uint64_t version() const { return version_; }
   void publish(std::shared_ptr<const View> view);
 
  private:
   const std::function<void()> on_published_;
   std::vector<std::unique_ptr<LoopState>> loop_states_;
   std::shared_ptr<const View> view_;
+  uint64_t version_ = 0;
 };
 
 }  // namespace millrace::broker

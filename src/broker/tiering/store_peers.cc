@@ -143,18 +143,17 @@ Status StorePeers::check(const meta::Image& image) const {
 Error StorePeers::unproven(const meta::Image& image, BrokerId id) const {
   std::string text = fmt::format("broker {} has not found the object that broker {} has written to the store",
                                  id.v, self_.v);
-  const auto asked = witnesses_.find(id);
+  const Witness last = witnesses_.contains(id) ? witnesses_.at(id) : Witness();
   if (image.broker(id)->fenced) {
     text += ". Start that broker, or decommission it if it is gone for good";
   } else if (witness_of(image, id) != nullptr) {
     text +=
         ". Check that remote.log.storage.url names the same bucket or shared folder on all brokers, and not "
         "a copy of it";
+  } else if (last.is_silent) {
+    text += ": it does not answer";
   } else {
-    const Witness last = asked == witnesses_.end() ? Witness() : asked->second;
-    text += ": " + (last.is_silent         ? "it does not answer"
-                    : last.failure.empty() ? "it has not finished its search yet"
-                                           : last.failure);
+    text += ": " + (last.failure.empty() ? "it has not finished its search yet" : last.failure);
   }
   return Error(ErrorCode::invalid_config, text);
 }

@@ -22,8 +22,8 @@ class StorePeers {
   /// Writes a new object now and then and when a broker has started, and asks the live brokers that have not judged it yet.
   /// Call it about once a second.
   void step(const meta::Image& image);
-  /// The first request for an object only starts the search, because a slow store must
-  /// not delay the other replies on that connection.
+  /// The first request for an object only starts the search, because a slow store must not delay the other replies on that
+  /// connection.
   tier::FindReply on_request(const meta::Image& image, const tier::FindRequest& request);
 
   /// Fails unless each other live broker has found an object of this one since both have started, and has missed none since. If

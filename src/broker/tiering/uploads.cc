@@ -90,6 +90,10 @@ bool Uploads::Led::keeps_failing(int64_t now_ms) const {
   return !problem.empty() && now_ms - failing_since_ms >= kUploadProblemAfterMs;
 }
 
+bool Uploads::Led::is_unchecked(const meta::TierRef& known) const {
+  return !knows_oldest && (has_objects(known) || !problem.empty());
+}
+
 int64_t Uploads::setting(std::string_view key) const {
   return config_.setting_int(views_.image(), key);
 }
@@ -101,7 +105,7 @@ Uploads::Use Uploads::use_of(const std::string& topic) const {
 
 std::map<std::string, TieredTopic> Uploads::step() {
   const View& view = views_.newest();
-  stepped_at_ = view.image->applied_index();
+  view_version_ = views_.version();
   const meta::DisputedTopics disputed(*view.image, meta::Deletion::retention);
   disputed_.clear();
   upload_interval_ms_ = setting("remote.log.upload.interval.ms");
@@ -136,10 +140,14 @@ std::map<std::string, TieredTopic> Uploads::step() {
   return topics;
 }
 
+// The regular steps may be far apart.
+void Uploads::catch_up() {
+  if (view_version_ != views_.version()) step();
+}
+
 std::string Uploads::hurry(const tier::CutPositions& positions) {
+  catch_up();
   TieredTopic all;
-  if (std::ranges::any_of(positions, [this](const auto& wanted) { return !led_.contains(wanted.first); }))
-    step();
   for (const auto& [key, position] : positions) {
     const auto found = led_.find(key);
     if (found == led_.end()) continue;
@@ -152,15 +160,13 @@ std::string Uploads::hurry(const tier::CutPositions& positions) {
 }
 
 std::string Uploads::check(const std::vector<Uuid>& topics, tier::CutPositions& unchecked) {
-  if (stepped_at_ != views_.image().applied_index()) step();
+  catch_up();
   std::string problem;
   for (const Uuid& topic : topics) {
     for (auto at = led_.lower_bound({topic, PartitionId(0)}); at != led_.end() && at->first.topic_id == topic;
          ++at) {
       const auto& [key, led] = *at;
-      const bool needs_check =
-          has_objects(views_.image().tier(topic, key.partition)) || !led->problem.empty();
-      if (led->knows_oldest || !needs_check) continue;
+      if (!led->is_unchecked(views_.image().tier(topic, key.partition))) continue;
       unchecked[key].cut.leader_epoch = led->epoch;
       if (led->keeps_failing(env_.clock->now().mono_ms)) problem = led->problem;
     }
@@ -233,9 +239,9 @@ void Uploads::look(const LedRef& led, TieredTopic& topic) {
   // Until a new leader has committed in its epoch, the end of its log is not certain, and neither is a seal.
   const bool is_restored = known && known->cut;
   if ((is_restored || must_replace) && !offsets.end_known) return;
-  // If the metadata are older than the store, it may have the records below the local start. Only a run clears a problem.
-  const bool is_unknown = !led->knows_oldest && (led->use == Use::tier || has_objects(known) ||
-                                                 offsets.local_start > Offset(0) || !led->problem.empty());
+  // If the metadata are older than the store, it may have the records below the local start.
+  const bool may_be_ahead = led->use == Use::tier || offsets.local_start > Offset(0);
+  const bool is_unknown = led->is_unchecked(known) || (may_be_ahead && !led->knows_oldest);
   led->is_queued = is_unknown || must_upload || must_expire(*led, *progress) || must_replace || is_restored ||
                    borrows || led->use == Use::none;
   if (led->is_queued) queue_.push_back(led);

@@ -84,6 +84,8 @@ class Uploads {
     std::string problem{};
 
     bool keeps_failing(int64_t now_ms) const;
+    /// Whether a run must still show that the manifest of `known` can be read, or that the last problem is gone.
+    bool is_unchecked(const meta::TierRef& known) const;
     meta::TierKey key() const { return {partition->topic_id(), partition->name().partition}; }
   };
   using LedRef = std::shared_ptr<Led>;
@@ -97,6 +99,7 @@ class Uploads {
     bool must_replace = false;
   };
 
+  void catch_up();
   Use use_of(const std::string& topic) const;
   Result<Progress> progress_of(const Led& led) const;
   void look(const LedRef& led, TieredTopic& topic);
@@ -120,7 +123,7 @@ class Uploads {
   std::deque<std::weak_ptr<Led>> queue_;
   std::set<std::string> disputed_;  // topics whose retention differs between the brokers
   int64_t upload_interval_ms_ = 0;
-  LogIndex stepped_at_{0};  // the metadata by which `led_` was filled
+  uint64_t view_version_ = 0;  // by which `led_` was filled
   bool makes_backups_ = false;
   int64_t running_ = 0;
   int64_t rate_ = 0;

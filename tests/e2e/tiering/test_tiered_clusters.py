@@ -257,8 +257,8 @@ def restart_as_leader(cluster, node, store):
     eventually(lambda: cluster.tool("partition", "elect", "t:0") and cluster.leader("t") == node.number, 60, 0.5)
 
 
-def await_report_of_another_store(node):
-    eventually(lambda: "has not found the object" in str(node.tries(lambda: node.get("/health"))), 60, 0.2)
+def await_report_of_another_store(node, text="has not found the object"):
+    eventually(lambda: text in str(node.tries(lambda: node.get("/health"))), 60, 0.2)
 
 
 def assert_uploads_wait(cluster, leader):
@@ -413,8 +413,7 @@ def test_the_others_report_that_the_broker_which_makes_the_restore_points_has_no
     cluster.nodes[2].own = settings
     try:
         cluster.start()
-        node = cluster.nodes[2]
-        eventually(lambda: "it has no remote.log.storage.url" in str(node.tries(lambda: node.get("/health"))), 60, 0.2)
+        await_report_of_another_store(cluster.nodes[2], "it has no remote.log.storage.url")
     finally:
         cluster.stop()
 
