@@ -123,16 +123,20 @@ void Housekeeping::run_retention() {
 }
 
 void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, std::function<void()> done) {
+  std::set<PartitionRef> delayed;
+  for (const PartitionRef& p : partitions) {
+    if (tiering_.delays_retention(*p)) delayed.insert(p);
+  }
   env_.disk->run(
       *env_.control_loop,
       [clock = env_.cluster_clock, lease = lease_, image = views_.newest().image, all = std::move(partitions),
-       urgent] {
+       delayed = std::move(delayed), urgent] {
         const meta::DisputedTopics disputed(*image, meta::Deletion::retention);
         for (const PartitionRef& p : all) {
           const Now now = clock->now();
           log::RetentionScope scope =
               clock->trusted(now) ? log::RetentionScope::all : log::RetentionScope::size;
-          if (disputed.contains(p->name().topic) || lease->session_over(now.mono_ms))
+          if (disputed.contains(p->name().topic) || delayed.contains(p) || lease->session_over(now.mono_ms))
             scope = log::RetentionScope::log_start;
           p->keep_house(now, urgent, scope);
         }

@@ -40,6 +40,9 @@ class Tiering {
   bool delays_compaction(const partition::Partition& partition) const {
     return uploads_.delays_compaction(partition);
   }
+  bool delays_retention(const partition::Partition& partition) const {
+    return uploads_.delays_retention(partition);
+  }
 
   /// Why uploads, reads or restore points fail; empty if they do not.
   std::string problem() const;

@@ -195,6 +195,14 @@ bool Uploads::delays_compaction(const partition::Partition& partition) const {
   return found->second->is_queued || env_.clock->now().mono_ms < found->second->cut_until_ms;
 }
 
+bool Uploads::delays_retention(const partition::Partition& partition) const {
+  if (!partition.config()->tiering) return false;
+  const auto found = led_.find({partition.topic_id(), partition.name().partition});
+  return found == led_.end() || found->second->use != Use::tier ||
+         found->second->epoch != partition.leader_epoch() || !found->second->is_in_store ||
+         peers_->doubts_store();
+}
+
 Result<Uploads::Progress> Uploads::progress_of(const Led& led) const {
   Progress now{views_.image().tier(led.key().topic_id, led.key().partition), {}, {}};
   TRY_ASSIGN(now.offsets, led.partition->offsets({led.epoch}));
@@ -353,7 +361,7 @@ Status Uploads::run(const LedRef& led) {
   const auto on_uploaded = [this, led, now](const Result<tier::Uploaded>& done) {
     if (!done) return finish(led, done.error(), false);
     led->oldest = done->oldest;
-    led->knows_oldest = true;
+    led->knows_oldest = led->is_in_store = true;
     led->problem.clear();
     throttled_until_ms_ =
         std::max(throttled_until_ms_, now.mono_ms) + static_cast<int64_t>(done->bytes) * 1'000 / rate_;
@@ -411,6 +419,7 @@ void Uploads::note_failure(Led& led, const Error& error) {
                             error.message.empty() ? error_name(error.code) : error.message);
   led.retry_at_ms = now_ms + std::min((now_ms - led.failing_since_ms) / 4, kUploadBackoffMsMax);
   led.is_queued = led.knows_oldest = false;
+  if (casts_doubt_on_store(error.code)) led.is_in_store = false;
 }
 
 }  // namespace millrace::broker

@@ -53,6 +53,9 @@ class Uploads {
   bool is_renewing(const meta::TierKey& key) const;
   /// True while a new compaction could remove records that a restore point waits for, or disturb an upload.
   bool delays_compaction(const partition::Partition& partition) const;
+  /// True for a tiered partition unless this broker leads it, has read its manifest, and has no reason to think that the store has
+  /// lost it since. The uploaded records on the disks may be the last copy then (decision 190).
+  bool delays_retention(const partition::Partition& partition) const;
   void begin_stop() { stopping_ = true; }
 
  private:
@@ -67,6 +70,7 @@ class Uploads {
     bool is_queued = false;  // or running
     bool is_reconciled = false;
     bool knows_oldest = false;
+    bool is_in_store = false;      // see delays_retention(); an outage does not change it
     bool has_lost_object = false;  // see renew()
     std::optional<tier::Extent> oldest{};
     int64_t retention_due_ms = 0;

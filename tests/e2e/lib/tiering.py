@@ -4,6 +4,7 @@ import json
 import random
 import shutil
 import subprocess
+import time
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
@@ -26,6 +27,7 @@ FAST = [
 METADATA_LOG = "__cluster_metadata-0"
 ON_REQUEST = "backup.interval.ms=3600000"  # after the first restore point
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": "100", "retention.ms": "-1", "segment.bytes": "1048576"}
+IN_BOTH_TIERS = {**TIERED, "local.retention.ms": "3600000"}
 
 
 def in_folder(path):
@@ -57,6 +59,19 @@ def offset(node, topic, timestamp, partition=0):
 
 def await_local_start(node, topic, start, partition=0):
     assert_becomes(lambda: offset(node, topic, EARLIEST_LOCAL, partition), start, f"the local start of {topic}", 60)
+
+
+def assert_retention_waits(node, topic):
+    """Makes all local records of the topic expire. They must stay all the same."""
+    start = offset(node, topic, EARLIEST_LOCAL)
+    expire_local_records(node, topic)
+    time.sleep(3)  # three runs of the retention
+    assert offset(node, topic, EARLIEST_LOCAL) == start
+
+
+def expire_local_records(node, topic):
+    words = ["topic", "alter", topic, "--set", "local.retention.ms=100", "--yes", "-b", f"127.0.0.1:{node.port}"]
+    subprocess.run([BINARY, *words], capture_output=True, check=True)
 
 
 def write(servers, topic, count, size=100, partition=0):

@@ -14,7 +14,21 @@ from lib.harness import BINARY, assert_becomes, batch, eventually
 from lib.protocol import authorization_rows as rights
 from lib.protocol import users
 from lib.protocol.messages import ask, found, receive, send
-from lib.tiering import EARLIEST, EARLIEST_LOCAL, LATEST, METADATA_LOG, ON_REQUEST, TIERED, TieredBroker, offset, read, write
+from lib.tiering import (
+    EARLIEST,
+    EARLIEST_LOCAL,
+    IN_BOTH_TIERS,
+    LATEST,
+    METADATA_LOG,
+    ON_REQUEST,
+    TIERED,
+    TieredBroker,
+    assert_retention_waits,
+    await_local_start,
+    offset,
+    read,
+    write,
+)
 
 LIST, MAKE_POINT, VERIFY, RESTORE_CLUSTER, RESTORE_TOPIC, BRANCH = range(6)
 TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
@@ -464,13 +478,55 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
 
 
 @pytest.mark.tiering
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize("lost", ["folder", "manifest"])
+def test_local_retention_waits_while_the_uploaded_records_may_be_lost(folder, lost, restarts):
+    with backed_up(folder, t=IN_BOTH_TIERS) as broker:
+        values = write(broker.servers, "t", 10)
+        broker.rows("backup", "now")
+        path = broker.store if lost == "folder" else broker.objects("manifest")[-1]
+        away = path.rename(folder / "away")
+        if restarts:
+            broker.restart()
+        elif lost == "manifest":  # a running leader misses it at its next upload
+            broker.tool("backup", "verify")  # empties the cache
+            values += write(broker.servers, "t", 10)
+            assert "t-0 cannot be uploaded" in broker.tool("backup", "now").stderr
+        expected = "the object store cannot be used" if (lost, restarts) == ("folder", False) else "t-0 cannot be uploaded"
+        eventually(lambda: expected in broker.get("/health")[1], 30)
+        assert_retention_waits(broker, "t")
+        away.rename(path)
+        await_local_start(broker, "t", len(values))
+        assert read(broker.servers, "t") == values
+
+
+@pytest.mark.tiering
+def test_the_reason_of_a_failed_upload_is_forgotten_although_nothing_is_due(folder):
+    """The store is ahead of the restored disks, so the leader drops the backup, and has no reason to upload before the next point."""
+    with backed_up(folder, t={}) as broker:
+        for number in range(3):
+            write(broker.servers, "t", 1)
+            broker.rows("backup", "now")
+            if number == 0:
+                broker.copy_disks("older")
+        away = broker.store.rename(folder / "away")
+        broker.restore_disks("older")
+        eventually(lambda: "t-0 cannot be uploaded" in broker.get("/health")[1], 30)
+        away.rename(broker.store)
+        eventually(lambda: "cannot be uploaded" not in broker.get("/health")[1], 30)
+        broker.rows("backup", "now")
+
+
+@pytest.mark.tiering
 def test_a_lost_store_is_replaced_as_the_guide_says(folder):
-    with backed_up(folder, plain={}, tiered={"remote.storage.enable": "true"}) as broker:
+    with backed_up(folder, plain={}, tiered=IN_BOTH_TIERS) as broker:
         values = {topic: write(broker.servers, topic, 10) for topic in ("plain", "tiered")}
         broker.rows("backup", "now")
         broker.store.rename(folder / "lost")
         broker.store.mkdir()
         assert "not the store that the broker has used" in broker.tool("backup", "now").stderr
+        eventually(lambda: "the object store cannot be used" in broker.get("/health")[1], 30)
+        assert_retention_waits(broker, "tiered")
         alter = "topic", "alter", "tiered", "--set"
         assert broker.tool(*alter, "remote.storage.enable=false", "--set", "remote.log.delete.on.disable=true").returncode == 0
         (broker.directory / "object-store-marker").unlink()

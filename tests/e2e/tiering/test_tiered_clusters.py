@@ -21,7 +21,21 @@ from lib.platform.sql_client import Sql, SqlError
 from lib.protocol.messages import ask
 from lib.services import Service
 from lib.targets.object_stores import Garage, MinIO, SeaweedFS
-from lib.tiering import EARLIEST_LOCAL, LATEST, ON_REQUEST, TIERED, await_local_start, in_bucket, in_folder, offset, read, write
+from lib.tiering import (
+    EARLIEST_LOCAL,
+    IN_BOTH_TIERS,
+    LATEST,
+    ON_REQUEST,
+    TIERED,
+    assert_retention_waits,
+    await_local_start,
+    expire_local_records,
+    in_bucket,
+    in_folder,
+    offset,
+    read,
+    write,
+)
 
 pytestmark = [pytest.mark.tiering, pytest.mark.timeout(400)]
 
@@ -124,6 +138,35 @@ def test_a_listing_of_several_pages_is_collected(folder, server):
             assert c.produce("t", batch([b"b"]))[0] == 0
             kinds = ["manifest", "piece", "piece", "txt"]
             assert_becomes(lambda: sorted(name.split(".")[1] for name in bucket.names() if "." in name), kinds, "the objects")
+
+
+@pytest.mark.clients("object-stores")
+@pytest.mark.parametrize("server", [MinIO, SeaweedFS, Garage])
+@pytest.mark.parametrize("fault", ["outage", "deleted bucket"])
+def test_local_retention_tells_an_outage_from_a_deleted_bucket(folder, server, fault):
+    (folder / "s3").mkdir()
+    with (
+        server(folder / "s3") as store,
+        Broker(folder, settings=[*in_bucket(bucket := store.new_bucket()), ON_REQUEST]) as broker,
+    ):
+        broker.start()
+        with broker.connect() as c:
+            assert c.create_topic("t", configs=IN_BOTH_TIERS) == 0 == c.produce("t", batch([b"a"]))[0]
+        # A new SeaweedFS needs many seconds for its first write.
+        eventually(lambda: subprocess.run([BINARY, "backup", "now", "-b", f"127.0.0.1:{broker.port}"]).returncode == 0, 60)
+
+        def delete_bucket():
+            for name in bucket.names():
+                bucket.call("DELETE", name)
+            return store.call("DELETE", f"/{bucket.name}")[0] == 204
+
+        store.kill() if fault == "outage" else eventually(delete_bucket)
+        eventually(lambda: "the object store cannot be used" in broker.get("/health")[1], 60, 0.2)
+        if fault == "outage":
+            expire_local_records(broker, "t")
+            await_local_start(broker, "t", 1)
+        else:
+            assert_retention_waits(broker, "t")
 
 
 @pytest.mark.clients("object-stores")
