@@ -107,7 +107,7 @@ void PointMaker::step() {
 
 void PointMaker::make(ObjectCheck check, int64_t deadline_ms, Done done) {
   if (const Status shared = peers_.check(c_.views.image()); !shared)
-    return done(Error(ErrorCode::broker_not_available, shared.error().message));
+    return done(Error(ErrorCode::operation_not_attempted, shared.error().message));
   check_store_is_new([this, check, deadline_ms, done](const Status& is_new) {
     if (!is_new) return done(is_new.error());
     make_cut(c_, {}, check, deadline_ms,

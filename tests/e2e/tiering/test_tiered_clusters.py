@@ -482,6 +482,7 @@ def test_a_broker_on_a_copy_of_the_store_lets_no_restore_point_expire(folder):
         time.sleep(2)  # twenty steps of the expiry
         assert point_times(cluster) == times
         assert "has not found the object" in cluster.tool("topic", "branch", "t", "b", "--wait", "1")[2]
+        assert cluster.tool("backup", "now", "--wait", "1")[0] == 5, "refused, and not: no broker is reachable"
         restart_first("old")
         assert_becomes(lambda: len(list(folder.glob("old/*/points/*"))), 1, "the objects of the restore points", 60)
 
