@@ -482,7 +482,7 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
 @pytest.mark.parametrize("lost", ["folder", "manifest"])
 def test_local_retention_waits_while_the_uploaded_records_may_be_lost(folder, lost, restarts):
     with backed_up(folder, t=IN_BOTH_TIERS) as broker:
-        values = write(broker.servers, "t", 10)
+        values = write(broker.servers, "t", 10, 200_000)  # more than a segment
         broker.rows("backup", "now")
         path = broker.store if lost == "folder" else broker.objects("manifest")[-1]
         away = path.rename(folder / "away")
