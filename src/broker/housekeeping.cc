@@ -23,7 +23,7 @@ constexpr size_t kCheckpointGroup = 32;  // open logs
 
 Housekeeping::Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config,
                            const ViewPublisher& views, PartitionHost& host, ImageApplier& applier,
-                           ReplicaMoves& moves, const Tiering& tiering,
+                           ReplicaMoves& moves, Tiering& tiering,
                            std::shared_ptr<const partition::Lease> lease)
     : env_(env),
       config_(config),
@@ -119,29 +119,36 @@ void Housekeeping::resume_moves() {
 }
 
 void Housekeeping::run_retention() {
-  retain(views_.newest().hosted_partitions(), false, [this] { request_checkpoint(); });
+  retain(views_.newest().hosted_partitions(), false, kNoOffset, [this] { request_checkpoint(); });
 }
 
-void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, std::function<void()> done) {
-  std::set<PartitionRef> delayed;
-  for (const PartitionRef& p : partitions) {
-    if (tiering_.delays_retention(*p)) delayed.insert(p);
-  }
+void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, Offset confirmed_end,
+                          std::function<void()> done) {
+  const auto unconfirmed = std::make_shared<std::vector<std::pair<PartitionRef, Offset>>>();
   env_.disk->run(
       *env_.control_loop,
       [clock = env_.cluster_clock, lease = lease_, image = views_.newest().image, all = std::move(partitions),
-       delayed = std::move(delayed), urgent] {
+       urgent, confirmed_end, unconfirmed] {
         const meta::DisputedTopics disputed(*image, meta::Deletion::retention);
         for (const PartitionRef& p : all) {
           const Now now = clock->now();
           log::RetentionScope scope =
               clock->trusted(now) ? log::RetentionScope::all : log::RetentionScope::size;
-          if (disputed.contains(p->name().topic) || delayed.contains(p) || lease->session_over(now.mono_ms))
+          if (disputed.contains(p->name().topic) || lease->session_over(now.mono_ms))
             scope = log::RetentionScope::log_start;
-          p->keep_house(now, urgent, scope);
+          unconfirmed->emplace_back(p, p->keep_house(now, urgent, scope, confirmed_end));
         }
       },
-      std::move(done));
+      [this, urgent, unconfirmed, done = std::move(done)] {
+        for (const auto& [partition, end] : *unconfirmed) retain_when_stored(partition, urgent, end);
+        done();
+      });
+}
+
+void Housekeeping::retain_when_stored(const PartitionRef& partition, bool urgent, Offset end) {
+  tiering_.confirm_stored(partition, end, [this, partition, urgent](Offset confirmed_end) {
+    if (!stopping_) retain({partition}, urgent, confirmed_end, [this] { request_checkpoint(); });
+  });
 }
 
 void Housekeeping::note_differing_defaults() {
@@ -232,7 +239,7 @@ void Housekeeping::make_room(const std::string& directory) {
   making_room_ = true;
   std::vector<PartitionRef> partitions = views_.newest().hosted_partitions();
   std::erase_if(partitions, [&](const PartitionRef& p) { return p->directory() != directory; });
-  retain(std::move(partitions), true, [this] { making_room_ = false; });
+  retain(std::move(partitions), true, kNoOffset, [this] { making_room_ = false; });
 }
 
 }  // namespace millrace::broker

@@ -26,7 +26,7 @@ class ViewPublisher;
 class Housekeeping {
  public:
   Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-               PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves, const Tiering& tiering,
+               PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves, Tiering& tiering,
                std::shared_ptr<const partition::Lease> lease);
 
   /// Begins to watch the data directories and their free space. Call it when they are open.
@@ -56,7 +56,9 @@ class Housekeeping {
   Scrubber::Settings scrubber_settings() const;
   void step();
   void run_retention();
-  void retain(std::vector<PartitionRef> partitions, bool urgent, std::function<void()> done);
+  void retain(std::vector<PartitionRef> partitions, bool urgent, Offset confirmed_end,
+              std::function<void()> done);
+  void retain_when_stored(const PartitionRef& partition, bool urgent, Offset end);
   void note_differing_defaults();
   void run_checkpoint();
   void checkpoint_from(size_t first, const std::shared_ptr<std::vector<PartitionRef>>& all, bool changed);
@@ -71,7 +73,7 @@ class Housekeeping {
   PartitionHost& host_;
   ImageApplier& applier_;
   ReplicaMoves& moves_;
-  const Tiering& tiering_;
+  Tiering& tiering_;
   // Without a session this broker may have missed a change of the settings, so it deletes and compacts nothing.
   const std::shared_ptr<const partition::Lease> lease_;
   Cleaner cleaner_;

@@ -69,8 +69,9 @@ class FolderStore final : public BlockingStore {
   // Also call it after something was not found: the volume can go away at any moment.
   Status check_root() {
     if (disk_.exists(root_)) return {};
-    return Error(ErrorCode::io_error,
-                 "the directory " + root_ + " does not exist; create it, or mount its volume");
+    return Error(
+        ErrorCode::io_error,
+        "the directory " + root_ + " does not exist; mount its volume, or create it if the store is new");
   }
 
   // Disk::make_directories() would also create the root, if its volume has gone away since the check.

@@ -62,6 +62,7 @@ struct BackupSettings {
   int64_t retention_ms = 0;
 
   bool are_on() const { return interval_ms >= 0; }
+  bool operator==(const BackupSettings&) const = default;
 };
 /// The shortest backup.interval.ms that is not -1, and the longest backup.retention.ms, of this broker and of the registered ones
 /// that have an object store. So one broker's properties file can neither stop the backups nor delete them.

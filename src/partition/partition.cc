@@ -323,16 +323,16 @@ Status Partition::remove(const std::string& tombstone_directory) {
   return local_.env().disk->sync_directory(log_.home().path);
 }
 
-void Partition::keep_house(Now now, bool urgent, log::RetentionScope scope) {
+Offset Partition::keep_house(Now now, bool urgent, log::RetentionScope scope, Offset confirmed_end) {
   Notices notices;
   {
     const std::lock_guard lock(local_.mutex());
-    if (local_.hosting_locked() != ErrorCode::none || log_.offline()) return;
-    if (!log_ && !retention().due_locked(now)) return;
+    if (local_.hosting_locked() != ErrorCode::none || log_.offline()) return kNoOffset;
+    if (!log_ && !retention().due_locked(now)) return kNoOffset;
   }
-  if (!open().ok()) return;  // open() has logged the reason
+  if (!open().ok()) return kNoOffset;  // open() has logged the reason
   following_.drop_outdated_copy();
-  const Status retained = retention().retain(now, scope, notices);
+  const Result<Offset> retained = retention().retain(now, scope, confirmed_end, notices);
   std::vector<std::string> removals;
   bool idle = false;
   {
@@ -342,7 +342,7 @@ void Partition::keep_house(Now now, bool urgent, log::RetentionScope scope) {
       if (log_ && log_->failed()) local_.fail_locked(retained.error(), notices);
     }
     if (log_ && !log_->closed() && !log_.offline()) removals = log_->files().take_removals(now, urgent);
-    idle = log_ && !log_.take_used() && local_.stopped() == ErrorCode::none;
+    idle = confirmed_end == kNoOffset && log_ && !log_.take_used() && local_.stopped() == ErrorCode::none;
     if (local_.follower() && log_) local_.on_follower_log_locked(notices);
   }
   local_.notify(std::move(notices));
@@ -350,6 +350,7 @@ void Partition::keep_house(Now now, bool urgent, log::RetentionScope scope) {
   // with these names.
   (void)log::remove_files(*local_.env().disk, removals, local_.env().trace);
   if (idle) rest_.lay_to_rest();
+  return retained ? *retained : kNoOffset;
 }
 
 bool Partition::damaged() const {

@@ -184,7 +184,10 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   /// at rest). Blocks. Called by the broker's housekeeping, on the disk's pool. `urgent`: disk space is
   /// needed now, so files are deleted without waiting for file.delete.delay.ms (a reader that has one open
   /// can still use it).
-  void keep_house(Now now, bool urgent = false, log::RetentionScope scope = log::RetentionScope::all);
+  /// Expired records that are also in the object store stay, and the result is their end; kNoOffset if there are none. Call it
+  /// again with that `confirmed_end` when the store is known to have them. Such a call leaves the log open.
+  Offset keep_house(Now now, bool urgent = false, log::RetentionScope scope = log::RetentionScope::all,
+                    Offset confirmed_end = kNoOffset);
   /// Whether the directory has failed: the partition is offline whatever the metadata say. Any thread.
   bool offline() const { return log_.offline(); }
   /// Whether damage was found in the log, and has not been deleted since. Any thread.

@@ -55,28 +55,47 @@ Offset PartitionRetention::deletable_end_locked() const {
   return std::clamp(log_.config()->deletable_end(), offsets.local_start, offsets.high_watermark);
 }
 
-// Finds the expired segments in a copy of the log, makes the new log start offset durable without the lock,
-// and then removes the segments.
-Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& notices) {
+// Finds the expired segments in a copy of the log.
+Result<Offset> PartitionRetention::retain(Now now, log::RetentionScope scope, Offset confirmed_end,
+                                          Notices& notices) {
   std::unique_ptr<log::Log> copy;
   Offset deletable_end;
+  Offset safe_end;  // the records from here to `deletable_end` must be found in the object store first
   {
     const std::lock_guard lock(local_.mutex());
-    if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_->failed()) return {};
+    if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_->failed())
+      return kNoOffset;
     (void)log_->producer_history().expire_producers(now);
     // A higher log start would spread to all replicas when this one becomes the leader.
     if (local_.follower() || local_.in_doubt_locked(now.mono_ms)) scope = log::RetentionScope::log_start;
-    deletable_end = deletable_end_locked();
+    safe_end = deletable_end = deletable_end_locked();
+    if (const PartitionConfig& config = *log_.config();
+        config.tiering && config.tier && !config.tier->empty())
+      safe_end = std::max({config.tier->start, log_->log_start_offset(), confirmed_end});
     copy = log_->copy();
   }
   TRY_ASSIGN(log::ExpiredSegments expired, copy->retention().find_expired(now, deletable_end, scope));
+  Offset unconfirmed_end = kNoOffset;
+  if (const Offset end = std::min(expired.end, deletable_end); end > safe_end) {
+    unconfirmed_end = end;
+    TRY_ASSIGN(expired, copy->retention().find_expired(now, safe_end, scope));
+  }
+  TRY(remove_expired(*copy, std::move(expired), deletable_end, now, notices));
+  return unconfirmed_end;
+}
+
+// Makes the new log start offset durable without the lock, and then removes the segments.
+Status PartitionRetention::remove_expired(log::Log& copy, log::ExpiredSegments expired, Offset deletable_end,
+                                          Now now, Notices& notices) {
   {
     const std::lock_guard lock(local_.mutex());
     if (!log_) return {};
-    log_.take_over(*copy);
+    log_.take_over(copy);
     if (expired.empty()) return {};
+    if (log_.config()->tiering && expired.reason.starts_with("retention."))
+      expired.reason.insert(0, "local.");
   }
-  TRY(copy->retention().read_producers(expired, now));
+  TRY(copy.retention().read_producers(expired, now));
   log::Retention retention;
   log::Log::Version version;
   {
@@ -84,7 +103,7 @@ Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& n
     if (expired.replayed) log_.forget_verified();
     if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_.exchanging()) return {};
     version = log_->version();
-    if (version != copy->version()) return {};
+    if (version != copy.version()) return {};
     if (log_.config()->tiering && deletable_end_locked() < deletable_end)
       return {};  // it was just switched on
     TRY_ASSIGN(retention, log_->retention().plan_retention(expired, now));

@@ -26,13 +26,16 @@ class PartitionRetention {
   Result<Offset> delete_records(Offset before);
   /// Expires producers and takes expired segments out of the open log; Partition::keep_house() deletes their
   /// files later. `scope` applies to a leader; a follower deletes only below the log start that it has from its
-  /// leader. Blocks. Errors: those of reading, syncing and renaming files.
-  Status retain(Now now, log::RetentionScope scope, Notices& notices);
+  /// leader. For `confirmed_end` and the result, see Partition::keep_house(). Blocks. Errors: those of reading, syncing and
+  /// renaming files.
+  Result<Offset> retain(Now now, log::RetentionScope scope, Offset confirmed_end, Notices& notices);
   /// Whether a closed log has to be opened for retain().
   bool due_locked(Now now) const;
 
  private:
   Offset deletable_end_locked() const;
+  Status remove_expired(log::Log& copy, log::ExpiredSegments expired, Offset deletable_end, Now now,
+                        Notices& notices);
 
   LocalReplica& local_;
   PartitionLog& log_;

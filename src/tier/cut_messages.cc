@@ -30,7 +30,8 @@ Result<CutMessage> CutMessage::decode(ByteView bytes) {
   const auto damaged = [] { return Error(ErrorCode::corrupt, "this is not a message about a cut"); };
   internal::v1::CutMessage message;
   if (!parse_protobuf(bytes, message)) return damaged();
-  if (message.step() > std::to_underlying(Step::renew) && message.step() != std::to_underlying(Step::check))
+  if (message.step() > std::to_underlying(Step::renew) &&
+      message.step() != std::to_underlying(Step::reconcile))
     return damaged();
   CutMessage out{static_cast<Step>(message.step()), message.id()};
   out.problem = message.problem();

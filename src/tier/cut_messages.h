@@ -22,15 +22,15 @@ struct CutMessage {
     release,  ///< refused if the hold has ended before
     upload,   ///< the leader is to upload the records below `positions`
     renew,  ///< the backups of the partitions in `positions` have lost an object, so the leader is to upload them again
-    // Earlier commits used 6 for another request.
-    check =
-        7,  ///< the reply lists the led partitions of `topics` whose manifests the leader has not read yet
+    /// The reply lists the led partitions of `topics` whose leader has compared their state with the store. Earlier commits
+    /// used 6 and 7 for other requests.
+    reconcile = 8,
   };
   Step step = Step::refused;
   uint64_t id = 0;  ///< of the hold
   std::vector<Uuid> topics{};
   CutPositions positions{};
-  /// In the replies to `upload` and `check`: why the uploads of one partition keep failing.
+  /// In the reply to `upload`: why the uploads of one partition keep failing.
   std::string problem{};
 
   Bytes encode() const;

@@ -115,6 +115,16 @@ Result<std::vector<log::AbortedTxn>> RemoteLog::split_aborts() const {
   return split_at(last.aborted, end_);
 }
 
+Result<Extent> RemoteLog::last_block_in_piece(Offset offset) const {
+  TRY_ASSIGN(Extent last, block_at(offset));
+  while (last.end < end_) {
+    TRY_ASSIGN(Extent following, block_at(last.end));
+    if (following.range.key != last.range.key) break;
+    last = std::move(following);
+  }
+  return last;
+}
+
 // Visits the batches of the blocks that `wanted` accepts. A page that it rejects is not read.
 Status RemoteLog::scan(const Manifest& list, const Filter& wanted, const BatchVisitor& visit) const {
   for (const Extent& extent : list.extents) {

@@ -1,5 +1,6 @@
 #include "broker/backup/backup_job.h"
 
+#include "broker/backup/manifest_check.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/request/view_publisher.h"
 #include "broker/tiering/uploads.h"
@@ -171,7 +172,7 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
   // --- restore points ---
 
   void make_point() {
-    points_.make(ObjectCheck::await, deadline_ms_,
+    points_.make(ManifestReads::all, deadline_ms_,
                  [this, self = shared_from_this()](const Result<PointMaker::Made>& made) {
                    if (!made) return retry_or_finish(made.error(), &BackupJob::make_point);
                    if (!made->problem.empty())
@@ -231,7 +232,13 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
   void load_newest() {
     const auto newest = candidates_.extract(std::prev(candidates_.end()));
     response_.points = {{newest.key(), newest.mapped().time_ms, {}}};
-    tier::load_point(loop(), *c_.env.disk, store(), newest.mapped(), then(&BackupJob::use_point));
+    const auto on_loaded = [this, self = shared_from_this()](const Result<meta::Image>& point) {
+      if (!tier::is_lost(point.code())) return point ? use_point(*point) : finish(point.error());
+      finish(Error(ErrorCode::kafka_storage_error,
+                   point.error().message +
+                       ". Choose an earlier one with --at; `millrace backup list` shows their times."));
+    };
+    tier::load_point(loop(), *c_.env.disk, store(), newest.mapped(), on_loaded);
   }
 
   void use_point(const meta::Image& point) {
@@ -417,17 +424,20 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
       return finish(wrong_request("A branch needs one offset for each partition."));
     if (const std::string problem = points_.store_problem(); !problem.empty())
       return retry_or_finish(Error(ErrorCode::operation_not_attempted, problem), &BackupJob::cut_source);
-    make_cut(c_, {source->id}, ObjectCheck::await, deadline_ms_,
-             [this, self = shared_from_this()](Result<ClusterCut> cut) {
-               if (!cut) return retry_or_finish(cut.error(), &BackupJob::cut_source);
-               if (!cut->problem.empty()) return finish(Error(ErrorCode::kafka_storage_error, cut->problem));
-               cut_ = std::move(*cut);
-               moved_ = 0;
-               tier::retry_while_pending(
-                   loop(), kVerifyBlockMs,
-                   [this](const tier::WaiterRef& waiter) { return move_cuts(waiter); },
-                   [this, self](const Status& moved) { moved ? create_branch() : finish(moved); });
-             });
+    make_cut(c_, {source->id}, deadline_ms_, [this, self = shared_from_this()](Result<ClusterCut> cut) {
+      if (!cut) return retry_or_finish(cut.error(), &BackupJob::cut_source);
+      cut_ = std::move(*cut);
+      check_manifests(c_, cut_.positions, deadline_ms_, [this, self](const Status& checked) {
+        checked ? move_and_create() : retry_or_finish(checked.error(), &BackupJob::cut_source);
+      });
+    });
+  }
+
+  void move_and_create() {
+    moved_ = 0;
+    tier::retry_while_pending(
+        loop(), kVerifyBlockMs, [this](const tier::WaiterRef& waiter) { return move_cuts(waiter); },
+        [this, self = shared_from_this()](const Status& moved) { moved ? create_branch() : finish(moved); });
   }
 
   // The copy needs markers for these transactions, because a mirror copies only batches, and not the lists of the blocks.

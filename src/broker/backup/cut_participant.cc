@@ -25,8 +25,8 @@ tier::CutMessage CutParticipant::on_request(const tier::CutMessage& request) {
     update_holds();
   } else if (request.step == Step::upload) {
     reply.problem = uploads_.hurry(request.positions);
-  } else if (request.step == Step::check) {
-    reply.problem = uploads_.check(request.topics, reply.positions);
+  } else if (request.step == Step::reconcile) {
+    reply.positions = uploads_.reconciled(request.topics);
   } else if (request.step == Step::renew) {
     if (!uploads_.renew(request.positions)) return {};
   }

@@ -17,15 +17,10 @@ constexpr int64_t kHoldPollMs = 2;
 constexpr int64_t kUploadPollMsMax = 500;
 constexpr int64_t kHurryAgainMs = 1'000;
 
-std::string partition_text(const meta::Image& image, const meta::TierKey& key) {
-  return fmt::format("{}-{}", image.topic(key.topic_id)->name, key.partition.v);
-}
-
 class CutRun : public std::enable_shared_from_this<CutRun> {
  public:
-  CutRun(const BackupContext& context, ObjectCheck check, int64_t deadline_ms,
-         std::function<void(Result<ClusterCut>)> done)
-      : c_(context), check_(check), deadline_ms_(deadline_ms), done_(std::move(done)) {}
+  CutRun(const BackupContext& context, int64_t deadline_ms, std::function<void(Result<ClusterCut>)> done)
+      : c_(context), deadline_ms_(deadline_ms), done_(std::move(done)) {}
 
   void start(const std::vector<Uuid>& topics) {
     const Status planned = plan(topics);
@@ -100,7 +95,6 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
                   Error(ErrorCode::request_timed_out,
                         fmt::format("broker {} could not hold its commits for so long", broker.v));
             } else {
-              if (reply->step == CutStep::check && !reply->problem.empty()) cut_.problem = reply->problem;
               for (const auto& [key, position] : reply->positions) {
                 if (leaders.contains(key) && before().partition(key.topic_id, key.partition)->leader_epoch ==
                                                  position.cut.leader_epoch)
@@ -154,8 +148,12 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
       commit_points(c_, {}, [this, self = shared_from_this()](const Status& synced) {
         const Status confirmed = synced ? confirm(c_.views.image()) : synced;
         if (!confirmed) return finish(confirmed);
-        waiting_ = cut_.positions;
-        await_uploads();
+        // The order of the stages does not matter from here on.
+        for (Stage& stage : stages_) {
+          all_.topics.append_range(stage.topics);
+          all_.leaders.merge(stage.leaders);
+        }
+        await_reconciliation();
       });
     });
   }
@@ -183,6 +181,26 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     return status;
   }
 
+  void await_reconciliation() {
+    ask_all(all_.leaders, {CutStep::reconcile, id_, all_.topics}, reconciled_, [this](const Status& asked) {
+      if (!asked) return finish(asked);
+      const meta::Image& now = c_.views.image();
+      const auto late = std::ranges::find_if(all_.leaders, [&](const auto& led) {
+        return !reconciled_.contains(led.first) && now.topic(led.first.topic_id) != nullptr;
+      });
+      if (late == all_.leaders.end()) {
+        waiting_ = cut_.positions;
+        return await_uploads();
+      }
+      if (const Status unchanged = confirm(now); !unchanged) return finish(unchanged);
+      if (now_ms() < deadline_ms_) return after(poll_ms(), &CutRun::await_reconciliation);
+      finish(Error(ErrorCode::request_timed_out,
+                   "the leader of " + partition_text(now, late->first) + " has not read its manifest yet"));
+    });
+  }
+
+  int64_t poll_ms() const { return std::clamp((now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax); }
+
   void await_uploads() {
     const meta::Image& now = c_.views.image();
     std::map<BrokerId, tier::CutMessage> requests;
@@ -203,7 +221,7 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
             .first->second.positions.insert(*at);
       ++at;
     }
-    if (waiting_.empty()) return check_ == ObjectCheck::await ? begin_checks() : finish({});
+    if (waiting_.empty()) return finish({});
     if (!upload_problem_.empty()) return finish(Error(ErrorCode::kafka_storage_error, upload_problem_));
     if (!requests.empty()) hurry_at_ms_ = now_ms() + kHurryAgainMs;
     // The metadata show the result.
@@ -216,29 +234,6 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
     after(poll_ms(), &CutRun::await_uploads);
   }
 
-  int64_t poll_ms() const { return std::clamp((now_ms() - began_ms_) / 8, kHoldPollMs, kUploadPollMsMax); }
-
-  // The order of the stages does not matter for the check, so one request covers all of them.
-  void begin_checks() {
-    for (Stage& stage : stages_) {
-      checked_.topics.append_range(stage.topics);
-      checked_.leaders.merge(stage.leaders);
-    }
-    await_checks();
-  }
-
-  void await_checks() {
-    unchecked_.clear();
-    ask_all(
-        checked_.leaders, {CutStep::check, id_, checked_.topics}, unchecked_, [this](const Status& asked) {
-          if (!asked || unchecked_.empty() || !cut_.problem.empty()) return finish(asked);
-          if (now_ms() < deadline_ms_) return after(poll_ms(), &CutRun::await_checks);
-          finish(Error(ErrorCode::request_timed_out, "the leader of " +
-                                                         partition_text(before(), unchecked_.begin()->first) +
-                                                         " has not read its manifest yet"));
-        });
-  }
-
   void finish(const Status& status) {
     c_.env.control_loop->post([self = shared_from_this(), status] {
       status ? self->done_(std::move(self->cut_)) : self->done_(status.error());
@@ -246,7 +241,6 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   }
 
   const BackupContext& c_;
-  const ObjectCheck check_;
   const int64_t deadline_ms_;
   const std::function<void(Result<ClusterCut>)> done_;
   const uint64_t id_ = c_.env.random->next_u64();
@@ -254,17 +248,21 @@ class CutRun : public std::enable_shared_from_this<CutRun> {
   ClusterCut cut_{c_.views.newest().image};
   bool is_whole_cluster_ = false;
   std::array<Stage, kStages> stages_;
-  Stage checked_;
+  Stage all_;  // takes over the stages after the cut
   size_t next_stage_ = 0;
   Leaders coordinators_;
-  tier::CutPositions held_;     // the coordinators that are ready
+  tier::CutPositions held_;  // the coordinators that are ready
+  tier::CutPositions reconciled_;
   tier::CutPositions waiting_;  // for their uploads
-  tier::CutPositions unchecked_;
   int64_t hurry_at_ms_ = 0;
   std::string upload_problem_;
 };
 
 }  // namespace
+
+std::string partition_text(const meta::Image& image, const meta::TierKey& key) {
+  return fmt::format("{}-{}", image.topic(key.topic_id)->name, key.partition.v);
+}
 
 bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::string_view key,
                  const std::string& topic) {
@@ -283,9 +281,9 @@ void ask_participant(const BackupContext& context, BrokerId broker, const tier::
                     });
 }
 
-void make_cut(const BackupContext& context, std::vector<Uuid> topics, ObjectCheck check, int64_t deadline_ms,
+void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,
               std::function<void(Result<ClusterCut>)> done) {
-  std::make_shared<CutRun>(context, check, deadline_ms, std::move(done))->start(topics);
+  std::make_shared<CutRun>(context, deadline_ms, std::move(done))->start(topics);
 }
 
 Result<meta::TierState> state_at_cut(const meta::Image& image, const meta::TierKey& key,

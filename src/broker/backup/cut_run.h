@@ -6,8 +6,8 @@
 //      input or output. Schemas come last.
 //   3. The commits continue.
 //   4. The metadata log shows that none of these leaders and coordinators was replaced meanwhile.
-//   5. The leaders upload.
-//   6. If a user waits for the result, the leaders confirm that they can read their manifests.
+//   5. New leaders compare their state with the store. After a restore of older disks, it can name objects that are gone.
+//   6. The leaders upload.
 #pragma once
 
 #include "broker/request/broker_config.h"
@@ -34,16 +34,14 @@ struct BackupContext {
   bool stopping = false;
 };
 
-/// A partition without new records needs no upload, so only a check shows that its manifest is lost. A new leader reads all
-/// its manifests first, which regular restore points should not wait for.
-enum class ObjectCheck : bool { skip, await };
-
 struct ClusterCut {
   std::shared_ptr<const meta::Image> image;  ///< from just before the cut
   tier::CutPositions positions{};
   int64_t time_ms = 0;
-  std::string problem{};  ///< what the ObjectCheck has found
 };
+
+/// For example `orders-3`. The image must have the topic.
+std::string partition_text(const meta::Image& image, const meta::TierKey& key);
 
 /// Whether the topic's name contains one of the texts in the setting `key`, such as backup.schema.topics.
 bool is_named_by(const BrokerConfig& config, const meta::Image& image, std::string_view key,
@@ -54,7 +52,7 @@ void ask_participant(const BackupContext& context, BrokerId broker, const tier::
                      std::function<void(Result<tier::CutMessage>)> done);
 
 /// `topics` is empty for all that are backed up. `deadline_ms` is monotonic. `done` runs later; an error says what the cut waited for.
-void make_cut(const BackupContext& context, std::vector<Uuid> topics, ObjectCheck check, int64_t deadline_ms,
+void make_cut(const BackupContext& context, std::vector<Uuid> topics, int64_t deadline_ms,
               std::function<void(Result<ClusterCut>)> done);
 
 /// The state that a restore point or a branch gets for the partition. Errors: operation_not_attempted (its upload is not committed

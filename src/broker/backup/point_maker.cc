@@ -1,6 +1,7 @@
 #include "broker/backup/point_maker.h"
 
 #include "base/binary/crc32c.h"
+#include "broker/backup/manifest_check.h"
 #include "broker/cluster/cluster_clock.h"
 #include "broker/request/view_publisher.h"
 #include "broker/tiering/store_peers.h"
@@ -92,7 +93,7 @@ void PointMaker::step() {
   const int64_t interval_ms = settings.interval_ms;
   if (is_making_ || now_ms < retry_at_ms_ || (!points.empty() && age_ms() < interval_ms)) return;
   is_making_ = true;
-  make(ObjectCheck::skip, now_ms + kPointTimeoutMs, [this, interval_ms](const Result<Made>& made) {
+  make(ManifestReads::none, now_ms + kPointTimeoutMs, [this, interval_ms](const Result<Made>& made) {
     is_making_ = false;
     if (made) return;
     failure_ = made.error().message;
@@ -105,13 +106,23 @@ void PointMaker::step() {
   });
 }
 
-void PointMaker::make(ObjectCheck check, int64_t deadline_ms, Done done) {
+void PointMaker::make(ManifestReads reads, int64_t deadline_ms, Done done) {
   if (const Status shared = peers_.check(c_.views.image()); !shared)
     return done(Error(ErrorCode::operation_not_attempted, shared.error().message));
-  check_store_is_new([this, check, deadline_ms, done](const Status& is_new) {
+  check_store_is_new([this, reads, deadline_ms, done](const Status& is_new) {
     if (!is_new) return done(is_new.error());
-    make_cut(c_, {}, check, deadline_ms,
-             [this, done](const Result<ClusterCut>& cut) { cut ? write(*cut, done) : done(cut.error()); });
+    make_cut(c_, {}, deadline_ms, [this, reads, deadline_ms, done](const Result<ClusterCut>& cut) {
+      if (!cut) return done(cut.error());
+      reads == ManifestReads::all ? check_and_write(*cut, deadline_ms, done) : write(*cut, "", done);
+    });
+  });
+}
+
+void PointMaker::check_and_write(const ClusterCut& cut, int64_t deadline_ms, Done done) {
+  check_manifests(c_, cut.positions, deadline_ms, [this, cut, done](const Status& checked) {
+    if (checked) return write(cut, "", done);
+    checked.code() == ErrorCode::kafka_storage_error ? write(cut, checked.error().message, done)
+                                                     : done(checked.error());
   });
 }
 
@@ -133,14 +144,14 @@ void PointMaker::check_store_is_new(std::function<void(Status)> done) {
 }
 
 // The time keeps the numbers apart from those of a history that the metadata have lost.
-void PointMaker::write(const ClusterCut& cut, Done done) {
+void PointMaker::write(const ClusterCut& cut, const std::string& problem, Done done) {
   const int64_t last_number = c_.views.image().last_point_number();
   const meta::RestorePoint* last = c_.views.image().points().find(last_number);
   if (last != nullptr && last_number != cut.image->last_point_number() && last->time_ms > cut.time_ms)
     return done(Error(ErrorCode::invalid_update_version, "a later restore point was made meanwhile"));
   const int64_t number = std::max(last_number + 1, cut.time_ms);
-  const auto on_stored = [this, made = Made{number, cut.problem}, done](const meta::RestorePoint& point,
-                                                                        const Status& stored) {
+  const auto on_stored = [this, made = Made{number, problem}, done](const meta::RestorePoint& point,
+                                                                    const Status& stored) {
     if (!stored) return done(stored.error());
     commit_points(c_, {{{made.number, point}}},
                   [made, done](const Status& finished) { finished ? done(made) : done(finished.error()); });
@@ -184,8 +195,17 @@ void PointMaker::expire(const tier::RestorePoints& finished, const meta::BackupS
           : "";
   if (request.records.empty()) return;
   is_expiring_ = true;
-  commit_points(c_, std::move(request), [this, expiry](const Status& removed) {
-    if (removed && setting("remote.log.collect.ms") >= 0) return remove_expired_objects(expiry.made_until_ms);
+  // After a pause, this broker may not know yet that the retention was raised. The empty commit brings its metadata up to date.
+  commit_points(c_, {}, [this, request, settings, expiry](const Status& synced) {
+    if (synced && backup_settings(c_.config, c_.views.image()) == settings)
+      return remove_points(request, expiry.made_until_ms);
+    is_expiring_ = false;
+  });
+}
+
+void PointMaker::remove_points(control::CommitPoints request, int64_t made_until_ms) {
+  commit_points(c_, std::move(request), [this, made_until_ms](const Status& removed) {
+    if (removed && setting("remote.log.collect.ms") >= 0) return remove_expired_objects(made_until_ms);
     is_expiring_ = false;
   });
 }

@@ -10,13 +10,16 @@ namespace millrace::broker {
 
 class StorePeers;
 
+/// Regular restore points are not checked, because that costs a request for each partition, also for idle ones.
+enum class ManifestReads : bool { none, all };
+
 class PointMaker {
  public:
   PointMaker(BackupContext context, StorePeers& peers) : c_(std::move(context)), peers_(peers) {}
 
   struct Made {
     int64_t number = 0;
-    /// That of the ClusterCut. The point is made all the same, because the other partitions need it.
+    /// Which manifest is lost (manifest_check.h). The point is made all the same, because the other partitions need it.
     std::string problem{};
   };
   using Done = std::function<void(Result<Made>)>;
@@ -24,7 +27,7 @@ class PointMaker {
   /// Starts the work that is due.
   void step();
   /// One attempt. `deadline_ms` is monotonic.
-  void make(ObjectCheck check, int64_t deadline_ms, Done done);
+  void make(ManifestReads reads, int64_t deadline_ms, Done done);
   /// Why this broker cannot write to the store, or which live broker does not have it; empty if neither is the case.
   std::string store_problem() const;
   /// Errors: inconsistent_cluster_id (the store has the points of an earlier cluster with this id), and those of the store.
@@ -41,9 +44,11 @@ class PointMaker {
   size_t running_requests = 0;
 
  private:
-  void write(const ClusterCut& cut, Done done);
+  void check_and_write(const ClusterCut& cut, int64_t deadline_ms, Done done);
+  void write(const ClusterCut& cut, const std::string& problem, Done done);
   void note_newest(const tier::RestorePoints& points);
   void expire(const tier::RestorePoints& finished, const meta::BackupSettings& settings);
+  void remove_points(control::CommitPoints request, int64_t made_until_ms);
   void remove_expired_objects(int64_t made_until_ms);
   int64_t setting(std::string_view key) const;
 

@@ -3,9 +3,9 @@
 #include "broker/request/view_publisher.h"
 #include "broker/tiering/store_peers.h"
 #include "broker/tiering/tier_commit.h"
+#include "broker/tiering/uploads.h"
 #include "tier/collection.h"
 #include "tier/object_names.h"
-#include "tier/restore_points.h"
 
 namespace millrace::broker {
 namespace {
@@ -21,10 +21,35 @@ void Collector::step() {
   const int64_t interval_ms = config_.setting_int(image, "remote.log.collect.ms");
   if (interval_ms < 0) waiting_.clear();
   if (is_running_ || interval_ms < 0 || now_ms - last_pass_ms_ < interval_ms) return;
-  const tier::RestorePoints points = tier::finished_points(image);
-  if (points.empty() && !image.points().empty()) return;  // the first point is being written
   last_pass_ms_ = now_ms;
   has_warned_ = false;
+  is_running_ = true;
+  tier::list_points(*env_.control_loop, env_.remote->store, image.cluster_id(),
+                    [this](const Result<tier::RestorePoints>& stored) {
+                      is_running_ = false;
+                      const Status known = stored ? check_all_known(*stored) : stored.error();
+                      known ? load_root() : warn(known.error());
+                    });
+}
+
+// After a restore of older disks, the store has points that the metadata never knew. No root reaches their objects.
+Status Collector::check_all_known(const tier::RestorePoints& stored) const {
+  const meta::Image& image = views_.image();
+  const int64_t made_until_ms = env_.clock->now().wall_ms - backup_settings(config_, image).retention_ms;
+  for (const auto& [number, point] : stored) {
+    if (point.time_ms > made_until_ms && image.points().find(number) == nullptr)
+      return Error(
+          ErrorCode::operation_not_attempted,
+          fmt::format("the metadata do not know the restore point {}, which may need them until it expires",
+                      point.object.key));
+  }
+  return {};
+}
+
+void Collector::load_root() {
+  const meta::Image& image = views_.image();
+  const tier::RestorePoints points = tier::finished_points(image);
+  if (points.empty() && !image.points().empty()) return;  // the first point is being written
   if (++passes_ % kPassesUntilFullPass == 0) clean_at_.clear();
   if (points.empty()) return begin_pass(image);
   is_running_ = true;

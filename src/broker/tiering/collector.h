@@ -8,6 +8,7 @@
 #include <map>
 
 #include "broker/request/broker_config.h"
+#include "tier/restore_points.h"
 
 namespace millrace::broker {
 
@@ -32,6 +33,8 @@ class Collector {
     std::vector<meta::ObjectRange> borrowers;
   };
 
+  Status check_all_known(const tier::RestorePoints& stored) const;
+  void load_root();
   void begin_pass(const meta::Image& root);
   void collect_next();
   void warn(const Error& error);

@@ -4,7 +4,6 @@
 
 #include "broker/quorum/peers.h"
 #include "tier/object_names.h"
-#include "tier/range_cache.h"
 
 namespace millrace::broker {
 namespace {
@@ -23,11 +22,6 @@ std::vector<BrokerId> unfenced_brokers(const meta::Image& image) {
 }
 
 }  // namespace
-
-bool casts_doubt_on_store(ErrorCode code) {
-  return tier::is_lost(code) || code == ErrorCode::io_error || code == ErrorCode::invalid_config ||
-         code == ErrorCode::permission_denied;
-}
 
 void StorePeers::step(const meta::Image& image) {
   forget_decommissioned(image);

@@ -14,10 +14,6 @@ namespace millrace::broker {
 
 class Peers;
 
-/// Whether a failure means that the store may have lost objects: they, the marker, the folder or the bucket are missing or refused.
-/// A store that is merely slow or unreachable has other codes.
-bool casts_doubt_on_store(ErrorCode code);
-
 class StorePeers {
  public:
   StorePeers(const BrokerEnvironment& env, io::ObjectStore& store, Peers& nodes, BrokerId self)
@@ -35,8 +31,6 @@ class StorePeers {
   Status check(const meta::Image& image) const;
   /// Why this broker cannot write to the store, or which live broker has another store or none; empty if neither is the case.
   std::string problem(const meta::Image& image) const;
-  /// Whether the last write of this broker's object casts doubt on the store.
-  bool doubts_store() const { return casts_doubt_on_store(written_.code()); }
   /// Whether this broker does the work that concerns no single partition: it has the lowest id of those that are not fenced.
   bool is_first_of_live(const meta::Image& image) const;
 

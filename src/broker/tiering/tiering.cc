@@ -26,6 +26,7 @@ Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Pee
              }),
       peers(owner.env_, store, nodes, owner.config_.node_id),
       collector(owner.env_, owner.config_, owner.views_, controller, peers),
+      checks(owner.env_, owner.config_, owner.views_),
       points({owner.env_, owner.config_, owner.views_, controller, nodes,
               [&owner](const tier::CutMessage& request) { return owner.on_cut_request(request); },
               [&controller](control::CommitPoints request, BackupContext::CommitDone done) {
@@ -52,6 +53,7 @@ void Tiering::begin_stop() {
   downloads_.begin_stop();
   if (!with_store_) return;
   with_store_->collector.begin_stop();
+  with_store_->checks.begin_stop();
   with_store_->points.begin_stop();
 }
 
@@ -66,6 +68,7 @@ void Tiering::refresh() {
     return topics_.clear();
   topics_ = uploads_.step();
   downloads_.report(topics_);
+  if (with_store_) with_store_->checks.report(topics_);
 }
 
 void Tiering::step() {
@@ -114,10 +117,12 @@ std::string Tiering::report() {
   const Status shared = with_store_ ? with_store_->peers.check(views_.image()) : Status();
   const std::string warning =
       shared ? "" : ". Do not give up these records yet, because " + shared.error().message;
+  const std::string store_problem = with_store_ ? with_store_->peers.problem(views_.image()) : "";
   std::string text;
   for (const auto& [name, t] : topics_) {
+    const std::string& reason = t.problem.empty() && t.partitions > 0 ? store_problem : t.problem;
     text += fmt::format("{} {} {} {} {} {} {} {} {}\n", name, t.partitions, t.local_bytes, t.remote_bytes,
-                        t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, in_one_line(t.problem));
+                        t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, in_one_line(reason));
     for (const std::string& problem : read_problems_.of_topic(views_.image(), name))
       text += fmt::format("{} 0 0 0 0 0 0 0 {}\n", name, in_one_line(problem + warning));
   }

@@ -8,6 +8,7 @@
 #include "broker/tiering/collector.h"
 #include "broker/tiering/metered_store.h"
 #include "broker/tiering/read_problems.h"
+#include "broker/tiering/retention_checks.h"
 #include "broker/tiering/store_peers.h"
 #include "broker/tiering/uploads.h"
 
@@ -40,8 +41,9 @@ class Tiering {
   bool delays_compaction(const partition::Partition& partition) const {
     return uploads_.delays_compaction(partition);
   }
-  bool delays_retention(const partition::Partition& partition) const {
-    return uploads_.delays_retention(partition);
+  /// See RetentionChecks::request(). A broker without a store confirms nothing.
+  void confirm_stored(const PartitionRef& partition, Offset end, RetentionChecks::Done done) {
+    if (with_store_) with_store_->checks.request(partition, end, std::move(done));
   }
 
   /// Why uploads, reads or restore points fail; empty if they do not.
@@ -57,6 +59,7 @@ class Tiering {
     tier::RemoteStorage remote;
     StorePeers peers;
     Collector collector;
+    RetentionChecks checks;
     PointMaker points;
   };
 

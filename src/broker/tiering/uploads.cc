@@ -86,12 +86,9 @@ Uploads::Uploads(const BrokerEnvironment& env, const BrokerConfig& config, const
                  ControllerChannel& controller, const partition::Lease& lease, StorePeers* peers)
     : env_(env), config_(config), views_(views), controller_(controller), lease_(lease), peers_(peers) {}
 
-bool Uploads::Led::keeps_failing(int64_t now_ms) const {
-  return !problem.empty() && now_ms - failing_since_ms >= kUploadProblemAfterMs;
-}
-
-bool Uploads::Led::is_unchecked(const meta::TierRef& known) const {
-  return !knows_oldest && (has_objects(known) || !problem.empty());
+// Only a later attempt shows that a failure has lasted, and the steps may be far apart.
+bool Uploads::Led::keeps_failing() const {
+  return !problem.empty() && failed_ms - failing_since_ms >= kUploadProblemAfterMs;
 }
 
 int64_t Uploads::setting(std::string_view key) const {
@@ -159,19 +156,26 @@ std::string Uploads::hurry(const tier::CutPositions& positions) {
   return all.problem;
 }
 
-std::string Uploads::check(const std::vector<Uuid>& topics, tier::CutPositions& unchecked) {
+tier::CutPositions Uploads::reconciled(const std::vector<Uuid>& topics) {
   catch_up();
-  std::string problem;
-  for (const Uuid& topic : topics) {
-    for (auto at = led_.lower_bound({topic, PartitionId(0)}); at != led_.end() && at->first.topic_id == topic;
-         ++at) {
-      const auto& [key, led] = *at;
-      if (!led->is_unchecked(views_.image().tier(topic, key.partition))) continue;
-      unchecked[key].cut.leader_epoch = led->epoch;
-      if (led->keeps_failing(env_.clock->now().mono_ms)) problem = led->problem;
+  tier::CutPositions ready;
+  TieredTopic unused;
+  for (const Uuid& id : topics) {
+    const meta::Topic* topic = views_.image().topic(id);
+    if (topic == nullptr) continue;
+    for (int32_t next = 0; const meta::Partition& state : topic->partitions) {
+      const meta::TierKey key{id, PartitionId(next++)};
+      if (state.leader != config_.node_id) continue;
+      const auto led = led_.find(key);
+      if (led == led_.end() || led->second->knows_oldest || led->second->keeps_failing() ||
+          !has_objects(views_.image().tier(id, key.partition)))
+        ready[key].cut.leader_epoch = state.leader_epoch;
+      else
+        look(led->second, unused);
     }
   }
-  return problem;
+  start_next();
+  return ready;
 }
 
 bool Uploads::renew(const tier::CutPositions& positions) {
@@ -190,21 +194,14 @@ bool Uploads::is_renewing(const meta::TierKey& key) const {
 }
 
 bool Uploads::delays_compaction(const partition::Partition& partition) const {
-  const auto found = led_.find({partition.topic_id(), partition.name().partition});
+  const auto found = led_.find(tier_key_of(partition));
   if (found == led_.end() || !found->second->problem.empty()) return false;
   return found->second->is_queued || env_.clock->now().mono_ms < found->second->cut_until_ms;
 }
 
-bool Uploads::delays_retention(const partition::Partition& partition) const {
-  if (!partition.config()->tiering) return false;
-  const auto found = led_.find({partition.topic_id(), partition.name().partition});
-  return found == led_.end() || found->second->use != Use::tier ||
-         found->second->epoch != partition.leader_epoch() || !found->second->is_in_store ||
-         peers_->doubts_store();
-}
-
 Result<Uploads::Progress> Uploads::progress_of(const Led& led) const {
-  Progress now{views_.image().tier(led.key().topic_id, led.key().partition), {}, {}};
+  const meta::TierKey key = tier_key_of(*led.partition);
+  Progress now{views_.image().tier(key.topic_id, key.partition), {}, {}};
   TRY_ASSIGN(now.offsets, led.partition->offsets({led.epoch}));
   // The partition gets new settings a moment before the view has them.
   if (led.partition->config()->tiering.has_value() != (led.use == Use::tier) ||
@@ -241,15 +238,15 @@ void Uploads::look(const LedRef& led, TieredTopic& topic) {
   topic.remote_bytes += known ? known->bytes : 0;
   topic.waiting_bytes += backlog.estimated_bytes;
   if (must_upload) topic.lag_ms = std::max(topic.lag_ms, now_ms - led->due_since_ms);
-  if (led->keeps_failing(now_ms)) topic.problem = led->problem;
+  if (led->keeps_failing()) topic.problem = led->problem;
 
   if (led->is_queued || now_ms < led->retry_at_ms || lease_.session_over(now_ms)) return;
   // Until a new leader has committed in its epoch, the end of its log is not certain, and neither is a seal.
   const bool is_restored = known && known->cut;
   if ((is_restored || must_replace) && !offsets.end_known) return;
-  // If the metadata are older than the store, it may have the records below the local start.
-  const bool may_be_ahead = led->use == Use::tier || offsets.local_start > Offset(0);
-  const bool is_unknown = led->is_unchecked(known) || (may_be_ahead && !led->knows_oldest);
+  // If the metadata are older than the store, it may have the records below the local start. Only a run clears a problem.
+  const bool is_unknown = !led->knows_oldest && (led->use == Use::tier || has_objects(known) ||
+                                                 offsets.local_start > Offset(0) || !led->problem.empty());
   led->is_queued = is_unknown || must_upload || must_expire(*led, *progress) || must_replace || is_restored ||
                    borrows || led->use == Use::none;
   if (led->is_queued) queue_.push_back(led);
@@ -315,7 +312,7 @@ void Uploads::start_next() {
 
 Result<tier::LeaderContext> Uploads::context_of(const Led& led, const Progress& progress) {
   if (peers_ == nullptr) return Error(ErrorCode::invalid_config, "this broker has no remote.log.storage.url");
-  const meta::TierKey key = led.key();
+  const meta::TierKey key = tier_key_of(*led.partition);
   if (views_.image().partition(key.topic_id, key.partition) == nullptr)
     return ErrorCode::unknown_topic_or_partition;
   TRY(peers_->check(views_.image()));
@@ -361,7 +358,7 @@ Status Uploads::run(const LedRef& led) {
   const auto on_uploaded = [this, led, now](const Result<tier::Uploaded>& done) {
     if (!done) return finish(led, done.error(), false);
     led->oldest = done->oldest;
-    led->knows_oldest = led->is_in_store = true;
+    led->knows_oldest = true;
     led->problem.clear();
     throttled_until_ms_ =
         std::max(throttled_until_ms_, now.mono_ms) + static_cast<int64_t>(done->bytes) * 1'000 / rate_;
@@ -415,11 +412,11 @@ void Uploads::finish(const LedRef& led, const Status& status, bool may_continue)
 void Uploads::note_failure(Led& led, const Error& error) {
   const int64_t now_ms = env_.clock->now().mono_ms;
   if (led.problem.empty()) led.failing_since_ms = now_ms;
+  led.failed_ms = now_ms;
   led.problem = fmt::format("{} cannot be uploaded: {}", led.partition->name().text(),
                             error.message.empty() ? error_name(error.code) : error.message);
   led.retry_at_ms = now_ms + std::min((now_ms - led.failing_since_ms) / 4, kUploadBackoffMsMax);
   led.is_queued = led.knows_oldest = false;
-  if (casts_doubt_on_store(error.code)) led.is_in_store = false;
 }
 
 }  // namespace millrace::broker

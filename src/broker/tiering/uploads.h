@@ -22,6 +22,10 @@ meta::BackupSettings backup_settings(const BrokerConfig& config, const meta::Ima
 /// Whether the cluster makes restore points, provided that it has an object store.
 bool makes_backups(const BrokerConfig& config, const meta::Image& image);
 
+inline meta::TierKey tier_key_of(const partition::Partition& partition) {
+  return {partition.topic_id(), partition.name().partition};
+}
+
 /// The sums over the partitions of an uploaded topic that this broker leads.
 struct TieredTopic {
   size_t partitions = 0;
@@ -44,18 +48,15 @@ class Uploads {
   std::map<std::string, TieredTopic> step();
   /// Makes the records below these cuts due, for the next seconds. Returns the problem of one of the partitions, if any has one.
   std::string hurry(const tier::CutPositions& positions);
-  /// Adds to `unchecked` the led partitions of `topics` whose manifests have not been read since the start of the leader epoch or
-  /// the last failure. Returns the problem of one of them, if it keeps failing.
-  std::string check(const std::vector<Uuid>& topics, tier::CutPositions& unchecked);
+  /// The led partitions of `topics` that have no objects, or whose manifest was read in this leader epoch, with that epoch. The
+  /// others are tried at once. Those that keep failing are included, so that they do not stop the backup of all others.
+  tier::CutPositions reconciled(const std::vector<Uuid>& topics);
   /// Replaces the backups of these partitions by new uploads of their logs. False if one is tiered, or is not led by this broker.
   bool renew(const tier::CutPositions& positions);
   /// True from renew() until the new backup is committed, or cannot be read from the log. A restore point would get the damaged one.
   bool is_renewing(const meta::TierKey& key) const;
   /// True while a new compaction could remove records that a restore point waits for, or disturb an upload.
   bool delays_compaction(const partition::Partition& partition) const;
-  /// True for a tiered partition unless this broker leads it, has read its manifest, and has no reason to think that the store has
-  /// lost it since. The uploaded records on the disks may be the last copy then (decision 190).
-  bool delays_retention(const partition::Partition& partition) const;
   void begin_stop() { stopping_ = true; }
 
  private:
@@ -70,7 +71,6 @@ class Uploads {
     bool is_queued = false;  // or running
     bool is_reconciled = false;
     bool knows_oldest = false;
-    bool is_in_store = false;      // see delays_retention(); an outage does not change it
     bool has_lost_object = false;  // see renew()
     std::optional<tier::Extent> oldest{};
     int64_t retention_due_ms = 0;
@@ -84,13 +84,11 @@ class Uploads {
     int64_t cut_until_ms = 0;
 
     int64_t failing_since_ms = 0;
+    int64_t failed_ms = 0;  // the last failure
     int64_t retry_at_ms = 0;
     std::string problem{};
 
-    bool keeps_failing(int64_t now_ms) const;
-    /// Whether a run must still show that the manifest of `known` can be read, or that the last problem is gone.
-    bool is_unchecked(const meta::TierRef& known) const;
-    meta::TierKey key() const { return {partition->topic_id(), partition->name().partition}; }
+    bool keeps_failing() const;
   };
   using LedRef = std::shared_ptr<Led>;
 

@@ -2,13 +2,14 @@
 
 import json
 import random
+import re
 import shutil
 import subprocess
 import time
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
-from lib.harness import BINARY, Broker, assert_becomes
+from lib.harness import BINARY, Broker, assert_becomes, eventually
 from lib.protocol.messages import ask, errors, found
 from lib.targets import object_stores
 
@@ -62,16 +63,14 @@ def await_local_start(node, topic, start, partition=0):
 
 
 def assert_retention_waits(node, topic):
-    """Makes all local records of the topic expire. They must stay all the same."""
-    start = offset(node, topic, EARLIEST_LOCAL)
-    expire_local_records(node, topic)
-    time.sleep(3)  # three runs of the retention
+    """Makes all local records of the topic expire. They must stay all the same, and the leader must say why."""
+    start, servers = offset(node, topic, EARLIEST_LOCAL), f"127.0.0.1:{node.port}"
+    subprocess.run([BINARY, "topic", "alter", topic, "--set", "local.retention.ms=100", "--yes", "-b", servers], check=True)
+    eventually(
+        lambda: re.search(f"{topic}-0 (keeps its records on the disks|cannot be uploaded)", node.get("/health")[1]), 60, 0.2
+    )
+    time.sleep(2)  # two more runs of the retention
     assert offset(node, topic, EARLIEST_LOCAL) == start
-
-
-def expire_local_records(node, topic):
-    words = ["topic", "alter", topic, "--set", "local.retention.ms=100", "--yes", "-b", f"127.0.0.1:{node.port}"]
-    subprocess.run([BINARY, *words], capture_output=True, check=True)
 
 
 def write(servers, topic, count, size=100, partition=0):

@@ -88,39 +88,36 @@ def test_a_deleted_topic_comes_back(folder):
 @pytest.mark.tiering
 def test_points_that_restored_disks_do_not_know_stay_for_the_whole_retention(folder):
     with backed_up(folder, "backup.retention.ms=20000", t={}) as broker:
+        write(broker.servers, "t", 10)
         broker.rows("backup", "now")
         known = set(broker.store.glob("*/points/*.point"))
         broker.copy_disks("older")
         time.sleep(12)
-        broker.rows("backup", "now")
-        (unknown,) = set(broker.store.glob("*/points/*.point")) - known
+        for _ in range(2):  # a single upload might be one that was not committed
+            write(broker.servers, "t", 10)
+            broker.rows("backup", "now")
+        point = max(broker.store.glob("*/points/*.point"))
+        needed = {point, *broker.objects("piece"), broker.objects("manifest")[-1]}
         broker.restore_disks("older")
         broker.rows("backup", "now")
         eventually(lambda: not any(point.exists() for point in known), 30, 0.1)
-        time.sleep(0.5)  # the removals of one expiry are sent together
-        assert unknown.exists()
+        time.sleep(2)  # for the removals of that expiry, and for the collector
+        assert [path for path in needed if not path.exists()] == []
+        eventually(lambda: not any(path.exists() for path in needed - {point}), 30, 0.1)
 
 
 @pytest.mark.tiering
-def test_the_lost_manifest_of_an_idle_topic_fails_backups_on_request_and_branches(folder):
+@pytest.mark.parametrize("restarts", [False, True])
+def test_the_lost_manifest_of_an_idle_topic_fails_backups_on_request_and_branches(folder, restarts):
     with backed_up(folder, t=TIERED) as broker:
         broker.fill(10, 10)
         broker.rows("backup", "now")
-        broker.stop()
         for manifest in broker.objects("manifest"):
-            manifest.unlink()
-        broker.start()
-        assert "t-0 cannot be uploaded" in broker.tool("topic", "branch", "t", "b").stderr
-        assert "it may lack records, because t-0 cannot be uploaded" in broker.tool("backup", "now").stderr
-
-
-def test_a_branch_is_backed_up_like_its_source(folder):
-    with backed_up(folder, t={"remote.log.copy.disable": "true"}) as broker:
-        write(broker.servers, "t", 5)
-        broker.rows("topic", "branch", "t", "b")
-        broker.rows("backup", "now")
-        assert {row["topic"]: row["result"] for row in broker.rows("backup", "verify")} == {"t": "ok", "b": "ok"}
-        assert {row["topic"]: row["use"] for row in broker.rows("tier", "status")} == {"t": "backup", "b": "tiered"}
+            manifest.unlink(missing_ok=True)
+        if restarts:
+            broker.restart()
+        assert ".manifest of t-0 cannot be read" in broker.tool("topic", "branch", "t", "b").stderr
+        assert "it may lack records, because the manifest" in broker.tool("backup", "now").stderr
 
 
 @pytest.mark.tiering
@@ -479,25 +476,89 @@ def test_an_empty_cluster_with_the_id_of_a_lost_one_leaves_its_points_alone(fold
 
 @pytest.mark.tiering
 @pytest.mark.parametrize("restarts", [False, True])
-@pytest.mark.parametrize("lost", ["folder", "manifest"])
-def test_local_retention_waits_while_the_uploaded_records_may_be_lost(folder, lost, restarts):
+@pytest.mark.parametrize("lost", ["folder", "manifest", "first piece", "last piece", "last byte"])
+def test_local_retention_waits_while_the_store_lacks_the_records(folder, lost, restarts):
+    """Nothing else has noticed the loss, and a broker that has not restarted has the manifest in its cache."""
     with backed_up(folder, t=IN_BOTH_TIERS) as broker:
-        values = write(broker.servers, "t", 10, 200_000)  # more than a segment
-        broker.rows("backup", "now")
-        path = broker.store if lost == "folder" else broker.objects("manifest")[-1]
+        values = []
+        for _ in range(3):
+            values += write(broker.servers, "t", 10)
+            broker.rows("backup", "now")
+        pieces = broker.objects("piece")
+        path = {"folder": broker.store, "manifest": broker.objects("manifest")[-1], "first piece": pieces[0]}.get(
+            lost, pieces[-1]
+        )
         away = path.rename(folder / "away")
+        if lost == "last byte":
+            path.write_bytes(away.read_bytes()[:-1])
         if restarts:
             broker.restart()
-        elif lost == "manifest":  # a running leader misses it at its next upload
-            broker.tool("backup", "verify")  # empties the cache
-            values += write(broker.servers, "t", 10)
-            assert "t-0 cannot be uploaded" in broker.tool("backup", "now").stderr
-        expected = "the object store cannot be used" if (lost, restarts) == ("folder", False) else "t-0 cannot be uploaded"
-        eventually(lambda: expected in broker.get("/health")[1], 30)
         assert_retention_waits(broker, "t")
+        assert read(broker.servers, "t") == values and broker.tool("tier", "status").returncode == 1
         away.rename(path)
         await_local_start(broker, "t", len(values))
         assert read(broker.servers, "t") == values
+
+
+@pytest.mark.tiering
+@pytest.mark.parametrize("repair", ["upload again", "delete records"])
+def test_a_lost_piece_with_local_records_is_repaired_as_the_guide_says(folder, repair):
+    with backed_up(folder, t=IN_BOTH_TIERS) as broker:
+        values = []
+        for _ in range(2):
+            values += write(broker.servers, "t", 10)
+            broker.rows("backup", "now")
+        broker.objects("piece")[0].unlink()
+        assert_retention_waits(broker, "t")
+        assert "records before offset 10" in broker.tool("tier", "status", "--json").stdout
+        if repair == "upload again":
+            alter = "topic", "alter", "t", "--set"
+            assert broker.tool(*alter, "local.retention.ms=-2").returncode == 0
+            assert (
+                broker.tool(*alter, "remote.storage.enable=false", "--set", "remote.log.delete.on.disable=true").returncode == 0
+            )
+            assert broker.tool(*alter, "remote.storage.enable=true", "--set", "local.retention.ms=100").returncode == 0
+        else:
+            broker.delete_records(10)
+        start = 0 if repair == "upload again" else 10
+        await_local_start(broker, "t", 20)
+        assert read(broker.servers, "t", start=start) == values[start:]
+        broker.rows("backup", "now")
+        broker.rows("backup", "verify")
+
+
+@pytest.mark.tiering
+def test_tier_status_fails_without_the_store_although_all_topics_are_idle(folder):
+    with backed_up(folder, t={}) as broker:
+        broker.rows("backup", "now")
+        broker.store.rename(folder / "away")
+        eventually(lambda: "the object store cannot be used" in broker.get("/health")[1], 30)
+        status = broker.tool("tier", "status", "--json")
+        assert status.returncode == 1 and "does not exist" in status.stdout
+
+
+@pytest.mark.tiering
+def test_a_failure_at_the_start_does_not_fail_a_backup_before_the_next_step(folder):
+    """The first attempt of a leader comes before the first answer of the store."""
+    with backed_up(folder, t=IN_BOTH_TIERS) as broker:
+        write(broker.servers, "t", 10)
+        broker.rows("backup", "now")
+        broker.stop()
+        broker.settings = [s for s in broker.settings if "task.interval" not in s] + [
+            "remote.log.manager.task.interval.ms=600000"
+        ]
+        broker.start()
+        write(broker.servers, "t", 10)
+        time.sleep(6)  # longer than a failure may last
+        broker.rows("backup", "now")
+
+
+@pytest.mark.tiering
+def test_a_missing_restore_point_is_an_error_with_advice(folder):
+    with backed_up(folder, t={}) as broker:
+        broker.rows("backup", "now")
+        max(broker.store.glob("*/points/*.point")).unlink()
+        assert "Choose an earlier one with --at" in broker.tool("topic", "restore", "t", "--as", "u").stderr
 
 
 @pytest.mark.tiering
@@ -525,7 +586,6 @@ def test_a_lost_store_is_replaced_as_the_guide_says(folder):
         broker.store.rename(folder / "lost")
         broker.store.mkdir()
         assert "not the store that the broker has used" in broker.tool("backup", "now").stderr
-        eventually(lambda: "the object store cannot be used" in broker.get("/health")[1], 30)
         assert_retention_waits(broker, "tiered")
         alter = "topic", "alter", "tiered", "--set"
         assert broker.tool(*alter, "remote.storage.enable=false", "--set", "remote.log.delete.on.disable=true").returncode == 0

@@ -29,7 +29,6 @@ from lib.tiering import (
     TIERED,
     assert_retention_waits,
     await_local_start,
-    expire_local_records,
     in_bucket,
     in_folder,
     offset,
@@ -143,7 +142,7 @@ def test_a_listing_of_several_pages_is_collected(folder, server):
 @pytest.mark.clients("object-stores")
 @pytest.mark.parametrize("server", [MinIO, SeaweedFS, Garage])
 @pytest.mark.parametrize("fault", ["outage", "deleted bucket"])
-def test_local_retention_tells_an_outage_from_a_deleted_bucket(folder, server, fault):
+def test_local_retention_waits_for_the_bucket(folder, server, fault):
     (folder / "s3").mkdir()
     with (
         server(folder / "s3") as store,
@@ -161,12 +160,10 @@ def test_local_retention_tells_an_outage_from_a_deleted_bucket(folder, server, f
             return store.call("DELETE", f"/{bucket.name}")[0] == 204
 
         store.kill() if fault == "outage" else eventually(delete_bucket)
-        eventually(lambda: "the object store cannot be used" in broker.get("/health")[1], 60, 0.2)
+        assert_retention_waits(broker, "t")
         if fault == "outage":
-            expire_local_records(broker, "t")
+            store.start()
             await_local_start(broker, "t", 1)
-        else:
-            assert_retention_waits(broker, "t")
 
 
 @pytest.mark.clients("object-stores")
@@ -448,6 +445,25 @@ def test_the_file_of_one_broker_neither_deletes_restore_points_nor_stops_them(fo
         assert cluster.tool("backup", "now", "--wait", "30")[0] == 0
         eventually(lambda: len(point_times(cluster)) >= 8, 60, 0.2)
         assert point_times(cluster)[0] == first
+
+
+def test_a_paused_broker_lets_no_point_expire_by_the_retention_that_it_knew(folder):
+    with tiered_cluster(folder, [*in_folder(folder / "store"), "backup.interval.ms=300"]) as cluster:
+        first, other = cluster.nodes[1], cluster.nodes[2]
+
+        def set_retention(ms):
+            words = ["config", "set", "--broker-default", f"backup.retention.ms={ms}", "--timeout", "2s", "-b", other.address]
+            eventually(lambda: subprocess.run([BINARY, *words]).returncode == 0, 60)
+
+        set_retention(4000)
+        eventually(lambda: len(point_times(cluster)) >= 5, 60, 0.2)
+        first.pause()
+        set_retention(86_400_000)
+        time.sleep(4)  # so that all points have expired by the old retention
+        points = set(folder.glob("store/*/points/*.point"))
+        first.resume()
+        time.sleep(3)
+        assert len(points) >= 2 and points <= set(folder.glob("store/*/points/*.point"))
 
 
 def test_the_others_report_that_the_broker_which_makes_the_restore_points_has_no_store(folder):

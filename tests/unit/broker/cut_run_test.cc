@@ -17,6 +17,7 @@ struct CutRig : test_rig::BrokerRig {
   ViewPublisher views{[] {}};
   Peers peers{{&loop, &connects, &clock, Trace()}, BrokerId(1)};
   std::vector<meta::Record> unseen;  // what the broker learns with the controller's answer
+  bool is_reconciled = true;
   const BackupContext backup{env,
                              settings,
                              views,
@@ -38,7 +39,8 @@ struct CutRig : test_rig::BrokerRig {
   }
   tier::CutMessage answer_as_leader(const tier::CutMessage& request) const {
     tier::CutMessage reply{request.step};
-    const Uuid& asked_for = request.step == tier::CutMessage::Step::note ? topic : transactions;
+    if (request.step == tier::CutMessage::Step::reconcile && !is_reconciled) return reply;
+    const Uuid& asked_for = request.topics.empty() ? transactions : topic;
     reply.positions[{asked_for, PartitionId(0)}].cut.leader_epoch = LeaderEpoch(1);
     return reply;
   }
@@ -46,10 +48,10 @@ struct CutRig : test_rig::BrokerRig {
   std::string failure_of_cut() {
     std::optional<std::string> failure;
     loop.in_tick([&] {
-      make_cut(backup, {}, ObjectCheck::skip, clock.now().mono_ms + 1'000,
+      make_cut(backup, {}, clock.now().mono_ms + 1'000,
                [&](const Result<ClusterCut>& cut) { failure = cut ? "" : cut.error().message; });
     });
-    loop.settle();
+    loop.advance(2'000);
     REQUIRE(failure);
     return *failure;
   }
@@ -69,6 +71,14 @@ TEST_CASE("cut: it does not count if a leader or a coordinator was replaced", "[
                                             BrokerId(2)}};
   CHECK(rig.failure_of_cut() == fmt::format("the leader of {}-0 has changed during the cut",
                                             of_coordinator ? meta::kTransactionsTopic : "orders"));
+}
+
+TEST_CASE("cut: it waits until the leaders have compared their state with the store", "[backup]") {
+  CutRig rig;
+  rig.is_reconciled = false;
+  CHECK(rig.failure_of_cut() == "the leader of orders-0 has not read its manifest yet");
+  rig.loop.in_tick([&] { rig.loop.call_after(500, [&] { rig.is_reconciled = true; }); });
+  CHECK(rig.failure_of_cut().empty());
 }
 
 TEST_CASE("cut: it does not count if it lacks a new topic or partition", "[backup]") {

@@ -1,0 +1,51 @@
+// Before a leader deletes uploaded records from its disk, it checks that the store still has their objects. If a bucket was emptied or
+// its server is gone for good, the disks have the last copy (decision 190). Runs on the control loop.
+#pragma once
+
+#include "broker/tiering/uploads.h"
+
+namespace millrace::broker {
+
+class RetentionChecks {
+ public:
+  using Done = std::function<void(Offset confirmed_end)>;
+
+  RetentionChecks(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views)
+      : env_(env), config_(config), views_(views) {}
+
+  /// Reads the last byte of each piece that has local records below `end`, and then that of the manifest. Tries until that succeeds,
+  /// the partition is no longer tiered or led by this broker, or the next call has kNoOffset. A check that is running keeps
+  /// its own end if that is lower, so that it finishes in a log that keeps growing.
+  void request(const PartitionRef& partition, Offset end, Done done);
+  /// Gives a problem to the topics that have none, and whose checks keep failing.
+  void report(std::map<std::string, TieredTopic>& topics) const;
+  void begin_stop() { stopping_ = true; }
+
+ private:
+  struct Check {
+    PartitionRef partition;
+    Offset next;  // the records below it were found
+    Offset end;
+    Done done{};
+    int failures = 0;  // in a row
+    std::string problem{};
+  };
+  using CheckRef = std::shared_ptr<Check>;
+
+  meta::TierRef state_of(const Check& check) const;
+  void start_next();
+  void find_next_object(const CheckRef& check, const meta::TierRef& state);
+  void probe(const CheckRef& check, const meta::ObjectRange& range, Offset range_end);
+  void end_turn(const CheckRef& check, const Status& status, bool is_complete);
+
+  const BrokerEnvironment& env_;
+  const BrokerConfig& config_;
+  const ViewPublisher& views_;
+  std::map<meta::TierKey, CheckRef> checks_;
+  std::deque<std::weak_ptr<Check>>
+      queue_;  // one object at a time, so that a long check does not delay the others
+  size_t running_ = 0;
+  bool stopping_ = false;
+};
+
+}  // namespace millrace::broker
