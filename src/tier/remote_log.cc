@@ -115,6 +115,15 @@ Result<std::vector<log::AbortedTxn>> RemoteLog::split_aborts() const {
   return split_at(last.aborted, end_);
 }
 
+Result<std::optional<Extent>> RemoteLog::first_page_from(Offset offset) const {
+  TRY_ASSIGN(const auto root, manifest());
+  for (const Extent& extent : root->extents) {
+    if (extent.is_page && std::max(extent.begin, offset) < std::min(extent.end, end_))
+      return std::optional(extent);
+  }
+  return std::optional<Extent>();
+}
+
 Result<Extent> RemoteLog::last_block_in_piece(Offset offset) const {
   TRY_ASSIGN(Extent last, block_at(offset));
   while (last.end < end_) {

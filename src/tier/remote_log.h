@@ -43,6 +43,8 @@ class RemoteLog {
   Result<meta::TierHistory> history() const;
   /// The aborted transactions that have some of these records, but whose marker follows them. Reads one block.
   Result<std::vector<log::AbortedTxn>> split_aborts() const;
+  /// The first page that lists some of these records from `offset` on, if there is one. Does not read it.
+  Result<std::optional<Extent>> first_page_from(Offset offset) const;
   /// The last block with some of these records in the piece that has `offset`. Reads no block.
   Result<Extent> last_block_in_piece(Offset offset) const;
 

@@ -154,7 +154,11 @@ void PointMaker::write(const ClusterCut& cut, const std::string& problem, Done d
                                                                     const Status& stored) {
     if (!stored) return done(stored.error());
     commit_points(c_, {{{made.number, point}}},
-                  [made, done](const Status& finished) { finished ? done(made) : done(finished.error()); });
+                  [this, made, key = point.object.key, done](const Status& finished) {
+                    if (finished) return done(made);
+                    remove_if_dropped(made.number, key);
+                    done(finished.error());
+                  });
   };
   commit_points(c_, {{{number, meta::RestorePoint{cut.time_ms}}}},
                 [this, cut, number, done, on_stored](const Status& begun) {
@@ -176,6 +180,15 @@ void PointMaker::write(const ClusterCut& cut, const std::string& problem, Done d
                                                  std::bind_front(on_stored, point));
                       });
                 });
+}
+
+// A point that another one has overtaken would stop the collectors until it expires, because the metadata no longer know it. An error
+// does not show that the commit has failed, but the current metadata do.
+void PointMaker::remove_if_dropped(int64_t number, const std::string& key) {
+  commit_points(c_, {}, [this, number, key](const Status& synced) {
+    if (synced && !c_.views.image().points().contains(number))
+      c_.env.remote->store.remove(key, *c_.env.control_loop, [](const Status&) {});
+  });
 }
 
 void PointMaker::expire(const tier::RestorePoints& finished, const meta::BackupSettings& settings) {

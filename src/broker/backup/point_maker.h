@@ -46,6 +46,7 @@ class PointMaker {
  private:
   void check_and_write(const ClusterCut& cut, int64_t deadline_ms, Done done);
   void write(const ClusterCut& cut, const std::string& problem, Done done);
+  void remove_if_dropped(int64_t number, const std::string& key);
   void note_newest(const tier::RestorePoints& points);
   void expire(const tier::RestorePoints& finished, const meta::BackupSettings& settings);
   void remove_points(control::CommitPoints request, int64_t made_until_ms);

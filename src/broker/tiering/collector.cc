@@ -1,5 +1,6 @@
 #include "broker/tiering/collector.h"
 
+#include "broker/cluster/cluster_clock.h"
 #include "broker/request/view_publisher.h"
 #include "broker/tiering/store_peers.h"
 #include "broker/tiering/tier_commit.h"
@@ -35,7 +36,10 @@ void Collector::step() {
 // After a restore of older disks, the store has points that the metadata never knew. No root reaches their objects.
 Status Collector::check_all_known(const tier::RestorePoints& stored) const {
   const meta::Image& image = views_.image();
-  const int64_t made_until_ms = env_.clock->now().wall_ms - backup_settings(config_, image).retention_ms;
+  const Now now = env_.clock->now();
+  const int64_t made_until_ms = env_.cluster_clock->trusted(now)
+                                    ? now.wall_ms - backup_settings(config_, image).retention_ms
+                                    : INT64_MIN;
   for (const auto& [number, point] : stored) {
     if (point.time_ms > made_until_ms && image.points().find(number) == nullptr)
       return Error(

@@ -22,7 +22,7 @@ void RetentionChecks::request(const PartitionRef& partition, Offset end, Done do
   if (end == kNoOffset) return void(checks_.erase(key));
   CheckRef& check = checks_[key];
   if (!check || check->partition != partition) {
-    check = std::make_shared<Check>(Check{partition, partition->usage().offsets.local_start, end});
+    check = std::make_shared<Check>(Check{partition, end});
     queue_.push_back(check);
   }
   check->end = std::min(check->end, end);
@@ -56,46 +56,59 @@ void RetentionChecks::start_next() {
     if (!check) continue;
     if (const meta::TierRef state = state_of(*check)) {
       ++running_;
-      find_next_object(check, state);
+      take_turn(check, state);
     } else {
       checks_.erase(tier_key_of(*check->partition));
     }
   }
 }
 
-void RetentionChecks::find_next_object(const CheckRef& check, const meta::TierRef& state) {
-  check->next = std::max(check->next, state->start);
-  if (check->next >= check->end) return probe(check, state->manifest, state->end);
-  const auto block = std::make_shared<Result<tier::Extent>>(tier::kPending);
-  const auto find = [this, check, state, block](const tier::WaiterRef& waiter) -> Status {
-    TRY_ASSIGN(*block,
-               tier::RemoteLog(*env_.remote, *state, check->end, waiter).last_block_in_piece(check->next));
+void RetentionChecks::take_turn(const CheckRef& check, const meta::TierRef& state) {
+  const auto object = std::make_shared<Object>();
+  const auto find = [this, check, state, object](const tier::WaiterRef& waiter) -> Status {
+    TRY_ASSIGN(*object, next_object(*check, *state, waiter));
     return {};
   };
-  tier::retry_while_pending(
-      *env_.control_loop, kCheckManifestMs, find, [this, check, block](const Status& found) {
-        found ? probe(check, (*block)->range, (*block)->end) : end_turn(check, found, false);
-      });
+  tier::retry_while_pending(*env_.control_loop, kCheckManifestMs, find,
+                            [this, check, object](const Status& found) {
+                              found ? probe(check, *object) : end_turn(check, found, false);
+                            });
+}
+
+auto RetentionChecks::next_object(const Check& check, const meta::TierState& state,
+                                  const tier::WaiterRef& waiter) const -> Result<Object> {
+  const tier::RemoteLog log(*env_.remote, state, check.end, waiter);
+  const Offset start = std::max(state.start, check.partition->usage().offsets.local_start);
+  TRY_ASSIGN(const std::optional<tier::Extent> page, log.first_page_from(std::max(start, check.pages_end)));
+  if (page) return Object{page->range, page->end, &Check::pages_end};
+  const Offset next = std::max(start, check.pieces_end);
+  if (next >= check.end) return Object{state.manifest, state.end};
+  TRY_ASSIGN(const tier::Extent block, log.last_block_in_piece(next));
+  return Object{block.range, block.end, &Check::pieces_end};
 }
 
 // Not through the cache, which may have an object that the store has lost.
-void RetentionChecks::probe(const CheckRef& check, const meta::ObjectRange& range, Offset range_end) {
-  const bool is_manifest = check->next >= check->end;
-  const auto on_read = [this, check, key = range.key, range_end, is_manifest](const Result<Slice>& read) {
+void RetentionChecks::probe(const CheckRef& check, const Object& object) {
+  const auto on_read = [this, check, object](const Result<Slice>& read) {
     if (read) {
-      check->next = range_end;
-      return end_turn(check, {}, is_manifest);
+      if (object.progress != nullptr) (*check).*object.progress = object.end;
+      return end_turn(check, {}, object.progress == nullptr);
     }
-    std::string why = fmt::format("the object {} cannot be read: {}", key, read.error().message);
+    std::string why = fmt::format("the object {} cannot be read: {}", object.range.key, read.error().message);
     if (tier::is_lost(read.code()))
-      why += fmt::format(" (this affects records before offset {})", range_end.v);
+      why += fmt::format(" (this affects records before offset {})", object.end.v);
     end_turn(check, Error(read.code(), why), false);
   };
-  env_.remote->store.get(range.key, range.position + range.size - 1, 1, has_a_byte, *env_.control_loop,
-                         on_read);
+  const uint64_t last_byte = object.range.position + object.range.size - 1;
+  env_.remote->store.get(object.range.key, last_byte, 1, has_a_byte, *env_.control_loop, on_read);
 }
 
 void RetentionChecks::end_turn(const CheckRef& check, const Status& status, bool is_complete) {
+  // What was found before a long wait may be gone by now.
+  if (status && check->failures == kCheckFailuresUntilProblem) {
+    check->pages_end = check->pieces_end = Offset(0);
+    is_complete = false;
+  }
   check->failures = status ? 0 : std::min(check->failures + 1, kCheckFailuresUntilProblem);
   if (!status)
     check->problem = fmt::format("{} keeps its records on the disks beyond the local retention, because {}",

@@ -13,9 +13,9 @@ class RetentionChecks {
   RetentionChecks(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views)
       : env_(env), config_(config), views_(views) {}
 
-  /// Reads the last byte of each piece that has local records below `end`, and then that of the manifest. Tries until that succeeds,
-  /// the partition is no longer tiered or led by this broker, or the next call has kNoOffset. A check that is running keeps
-  /// its own end if that is lower, so that it finishes in a log that keeps growing.
+  /// Reads the last byte of each page and piece of the local records below `end`, and then that of the manifest. Tries until that
+  /// succeeds, the partition is no longer tiered or led by this broker, or the next call has kNoOffset. A check that is running
+  /// keeps its own end if that is lower, so that it finishes in a log that keeps growing.
   void request(const PartitionRef& partition, Offset end, Done done);
   /// Gives a problem to the topics that have none, and whose checks keep failing.
   void report(std::map<std::string, TieredTopic>& topics) const;
@@ -24,18 +24,27 @@ class RetentionChecks {
  private:
   struct Check {
     PartitionRef partition;
-    Offset next;  // the records below it were found
     Offset end;
     Done done{};
-    int failures = 0;  // in a row
+    Offset pages_end{0};   // the pages of the records below it were found
+    Offset pieces_end{0};  // the same for their pieces
+    int failures = 0;      // in a row
     std::string problem{};
   };
   using CheckRef = std::shared_ptr<Check>;
 
+  struct Object {
+    meta::ObjectRange range{};
+    Offset end{0};                       // of the records that need it
+    Offset Check::* progress = nullptr;  // null for the manifest, which is the last one
+  };
+
   meta::TierRef state_of(const Check& check) const;
   void start_next();
-  void find_next_object(const CheckRef& check, const meta::TierRef& state);
-  void probe(const CheckRef& check, const meta::ObjectRange& range, Offset range_end);
+  void take_turn(const CheckRef& check, const meta::TierRef& state);
+  Result<Object> next_object(const Check& check, const meta::TierState& state,
+                             const tier::WaiterRef& waiter) const;
+  void probe(const CheckRef& check, const Object& object);
   void end_turn(const CheckRef& check, const Status& status, bool is_complete);
 
   const BrokerEnvironment& env_;

@@ -81,7 +81,7 @@ bool LeaderRole::continues_tier(const Leadership& leadership) const {
 }
 
 // After an unclean election or a loss, the object store can have records that this log lacks. They were committed, so they
-// win, and the log begins again where they end. The store is not needed for that.
+// win, and the log begins again where they end. The store is not asked, and may have lost them, so the old records are set aside.
 Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& notices) {
   const Now now = local_.env().clock->now();
   const Offset start = leadership.tier->covered_end();
@@ -100,9 +100,7 @@ Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& not
         "{}: this log ends at offset {} and lacks records that the object store has; it continues after "
         "them, at {}",
         log_.name().text(), end.v, start.v);
-    const bool is_prefix =
-        end <= start && log.epochs().epoch_of(end - 1) == leadership.tier->epoch_of(end - 1);
-    if (!is_prefix && log.log_start_offset() < end) {
+    if (log.log_start_offset() < end) {
       const auto copy = log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
       local_.env().trace.warn("{}: {}", log_.name().text(),
                               copy ? "a copy of its records is in " + *copy : copy.error().message);

@@ -1,5 +1,6 @@
 """Restore points, restores and branches, on single brokers with a folder as their store."""
 
+import concurrent.futures
 import contextlib
 import random
 import shutil
@@ -498,6 +499,60 @@ def test_local_retention_waits_while_the_store_lacks_the_records(folder, lost, r
         away.rename(path)
         await_local_start(broker, "t", len(values))
         assert read(broker.servers, "t") == values
+
+
+@pytest.mark.tiering
+def test_local_retention_waits_for_a_lost_page_that_is_still_cached(folder):
+    with backed_up(folder, t=IN_BOTH_TIERS) as broker, broker.connect() as c:
+        while not broker.objects("page"):
+            assert c.produce("t", batch([b"a"]))[0] == 0
+            broker.rows("backup", "now")
+        broker.rows("topic", "branch", "t", "reads-the-page", "--offsets", "0:5")
+        broker.objects("page")[0].unlink()
+        assert_retention_waits(broker, "t")
+
+
+@pytest.mark.tiering
+def test_local_retention_checks_all_objects_again_after_it_has_waited(folder):
+    with backed_up(folder, t=IN_BOTH_TIERS) as broker:
+        for _ in range(2):
+            write(broker.servers, "t", 10)
+            broker.rows("backup", "now")
+        first, second = broker.objects("piece")
+        away = second.rename(folder / "away")
+        assert_retention_waits(broker, "t")
+        first.unlink()
+        away.rename(second)
+        eventually(lambda: first.name in broker.get("/health")[1], 30, 0.2)
+        assert offset(broker, "t", EARLIEST_LOCAL) == 0
+
+
+@pytest.mark.tiering
+def test_a_leader_that_is_behind_the_store_sets_its_records_aside(folder):
+    """It does not ask the store, which may have lost them."""
+    with backed_up(folder, t=IN_BOTH_TIERS) as broker:
+        values = write(broker.servers, "t", 10)
+        write(broker.servers, "t", 1)
+        broker.rows("backup", "now")
+        broker.stop()
+        (segment,) = broker.directory.glob("t-0/*.log")
+        segment.write_bytes(segment.read_bytes()[:-20])
+        subprocess.run([BINARY, "disk", "repair", segment.parent, "--skip-damaged", "--yes"], check=True)
+        broker.start()
+        await_local_start(broker, "t", 11)
+        kept = b"".join(path.read_bytes() for path in broker.directory.glob("t-0*.stray/*.log"))
+        assert all(value in kept for value in values)
+
+
+@pytest.mark.tiering
+def test_restore_points_that_overtake_each_other_leave_no_object_behind(folder):
+    """The collectors would take it for a point of another history, and wait for its expiry."""
+    with backed_up(folder, t={}) as broker, concurrent.futures.ThreadPoolExecutor() as pool:
+        for _ in range(30):
+            list(pool.map(lambda _: broker.rows("backup", "now"), range(3)))
+        assert_becomes(
+            lambda: len(list(broker.store.glob("*/points/*.point"))), len(broker.rows("backup", "list")), "the objects"
+        )
 
 
 @pytest.mark.tiering
