@@ -90,9 +90,10 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
   if (isolation == Isolation::replica) offsets.log_start = offsets.local_start;
   if (from > offsets.log_end) {
     // A follower may lack records that the leader has already shown to the consumer. So may a leader that was
-    // replaced by another one, and a mirror.
+    // replaced by another one, and a mirror. An unanswered ISR proposal may have completed a reassignment to other brokers.
     const bool may_be_behind =
-        !local_.leader() || (log_.config()->mirror && isolation != Isolation::replica) ||
+        !local_.leader() || local_.leader()->proposal_pending() ||
+        (log_.config()->mirror && isolation != Isolation::replica) ||
         (local_.env().lease && local_.env().lease->session_over(local_.env().clock->now().mono_ms));
     return Error(may_be_behind ? ErrorCode::offset_not_available : ErrorCode::offset_out_of_range, "");
   }

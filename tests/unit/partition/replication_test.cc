@@ -291,12 +291,15 @@ TEST_CASE("a follower that has caught up is proposed, and counts from then on", 
   c.one.run_all();
   c.catch_up(2, 1);
   CHECK(c.one.mark() == Offset(3));
+  // The proposal may have completed a reassignment, and a successor may have this offset.
+  CHECK(c.one.try_fetch(Offset(9)).code() == ErrorCode::offset_not_available);
   replica::IsrAnswer answer;
   answer.number = proposal->number;
   answer.leader_epoch = LeaderEpoch(1);
   answer.partition_epoch = 1;
   answer.isr = {BrokerId(1), BrokerId(2), BrokerId(3)};
   c.one.partition->as_leader().on_isr_answer(answer, c.one.clock.now());
+  CHECK(c.one.try_fetch(Offset(9)).code() == ErrorCode::offset_out_of_range);
   CHECK_FALSE(c.one.partition->usage().at_min_isr);
   CHECK_FALSE(c.one.partition->usage().under_replicated);
   c.catch_up(3, 1);
