@@ -7,6 +7,7 @@ namespace {
 
 constexpr size_t kChecksAtOnce = 4;
 constexpr int64_t kCheckManifestMs = 60'000;
+constexpr int64_t kCheckHangMs = 15'000;
 constexpr int64_t kCheckRetryMs = 2'000;
 // A single failure is normal if the total retention has just deleted the object.
 constexpr int kCheckFailuresUntilProblem = 3;
@@ -64,6 +65,7 @@ void RetentionChecks::start_next() {
 }
 
 void RetentionChecks::take_turn(const CheckRef& check, const meta::TierRef& state) {
+  check->turn_began_ms = env_.clock->now().mono_ms;
   const auto object = std::make_shared<Object>();
   const auto find = [this, check, state, object](const tier::WaiterRef& waiter) -> Status {
     TRY_ASSIGN(*object, next_object(*check, *state, waiter));
@@ -105,7 +107,8 @@ void RetentionChecks::probe(const CheckRef& check, const Object& object) {
 
 void RetentionChecks::end_turn(const CheckRef& check, const Status& status, bool is_complete) {
   // What was found before a long wait may be gone by now.
-  if (status && check->failures == kCheckFailuresUntilProblem) {
+  const bool has_hung = env_.clock->now().mono_ms - check->turn_began_ms >= kCheckHangMs;
+  if (has_hung || (status && check->failures == kCheckFailuresUntilProblem)) {
     check->pages_end = check->pieces_end = Offset(0);
     is_complete = false;
   }

@@ -26,9 +26,10 @@ class RetentionChecks {
     PartitionRef partition;
     Offset end;
     Done done{};
-    Offset pages_end{0};   // the pages of the records below it were found
-    Offset pieces_end{0};  // the same for their pieces
-    int failures = 0;      // in a row
+    Offset pages_end{0};        // the pages of the records below it were found
+    Offset pieces_end{0};       // the same for their pieces
+    int64_t turn_began_ms = 0;  // monotonic
+    int failures = 0;           // in a row
     std::string problem{};
   };
   using CheckRef = std::shared_ptr<Check>;

@@ -46,13 +46,17 @@ Status LeaderRole::lead(const Leadership& leadership) {
   outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
   // With a full disk the partition can still serve: the small files are written at the next checkpoint.
   if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
-  if (outcome.ok() && !continues_tier(leadership)) outcome = restart_after_tier(leadership, notices);
+  bool lacks_room = false;  // for a copy; that is no failure of the directory
+  if (outcome.ok() && !continues_tier(leadership)) {
+    outcome = restart_after_tier(leadership, notices);
+    lacks_room = outcome.code() == ErrorCode::no_space;
+  }
   if (outcome.ok()) outcome = settle_incomplete_log(leadership, notices);
   {
     const std::lock_guard lock(local_.mutex());
     if (outcome.ok()) outcome = log_.usable();
     if (!outcome.ok()) {
-      local_.fail_locked(outcome.error(), notices);
+      if (!lacks_room || !log_.usable()) local_.fail_locked(outcome.error(), notices);
     } else if (outcome = refusal_locked(); outcome.ok()) {
       following_.cancel_cut_locked();
       local_.lead_locked(leadership, notices);
@@ -94,16 +98,22 @@ Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& not
     taken = log_.take_out();
   }
   LogTruncation truncation(local_, log_);
-  const Status restarted = truncation.cut(std::move(taken), [&](log::Log& log, Offset& cut_at) {
+  const Status restarted = truncation.cut(std::move(taken), [&](log::Log& log, Offset& cut_at) -> Status {
     const Offset end = log.log_end_offset();
     local_.env().trace.warn(
         "{}: this log ends at offset {} and lacks records that the object store has; it continues after "
         "them, at {}",
         log_.name().text(), end.v, start.v);
     if (log.log_start_offset() < end) {
-      const auto copy = log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
-      local_.env().trace.warn("{}: {}", log_.name().text(),
-                              copy ? "a copy of its records is in " + *copy : copy.error().message);
+      const Result<std::string> copy =
+          log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
+      if (!copy)
+        return Error(
+            copy.code(),
+            fmt::format("it cannot be led, because its records cannot be set aside: {}. See \"Lost disks and "
+                        "restored copies of disks\" in docs/operating/tiered-storage.md",
+                        copy.error().message));
+      local_.env().trace.warn("{}: a copy of its records is in {}", log_.name().text(), *copy);
     }
     return truncation.restart(log, start, now, cut_at);
   });

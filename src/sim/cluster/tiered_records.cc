@@ -42,6 +42,19 @@ std::string garbage_in(const SimObjectStore& store, const meta::Image& root, con
   return {};
 }
 
+// A collector waits while it cannot tell that such a point has expired. Any other has expired long before the verdict.
+bool waits_for_unknown_point(const SimObjectStore& store, const meta::Image& image,
+                             const std::vector<std::unique_ptr<SimNode>>& nodes) {
+  return std::ranges::any_of(store.objects(), [&](const auto& object) {
+    const std::optional<tier::PointName> point = tier::point_name_of(image.cluster_id(), object.first);
+    if (!point || image.points().contains(point->number)) return false;
+    return std::ranges::any_of(nodes, [&](const auto& node) {
+      const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
+      return node->plan().is_broker && (!clock.trusted(clock.now()) || point->time_ms > clock.now().wall_ms);
+    });
+  });
+}
+
 std::string difference(SimNode& node, const partition::Partition& replica, const meta::TierState& state,
                        ByteView tiered) {
   const Offset local_start = replica.usage().offsets.local_start;
@@ -123,6 +136,7 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
   };
   if (!root && (!has_gone_back || std::ranges::any_of(nodes, may_expire)))
     return "the oldest restore point is missing";
+  const bool must_collect = root && !waits_for_unknown_point(store, *image, nodes);
   std::string problem;
   image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     if (!problem.empty()) return;
@@ -134,7 +148,7 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
       if (problem.empty() && replica != nullptr)
         problem = difference(*node, **replica, *state, records.batches);
     }
-    if (problem.empty() && root) problem = garbage_in(store, *root, key);
+    if (problem.empty() && must_collect) problem = garbage_in(store, *root, key);
     if (!problem.empty())
       problem =
           fmt::format("the objects of {}-{}: {}", topic != nullptr ? topic->name : key.topic_id.to_string(),

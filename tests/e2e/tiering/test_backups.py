@@ -33,7 +33,7 @@ from lib.tiering import (
 
 LIST, MAKE_POINT, VERIFY, RESTORE_CLUSTER, RESTORE_TOPIC, BRANCH = range(6)
 TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED = 29, 31
-LAST_BYTE_OF_EPOCH = 15  # in the header of a batch
+FIRST_BYTE_OF_LENGTH, LAST_BYTE_OF_EPOCH = 8, 15  # in the header of a batch
 
 
 @contextlib.contextmanager
@@ -528,19 +528,27 @@ def test_local_retention_checks_all_objects_again_after_it_has_waited(folder):
 
 
 @pytest.mark.tiering
-def test_a_leader_that_is_behind_the_store_sets_its_records_aside(folder):
+@pytest.mark.parametrize("is_readable", [True, False])
+def test_a_leader_that_is_behind_the_store_keeps_its_records(folder, is_readable):
     """It does not ask the store, which may have lost them."""
     with backed_up(folder, t=IN_BOTH_TIERS) as broker:
-        values = write(broker.servers, "t", 10)
+        values = write(broker.servers, "t", 10, 300_000)  # several segments
         write(broker.servers, "t", 1)
         broker.rows("backup", "now")
         broker.stop()
-        (segment,) = broker.directory.glob("t-0/*.log")
-        segment.write_bytes(segment.read_bytes()[:-20])
-        subprocess.run([BINARY, "disk", "repair", segment.parent, "--skip-damaged", "--yes"], check=True)
+        first, *_, last = sorted(broker.directory.glob("t-0/*.log"))
+        last.write_bytes(last.read_bytes()[:-20])
+        subprocess.run([BINARY, "disk", "repair", last.parent, "--skip-damaged", "--yes"], check=True)
+        if not is_readable:
+            with first.open("r+b") as segment:
+                segment.seek(FIRST_BYTE_OF_LENGTH)
+                segment.write(b"\x01")
         broker.start()
-        await_local_start(broker, "t", 11)
-        kept = b"".join(path.read_bytes() for path in broker.directory.glob("t-0*.stray/*.log"))
+        if is_readable:
+            await_local_start(broker, "t", 11)
+        else:
+            eventually(lambda: "its records cannot be set aside" in broker.log(), 30, 0.2)
+        kept = b"".join(path.read_bytes() for path in broker.directory.glob("t-0*/*.log"))
         assert all(value in kept for value in values)
 
 
