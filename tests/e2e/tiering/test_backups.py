@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import os
 import random
 import shutil
 import subprocess
@@ -523,6 +524,25 @@ def test_local_retention_checks_all_objects_again_after_it_has_waited(folder):
         assert_retention_waits(broker, "t")
         first.unlink()
         away.rename(second)
+        eventually(lambda: first.name in broker.get("/health")[1], 30, 0.2)
+        assert offset(broker, "t", EARLIEST_LOCAL) == 0
+
+
+@pytest.mark.tiering
+def test_local_retention_checks_all_objects_again_after_a_request_has_hung(folder):
+    with backed_up(folder, "remote.log.collect.ms=-1", t=IN_BOTH_TIERS) as broker:
+        for _ in range(2):
+            write(broker.servers, "t", 10)
+            broker.rows("backup", "now")
+        first, second = broker.objects("piece")
+        away, pipe = second.rename(folder / "away"), folder / "pipe"
+        os.mkfifo(pipe)  # the broker waits when it opens this
+        second.symlink_to(pipe)
+        assert broker.tool("topic", "alter", "t", "--set", "local.retention.ms=100", "--yes").returncode == 0
+        time.sleep(20)
+        first.unlink()
+        away.rename(second)
+        os.close(os.open(pipe, os.O_RDWR))
         eventually(lambda: first.name in broker.get("/health")[1], 30, 0.2)
         assert offset(broker, "t", EARLIEST_LOCAL) == 0
 

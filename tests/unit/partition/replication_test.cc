@@ -378,6 +378,25 @@ TEST_CASE("a follower deletes nothing by its own settings", "[replication]") {
   CHECK(c.two.partition->usage().bytes == 0);
 }
 
+TEST_CASE("a leader that is behind the tier keeps its log until there is room for a copy", "[replication]") {
+  Cluster c;
+  REQUIRE(c.lead(1, 1, {1, 2}).ok());
+  (void)c.one.append({.count = 3, .value_bytes = 10'000});
+  c.one.run_all();
+  Partition::Leadership behind = c.leadership(2, {1}, 1);
+  behind.tier = std::make_shared<const meta::TierState>(meta::TierState{.end = Offset(9)});
+  c.one.files.capacity = c.one.files.used() + 10'000;
+  CHECK(c.one.partition->lead(behind).code() == ErrorCode::no_space);
+  c.one.run_all();
+  CHECK(c.one.end() == Offset(3));
+  CHECK(c.one.failures.empty());
+
+  c.one.files.capacity = UINT64_MAX;
+  CHECK(c.one.partition->lead(behind).ok());
+  CHECK(c.one.end() == Offset(9));
+  CHECK(c.one.files.exists(kLogDirectory + ".0-2.epoch1.stray"));
+}
+
 TEST_CASE("a leader that hears neither the controller nor its ISR takes nothing in", "[replication]") {
   Cluster c;
   ReplicaNode& one = c.one;
