@@ -101,7 +101,9 @@ TEST_CASE("records that leave the disk before a cold read are looked for in the 
   r.door.config.tiering.emplace();
   r.door.config.tier = std::make_shared<meta::TierState>(meta::TierState{.end = Offset(kActiveFrom)});
   r.restart_cold();
-  r.files.before_job = [&] { r.door.partition->keep_house(r.door.clock.now()); };
+  r.files.before_job = [&] {
+    r.door.partition->keep_house(r.door.clock.now(), false, log::RetentionScope::all, Offset(kActiveFrom));
+  };
   const auto answer = r.fetch(0, 1, 1 << 20);
   r.loop.advance(kWaitMs);
   REQUIRE(r.door.offsets().local_start == Offset(kActiveFrom));
