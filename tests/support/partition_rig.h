@@ -71,6 +71,7 @@ struct Rig {
   BrokerId self{1};
   int32_t followed_epoch = 5;
   std::shared_ptr<DirectoryState> directory_state;  // none: a directory that is never full and never fails
+  std::shared_ptr<CommitRecorder> recorder;         // none: there is no commit file
   std::shared_ptr<SharedSync> shared_sync;          // none: it always syncs alone
   std::shared_ptr<Lease> lease = std::make_shared<Lease>();  // a session without end
   std::shared_ptr<Partition> partition;
@@ -109,7 +110,7 @@ struct Rig {
     };
     partition = std::make_shared<Partition>(
         environment, PartitionName{"orders", PartitionId(0)}, Uuid{},
-        LogHome{.path = kHome, .state = directory_state, .shared_sync = shared_sync},
+        LogHome{.path = kHome, .state = directory_state, .recorder = recorder, .shared_sync = shared_sync},
         std::make_shared<const PartitionConfig>(config), std::move(*opened));
   }
   /// Opens and leads in epoch 5, alone.

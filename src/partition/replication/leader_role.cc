@@ -47,10 +47,8 @@ Status LeaderRole::lead(const Leadership& leadership) {
   // With a full disk the partition can still serve: the small files are written at the next checkpoint.
   if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
   bool lacks_room = false;  // for a copy; that is no failure of the directory
-  if (outcome.ok() && !continues_tier(leadership)) {
-    outcome = restart_after_tier(leadership, notices);
-    lacks_room = outcome.code() == ErrorCode::no_space;
-  }
+  if (outcome.ok() && !continues_tier(leadership))
+    outcome = restart_after_tier(leadership, lacks_room, notices);
   if (outcome.ok()) outcome = settle_incomplete_log(leadership, notices);
   {
     const std::lock_guard lock(local_.mutex());
@@ -86,7 +84,7 @@ bool LeaderRole::continues_tier(const Leadership& leadership) const {
 
 // After an unclean election or a loss, the object store can have records that this log lacks. They were committed, so they
 // win, and the log begins again where they end. The store is not asked, and may have lost them, so the old records are set aside.
-Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& notices) {
+Status LeaderRole::restart_after_tier(const Leadership& leadership, bool& lacks_room, Notices& notices) {
   const Now now = local_.env().clock->now();
   const Offset start = leadership.tier->covered_end();
   std::unique_ptr<log::Log> taken;
@@ -107,6 +105,7 @@ Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& not
     if (log.log_start_offset() < end) {
       const Result<std::string> copy =
           log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
+      lacks_room = copy.code() == ErrorCode::no_space;
       if (!copy)
         return Error(
             copy.code(),

@@ -63,7 +63,7 @@ class LeaderRole {
 
  private:
   bool continues_tier(const Leadership& leadership) const;
-  Status restart_after_tier(const Leadership& leadership, Notices& notices);
+  Status restart_after_tier(const Leadership& leadership, bool& lacks_room, Notices& notices);
   Status settle_incomplete_log(const Leadership& leadership, Notices& notices);
   void note_isr_locked();
 

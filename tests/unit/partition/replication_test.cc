@@ -397,6 +397,24 @@ TEST_CASE("a leader that is behind the tier keeps its log until there is room fo
   CHECK(c.one.files.exists(kLogDirectory + ".0-2.epoch1.stray"));
 }
 
+TEST_CASE("a leader that is behind the tier fails if only its commit file lacks room", "[replication]") {
+  Rig r;
+  CommitRecorder::Environment environment;
+  environment.disk = &r.disk;
+  environment.loop = &r.loop;
+  r.recorder = CommitRecorder::open(environment, kHome).value();
+  r.open();
+  r.files.fault = [](test::DiskOp op, const std::string& path) {
+    return op == test::DiskOp::write && !path.starts_with(kLogDirectory) ? ErrorCode::no_space
+                                                                         : ErrorCode::none;
+  };
+  Partition::Leadership behind{LeaderEpoch(5), {BrokerId(1)}, 1};
+  behind.tier = std::make_shared<const meta::TierState>(meta::TierState{.end = Offset(9)});
+  CHECK(r.partition->lead(behind).code() == ErrorCode::no_space);
+  r.run_all();
+  CHECK(r.failures.size() == 1);
+}
+
 TEST_CASE("a leader that hears neither the controller nor its ISR takes nothing in", "[replication]") {
   Cluster c;
   ReplicaNode& one = c.one;
