@@ -42,17 +42,32 @@ std::string garbage_in(const SimObjectStore& store, const meta::Image& root, con
   return {};
 }
 
-// A collector waits while it cannot tell that such a point has expired. Any other has expired long before the verdict.
-bool waits_for_unknown_point(const SimObjectStore& store, const meta::Image& image,
-                             const std::vector<std::unique_ptr<SimNode>>& nodes) {
+// Only these brokers can tell that a restore point has expired.
+std::set<BrokerId> brokers_with_trusted_clock(const std::vector<std::unique_ptr<SimNode>>& nodes) {
+  std::set<BrokerId> brokers;
+  for (const auto& node : nodes) {
+    const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
+    if (node->plan().is_broker && clock.trusted(clock.now())) brokers.insert(node->id());
+  }
+  return brokers;
+}
+
+bool has_unknown_point(const SimObjectStore& store, const meta::Image& image) {
   return std::ranges::any_of(store.objects(), [&](const auto& object) {
     const std::optional<tier::PointName> point = tier::point_name_of(image.cluster_id(), object.first);
-    if (!point || image.points().contains(point->number)) return false;
-    return std::ranges::any_of(nodes, [&](const auto& node) {
-      const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
-      return node->plan().is_broker && (!clock.trusted(clock.now()) || point->time_ms > clock.now().wall_ms);
-    });
+    return point && !image.points().contains(point->number);
   });
+}
+
+// The leader, or the first broker that is not fenced if the topic is deleted.
+BrokerId collector_of(const meta::Image& image, const meta::TierKey& key) {
+  if (const meta::Partition* partition = image.partition(key.topic_id, key.partition))
+    return partition->leader;
+  BrokerId first = kNoBroker;
+  image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& broker) {
+    if (first == kNoBroker && !broker->fenced) first = id;
+  });
+  return first;
 }
 
 std::string difference(SimNode& node, const partition::Partition& replica, const meta::TierState& state,
@@ -129,14 +144,11 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
   const tier::RestorePoints points = tier::finished_points(*image);
   const std::optional<meta::Image> root =
       points.empty() ? *image : image_of_point(store, points.begin()->second);
+  const std::set<BrokerId> trusted = brokers_with_trusted_clock(nodes);
   // Older metadata can name a point that had expired. Only a broker with a trusted clock lets it expire again.
-  const auto may_expire = [](const auto& node) {
-    const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
-    return node->plan().is_broker && clock.trusted(clock.now());
-  };
-  if (!root && (!has_gone_back || std::ranges::any_of(nodes, may_expire)))
-    return "the oldest restore point is missing";
-  const bool must_collect = root && !waits_for_unknown_point(store, *image, nodes);
+  if (!root && (!has_gone_back || !trusted.empty())) return "the oldest restore point is missing";
+  // A collector waits for such a point until it can tell that the point has expired.
+  const bool needs_clock = has_unknown_point(store, *image);
   std::string problem;
   image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     if (!problem.empty()) return;
@@ -148,6 +160,7 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
       if (problem.empty() && replica != nullptr)
         problem = difference(*node, **replica, *state, records.batches);
     }
+    const bool must_collect = root && (!needs_clock || trusted.contains(collector_of(*image, key)));
     if (problem.empty() && must_collect) problem = garbage_in(store, *root, key);
     if (!problem.empty())
       problem =
