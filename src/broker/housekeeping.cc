@@ -128,7 +128,7 @@ void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, Off
   env_.disk->run(
       *env_.control_loop,
       [clock = env_.cluster_clock, lease = lease_, image = views_.newest().image, all = std::move(partitions),
-       urgent, confirmed_end, unconfirmed] {
+       urgent, confirmed_end, unconfirmed, has_store = env_.object_store != nullptr] {
         const meta::DisputedTopics disputed(*image, meta::Deletion::retention);
         for (const PartitionRef& p : all) {
           const Now now = clock->now();
@@ -136,7 +136,8 @@ void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, Off
               clock->trusted(now) ? log::RetentionScope::all : log::RetentionScope::size;
           if (disputed.contains(p->name().topic) || lease->session_over(now.mono_ms))
             scope = log::RetentionScope::log_start;
-          unconfirmed->emplace_back(p, p->keep_house(now, urgent, scope, confirmed_end));
+          const Offset end = p->keep_house(now, urgent, scope, confirmed_end);
+          if (has_store) unconfirmed->emplace_back(p, end);
         }
       },
       [this, urgent, unconfirmed, done = std::move(done)] {

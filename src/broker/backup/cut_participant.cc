@@ -52,7 +52,7 @@ const CutParticipant::Hold& CutParticipant::hold(uint64_t id) {
   held_until_ms_ = at->second.until_ms;
   for (const RunnerRef& runner :
        local_runners<ledger::RunnerBase>(views_.newest(), CoordinatorType::transaction))
-    await_markers(id, {runner->partition().topic_id(), runner->partition().name().partition});
+    await_markers(id, tier_key_of(runner->partition()));
   return at->second;
 }
 
