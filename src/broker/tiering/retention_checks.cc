@@ -7,10 +7,9 @@ namespace {
 
 constexpr size_t kChecksAtOnce = 4;
 constexpr int64_t kCheckManifestMs = 60'000;
-constexpr int64_t kCheckHangMs = 15'000;
 constexpr int64_t kCheckRetryMs = 2'000;
-// A single failure is normal if the total retention has just deleted the object.
-constexpr int kCheckFailuresUntilProblem = 3;
+// A short wait is normal if the store is busy, or if the total retention has just deleted the object.
+constexpr int64_t kCheckLongWaitMs = 15'000;
 
 Status has_a_byte(const Slice& bytes) {
   return bytes.empty() ? Error(ErrorCode::corrupt, "it is too short") : Status();
@@ -34,10 +33,16 @@ void RetentionChecks::request(const PartitionRef& partition, Offset end, Done do
 void RetentionChecks::report(std::map<std::string, TieredTopic>& topics) const {
   for (const auto& [key, check] : checks_) {
     const auto topic = topics.find(check->partition->name().topic);
-    if (check->failures >= kCheckFailuresUntilProblem && topic != topics.end() &&
-        topic->second.problem.empty())
-      topic->second.problem = check->problem;
+    if (!has_waited_long(*check) || topic == topics.end() || !topic->second.problem.empty()) continue;
+    topic->second.problem =
+        fmt::format("{} keeps its records on the disks beyond the local retention, because {}",
+                    check->partition->name().text(),
+                    check->failure.empty() ? "the object store does not answer" : check->failure);
   }
+}
+
+bool RetentionChecks::has_waited_long(const Check& check) const {
+  return check.waits_since_ms && env_.clock->now().mono_ms - *check.waits_since_ms >= kCheckLongWaitMs;
 }
 
 /// Null if the check is no longer needed.
@@ -65,7 +70,7 @@ void RetentionChecks::start_next() {
 }
 
 void RetentionChecks::take_turn(const CheckRef& check, const meta::TierRef& state) {
-  check->turn_began_ms = env_.clock->now().mono_ms;
+  if (!check->waits_since_ms) check->waits_since_ms = env_.clock->now().mono_ms;
   const auto object = std::make_shared<Object>();
   const auto find = [this, check, state, object](const tier::WaiterRef& waiter) -> Status {
     TRY_ASSIGN(*object, next_object(*check, *state, waiter));
@@ -82,19 +87,20 @@ auto RetentionChecks::next_object(const Check& check, const meta::TierState& sta
   const tier::RemoteLog log(*env_.remote, state, check.end, waiter);
   const Offset start = std::max(state.start, check.partition->usage().offsets.local_start);
   TRY_ASSIGN(const std::optional<tier::Extent> page, log.first_page_from(std::max(start, check.pages_end)));
-  if (page) return Object{page->range, page->end, &Check::pages_end};
+  if (page) return Object{Object::Kind::page, page->range, page->end};
   const Offset next = std::max(start, check.pieces_end);
-  if (next >= check.end) return Object{state.manifest, state.end};
+  if (next >= check.end) return Object{Object::Kind::manifest, state.manifest, state.end};
   TRY_ASSIGN(const tier::Extent block, log.last_block_in_piece(next));
-  return Object{block.range, block.end, &Check::pieces_end};
+  return Object{Object::Kind::piece, block.range, block.end};
 }
 
 // Not through the cache, which may have an object that the store has lost.
 void RetentionChecks::probe(const CheckRef& check, const Object& object) {
   const auto on_read = [this, check, object](const Result<Slice>& read) {
     if (read) {
-      if (object.progress != nullptr) (*check).*object.progress = object.end;
-      return end_turn(check, {}, object.progress == nullptr);
+      if (object.kind == Object::Kind::page) check->pages_end = object.end;
+      if (object.kind == Object::Kind::piece) check->pieces_end = object.end;
+      return end_turn(check, {}, object.kind == Object::Kind::manifest);
     }
     std::string why = fmt::format("the object {} cannot be read: {}", object.range.key, read.error().message);
     if (tier::is_lost(read.code()))
@@ -107,15 +113,12 @@ void RetentionChecks::probe(const CheckRef& check, const Object& object) {
 
 void RetentionChecks::end_turn(const CheckRef& check, const Status& status, bool is_complete) {
   // What was found before a long wait may be gone by now.
-  const bool has_hung = env_.clock->now().mono_ms - check->turn_began_ms >= kCheckHangMs;
-  if (has_hung || (status && check->failures == kCheckFailuresUntilProblem)) {
+  if (status && has_waited_long(*check)) {
     check->pages_end = check->pieces_end = Offset(0);
     is_complete = false;
   }
-  check->failures = status ? 0 : std::min(check->failures + 1, kCheckFailuresUntilProblem);
-  if (!status)
-    check->problem = fmt::format("{} keeps its records on the disks beyond the local retention, because {}",
-                                 check->partition->name().text(), status.error().message);
+  if (status) check->waits_since_ms.reset();
+  check->failure = status ? "" : status.error().message;
   const auto next_turn = [this, weak = std::weak_ptr(check), is_complete] {
     const CheckRef wanted = weak.lock();
     if (!wanted || stopping_) return;

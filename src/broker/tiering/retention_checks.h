@@ -17,7 +17,7 @@ class RetentionChecks {
   /// succeeds, the partition is no longer tiered or led by this broker, or the next call has kNoOffset. A check that is running
   /// keeps its own end if that is lower, so that it finishes in a log that keeps growing.
   void request(const PartitionRef& partition, Offset end, Done done);
-  /// Gives a problem to the topics that have none, and whose checks keep failing.
+  /// Gives a problem to the topics that have none, and whose checks have long been waiting for an object.
   void report(std::map<std::string, TieredTopic>& topics) const;
   void begin_stop() { stopping_ = true; }
 
@@ -26,21 +26,22 @@ class RetentionChecks {
     PartitionRef partition;
     Offset end;
     Done done{};
-    Offset pages_end{0};        // the pages of the records below it were found
-    Offset pieces_end{0};       // the same for their pieces
-    int64_t turn_began_ms = 0;  // monotonic
-    int failures = 0;           // in a row
-    std::string problem{};
+    Offset pages_end{0};                      // the pages of the records below it were found
+    Offset pieces_end{0};                     // the same for their pieces
+    std::optional<int64_t> waits_since_ms{};  // monotonic; the first attempt since an object was found
+    std::string failure{};                    // of the last such attempt that has ended
   };
   using CheckRef = std::shared_ptr<Check>;
 
   struct Object {
+    enum class Kind { page, piece, manifest };  // in the order of the check
+    Kind kind = Kind::manifest;
     meta::ObjectRange range{};
-    Offset end{0};                       // of the records that need it
-    Offset Check::* progress = nullptr;  // null for the manifest, which is the last one
+    Offset end{0};  // of the records that need it
   };
 
   meta::TierRef state_of(const Check& check) const;
+  bool has_waited_long(const Check& check) const;
   void start_next();
   void take_turn(const CheckRef& check, const meta::TierRef& state);
   Result<Object> next_object(const Check& check, const meta::TierState& state,
@@ -52,8 +53,8 @@ class RetentionChecks {
   const BrokerConfig& config_;
   const ViewPublisher& views_;
   std::map<meta::TierKey, CheckRef> checks_;
-  std::deque<std::weak_ptr<Check>>
-      queue_;  // one object at a time, so that a long check does not delay the others
+  // A turn reads one object, so that a long check does not delay the others.
+  std::deque<std::weak_ptr<Check>> queue_;
   size_t running_ = 0;
   bool stopping_ = false;
 };

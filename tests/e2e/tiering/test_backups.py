@@ -538,8 +538,8 @@ def test_local_retention_checks_all_objects_again_after_a_request_has_hung(folde
         away, pipe = second.rename(folder / "away"), folder / "pipe"
         os.mkfifo(pipe)  # the broker waits when it opens this
         second.symlink_to(pipe)
-        assert broker.tool("topic", "alter", "t", "--set", "local.retention.ms=100", "--yes").returncode == 0
-        time.sleep(20)
+        assert_retention_waits(broker, "t")
+        assert "the object store does not answer" in broker.get("/health")[1]
         first.unlink()
         away.rename(second)
         os.close(os.open(pipe, os.O_RDWR))
