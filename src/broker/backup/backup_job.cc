@@ -236,7 +236,7 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
       if (!tier::is_lost(point.code())) return point ? use_point(*point) : finish(point.error());
       finish(Error(ErrorCode::kafka_storage_error,
                    point.error().message +
-                       ". Choose an earlier one with --at; `millrace backup list` shows their times."));
+                       ". Choose another one with --at; `millrace backup list` shows their times."));
     };
     tier::load_point(loop(), *c_.env.disk, store(), newest.mapped(), on_loaded);
   }
@@ -415,11 +415,14 @@ class BackupJob : public std::enable_shared_from_this<BackupJob> {
     if (source == nullptr)
       return finish(Error(ErrorCode::unknown_topic_or_partition,
                           fmt::format("There is no topic '{}'.", request_.topic)));
-    if (!meta::is_backed_up(image, source->name) ||
-        !(makes_backups(c_.config, image) || meta::is_tiered(image, source->name)))
-      return finish(Error(ErrorCode::invalid_config, source->name +
-                                                         " is not backed up, because of backup.enable or "
-                                                         "backup.interval.ms, or because it is a mirror."));
+    const auto refuse = [&](std::string_view why) {
+      finish(Error(ErrorCode::invalid_config,
+                   fmt::format("{} cannot be branched, because {}.", source->name, why)));
+    };
+    if (!meta::is_backed_up(image, source->name))
+      return refuse("it has backup.enable=false or remote.log.copy.disable=true, or is a mirror");
+    if (!makes_backups(c_.config, image) && !meta::is_tiered(image, source->name))
+      return refuse("it is not tiered, and backup.interval.ms is -1");
     if (!request_.offsets.empty() && request_.offsets.size() != source->partitions.size())
       return finish(wrong_request("A branch needs one offset for each partition."));
     if (const std::string problem = points_.store_problem(); !problem.empty())

@@ -338,6 +338,7 @@ def test_a_drill_does_not_touch_the_living_cluster_and_becomes_independent(folde
         write(living.servers, "left_out", 1)
         with living.connect() as c:
             assert c.commit_offset("readers", "t", 17) == 0
+        assert "it has backup.enable=false" in living.tool("topic", "branch", "left_out", "b").stderr
         living.rows("backup", "now")
         old_id = cluster_id(living)
         assert "into itself" in living.tool("backup", "restore", "--from", old_id).stderr
@@ -641,7 +642,7 @@ def test_a_missing_restore_point_is_an_error_with_advice(folder):
     with backed_up(folder, t={}) as broker:
         broker.rows("backup", "now")
         max(broker.store.glob("*/points/*.point")).unlink()
-        assert "Choose an earlier one with --at" in broker.tool("topic", "restore", "t", "--as", "u").stderr
+        assert "Choose another one with --at" in broker.tool("topic", "restore", "t", "--as", "u").stderr
 
 
 @pytest.mark.tiering
