@@ -1,12 +1,15 @@
 #include "io/folder_store.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 
+#include "io/descriptor.h"
 #include "io/posix_disk.h"
 #include "io/posix_error.h"
+#include "io/posix_file.h"
 
 namespace millrace::io {
 namespace {
@@ -31,16 +34,20 @@ class FolderStore final : public BlockingStore {
     return {};
   }
 
+  // Objects are not read through `disk_`, which opens one file at a time: one slow object would delay all requests.
   Result<Slice> get(const std::string& key, uint64_t position, size_t size) override {
     TRY(check_root());
-    const auto file = disk_.open(join_path(root_, key), OpenMode::read);
-    if (!file) {
+    const std::string path = join_path(root_, key);
+    const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (file.get() < 0) {
+      const int number = errno;
       TRY(check_root());
-      return file.error();
+      return posix_error(number, "open", path);
     }
     const std::shared_ptr<uint8_t[]> bytes = std::make_unique_for_overwrite<uint8_t[]>(size);
-    TRY_ASSIGN(const size_t count, (*file)->read_at(position, {bytes.get(), size}));
-    return Slice(bytes, {bytes.get(), count});
+    const std::expected<size_t, int> count = pread_all(file.get(), position, {bytes.get(), size});
+    if (!count) return posix_error(count.error(), "read", path);
+    return Slice(bytes, {bytes.get(), *count});
   }
 
   Result<ObjectListing> list(const std::string& folder, const std::string& after) override {
@@ -93,11 +100,13 @@ class FolderStore final : public BlockingStore {
       const std::string key = folder + entry.name;
       if (folder.empty() && entry.is_directory) listing.objects.push_back({key + "/"});
       if (folder.empty() || entry.is_directory || key <= after) continue;
-      const auto file = disk_.open(join_path(root_, key), OpenMode::read);
-      if (file.code() == ErrorCode::not_found) continue;
-      TRY(file);
-      TRY_ASSIGN(const uint64_t bytes, (*file)->size());
-      listing.objects.push_back({key, bytes});
+      const std::string path = join_path(root_, key);
+      struct stat status{};
+      if (::stat(path.c_str(), &status) != 0) {
+        if (errno == ENOENT) continue;
+        return posix_error(errno, "stat", path);
+      }
+      listing.objects.push_back({key, static_cast<uint64_t>(status.st_size)});
       if (listing.objects.size() < kListedMax) continue;
       listing.next = key;
       break;

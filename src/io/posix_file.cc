@@ -180,20 +180,26 @@ void PosixFile::become_orphan() {
   cache_->orphan_kept();
 }
 
-Result<size_t> PosixFile::read_at(uint64_t position, MutableByteView out) const {
-  TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
+std::expected<size_t, int> pread_all(int descriptor, uint64_t position, MutableByteView out) {
   size_t done = 0;
   while (done < out.size()) {
     const ssize_t got =
-        ::pread(descriptor.get(), out.data() + done, out.size() - done, static_cast<off_t>(position + done));
+        ::pread(descriptor, out.data() + done, out.size() - done, static_cast<off_t>(position + done));
     if (got == 0) break;
     if (got < 0) {
       if (errno == EINTR) continue;
-      return error_of(errno, "read");
+      return std::unexpected(errno);
     }
     done += static_cast<size_t>(got);
   }
   return done;
+}
+
+Result<size_t> PosixFile::read_at(uint64_t position, MutableByteView out) const {
+  TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
+  const std::expected<size_t, int> count = pread_all(descriptor.get(), position, out);
+  if (!count) return error_of(count.error(), "read");
+  return *count;
 }
 
 Result<std::optional<size_t>> PosixFile::read_at_cached(uint64_t position, MutableByteView out) const {
