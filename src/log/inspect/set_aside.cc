@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/binary/crc32c.h"
 #include "log/segment/file_names.h"
 
 namespace millrace::log {
@@ -26,8 +27,7 @@ Status write_segments(io::Disk& disk, const std::vector<ReadResult>& parts, cons
     } while (part != parts.end() && size < kAsideSegmentBytes && part->next_offset - base <= INT32_MAX);
     TRY(file->sync());
   }
-  TRY(disk.sync_directory(directory));
-  return disk.sync_directory(io::parent_path(directory));
+  return disk.sync_directory(directory);
 }
 
 }  // namespace
@@ -42,8 +42,12 @@ Result<std::string> set_aside(io::Disk& disk, Log& log, const std::string& path,
     bytes += part.bytes;
     parts.push_back(std::move(part));
   }
-  // The caller repeats a failed attempt, which must not fill the disk each time.
   const std::string parent = io::parent_path(path);
+  const std::string prefix = path.substr(0, parent.size() + 1 + kAsideNameBytes);
+  // The checksum tells partitions apart whose names were shortened.
+  const std::string partial = fmt::format("{}.partial-{:08x}.stray", prefix, crc32c(as_bytes(path)));
+  if (disk.exists(partial)) TRY(disk.remove_tree(partial));  // a crash has left it
+  // The caller repeats a failed attempt, which must not fill the disk each time.
   TRY_ASSIGN(const uint64_t free, disk.free_bytes(parent));
   if (free < bytes) {
     return Error(
@@ -52,14 +56,17 @@ Result<std::string> set_aside(io::Disk& disk, Log& log, const std::string& path,
   }
 
   const std::string name =
-      fmt::format("{}.{}-{}.epoch{}", path.substr(0, parent.size() + 1 + kAsideNameBytes), from.v, end.v - 1,
-                  log.epochs().epoch_of(end - 1).v);
+      fmt::format("{}.{}-{}.epoch{}", prefix, from.v, end.v - 1, log.epochs().epoch_of(end - 1).v);
   std::string directory = name + ".stray";
   for (int n = 2; disk.exists(directory); ++n) directory = fmt::format("{}.{}.stray", name, n);
-  const Status written = write_segments(disk, parts, directory);
-  if (written.ok()) return directory;
-  (void)disk.remove_tree(directory);  // the log still has the records
-  return written.error();
+  Status written = write_segments(disk, parts, partial);
+  if (written.ok()) written = disk.rename(partial, directory);
+  if (!written.ok()) {
+    (void)disk.remove_tree(partial);  // the log still has the records
+    return written.error();
+  }
+  TRY(disk.sync_directory(parent));
+  return directory;
 }
 
 }  // namespace millrace::log
