@@ -432,7 +432,8 @@ std::string Broker::offline_partitions() const {
     size_t count = 0;
   };
   constexpr size_t kNamedMax = 10;
-  Names unusable{"missing or damaged on this broker, whose log says why"}, leaderless{"without a leader"};
+  Names unusable{"missing or damaged on this broker, whose log says why"}, leaderless{"without a leader"},
+      full{"not led until this broker has more disk space; its log says how much"};
   const View& view = views_->newest();
   view.image->topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
     for (int32_t i = 0; const meta::Partition& state : topic->partitions) {
@@ -440,13 +441,14 @@ std::string Broker::offline_partitions() const {
       if (!std::ranges::contains(state.replicas, config_.node_id)) continue;
       const PartitionRef* hosted = view.partition(topic->id, number);
       const bool is_usable = hosted != nullptr && !(*hosted)->damaged();
-      if (is_usable && state.leader != kNoBroker) continue;
-      Names& names = is_usable ? leaderless : unusable;
+      const bool lacks_room = is_usable && (*hosted)->as_leader().lacks_room();
+      if (is_usable && !lacks_room && state.leader != kNoBroker) continue;
+      Names& names = !is_usable ? unusable : lacks_room ? full : leaderless;
       if (++names.count <= kNamedMax) names.first.push_back(fmt::format("{}-{}", name, number));
     }
   });
   std::vector<std::string> parts;
-  for (const Names& names : {unusable, leaderless}) {
+  for (const Names& names : {unusable, full, leaderless}) {
     if (names.count == 0) continue;
     parts.push_back(
         fmt::format("{}: {}{}", names.what, fmt::join(names.first, ", "),

@@ -382,7 +382,8 @@ void ImageApplier::settle_role(const PartitionRef& partition, const meta::Partit
 }
 
 void ImageApplier::retry_role_of(const partition::Partition& partition) {
-  if (partition.waits_for_room()) unopened_.insert(partition.topic_id());
+  if (partition.waits_for_room() || partition.as_leader().lacks_room())
+    unopened_.insert(partition.topic_id());
 }
 
 // Tells the leaders which brokers may join an ISR, and with which broker epoch.
@@ -447,8 +448,10 @@ void ImageApplier::open_and_lead(const std::shared_ptr<Change>& change) {
           return;
         }
         const auto& [partition, leadership] = change->to_lead[i];
+        const bool lacked_room = partition->as_leader().lacks_room();
         const Status led = partition->lead(leadership);
-        if (!led.ok()) trace_.error("{}: {}", partition->name().text(), led.error().message);
+        const bool is_known = lacked_room && led.code() == ErrorCode::no_space;
+        if (!led.ok() && !is_known) trace_.error("{}: {}", partition->name().text(), led.error().message);
       },
       [this, change] { finish_change(change); });
 }

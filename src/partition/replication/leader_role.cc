@@ -46,15 +46,15 @@ Status LeaderRole::lead(const Leadership& leadership) {
   outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
   // With a full disk the partition can still serve: the small files are written at the next checkpoint.
   if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
-  bool lacks_room = false;  // for a copy; that is no failure of the directory
-  if (outcome.ok() && !continues_tier(leadership))
-    outcome = restart_after_tier(leadership, lacks_room, notices);
+  if (outcome.ok() && !continues_tier(leadership)) outcome = restart_after_tier(leadership, notices);
   if (outcome.ok()) outcome = settle_incomplete_log(leadership, notices);
   {
     const std::lock_guard lock(local_.mutex());
     if (outcome.ok()) outcome = log_.usable();
     if (!outcome.ok()) {
-      if (!lacks_room || !log_.usable()) local_.fail_locked(outcome.error(), notices);
+      // A lack of room for the copy is no failure of the directory.
+      const bool may_retry = outcome.code() == ErrorCode::no_space && lacks_room_locked() && log_.usable();
+      if (!may_retry) local_.fail_locked(outcome.error(), notices);
     } else if (outcome = refusal_locked(); outcome.ok()) {
       following_.cancel_cut_locked();
       local_.lead_locked(leadership, notices);
@@ -71,6 +71,15 @@ Status LeaderRole::lead(const Leadership& leadership) {
   return outcome.code() == ErrorCode::no_space ? Status() : outcome;
 }
 
+bool LeaderRole::lacks_room() const {
+  const std::lock_guard lock(local_.mutex());
+  return lacks_room_locked();
+}
+
+bool LeaderRole::lacks_room_locked() const {
+  return local_.follower() && local_.epoch_locked() == no_room_in_;
+}
+
 // Also false if that cannot be known before the log is opened.
 bool LeaderRole::continues_tier(const Leadership& leadership) const {
   if (!leadership.tier) return true;
@@ -84,7 +93,7 @@ bool LeaderRole::continues_tier(const Leadership& leadership) const {
 
 // After an unclean election or a loss, the object store can have records that this log lacks. They were committed, so they
 // win, and the log begins again where they end. The store is not asked, and may have lost them, so the old records are set aside.
-Status LeaderRole::restart_after_tier(const Leadership& leadership, bool& lacks_room, Notices& notices) {
+Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& notices) {
   const Now now = local_.env().clock->now();
   const Offset start = leadership.tier->covered_end();
   std::unique_ptr<log::Log> taken;
@@ -95,28 +104,30 @@ Status LeaderRole::restart_after_tier(const Leadership& leadership, bool& lacks_
     (void)local_.follower()->on_leader(leadership.epoch, kNoBroker, now);  // no more appends
     taken = log_.take_out();
   }
+  std::optional<LeaderEpoch> no_room_in;
   LogTruncation truncation(local_, log_);
   const Status restarted = truncation.cut(std::move(taken), [&](log::Log& log, Offset& cut_at) -> Status {
     const Offset end = log.log_end_offset();
+    if (log.log_start_offset() < end) {
+      const Result<std::string> copy =
+          log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
+      if (copy.code() == ErrorCode::no_space) no_room_in = leadership.epoch;
+      if (!copy)
+        return Error(copy.code(),
+                     fmt::format("it lacks records that the object store has, and cannot be led, because its "
+                                 "records cannot be set aside: {}. See \"Lost disks and "
+                                 "restored copies of disks\" in docs/operating/tiered-storage.md",
+                                 copy.error().message));
+      local_.env().trace.warn("{}: a copy of its records is in {}", log_.name().text(), *copy);
+    }
     local_.env().trace.warn(
         "{}: this log ends at offset {} and lacks records that the object store has; it continues after "
         "them, at {}",
         log_.name().text(), end.v, start.v);
-    if (log.log_start_offset() < end) {
-      const Result<std::string> copy =
-          log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
-      lacks_room = copy.code() == ErrorCode::no_space;
-      if (!copy)
-        return Error(
-            copy.code(),
-            fmt::format("it cannot be led, because its records cannot be set aside: {}. See \"Lost disks and "
-                        "restored copies of disks\" in docs/operating/tiered-storage.md",
-                        copy.error().message));
-      local_.env().trace.warn("{}: a copy of its records is in {}", log_.name().text(), *copy);
-    }
     return truncation.restart(log, start, now, cut_at);
   });
   const std::lock_guard lock(local_.mutex());
+  no_room_in_ = no_room_in;
   if (local_.follower()) local_.on_follower_log_locked(notices);
   return restarted;
 }

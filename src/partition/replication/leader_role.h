@@ -60,10 +60,14 @@ class LeaderRole {
   /// The smallest log start offset in the ISR, as reported by the followers' fetches. Errors: the reason why
   /// this broker does not lead.
   Result<Offset> log_start_of_isr() const;
+  /// Whether lead() has failed in the present epoch, because the disk has no room to set the records aside. The caller has
+  /// to try again.
+  bool lacks_room() const;
 
  private:
+  bool lacks_room_locked() const;
   bool continues_tier(const Leadership& leadership) const;
-  Status restart_after_tier(const Leadership& leadership, bool& lacks_room, Notices& notices);
+  Status restart_after_tier(const Leadership& leadership, Notices& notices);
   Status settle_incomplete_log(const Leadership& leadership, Notices& notices);
   void note_isr_locked();
 
@@ -72,8 +76,9 @@ class LeaderRole {
   GroupCommit& commit_;
   LogRest& rest_;
   FollowerRole& following_;
-  bool doubted_ = false;            // Partition::in_doubt() was true at the last tick()
-  std::vector<BrokerId> told_isr_;  // the ISR when the counts below were last updated
+  std::optional<LeaderEpoch> no_room_in_;  // see lacks_room()
+  bool doubted_ = false;                   // Partition::in_doubt() was true at the last tick()
+  std::vector<BrokerId> told_isr_;         // the ISR when the counts below were last updated
 };
 
 }  // namespace millrace::partition

@@ -390,10 +390,40 @@ TEST_CASE("a leader that is behind the tier keeps its log until there is room fo
   c.one.run_all();
   CHECK(c.one.end() == Offset(3));
   CHECK(c.one.failures.empty());
+  CHECK(c.one.partition->as_leader().lacks_room());
 
   c.one.files.capacity = UINT64_MAX;
   CHECK(c.one.partition->lead(behind).ok());
+  CHECK_FALSE(c.one.partition->as_leader().lacks_room());
   CHECK(c.one.end() == Offset(9));
+  CHECK(c.one.files.exists(kLogDirectory + ".0-2.epoch1.stray"));
+}
+
+TEST_CASE("an unfinished copy of a log has another name, and is removed by the next attempt",
+          "[replication]") {
+  Cluster c;
+  REQUIRE(c.lead(1, 1, {1, 2}).ok());
+  (void)c.one.append({.count = 3, .value_bytes = 10'000});
+  c.one.run_all();
+  Partition::Leadership behind = c.leadership(2, {1}, 1);
+  behind.tier = std::make_shared<const meta::TierState>(meta::TierState{.end = Offset(9)});
+  // As after a crash, the copy is neither finished nor removed.
+  std::string unfinished;
+  c.one.files.torn_bytes = 20'000;
+  c.one.files.fault = [&](test::DiskOp op, const std::string& path) {
+    if (!path.contains(".stray") || (op != test::DiskOp::write && op != test::DiskOp::remove))
+      return ErrorCode::none;
+    if (op == test::DiskOp::write) unfinished = io::parent_path(path);
+    return ErrorCode::no_space;
+  };
+  c.one.files.capacity = c.one.files.used() + 40'000;  // enough for one copy
+  CHECK(c.one.partition->lead(behind).code() == ErrorCode::no_space);
+  REQUIRE(c.one.files.exists(unfinished));
+  CHECK(unfinished.contains(".partial-"));
+
+  c.one.files.fault = nullptr;
+  CHECK(c.one.partition->lead(behind).ok());
+  CHECK_FALSE(c.one.files.exists(unfinished));
   CHECK(c.one.files.exists(kLogDirectory + ".0-2.epoch1.stray"));
 }
 
