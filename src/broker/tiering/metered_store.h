@@ -1,33 +1,45 @@
-// Counts the requests to an object store, for which its provider charges, and their bytes and failures.
+// Counts the requests to an object store, for which its provider charges, and their bytes and failures. It also knows how long
+// they have been running, because a folder on a network file system can hang without ever failing.
 #pragma once
 
+#include <mutex>
+#include <set>
+
 #include "base/monitoring/metrics.h"
+#include "io/clock.h"
 #include "io/object_store.h"
 
 namespace millrace::broker {
 
 class MeteredStore final : public io::ObjectStore {
  public:
-  MeteredStore(io::ObjectStore& store, MetricsRegistry& metrics)
+  MeteredStore(io::ObjectStore& store, const io::Clock& clock, MetricsRegistry& metrics)
       : store_(store),
+        clock_(clock),
         puts_(metrics, "put"),
         gets_(metrics, "get"),
         lists_(metrics, "list"),
         removals_(metrics, "delete") {}
 
   void put(std::string key, Payload content, io::Loop& home, Done<void> done) override {
-    done = puts_.count(content.size(), std::move(done));
+    done = track(puts_, content.size(), std::move(done));
     store_.put(std::move(key), std::move(content), home, std::move(done));
   }
   void get(std::string key, uint64_t position, size_t size, Check check, io::Loop& home,
            Done<Slice> done) override {
-    store_.get(std::move(key), position, size, std::move(check), home, gets_.count(size, std::move(done)));
+    store_.get(std::move(key), position, size, std::move(check), home, track(gets_, size, std::move(done)));
   }
   void list(std::string folder, std::string after, io::Loop& home, Done<io::ObjectListing> done) override {
-    store_.list(std::move(folder), std::move(after), home, lists_.count(0, std::move(done)));
+    store_.list(std::move(folder), std::move(after), home, track(lists_, 0, std::move(done)));
   }
   void remove(std::string key, io::Loop& home, Done<void> done) override {
-    store_.remove(std::move(key), home, removals_.count(0, std::move(done)));
+    store_.remove(std::move(key), home, track(removals_, 0, std::move(done)));
+  }
+
+  /// How long the oldest request that has not ended has been running; 0 if there is none. From any thread.
+  int64_t longest_wait_ms() const {
+    const std::lock_guard lock(mutex_);
+    return began_ms_.empty() ? 0 : clock_.now().mono_ms - *began_ms_.begin();
   }
 
  private:
@@ -40,22 +52,32 @@ class MeteredStore final : public io::ObjectStore {
           bytes(metrics.counter("millrace_tier_request_bytes_total",
                                 "Bytes written to or read from the object store.", {{"request", kind}})) {}
 
-    template <class T>
-    Done<T> count(size_t size, Done<T> done) {
-      requests.add();
-      return [this, size, done = std::move(done)](Result<T> result) {
-        result ? bytes.add(size) : errors.add();
-        done(std::move(result));
-      };
-    }
-
     Counter& requests;
     Counter& errors;
     Counter& bytes;
   };
 
+  template <class T>
+  Done<T> track(Meter& meter, size_t size, Done<T> done) {
+    meter.requests.add();
+    const std::lock_guard lock(mutex_);
+    const auto began = began_ms_.insert(clock_.now().mono_ms);
+    return [this, &meter, size, began, done = std::move(done)](Result<T> result) {
+      forget(began);
+      result ? meter.bytes.add(size) : meter.errors.add();
+      done(std::move(result));
+    };
+  }
+  void forget(std::multiset<int64_t>::iterator began) {
+    const std::lock_guard lock(mutex_);
+    began_ms_.erase(began);
+  }
+
   io::ObjectStore& store_;
+  const io::Clock& clock_;
   Meter puts_, gets_, lists_, removals_;
+  mutable std::mutex mutex_;
+  std::multiset<int64_t> began_ms_;  // of the running requests, on the monotonic clock
 };
 
 }  // namespace millrace::broker

@@ -7,6 +7,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kTierWarningMs = 30'000;
+constexpr int64_t kStoreHangMs = 60'000;
 constexpr int64_t kPeersStepMsMax = 1'000;
 
 std::string in_one_line(std::string text) {
@@ -17,7 +18,7 @@ std::string in_one_line(std::string text) {
 }  // namespace
 
 Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Peers& nodes)
-    : store(*owner.env_.object_store, *owner.env_.metrics),
+    : store(*owner.env_.object_store, *owner.env_.clock, *owner.env_.metrics),
       remote(store, *owner.env_.clock, owner.config_.tier_sizes.cache_bytes,
              [&owner](const std::string& key, const Error& error) {
                owner.env_.control_loop->post([&owner, key, message = error.message] {
@@ -101,12 +102,18 @@ void Tiering::step_peers() {
   env_.control_loop->call_after(std::min(interval_ms, kPeersStepMsMax), [this] { step_peers(); });
 }
 
+std::string Tiering::store_problem() const {
+  if (!with_store_) return {};
+  if (const int64_t wait_ms = with_store_->store.longest_wait_ms(); wait_ms >= kStoreHangMs)
+    return fmt::format("the object store has not answered a request for {} seconds", wait_ms / 1'000);
+  return with_store_->peers.problem(views_.image());
+}
+
 std::string Tiering::problem() const {
   for (const auto& [name, topic] : topics_) {
     if (!topic.problem.empty()) return topic.problem;
   }
-  if (const std::string text = with_store_ ? with_store_->peers.problem(views_.image()) : ""; !text.empty())
-    return text;
+  if (const std::string text = store_problem(); !text.empty()) return text;
   if (with_store_ && !with_store_->points.problem().empty()) return with_store_->points.problem();
   return read_problems_.latest();
 }
@@ -117,10 +124,10 @@ std::string Tiering::report() {
   const Status shared = with_store_ ? with_store_->peers.check(views_.image()) : Status();
   const std::string warning =
       shared ? "" : ". Do not give up these records yet, because " + shared.error().message;
-  const std::string store_problem = with_store_ ? with_store_->peers.problem(views_.image()) : "";
+  const std::string of_store = store_problem();
   std::string text;
   for (const auto& [name, t] : topics_) {
-    const std::string& reason = t.problem.empty() && t.partitions > 0 ? store_problem : t.problem;
+    const std::string& reason = t.problem.empty() && t.partitions > 0 ? of_store : t.problem;
     text += fmt::format("{} {} {} {} {} {} {} {} {}\n", name, t.partitions, t.local_bytes, t.remote_bytes,
                         t.waiting_bytes, t.restoring, t.borrowing, t.lag_ms, in_one_line(reason));
     for (const std::string& problem : read_problems_.of_topic(views_.image(), name))

@@ -66,6 +66,7 @@ class Tiering {
   void step();
   void step_peers();
   void refresh();
+  std::string store_problem() const;
   void register_metrics();
 
   const BrokerEnvironment& env_;
