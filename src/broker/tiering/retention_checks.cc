@@ -33,11 +33,12 @@ void RetentionChecks::request(const PartitionRef& partition, Offset end, Done do
 void RetentionChecks::report(std::map<std::string, TieredTopic>& topics) const {
   for (const auto& [key, check] : checks_) {
     const auto topic = topics.find(check->partition->name().topic);
-    if (!has_waited_long(*check) || topic == topics.end() || !topic->second.problem.empty()) continue;
+    const bool is_delayed = check->has_begun_again || has_waited_long(*check);
+    if (!is_delayed || topic == topics.end() || !topic->second.problem.empty()) continue;
     topic->second.problem =
         fmt::format("{} keeps its records on the disks beyond the local retention, because {}",
                     check->partition->name().text(),
-                    check->failure.empty() ? "the object store does not answer" : check->failure);
+                    check->failure.empty() ? "the object store does not answer in time" : check->failure);
   }
 }
 
@@ -111,29 +112,36 @@ void RetentionChecks::probe(const CheckRef& check, const Object& object) {
   env_.remote->store.get(object.range.key, last_byte, 1, has_a_byte, *env_.control_loop, on_read);
 }
 
+// What was found before a long wait may be gone by now. So a check keeps its place while its objects are found in time,
+// and begins again after a long wait, whether for the store or in the queue.
 void RetentionChecks::end_turn(const CheckRef& check, const Status& status, bool is_complete) {
-  // What was found before a long wait may be gone by now.
-  if (status && has_waited_long(*check)) {
-    check->pages_end = check->pieces_end = Offset(0);
-    is_complete = false;
-  }
-  if (status) check->waits_since_ms.reset();
   check->failure = status ? "" : status.error().message;
-  const auto next_turn = [this, weak = std::weak_ptr(check), is_complete] {
-    const CheckRef wanted = weak.lock();
-    if (!wanted || stopping_) return;
-    if (!is_complete) {
-      queue_.push_back(wanted);
-      return start_next();
-    }
-    checks_.erase(tier_key_of(*wanted->partition));
-    wanted->done(wanted->end);
-  };
-  env_.control_loop->call_after(status ? 0 : kCheckRetryMs, next_turn);
-  env_.control_loop->post([this] {
+  const bool is_in_time = status && !has_waited_long(*check);
+  if (is_in_time) {
+    check->waits_since_ms = env_.clock->now().mono_ms;
+  } else if (status) {
+    check->pages_end = check->pieces_end = Offset(0);
+    check->waits_since_ms.reset();
+    check->has_begun_again = true;
+  }
+  const std::weak_ptr<Check> weak = check;
+  if (!is_in_time) {
+    env_.control_loop->call_after(kCheckRetryMs, [this, weak] {
+      queue_.push_back(weak);
+      start_next();
+    });
+  }
+  env_.control_loop->post([this, weak, is_in_time, is_complete] {
     --running_;
+    if (const CheckRef wanted = weak.lock(); wanted && is_in_time && !stopping_)
+      is_complete ? confirm(*wanted) : queue_.push_front(weak);
     start_next();
   });
+}
+
+void RetentionChecks::confirm(const Check& check) {
+  checks_.erase(tier_key_of(*check.partition));
+  check.done(check.end);
 }
 
 }  // namespace millrace::broker

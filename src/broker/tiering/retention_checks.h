@@ -17,7 +17,7 @@ class RetentionChecks {
   /// succeeds, the partition is no longer tiered or led by this broker, or the next call has kNoOffset. A check that is running
   /// keeps its own end if that is lower, so that it finishes in a log that keeps growing.
   void request(const PartitionRef& partition, Offset end, Done done);
-  /// Gives a problem to the topics that have none, and whose checks have long been waiting for an object.
+  /// Gives a problem to the topics that have none, and whose checks have had to wait long for an object.
   void report(std::map<std::string, TieredTopic>& topics) const;
   void begin_stop() { stopping_ = true; }
 
@@ -26,10 +26,12 @@ class RetentionChecks {
     PartitionRef partition;
     Offset end;
     Done done{};
-    Offset pages_end{0};                      // the pages of the records below it were found
-    Offset pieces_end{0};                     // the same for their pieces
-    std::optional<int64_t> waits_since_ms{};  // monotonic; the first attempt since an object was found
-    std::string failure{};                    // of the last such attempt that has ended
+    Offset pages_end{0};   // the pages of the records below it were found
+    Offset pieces_end{0};  // the same for their pieces
+    std::optional<int64_t>
+        waits_since_ms{};   // for the next object, on the monotonic clock; unset before the first
+    std::string failure{};  // of the last turn
+    bool has_begun_again = false;
   };
   using CheckRef = std::shared_ptr<Check>;
 
@@ -48,12 +50,12 @@ class RetentionChecks {
                              const tier::WaiterRef& waiter) const;
   void probe(const CheckRef& check, const Object& object);
   void end_turn(const CheckRef& check, const Status& status, bool is_complete);
+  void confirm(const Check& check);
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
   const ViewPublisher& views_;
   std::map<meta::TierKey, CheckRef> checks_;
-  // A turn reads one object, so that a long check does not delay the others.
   std::deque<std::weak_ptr<Check>> queue_;
   size_t running_ = 0;
   bool stopping_ = false;
