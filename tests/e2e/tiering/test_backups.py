@@ -2,9 +2,11 @@
 
 import concurrent.futures
 import contextlib
+import fcntl
 import os
 import random
 import shutil
+import signal
 import subprocess
 import threading
 import time
@@ -12,6 +14,7 @@ import time
 import pytest
 from confluent_kafka import Producer
 
+from lib.faults import loop_image
 from lib.harness import BINARY, assert_becomes, batch, eventually
 from lib.protocol import authorization_rows as rights
 from lib.protocol import users
@@ -548,20 +551,118 @@ def test_local_retention_checks_all_objects_again_after_a_request_has_hung(folde
         assert offset(broker, "t", EARLIEST_LOCAL) == 0
 
 
+@contextlib.contextmanager
+def hanging(path):
+    """Others wait when they open the file, for at most 45 s. Yields a function that tells whether one does."""
+    with path.open("r+b") as file:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        yield lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK
+
+
+def expire_locally(broker, topic):
+    assert broker.tool("topic", "alter", topic, "--set", "local.retention.ms=100", "--yes").returncode == 0
+
+
+@pytest.mark.tiering
+def test_a_check_of_the_local_retention_does_not_wait_behind_later_ones(folder):
+    """What it has found would grow old meanwhile."""
+    others = dict.fromkeys("uvwx", IN_BOTH_TIERS)  # as many as are checked at once
+    with backed_up(folder, "remote.log.collect.ms=-1", t=IN_BOTH_TIERS, **others) as broker, contextlib.ExitStack() as stack:
+        write(broker.servers, "t", 10)
+        broker.rows("backup", "now")
+        (piece,) = broker.objects("piece")
+        for topic in others:
+            write(broker.servers, topic, 1)
+        broker.rows("backup", "now")
+        are_awaited = [stack.enter_context(hanging(other)) for other in broker.objects("piece") if other != piece]
+        with hanging(piece) as is_awaited:
+            expire_locally(broker, "t")
+            eventually(is_awaited, 30, 0.1)
+            for topic in others:
+                expire_locally(broker, topic)
+            assert_becomes(lambda: sum(is_awaited() for is_awaited in are_awaited), 3, "the checks that hang")
+            time.sleep(1.5)  # the retention has then also asked for the fourth
+        assert_becomes(lambda: offset(broker, "t", EARLIEST_LOCAL), 10, "the local start", 20)
+
+
+@pytest.mark.tiering
+def test_a_check_of_the_local_retention_that_has_to_begin_again_stays_reported(folder):
+    with backed_up(folder, "remote.log.collect.ms=-1", t=IN_BOTH_TIERS) as broker, contextlib.ExitStack() as stack:
+        for _ in range(2):
+            write(broker.servers, "t", 10)
+            broker.rows("backup", "now")
+        first, second = broker.objects("piece")
+        with hanging(second):
+            assert_retention_waits(broker, "t")
+            is_awaited = stack.enter_context(hanging(first))
+        eventually(is_awaited, 30, 0.1)
+        time.sleep(1)
+        assert "does not answer in time" in broker.get("/health")[1]
+        stack.close()
+        await_local_start(broker, "t", 20)
+        eventually(lambda: '"ok"' in broker.get("/health")[1], 30, 0.2)
+
+
+@pytest.mark.tiering
+def test_a_request_to_the_store_that_hangs_is_reported_and_delays_no_other(folder):
+    with backed_up(folder, t=TIERED) as broker:
+        write(broker.servers, "t", 10)
+        broker.rows("backup", "now")
+        await_local_start(broker, "t", 10)
+        (piece,) = broker.objects("piece")
+        away, pipe = piece.rename(folder / "away"), folder / "pipe"
+        os.mkfifo(pipe)
+        piece.symlink_to(pipe)
+        assert broker.tool("tier", "verify", "--timeout", "2").returncode == 1
+        eventually(lambda: "has not answered a request" in broker.get("/health")[1], 90, 1)
+        assert "has not answered a request" in broker.tool("tier", "status").stdout
+        write(broker.servers, "t", 10)
+        await_local_start(broker, "t", 20)  # the other objects are still written and read
+        away.rename(piece)
+        os.close(os.open(pipe, os.O_RDWR))
+        eventually(lambda: "has not answered a request" not in broker.get("/health")[1], 30, 0.2)
+
+
+def stop_behind_the_store(broker):
+    """Returns the values that its log still has."""
+    values = write(broker.servers, "t", 10, 300_000)  # several segments
+    write(broker.servers, "t", 1)
+    broker.rows("backup", "now")
+    broker.stop()
+    last = max(broker.directory.glob("t-0/*.log"))
+    last.write_bytes(last.read_bytes()[:-20])
+    subprocess.run([BINARY, "disk", "repair", last.parent, "--skip-damaged", "--yes"], check=True)
+    return values
+
+
+@pytest.mark.tiering
+def test_a_leader_that_is_behind_the_store_says_that_it_lacks_space_and_continues_when_it_has_some(folder, loop_devices):
+    disk = folder / "broker-data"
+    disk.mkdir()
+    loop_image.run("mount", "-t", "tmpfs", "-o", "size=200m", "none", disk)
+    with backed_up(folder, "log.dirs.free.bytes.min=0", t=IN_BOTH_TIERS) as broker:
+        values = stop_behind_the_store(broker)
+        loop_image.run("mount", "-o", f"remount,size={shutil.disk_usage(disk).used + 2_000_000}", disk)
+        broker.start()
+        eventually(lambda: "partitions_offline" in broker.get("/health")[1], 30, 0.2)
+        time.sleep(3)  # more attempts
+        assert "more disk space" in broker.get("/health")[1]
+        assert broker.log().count("cannot be set aside") == 1
+        loop_image.run("mount", "-o", "remount,size=200m", disk)
+        await_local_start(broker, "t", 11)
+        assert read(broker.servers, "t")[:10] == values
+        assert "partitions_offline" not in broker.get("/health")[1]
+
+
 @pytest.mark.tiering
 @pytest.mark.parametrize("is_readable", [True, False])
 def test_a_leader_that_is_behind_the_store_keeps_its_records(folder, is_readable):
     """It does not ask the store, which may have lost them."""
     with backed_up(folder, t=IN_BOTH_TIERS) as broker:
-        values = write(broker.servers, "t", 10, 300_000)  # several segments
-        write(broker.servers, "t", 1)
-        broker.rows("backup", "now")
-        broker.stop()
-        first, *_, last = sorted(broker.directory.glob("t-0/*.log"))
-        last.write_bytes(last.read_bytes()[:-20])
-        subprocess.run([BINARY, "disk", "repair", last.parent, "--skip-damaged", "--yes"], check=True)
+        values = stop_behind_the_store(broker)
         if not is_readable:
-            with first.open("r+b") as segment:
+            with min(broker.directory.glob("t-0/*.log")).open("r+b") as segment:
                 segment.seek(FIRST_BYTE_OF_LENGTH)
                 segment.write(b"\x01")
         broker.start()
