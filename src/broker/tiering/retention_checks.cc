@@ -134,14 +134,14 @@ void RetentionChecks::end_turn(const CheckRef& check, const Status& status, bool
   env_.control_loop->post([this, weak, is_in_time, is_complete] {
     --running_;
     if (const CheckRef wanted = weak.lock(); wanted && is_in_time && !stopping_)
-      is_complete ? confirm(*wanted) : queue_.push_front(weak);
+      is_complete ? confirm(wanted) : queue_.push_front(weak);
     start_next();
   });
 }
 
-void RetentionChecks::confirm(const Check& check) {
-  checks_.erase(tier_key_of(*check.partition));
-  check.done(check.end);
+void RetentionChecks::confirm(const CheckRef& check) {
+  checks_.erase(tier_key_of(*check->partition));
+  check->done(check->end);
 }
 
 }  // namespace millrace::broker

@@ -28,8 +28,8 @@ class RetentionChecks {
     Done done{};
     Offset pages_end{0};   // the pages of the records below it were found
     Offset pieces_end{0};  // the same for their pieces
-    std::optional<int64_t>
-        waits_since_ms{};   // for the next object, on the monotonic clock; unset before the first
+    /// Since when it has been waiting for its next object, on the monotonic clock. Unset until its first turn.
+    std::optional<int64_t> waits_since_ms{};
     std::string failure{};  // of the last turn
     bool has_begun_again = false;
   };
@@ -50,7 +50,7 @@ class RetentionChecks {
                              const tier::WaiterRef& waiter) const;
   void probe(const CheckRef& check, const Object& object);
   void end_turn(const CheckRef& check, const Status& status, bool is_complete);
-  void confirm(const Check& check);
+  void confirm(const CheckRef& check);
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;

@@ -113,11 +113,12 @@ Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& not
           log::set_aside(*local_.env().disk, log, log_.path(), log.log_start_offset());
       if (copy.code() == ErrorCode::no_space) no_room_in = leadership.epoch;
       if (!copy)
-        return Error(copy.code(),
-                     fmt::format("it lacks records that the object store has, and cannot be led, because its "
-                                 "records cannot be set aside: {}. See \"Lost disks and "
-                                 "restored copies of disks\" in docs/operating/tiered-storage.md",
-                                 copy.error().message));
+        return Error(
+            copy.code(),
+            fmt::format("it lacks records that the object store has, and cannot be led, because its "
+                        "records cannot be set aside: {}. See \"Lost disks and restored copies of disks\" in "
+                        "docs/operating/tiered-storage.md",
+                        copy.error().message));
       local_.env().trace.warn("{}: a copy of its records is in {}", log_.name().text(), *copy);
     }
     local_.env().trace.warn(

@@ -419,7 +419,7 @@ TEST_CASE("an unfinished copy of a log has another name, and is removed by the n
   c.one.files.capacity = c.one.files.used() + 40'000;  // enough for one copy
   CHECK(c.one.partition->lead(behind).code() == ErrorCode::no_space);
   REQUIRE(c.one.files.exists(unfinished));
-  CHECK(unfinished.contains(".partial-"));
+  CHECK(unfinished == kLogDirectory + ".partial.stray");
 
   c.one.files.fault = nullptr;
   CHECK(c.one.partition->lead(behind).ok());
