@@ -12,13 +12,6 @@ constexpr size_t kAsideReadBytes = size_t{4} << 20;
 constexpr uint64_t kAsideSegmentBytes = uint64_t{1} << 30;
 constexpr size_t kAsideNameBytes = 170;  // leaves room for the suffixes in a file name of 255 bytes
 
-// The checksum keeps the partitions of a topic with a long name apart.
-std::string shortened(const std::string& path) {
-  const size_t size_max = io::parent_path(path).size() + 1 + kAsideNameBytes;
-  if (path.size() <= size_max) return path;
-  return fmt::format("{}-{:08x}", path.substr(0, size_max), crc32c(as_bytes(path)));
-}
-
 Status write_segments(io::Disk& disk, const std::vector<ReadResult>& parts, const std::string& directory) {
   TRY(disk.make_directories(directory));
   for (auto part = parts.begin(); part != parts.end();) {
@@ -39,6 +32,12 @@ Status write_segments(io::Disk& disk, const std::vector<ReadResult>& parts, cons
 
 }  // namespace
 
+std::string stray_prefix(const std::string& path) {
+  const size_t size_max = io::parent_path(path).size() + 1 + kAsideNameBytes;
+  if (path.size() <= size_max) return path;
+  return fmt::format("{}-{:08x}", path.substr(0, size_max), crc32c(as_bytes(path)));
+}
+
 Result<std::string> set_aside(io::Disk& disk, Log& log, const std::string& path, Offset from) {
   const Offset end = log.log_end_offset();
   std::vector<ReadResult> parts;
@@ -50,7 +49,7 @@ Result<std::string> set_aside(io::Disk& disk, Log& log, const std::string& path,
     parts.push_back(std::move(part));
   }
   const std::string parent = io::parent_path(path);
-  const std::string prefix = shortened(path);
+  const std::string prefix = stray_prefix(path);
   const std::string partial = prefix + ".partial.stray";
   if (disk.exists(partial)) TRY(disk.remove_tree(partial));  // a crash has left it
   // The caller repeats a failed attempt, which must not fill the disk each time.

@@ -301,7 +301,7 @@ Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) 
 
 // An unclean election changes the name, so a copy from before it is never deleted.
 std::string FollowerRole::outdated_copy_path() const {
-  return fmt::format("{}.outdated{}.stray", log_.path(), unclean_epoch().v + 1);
+  return fmt::format("{}.outdated{}.stray", log::stray_prefix(log_.path()), unclean_epoch().v + 1);
 }
 
 // If the other replicas are lost during a rebuild, the outdated records are the best that is left. But the rebuild
