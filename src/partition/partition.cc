@@ -90,6 +90,9 @@ void Partition::configure(std::shared_ptr<const PartitionConfig> config, size_t 
   Notices notices;
   {
     const std::lock_guard lock(local_.mutex());
+    if (const meta::TierRef& old = log_.config()->tier;
+        old && (!config->tier || config->tier->end < old->end))
+      ++tier_resets_;
     log_.configure(std::move(config));
     if (local_.set_replicas_locked(replicas)) local_.on_high_watermark_locked(notices);
     local_.on_ends_locked(notices);

@@ -22,7 +22,7 @@ void RetentionChecks::request(const PartitionRef& partition, Offset end, Done do
   if (end == kNoOffset) return void(checks_.erase(key));
   CheckRef& check = checks_[key];
   if (!check || check->partition != partition) {
-    check = std::make_shared<Check>(Check{partition, end});
+    check = std::make_shared<Check>(Check{partition, end, partition->tier_resets()});
     queue_.push_back(check);
   }
   check->end = std::min(check->end, end);
@@ -53,7 +53,7 @@ meta::TierRef RetentionChecks::state_of(const Check& check) const {
   const auto config = check.partition->config();
   const bool is_needed = known != nullptr && known->leader == config_.node_id && config->tiering &&
                          config->tier && config->tier->start < check.end && check.end <= config->tier->end;
-  return is_needed ? config->tier : nullptr;
+  return is_needed && check.tier_resets == check.partition->tier_resets() ? config->tier : nullptr;
 }
 
 void RetentionChecks::start_next() {
@@ -141,7 +141,7 @@ void RetentionChecks::end_turn(const CheckRef& check, const Status& status, bool
 
 void RetentionChecks::confirm(const CheckRef& check) {
   checks_.erase(tier_key_of(*check->partition));
-  check->done(check->end);
+  if (state_of(*check)) check->done(check->end);
 }
 
 }  // namespace millrace::broker

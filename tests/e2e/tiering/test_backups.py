@@ -605,6 +605,28 @@ def test_a_check_of_the_local_retention_that_has_to_begin_again_stays_reported(f
 
 
 @pytest.mark.tiering
+def test_a_check_of_the_local_retention_does_not_count_for_a_later_upload(folder):
+    """The retention does not run while tiering is off, which would cancel the check."""
+    with backed_up(folder, "remote.log.collect.ms=-1", "log.retention.check.interval.ms=10000", t=IN_BOTH_TIERS) as broker:
+        write(broker.servers, "t", 10)
+        broker.rows("backup", "now")
+        (old,) = broker.objects("piece")
+        with hanging(old) as is_awaited:
+            expire_locally(broker, "t")
+            eventually(is_awaited, 30, 0.05)
+            for change in (
+                ("remote.storage.enable=false", "--set", "remote.log.delete.on.disable=true"),
+                ("remote.storage.enable=true",),
+            ):
+                assert broker.tool("topic", "alter", "t", "--set", *change, "--yes").returncode == 0
+            broker.rows("backup", "now")
+            (new,) = set(broker.objects("piece")) - {old}
+            new.unlink()
+        assert_retention_waits(broker, "t")
+        assert offset(broker, "t", EARLIEST_LOCAL) == 0
+
+
+@pytest.mark.tiering
 def test_a_request_to_the_store_that_hangs_is_reported_and_delays_no_other(folder):
     with backed_up(folder, t=TIERED) as broker:
         write(broker.servers, "t", 10)
