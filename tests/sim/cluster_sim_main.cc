@@ -2,7 +2,7 @@
 //
 // usage: millrace-sim [--seed N | --seeds A..B | --minutes M | --counting N] [--listed FILE] [--jobs N]
 //                     [--timeline] [--verbose] [--counters] [--twice PERCENT] [--hashes] [--least-seconds S]
-//                     [--least-faults N] [--all-rare] [--first]
+//                     [--least-faults N] [--all-rare] [--first] [--knob TEXT]
 //   --seed N      one seed: its knobs, figures and hash
 //   --seeds A..B  both included; default 1..100
 //   --minutes M   seeds from A (1) on for so long
@@ -17,6 +17,7 @@
 //   --hashes      a line per seed
 //   --counters    how often what was met
 //   --first       ends after the first seed that fails
+//   --knob TEXT   skips the seeds whose knobs, as --seed prints them, do not contain this text
 //   --all-rare    a rare state (sim/clients/rare_states.h) that no seed met is a failure; so it is with --minutes 30
 //                 or more
 // Exit code 0 if no seed failed. The last line is `N passed, N failed`.
@@ -34,6 +35,7 @@
 #include <vector>
 
 #include "seed_program.h"
+#include "sim/clients/knobs.h"
 #include "sim/cluster/cluster_sim.h"
 
 namespace {
@@ -65,6 +67,7 @@ struct Arguments {
   bool first = false;
   bool all_rare = false;
   uint64_t twice = 1;
+  std::string knob;
 };
 
 unsigned long long number(uint64_t n) {
@@ -177,6 +180,10 @@ int run_many(const Arguments& arguments) {
   const auto worker = [&] {
     for (uint64_t n = next++; goes_on(n); n = next++) {
       const uint64_t seed = current_seed = arguments.seeds.at(n);
+      if (!describe(millrace::sim::draw_knobs(seed)).contains(arguments.knob)) {
+        --claimed;
+        continue;
+      }
       ClusterSimOptions options;
       options.seed = seed;
       ClusterSimOutcome o = run_apart(options);
@@ -278,6 +285,8 @@ int main(int argc, char** argv) {
       arguments.hashes = true;
     } else if (a == "--first") {
       arguments.first = true;
+    } else if (a == "--knob") {
+      arguments.knob = value();
     } else if (a == "--all-rare") {
       arguments.all_rare = true;
     } else if (a == "--twice") {
