@@ -323,7 +323,7 @@ bool ImageApplier::may_put_aside(const partition::Partition& partition, const me
 }
 
 std::string ImageApplier::keep_moved(const std::string& path) const {
-  std::string kept = log::stray_path(path, env_.random->uuid());
+  std::string kept = log::stray_path(path, env_.random->uuid().to_string());
   trace_.warn(
       "{} is no longer assigned to this broker, but may have records that were lost in an unclean election "
       "or a recovery: it is kept as {}",
@@ -340,7 +340,7 @@ void ImageApplier::put_aside(Change& change, PartitionRef& partition) {
   replication_.forget(partition);
   change.to_remove.push_back(partition);
   const std::string path = io::join_path(partition->directory(), partition->name().text());
-  change.tombstones.push_back(log::stray_path(path, env_.random->uuid()));
+  change.tombstones.push_back(log::stray_path(path, env_.random->uuid().to_string()));
   host_.forget(*partition);
   host_.found_damaged({partition->topic_id(), partition->name().partition});
   unopened_.insert(partition->topic_id());

@@ -194,7 +194,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
 
 // Kept, under a name that no partition has: an operator may have moved it here and forgotten the topic id.
 Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
-  const std::string stray = log::stray_path(path, random_.uuid());
+  const std::string stray = log::stray_path(path, random_.uuid().to_string());
   trace_.warn("{} {}; renamed to {}", path,
               damaged ? "is damaged"
                       : "is an older copy, has lost its topic id, or belongs to another topic with that name",

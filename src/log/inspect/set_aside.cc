@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "base/binary/crc32c.h"
 #include "log/segment/file_names.h"
 
 namespace millrace::log {
@@ -10,7 +9,6 @@ namespace {
 
 constexpr size_t kAsideReadBytes = size_t{4} << 20;
 constexpr uint64_t kAsideSegmentBytes = uint64_t{1} << 30;
-constexpr size_t kAsideNameBytes = 170;  // leaves room for the suffixes in a file name of 255 bytes
 
 Status write_segments(io::Disk& disk, const std::vector<ReadResult>& parts, const std::string& directory) {
   TRY(disk.make_directories(directory));
@@ -32,12 +30,6 @@ Status write_segments(io::Disk& disk, const std::vector<ReadResult>& parts, cons
 
 }  // namespace
 
-std::string stray_prefix(const std::string& path) {
-  const size_t size_max = io::parent_path(path).size() + 1 + kAsideNameBytes;
-  if (path.size() <= size_max) return path;
-  return fmt::format("{}-{:08x}", path.substr(0, size_max), crc32c(as_bytes(path)));
-}
-
 Result<std::string> set_aside(io::Disk& disk, Log& log, const std::string& path, Offset from) {
   const Offset end = log.log_end_offset();
   std::vector<ReadResult> parts;
@@ -49,8 +41,7 @@ Result<std::string> set_aside(io::Disk& disk, Log& log, const std::string& path,
     parts.push_back(std::move(part));
   }
   const std::string parent = io::parent_path(path);
-  const std::string prefix = stray_prefix(path);
-  const std::string partial = prefix + ".partial.stray";
+  const std::string partial = stray_path(path, "partial");
   if (disk.exists(partial)) TRY(disk.remove_tree(partial));  // a crash has left it
   // The caller repeats a failed attempt, which must not fill the disk each time.
   TRY_ASSIGN(const uint64_t free, disk.free_bytes(parent));
@@ -60,10 +51,9 @@ Result<std::string> set_aside(io::Disk& disk, Log& log, const std::string& path,
         fmt::format("{} needs {} free bytes for a copy of the records that the leader lacks", parent, bytes));
   }
 
-  const std::string name =
-      fmt::format("{}.{}-{}.epoch{}", prefix, from.v, end.v - 1, log.epochs().epoch_of(end - 1).v);
-  std::string directory = name + ".stray";
-  for (int n = 2; disk.exists(directory); ++n) directory = fmt::format("{}.{}.stray", name, n);
+  const std::string label = fmt::format("{}-{}.epoch{}", from.v, end.v - 1, log.epochs().epoch_of(end - 1).v);
+  std::string directory = stray_path(path, label);
+  for (int n = 2; disk.exists(directory); ++n) directory = stray_path(path, fmt::format("{}.{}", label, n));
   Status written = write_segments(disk, parts, partial);
   if (written.ok()) written = disk.rename(partial, directory);
   if (!written.ok()) {

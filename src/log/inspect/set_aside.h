@@ -7,10 +7,6 @@
 
 namespace millrace::log {
 
-/// The path of a partition's directory, shortened if necessary so that the suffixes of a copy fit into a file name. A checksum then keeps
-/// the partitions apart.
-std::string stray_prefix(const std::string& path);
-
 /// Copies the batches from `from` to the end of `log`, whose directory is `path`, into segment files in the new
 /// directory TOPIC-N.FIRST-LAST.epochE.stray beside it. Returns that directory, which is then durable; the broker
 /// never reads or deletes it. It appears only when it is complete; the next call removes what a crash has left of

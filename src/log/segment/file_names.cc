@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "base/binary/crc32c.h"
 #include "base/strings/text.h"
 
 namespace millrace::log {
@@ -82,6 +83,14 @@ std::optional<FileName> parse_file_name(std::string_view name) {
 
 std::string partition_directory_name(std::string_view topic, PartitionId partition) {
   return fmt::format("{}-{}", topic, partition.v);
+}
+
+std::string stray_path(const std::string& path, std::string_view label) {
+  const size_t size_max = path.rfind('/') + 1 + kNameBytesMax;
+  std::string suffix = fmt::format(".{}{}", label, kStraySuffix);
+  if (path.size() + suffix.size() > size_max)
+    suffix.insert(0, fmt::format("-{:08x}", crc32c(as_bytes(path))));
+  return path.substr(0, size_max - suffix.size()) + suffix;
 }
 
 std::string deleted_directory_name(std::string_view topic, PartitionId partition, const Uuid& id) {

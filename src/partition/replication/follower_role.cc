@@ -4,6 +4,7 @@
 
 #include "log/compaction/cleaned_batch.h"
 #include "log/inspect/set_aside.h"
+#include "log/segment/file_names.h"
 #include "partition/local_replica.h"
 #include "partition/replication/log_truncation.h"
 #include "partition/write/append_gate.h"
@@ -301,7 +302,7 @@ Status FollowerRole::set_aside_before(const replica::Step& step, log::Log& log) 
 
 // An unclean election changes the name, so a copy from before it is never deleted.
 std::string FollowerRole::outdated_copy_path() const {
-  return fmt::format("{}.outdated{}.stray", log::stray_prefix(log_.path()), unclean_epoch().v + 1);
+  return log::stray_path(log_.path(), fmt::format("outdated{}", unclean_epoch().v + 1));
 }
 
 // If the other replicas are lost during a rebuild, the outdated records are the best that is left. But the rebuild

@@ -59,6 +59,10 @@ TEST_CASE("partition directory names") {
   CHECK(parse_partition_directory(deleted)->being_deleted);
   CHECK(parse_partition_directory(deleted)->partition == PartitionId(7));
   CHECK(deleted_directory_name(std::string(249, 't'), PartitionId(100000), id).size() == 255);
+  CHECK(stray_path("/data/orders-0", "partial") == "/data/orders-0.partial.stray");
+  const std::string data = "/data/", longest = data + std::string(249, 't');
+  CHECK(stray_path(longest + "-0", id.to_string()).size() == data.size() + 255);
+  CHECK(stray_path(longest + "-0", "partial") != stray_path(longest + "-1", "partial"));
   // A topic may be called anything legal.
   CHECK(parse_partition_directory("orders-delete-0")->topic == "orders-delete");
   CHECK(parse_partition_directory("a-1-2")->topic == "a-1");

@@ -2,7 +2,6 @@
 // may be believed.
 
 #include "log/compaction/cleaned_batch.h"
-#include "log/inspect/set_aside.h"
 #include "record/opened_batch.h"
 #include "support/partition_rig.h"
 
@@ -426,14 +425,6 @@ TEST_CASE("an unfinished copy of a log has another name, and is removed by the n
   CHECK(c.one.partition->lead(behind).ok());
   CHECK_FALSE(c.one.files.exists(unfinished));
   CHECK(c.one.files.exists(kLogDirectory + ".0-2.epoch1.stray"));
-}
-
-TEST_CASE("the copies of partitions with long names have different names that fit", "[replication]") {
-  const std::string topic = "/data/" + std::string(249, 'x');
-  const std::string longest_suffix = fmt::format(".{0}-{0}.epoch{1}.99.stray", INT64_MAX, INT32_MAX);
-  CHECK(log::stray_prefix(topic + "-0") != log::stray_prefix(topic + "-1"));
-  CHECK(log::stray_prefix(topic + "-0").size() + longest_suffix.size() <= std::string("/data/").size() + 255);
-  CHECK(log::stray_prefix("/data/orders-0") == "/data/orders-0");
 }
 
 TEST_CASE("a leader that is behind the tier fails if only its commit file lacks room", "[replication]") {
