@@ -22,7 +22,8 @@ void RetentionChecks::request(const PartitionRef& partition, Offset end, Done do
   if (end == kNoOffset) return void(checks_.erase(key));
   CheckRef& check = checks_[key];
   if (!check || check->partition != partition) {
-    check = std::make_shared<Check>(Check{partition, end, partition->tier_resets()});
+    check =
+        std::make_shared<Check>(Check{partition, end, partition->leader_epoch(), partition->tier_resets()});
     queue_.push_back(check);
   }
   check->end = std::min(check->end, end);
@@ -46,14 +47,17 @@ bool RetentionChecks::has_waited_long(const Check& check) const {
   return check.waits_since_ms && env_.clock->now().mono_ms - *check.waits_since_ms >= kCheckLongWaitMs;
 }
 
-/// Null if the check is no longer needed.
+/// Null if the check is no longer needed, or no longer valid.
 meta::TierRef RetentionChecks::state_of(const Check& check) const {
   const meta::TierKey key = tier_key_of(*check.partition);
   const meta::Partition* known = views_.image().partition(key.topic_id, key.partition);
   const auto config = check.partition->config();
-  const bool is_needed = known != nullptr && known->leader == config_.node_id && config->tiering &&
-                         config->tier && config->tier->start < check.end && check.end <= config->tier->end;
-  return is_needed && check.tier_resets == check.partition->tier_resets() ? config->tier : nullptr;
+  if (known == nullptr || known->leader != config_.node_id || known->leader_epoch != check.leader_epoch ||
+      check.partition->tier_resets() != check.tier_resets)
+    return nullptr;
+  const bool is_needed =
+      config->tiering && config->tier && config->tier->start < check.end && check.end <= config->tier->end;
+  return is_needed ? config->tier : nullptr;
 }
 
 void RetentionChecks::start_next() {

@@ -14,7 +14,7 @@ class RetentionChecks {
       : env_(env), config_(config), views_(views) {}
 
   /// Reads the last byte of each page and piece of the local records below `end`, and then that of the manifest. Tries until that
-  /// succeeds, the partition is no longer led by this broker, its tiering was switched off, or the next call has kNoOffset. A check that is running
+  /// succeeds, the leader epoch of the partition ends, its tiering was switched off, or the next call has kNoOffset. A check that is running
   /// keeps its own end if that is lower, so that it finishes in a log that keeps growing.
   void request(const PartitionRef& partition, Offset end, Done done);
   /// Gives a problem to the topics that have none, and whose checks have had to wait long for an object.
@@ -25,7 +25,9 @@ class RetentionChecks {
   struct Check {
     PartitionRef partition;
     Offset end;
-    uint64_t tier_resets;  // what it has found says nothing about the objects after another one
+    // When either has changed, other objects than those that were found may have the records.
+    LeaderEpoch leader_epoch;
+    uint64_t tier_resets;
     Done done{};
     Offset pages_end{0};   // the pages of the records below it were found
     Offset pieces_end{0};  // the same for their pieces

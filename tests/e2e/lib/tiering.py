@@ -1,9 +1,12 @@
 """Brokers and topics whose records move to the object store within a second."""
 
+import contextlib
+import fcntl
 import json
 import random
 import re
 import shutil
+import signal
 import subprocess
 import time
 
@@ -62,10 +65,24 @@ def await_local_start(node, topic, start, partition=0):
     assert_becomes(lambda: offset(node, topic, EARLIEST_LOCAL, partition), start, f"the local start of {topic}", 60)
 
 
+@contextlib.contextmanager
+def hanging(path):
+    """Others wait when they open the file, for at most 45 s. Yields a function that tells whether one does."""
+    with path.open("r+b") as file:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        yield lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK
+
+
+def expire_locally(node, topic):
+    command = [BINARY, "topic", "alter", topic, "--set", "local.retention.ms=100", "--yes", "-b", f"127.0.0.1:{node.port}"]
+    subprocess.run(command, check=True)
+
+
 def assert_retention_waits(node, topic):
     """Makes all local records of the topic expire. They must stay all the same, and the leader must say why."""
-    start, servers = offset(node, topic, EARLIEST_LOCAL), f"127.0.0.1:{node.port}"
-    subprocess.run([BINARY, "topic", "alter", topic, "--set", "local.retention.ms=100", "--yes", "-b", servers], check=True)
+    start = offset(node, topic, EARLIEST_LOCAL)
+    expire_locally(node, topic)
     eventually(
         lambda: re.search(f"{topic}-0 (keeps its records on the disks|cannot be uploaded)", node.get("/health")[1]), 60, 0.2
     )

@@ -2,11 +2,9 @@
 
 import concurrent.futures
 import contextlib
-import fcntl
 import os
 import random
 import shutil
-import signal
 import subprocess
 import threading
 import time
@@ -30,6 +28,8 @@ from lib.tiering import (
     TieredBroker,
     assert_retention_waits,
     await_local_start,
+    expire_locally,
+    hanging,
     offset,
     read,
     write,
@@ -549,19 +549,6 @@ def test_local_retention_checks_all_objects_again_after_a_request_has_hung(folde
         os.close(os.open(pipe, os.O_RDWR))
         eventually(lambda: first.name in broker.get("/health")[1], 30, 0.2)
         assert offset(broker, "t", EARLIEST_LOCAL) == 0
-
-
-@contextlib.contextmanager
-def hanging(path):
-    """Others wait when they open the file, for at most 45 s. Yields a function that tells whether one does."""
-    with path.open("r+b") as file:
-        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored
-        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
-        yield lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK
-
-
-def expire_locally(broker, topic):
-    assert broker.tool("topic", "alter", topic, "--set", "local.retention.ms=100", "--yes").returncode == 0
 
 
 @pytest.mark.tiering

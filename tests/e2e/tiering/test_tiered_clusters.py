@@ -18,17 +18,20 @@ from lib.harness import BINARY, Broker, assert_becomes, batch, eventually, passe
 from lib.peers.apache_kafka import JAVA
 from lib.pipelines.connect import STRINGS, Connect
 from lib.platform.sql_client import Sql, SqlError
-from lib.protocol.messages import ask
+from lib.protocol.messages import ask, errors
 from lib.services import Service
 from lib.targets.object_stores import Garage, MinIO, SeaweedFS
 from lib.tiering import (
     EARLIEST_LOCAL,
     IN_BOTH_TIERS,
     LATEST,
+    LATEST_TIERED,
     ON_REQUEST,
     TIERED,
     assert_retention_waits,
     await_local_start,
+    expire_locally,
+    hanging,
     in_bucket,
     in_folder,
     offset,
@@ -164,6 +167,56 @@ def test_local_retention_waits_for_the_bucket(folder, server, fault):
         if fault == "outage":
             store.start()
             await_local_start(broker, "t", 1)
+
+
+def test_a_check_of_the_local_retention_does_not_count_in_a_later_leader_epoch(folder):
+    """A paused leader does not see that the topic is uploaded again under another one."""
+    settings = [*in_folder(folder / "store"), ON_REQUEST, "remote.log.collect.ms=-1", "log.retention.check.interval.ms=15000"]
+    cluster = Cluster(folder, Loopback(), 1, settings)
+    cluster.nodes[1].roles = "controller"
+    cluster.nodes |= {number: Node(cluster, number, "broker") for number in (2, 3)}
+
+    def pieces():
+        return set(folder.glob("store/*/t/*/*/*.piece"))
+
+    def elect(*nodes):
+        assert cluster.reassign(other, "t", {0: [node.number for node in nodes]}) == 0
+        with other.connect() as c:
+            ask(c, "ElectLeaders", 2, ElectionType=0, TopicPartitions=[{"Topic": "t", "Partitions": [0]}], TimeoutMs=1000)
+
+    def switch_tiering(value):
+        configs = {"remote.storage.enable": value, "remote.log.delete.on.disable": "true"}
+        changes = [{"Name": name, "ConfigOperation": 0, "Value": text} for name, text in configs.items()]
+        topic = {"ResourceType": 2, "ResourceName": "t", "Configs": changes}
+        with other.connect() as c:
+            assert not errors(ask(c, "IncrementalAlterConfigs", 1, Resources=[topic]))
+
+    try:
+        cluster.start()
+        assert_becomes(lambda: len(cluster.brokers()), 2, "the brokers")
+        assert cluster.create("t", 1, replicas=2, config=IN_BOTH_TIERS) is None
+        leader = leader_of(cluster)
+        other = cluster.nodes[5 - leader.number]
+        write(cluster.servers, "t", 10)
+        eventually(lambda: cluster.tool("backup", "now")[0] == 0, 60, 0.5)
+        (old,) = pieces()
+        with hanging(old) as is_awaited:
+            expire_locally(leader, "t")
+            eventually(is_awaited, 30, 0.05)
+            leader.pause()
+            elect(other, leader)
+            switch_tiering("false")
+            switch_tiering("true")
+            eventually(lambda: pieces() - {old} and offset(other, "t", LATEST_TIERED) == 9, 30, 0.05)
+            elect(leader, other)
+            for new in pieces() - {old}:
+                new.unlink()
+            leader.resume()
+            time.sleep(1.5)  # it reads the metadata that it has missed
+        assert_retention_waits(leader_of(cluster), "t")
+        assert offset(leader_of(cluster), "t", EARLIEST_LOCAL) == 0
+    finally:
+        cluster.stop()
 
 
 @pytest.mark.clients("object-stores")
