@@ -77,6 +77,9 @@ class LocalReplica {
   size_t replicas() const { return replicas_; }
   /// Increases when this broker stops leading, but not when it continues to lead in a new leader epoch.
   uint64_t leadership_id() const { return leadership_id_; }
+  /// See Partition::tier_resets().
+  uint32_t tier_resets() const { return tier_resets_; }
+  void note_tier_reset_locked() { ++tier_resets_; }
   /// ErrorCode::none while leading; otherwise the error for a request that needs the leader.
   ErrorCode stopped() const { return stopped_; }
   /// ErrorCode::none while leading or following, otherwise stopped(). Retention and compaction run only in
@@ -134,6 +137,7 @@ class LocalReplica {
   size_t replicas_ = 1;
   ErrorCode stopped_ = ErrorCode::not_leader_or_follower;
   LeaderEpoch damaged_in_ = kNoLeaderEpoch;  // the epoch in which damage ended the role
+  uint32_t tier_resets_ = 0;
   bool failure_told_ = false;
   ProduceWaits waits_;
   FetchWatches watches_;

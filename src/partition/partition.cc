@@ -92,12 +92,17 @@ void Partition::configure(std::shared_ptr<const PartitionConfig> config, size_t 
     const std::lock_guard lock(local_.mutex());
     if (const meta::TierRef& old = log_.config()->tier;
         old && (!config->tier || config->tier->end < old->end))
-      ++tier_resets_;
+      local_.note_tier_reset_locked();
     log_.configure(std::move(config));
     if (local_.set_replicas_locked(replicas)) local_.on_high_watermark_locked(notices);
     local_.on_ends_locked(notices);
   }
   local_.notify(std::move(notices));
+}
+
+uint32_t Partition::tier_resets() const {
+  const std::lock_guard lock(local_.mutex());
+  return local_.tier_resets();
 }
 
 // --- role ---

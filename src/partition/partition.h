@@ -74,7 +74,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   std::shared_ptr<const PartitionConfig> config() const;
   void configure(std::shared_ptr<const PartitionConfig> config, size_t replicas);
   /// How often configure() has taken uploaded records back, as when tiering is switched off. Other objects may then get their offsets.
-  uint64_t tier_resets() const { return tier_resets_; }
+  uint32_t tier_resets() const;
 
   // --- the parts; valid as long as the partition, in any role ---
   LeaderRole& as_leader() { return leading_; }
@@ -228,7 +228,6 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   Result<Appended> append_checked(std::span<const MutableByteView> batches, const log::TxnMarker* marker,
                                   bool acks_all, io::Loop& loop, Now now, Origin origin);
 
-  std::atomic<uint64_t> tier_resets_ = 0;
   PartitionLog log_;
   LocalReplica local_;
   GroupCommit commit_{local_, log_};

@@ -27,7 +27,7 @@ class RetentionChecks {
     Offset end;
     // When either has changed, other objects than those that were found may have the records.
     LeaderEpoch leader_epoch;
-    uint64_t tier_resets;
+    uint32_t tier_resets;
     Done done{};
     Offset pages_end{0};   // the pages of the records below it were found
     Offset pieces_end{0};  // the same for their pieces

@@ -77,7 +77,7 @@ bool LeaderRole::lacks_room() const {
 }
 
 bool LeaderRole::lacks_room_locked() const {
-  return local_.follower() && local_.epoch_locked() == no_room_in_;
+  return no_room_in_ != kNoLeaderEpoch && local_.follower() && local_.epoch_locked() == no_room_in_;
 }
 
 // Also false if that cannot be known before the log is opened.
@@ -104,7 +104,7 @@ Status LeaderRole::restart_after_tier(const Leadership& leadership, Notices& not
     (void)local_.follower()->on_leader(leadership.epoch, kNoBroker, now);  // no more appends
     taken = log_.take_out();
   }
-  std::optional<LeaderEpoch> no_room_in;
+  LeaderEpoch no_room_in = kNoLeaderEpoch;
   LogTruncation truncation(local_, log_);
   const Status restarted = truncation.cut(std::move(taken), [&](log::Log& log, Offset& cut_at) -> Status {
     const Offset end = log.log_end_offset();

@@ -76,9 +76,9 @@ class LeaderRole {
   GroupCommit& commit_;
   LogRest& rest_;
   FollowerRole& following_;
-  std::optional<LeaderEpoch> no_room_in_;  // see lacks_room()
-  bool doubted_ = false;                   // Partition::in_doubt() was true at the last tick()
-  std::vector<BrokerId> told_isr_;         // the ISR when the counts below were last updated
+  LeaderEpoch no_room_in_ = kNoLeaderEpoch;  // see lacks_room()
+  bool doubted_ = false;                     // Partition::in_doubt() was true at the last tick()
+  std::vector<BrokerId> told_isr_;           // the ISR when the counts below were last updated
 };
 
 }  // namespace millrace::partition
