@@ -2,8 +2,8 @@
 // they have been running, because a folder on a network file system can hang without ever failing.
 #pragma once
 
-#include <mutex>
-#include <set>
+#include <array>
+#include <atomic>
 
 #include "base/monitoring/metrics.h"
 #include "io/clock.h"
@@ -36,10 +36,15 @@ class MeteredStore final : public io::ObjectStore {
     store_.remove(std::move(key), home, track(removals_, 0, std::move(done)));
   }
 
-  /// How long the oldest request that has not ended has been running; 0 if there is none. From any thread.
+  /// Call it regularly, on the control loop. Closes the group that new requests join, once the group before it has ended.
+  void step() {
+    if (running_[closed_group()] > 0) return;
+    open_group_ = closed_group();
+    closed_ms_ = clock_.now().mono_ms;
+  }
+  /// Some request has been running for at least this long; 0 if none is known. On the control loop.
   int64_t longest_wait_ms() const {
-    const std::lock_guard lock(mutex_);
-    return began_ms_.empty() ? 0 : clock_.now().mono_ms - *began_ms_.begin();
+    return running_[closed_group()] > 0 ? clock_.now().mono_ms - closed_ms_ : 0;
   }
 
  private:
@@ -60,24 +65,23 @@ class MeteredStore final : public io::ObjectStore {
   template <class T>
   Done<T> track(Meter& meter, size_t size, Done<T> done) {
     meter.requests.add();
-    const std::lock_guard lock(mutex_);
-    const auto began = began_ms_.insert(clock_.now().mono_ms);
-    return [this, &meter, size, began, done = std::move(done)](Result<T> result) {
-      forget(began);
+    std::atomic<int64_t>& running = running_[open_group_];
+    ++running;
+    return [&meter, &running, size, done = std::move(done)](Result<T> result) {
+      --running;
       result ? meter.bytes.add(size) : meter.errors.add();
       done(std::move(result));
     };
   }
-  void forget(std::multiset<int64_t>::iterator began) {
-    const std::lock_guard lock(mutex_);
-    began_ms_.erase(began);
-  }
+  size_t closed_group() const { return 1 - open_group_; }
 
   io::ObjectStore& store_;
   const io::Clock& clock_;
   Meter puts_, gets_, lists_, removals_;
-  mutable std::mutex mutex_;
-  std::multiset<int64_t> began_ms_;  // of the running requests, on the monotonic clock
+  // Requests come from all loops, so they are counted in two groups instead of being listed under a lock.
+  std::array<std::atomic<int64_t>, 2> running_{};
+  std::atomic<size_t> open_group_ = 0;
+  int64_t closed_ms_ = 0;  // monotonic
 };
 
 }  // namespace millrace::broker

@@ -95,11 +95,12 @@ void Tiering::step() {
 }
 
 // All uploads wait for these steps after a broker's start, so they do not follow a long interval such as Kafka's default.
-void Tiering::step_peers() {
+void Tiering::step_store() {
   if (stopping_ || !with_store_) return;
   with_store_->peers.step(views_.image());
+  with_store_->store.step();
   const int64_t interval_ms = config_.setting_int(views_.image(), "remote.log.manager.task.interval.ms");
-  env_.control_loop->call_after(std::min(interval_ms, kPeersStepMsMax), [this] { step_peers(); });
+  env_.control_loop->call_after(std::min(interval_ms, kPeersStepMsMax), [this] { step_store(); });
 }
 
 std::string Tiering::store_problem() const {

@@ -26,7 +26,7 @@ class Tiering {
   /// Call it once the broker has registered, because its metadata may be old before that.
   void start() {
     step();
-    step_peers();
+    step_store();
   }
   void begin_stop();
 
@@ -64,7 +64,7 @@ class Tiering {
   };
 
   void step();
-  void step_peers();
+  void step_store();
   void refresh();
   std::string store_problem() const;
   void register_metrics();
