@@ -160,8 +160,9 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
       if (problem.empty() && replica != nullptr)
         problem = difference(*node, **replica, *state, records.batches);
     }
-    const bool must_collect = root && (!needs_clock || trusted.contains(collector_of(*image, key)));
-    if (problem.empty() && must_collect) problem = garbage_in(store, *root, key);
+    const BrokerId collector = collector_of(*image, key);
+    const bool may_wait = needs_clock && collector != kNoBroker && !trusted.contains(collector);
+    if (problem.empty() && root && !may_wait) problem = garbage_in(store, *root, key);
     if (!problem.empty())
       problem =
           fmt::format("the objects of {}-{}: {}", topic != nullptr ? topic->name : key.topic_id.to_string(),
