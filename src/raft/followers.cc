@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/time.h"
@@ -30,9 +31,15 @@ void Followers::restart(NodeId node, const LeaderState& leader) {
   const auto at = progress_.find(node);
   if (at == progress_.end()) return;
   Progress& p = at->second;
-  const Uuid directory = p.directory;
-  p = unknown(p.last_heard_ms, leader.now_ms);
-  p.directory = directory;
+  const Progress before = std::exchange(p, unknown(p.last_heard_ms, leader.now_ms));
+  p.directory = before.directory;
+  // A node asks to join until its log says that it is a member. If each request began the newest snapshot, none might ever
+  // arrive. The replies say which bytes the node still has.
+  if (before.flow == Flow::snapshot) {
+    p.flow = Flow::snapshot;
+    p.snapshot = before.snapshot;
+    p.snapshot_offset = before.snapshot_offset;
+  }
   replicate(node, p, true, leader);
 }
 

@@ -42,7 +42,7 @@ class Followers {
   void refresh(int64_t now_ms);
   void clear() { progress_.clear(); }
   /// Forgets which entries `node` has, and searches again for the last entry that matches the leader's log.
-  /// Does nothing if `node` is not a follower.
+  /// A snapshot that is being sent is finished first. Does nothing if `node` is not a follower.
   void restart(NodeId node, const LeaderState& leader);
 
   /// Sends new entries and the commit index, as far as flow control allows.

@@ -76,10 +76,10 @@ class Story {
     REQUIRE(nodes_.at(id)->propose(std::span(&payload, 1), now()).ok());
   }
 
-  /// Writes and messages, until nothing happens any more.
-  void settle() {
+  /// Writes and messages, until nothing happens any more, or the line `until` was told.
+  void settle(const std::string& until = "") {
     bool moved = true;
-    while (moved) {
+    while (moved && (until.empty() || !told_.contains(until))) {
       moved = false;
       for (auto& [id, raft] : nodes_) moved = drain(id) || moved;
       if (queue_.empty()) continue;

@@ -198,6 +198,35 @@ TEST_CASE("story: a follower far behind gets the snapshot in pieces") {
 )");
 }
 
+TEST_CASE("story: a snapshot is finished although its receiver asks to join again") {
+  Options o;
+  o.trailing_entries = 0;
+  o.snapshot_chunk_bytes = 2;
+  Story s(3, o);
+  s.time_out(1);
+  s.settle();
+  s.isolate(3);
+  const auto take_snapshot = [&](const std::string& state) {
+    s[1].snapshot_taken({s[1].snapshot_meta(s[1].commit_index()).value(), Slice(to_bytes(state))});
+  };
+  s.propose(1, "a");
+  s.settle();
+  take_snapshot("only a");
+  s.propose(1, "b");
+  s.settle();
+  s.rejoin(3);
+  s.pass(250);
+  s.tick(1);
+  s.settle("snapshot 2 next 2");
+
+  if (GENERATE(false, true)) s.add(3);  // it has lost the first bytes
+  take_snapshot("a and b");
+  s[1].restart_peer(NodeId(3));
+  s.settle();
+  CHECK_THAT(s.tell(), Catch::Contains("3 restores only a"));
+  CHECK(s[3].commit_index() == s[1].commit_index());
+}
+
 TEST_CASE("story: leadership is handed over without an election timeout") {
   Story s(3);
   s.time_out(1);
