@@ -9,7 +9,6 @@
 #include "io/descriptor.h"
 #include "io/posix_disk.h"
 #include "io/posix_error.h"
-#include "io/posix_file.h"
 
 namespace millrace::io {
 namespace {

@@ -12,6 +12,7 @@
 #include <array>
 #include <utility>
 
+#include "io/descriptor.h"
 #include "io/posix_disk.h"
 #include "io/posix_error.h"
 #include "io/posix_mapping.h"
@@ -178,21 +179,6 @@ void PosixFile::become_orphan() {
   kept.keep_for_ever();
   orphan_ = true;
   cache_->orphan_kept();
-}
-
-std::expected<size_t, int> pread_all(int descriptor, uint64_t position, MutableByteView out) {
-  size_t done = 0;
-  while (done < out.size()) {
-    const ssize_t got =
-        ::pread(descriptor, out.data() + done, out.size() - done, static_cast<off_t>(position + done));
-    if (got == 0) break;
-    if (got < 0) {
-      if (errno == EINTR) continue;
-      return std::unexpected(errno);
-    }
-    done += static_cast<size_t>(got);
-  }
-  return done;
 }
 
 Result<size_t> PosixFile::read_at(uint64_t position, MutableByteView out) const {

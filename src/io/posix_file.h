@@ -10,7 +10,6 @@
 #include <sys/types.h>
 
 #include <atomic>
-#include <expected>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -19,9 +18,6 @@
 #include "io/disk.h"
 
 namespace millrace::io {
-
-/// Fills `out`, unless the file ends first. Returns the number of bytes, or errno.
-std::expected<size_t, int> pread_all(int descriptor, uint64_t position, MutableByteView out);
 
 /// Keeps the descriptor of a PosixFile open as long as this object exists. Hold it only for the length of a
 /// call, never while waiting; the file must outlive it.

@@ -62,12 +62,10 @@ Result<std::string> read_locally(const std::string& path, uint64_t position, uin
   if (size == 0) size = static_cast<uint64_t>(facts.st_size);
   if (size > kReadBytesMax) return Error(ErrorCode::limit_exceeded, path + " is too large");
   std::string bytes(size, '\0');
-  for (size_t done = 0; done < bytes.size();) {
-    const ssize_t got = ::pread(file.get(), &bytes[done], size - done, static_cast<off_t>(position + done));
-    if (got < 0 && errno != EINTR) return file_error("read", path);
-    if (got == 0) bytes.resize(done);
-    if (got > 0) done += static_cast<size_t>(got);
-  }
+  const auto count =
+      io::pread_all(file.get(), position, {reinterpret_cast<uint8_t*>(bytes.data()), bytes.size()});
+  if (!count) return io::posix_error(count.error(), "read", path);
+  bytes.resize(*count);
   return bytes;
 }
 
