@@ -87,10 +87,12 @@ std::string partition_directory_name(std::string_view topic, PartitionId partiti
 
 std::string stray_path(const std::string& path, std::string_view label) {
   const size_t size_max = path.rfind('/') + 1 + kNameBytesMax;
-  std::string suffix = fmt::format(".{}{}", label, kStraySuffix);
-  if (path.size() + suffix.size() > size_max)
-    suffix.insert(0, fmt::format("-{:08x}", crc32c(as_bytes(path))));
-  return path.substr(0, size_max - suffix.size()) + suffix;
+  const std::string suffix = fmt::format(".{}{}", label, kStraySuffix);
+  if (path.size() + suffix.size() <= size_max) return path + suffix;
+  const size_t dash = path.rfind('-');
+  const std::string_view topic = std::string_view(path).substr(0, dash);
+  const std::string tail = fmt::format("-{:08x}{}{}", crc32c(as_bytes(topic)), path.substr(dash), suffix);
+  return path.substr(0, size_max - tail.size()) + tail;
 }
 
 std::string deleted_directory_name(std::string_view topic, PartitionId partition, const Uuid& id) {

@@ -67,7 +67,7 @@ struct PartitionName {
 std::string partition_directory_name(std::string_view topic, PartitionId partition);
 inline constexpr std::string_view kStraySuffix = ".stray";
 /// PATH.LABEL.stray: the path of a partition's directory, or of a copy of it, that is no longer used but kept for the operator. If the name
-/// would be longer than 255 bytes, a checksum replaces the end of the partition's name. `label` has at most 200 bytes.
+/// would be longer than 255 bytes, a checksum replaces the end of the topic's name. `label` has at most 200 bytes.
 std::string stray_path(const std::string& path, std::string_view label);
 /// The name that a partition directory gets before it is removed; never longer than 255 bytes.
 std::string deleted_directory_name(std::string_view topic, PartitionId partition, const Uuid& id);

@@ -62,6 +62,8 @@ TEST_CASE("partition directory names") {
   CHECK(stray_path("/data/orders-0", "partial") == "/data/orders-0.partial.stray");
   const std::string data = "/data/", longest = data + std::string(249, 't');
   CHECK(stray_path(longest + "-0", id.to_string()).size() == data.size() + 255);
+  CHECK(stray_path(longest + "-17", "partial").ends_with("-17.partial.stray"));
+  CHECK(stray_path(longest + "-0", "partial") != stray_path(data + std::string(248, 't') + "u-0", "partial"));
   CHECK(stray_path(longest + "-0", "partial") != stray_path(longest + "-1", "partial"));
   // A topic may be called anything legal.
   CHECK(parse_partition_directory("orders-delete-0")->topic == "orders-delete");
