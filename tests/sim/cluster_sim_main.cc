@@ -153,6 +153,20 @@ ClusterSimOutcome run_apart(const ClusterSimOptions& options) {
   return o;
 }
 
+bool has_knob(uint64_t seed, const std::string& text) {
+  return describe(millrace::sim::draw_knobs(seed)).contains(text);
+}
+
+/// Whether one of the first seeds of the run has it. Otherwise the run would show nothing, or never end.
+bool finds_knob(const Arguments& arguments) {
+  constexpr uint64_t kSeedsTried = 10'000;
+  const bool has_end = arguments.minutes == 0 && arguments.counting == 0;
+  for (uint64_t n = 0; n < kSeedsTried && (!has_end || arguments.seeds.holds(n)); ++n) {
+    if (has_knob(arguments.seeds.at(n), arguments.knob)) return true;
+  }
+  return false;
+}
+
 struct Report {
   uint64_t passed = 0, failed = 0, idle = 0, faults = 0, acknowledged = 0, operations = 0, events = 0,
            twice = 0;
@@ -180,7 +194,7 @@ int run_many(const Arguments& arguments) {
   const auto worker = [&] {
     for (uint64_t n = next++; goes_on(n); n = next++) {
       const uint64_t seed = current_seed = arguments.seeds.at(n);
-      if (!describe(millrace::sim::draw_knobs(seed)).contains(arguments.knob)) {
+      if (!has_knob(seed, arguments.knob)) {
         --claimed;
         continue;
       }
@@ -301,6 +315,10 @@ int main(int argc, char** argv) {
   if (arguments.minutes >= kMinutesForAllRare) arguments.all_rare = true;
   if (!arguments.seeds.listed.empty() && !ranged) arguments.seeds.last = arguments.seeds.first - 1;
   millrace::sim::name_seed_on_abort(std::string(argv[0]) + " --timeline --seed");
+  if (!arguments.knob.empty() && !finds_knob(arguments)) {
+    std::fprintf(stderr, "none of these seeds has a knob with \"%s\"\n", arguments.knob.c_str());
+    return 2;
+  }
   if (arguments.one) return run_one(arguments);
   return run_many(arguments);
 }
