@@ -4,6 +4,7 @@
 #include "broker/backup/cut_participant.h"
 #include "broker/quorum/peers.h"
 #include "broker/request/view_publisher.h"
+#include "broker/tiering/tier_commit.h"
 #include "meta/coordinator_topics.h"
 #include "meta/topic_config.h"
 
@@ -309,14 +310,10 @@ Result<meta::TierState> state_at_cut(const meta::Image& image, const meta::TierK
 
 void commit_points(const BackupContext& context, control::CommitPoints request,
                    std::function<void(Status)> done) {
-  context.ask_to_commit(std::move(request), [&context, done = std::move(done)](
-                                                const Result<control::CommitPointsReply>& reply) {
-    if (!reply)
-      return done(Error(reply.code(), "the controller cannot be reached: " + reply.error().message));
-    if (!reply->outcome.ok()) return done(Error(reply->outcome.error, reply->outcome.message));
-    if (context.views.image().applied_index() >= reply->index) return done({});
-    done(Error(ErrorCode::request_timed_out, "this broker's metadata are behind"));
-  });
+  context.ask_to_commit(std::move(request),
+                        [&context, done = std::move(done)](const Result<control::CommitPointsReply>& reply) {
+                          done(seen_outcome(reply, context.views.image()));
+                        });
 }
 
 }  // namespace millrace::broker

@@ -1,6 +1,7 @@
 #include "broker/tiering/retention_checks.h"
 
 #include "broker/request/view_publisher.h"
+#include "broker/tiering/tier_commit.h"
 
 namespace millrace::broker {
 namespace {
@@ -21,7 +22,7 @@ void RetentionChecks::request(const PartitionRef& partition, Offset end, Done do
   const meta::TierKey key = tier_key_of(*partition);
   if (end == kNoOffset) return void(checks_.erase(key));
   CheckRef& check = checks_[key];
-  if (!check || check->partition != partition) {
+  if (!check || check->partition != partition || !is_current(*check)) {
     check =
         std::make_shared<Check>(Check{partition, end, partition->leader_epoch(), partition->tier_resets()});
     queue_.push_back(check);
@@ -47,14 +48,17 @@ bool RetentionChecks::has_waited_long(const Check& check) const {
   return check.waits_since_ms && env_.clock->now().mono_ms - *check.waits_since_ms >= kCheckLongWaitMs;
 }
 
-/// Null if the check is no longer needed, or no longer valid.
-meta::TierRef RetentionChecks::state_of(const Check& check) const {
+bool RetentionChecks::is_current(const Check& check) const {
   const meta::TierKey key = tier_key_of(*check.partition);
   const meta::Partition* known = views_.image().partition(key.topic_id, key.partition);
+  return known != nullptr && known->leader == config_.node_id && known->leader_epoch == check.leader_epoch &&
+         check.partition->tier_resets() == check.tier_resets;
+}
+
+/// Null if the check is no longer needed, or no longer current.
+meta::TierRef RetentionChecks::state_of(const Check& check) const {
+  if (!is_current(check)) return nullptr;
   const auto config = check.partition->config();
-  if (known == nullptr || known->leader != config_.node_id || known->leader_epoch != check.leader_epoch ||
-      check.partition->tier_resets() != check.tier_resets)
-    return nullptr;
   const bool is_needed =
       config->tiering && config->tier && config->tier->start < check.end && check.end <= config->tier->end;
   return is_needed ? config->tier : nullptr;
@@ -103,9 +107,9 @@ auto RetentionChecks::next_object(const Check& check, const meta::TierState& sta
 void RetentionChecks::probe(const CheckRef& check, const Object& object) {
   const auto on_read = [this, check, object](const Result<Slice>& read) {
     if (read) {
-      if (object.kind == Object::Kind::page) check->pages_end = object.end;
-      if (object.kind == Object::Kind::piece) check->pieces_end = object.end;
-      return end_turn(check, {}, object.kind == Object::Kind::manifest);
+      if (object.kind == Object::Kind::manifest) return sync_metadata(check);
+      (object.kind == Object::Kind::page ? check->pages_end : check->pieces_end) = object.end;
+      return end_turn(check, {}, false);
     }
     std::string why = fmt::format("the object {} cannot be read: {}", object.range.key, read.error().message);
     if (tier::is_lost(read.code()))
@@ -114,6 +118,13 @@ void RetentionChecks::probe(const CheckRef& check, const Object& object) {
   };
   const uint64_t last_byte = object.range.position + object.range.size - 1;
   env_.remote->store.get(object.range.key, last_byte, 1, has_a_byte, *env_.control_loop, on_read);
+}
+
+// After a pause, this broker may not know yet that the objects which it has found are no longer those of the partition.
+void RetentionChecks::sync_metadata(const CheckRef& check) {
+  controller_.ask(control::CommitPoints{}, [this, check](const Result<control::CommitPointsReply>& reply) {
+    end_turn(check, seen_outcome(reply, views_.image()), true);
+  });
 }
 
 // What was found before a long wait may be gone by now. So a check keeps its place while its objects are found in time,

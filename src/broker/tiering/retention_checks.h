@@ -10,12 +10,13 @@ class RetentionChecks {
  public:
   using Done = std::function<void(Offset confirmed_end)>;
 
-  RetentionChecks(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views)
-      : env_(env), config_(config), views_(views) {}
+  RetentionChecks(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
+                  ControllerChannel& controller)
+      : env_(env), config_(config), views_(views), controller_(controller) {}
 
-  /// Reads the last byte of each page and piece of the local records below `end`, and then that of the manifest. Tries until that
-  /// succeeds, the leader epoch of the partition ends, its tiering was switched off, or the next call has kNoOffset. A check that is running
-  /// keeps its own end if that is lower, so that it finishes in a log that keeps growing.
+  /// Reads the last byte of each page and piece of the local records below `end`, and then that of the manifest. Finally it
+  /// brings the metadata up to date. Tries until that succeeds, the leader epoch of the partition ends, its tiering was switched off, or
+  /// the next call has kNoOffset. A check that is running keeps its own end if that is lower, so that it finishes in a log that keeps growing.
   void request(const PartitionRef& partition, Offset end, Done done);
   /// Gives a problem to the topics that have none, and whose checks have had to wait long for an object.
   void report(std::map<std::string, TieredTopic>& topics) const;
@@ -45,6 +46,7 @@ class RetentionChecks {
     Offset end{0};  // of the records that need it
   };
 
+  bool is_current(const Check& check) const;
   meta::TierRef state_of(const Check& check) const;
   bool has_waited_long(const Check& check) const;
   void start_next();
@@ -52,12 +54,14 @@ class RetentionChecks {
   Result<Object> next_object(const Check& check, const meta::TierState& state,
                              const tier::WaiterRef& waiter) const;
   void probe(const CheckRef& check, const Object& object);
+  void sync_metadata(const CheckRef& check);
   void end_turn(const CheckRef& check, const Status& status, bool is_complete);
   void confirm(const CheckRef& check);
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
   const ViewPublisher& views_;
+  ControllerChannel& controller_;
   std::map<meta::TierKey, CheckRef> checks_;
   std::deque<std::weak_ptr<Check>> queue_;
   size_t running_ = 0;

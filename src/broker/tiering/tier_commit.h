@@ -15,6 +15,14 @@ inline void commit_tier(ControllerChannel& controller, io::Loop& home, control::
       });
 }
 
+/// Succeeds if the points were committed, and `image` has that change. So an empty request brings a broker's metadata up to date.
+inline Status seen_outcome(const Result<control::CommitPointsReply>& reply, const meta::Image& image) {
+  if (!reply) return Error(reply.code(), "the controller cannot be reached: " + reply.error().message);
+  if (!reply->outcome.ok()) return Error(reply->outcome.error, reply->outcome.message);
+  if (image.applied_index() >= reply->index) return {};
+  return Error(ErrorCode::request_timed_out, "this broker's metadata are behind");
+}
+
 /// The request with which `leader` moves the log start of a tiered partition.
 inline control::CommitTier start_move(const Uuid& topic_id, PartitionId partition, Offset start,
                                       BrokerId leader, LeaderEpoch epoch) {

@@ -27,7 +27,7 @@ Tiering::WithStore::WithStore(Tiering& owner, ControllerChannel& controller, Pee
              }),
       peers(owner.env_, store, nodes, owner.config_.node_id),
       collector(owner.env_, owner.config_, owner.views_, controller, peers),
-      checks(owner.env_, owner.config_, owner.views_),
+      checks(owner.env_, owner.config_, owner.views_, controller),
       points({owner.env_, owner.config_, owner.views_, controller, nodes,
               [&owner](const tier::CutMessage& request) { return owner.on_cut_request(request); },
               [&controller](control::CommitPoints request, BackupContext::CommitDone done) {

@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import json
+import os
 import random
 import re
 import shutil
@@ -72,6 +73,19 @@ def hanging(path):
         fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored
         fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
         yield lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK
+
+
+@contextlib.contextmanager
+def replaced_by_a_pipe(path, folder):
+    """Others wait without a limit when they open the file. Afterwards it is back, and their reads fail. `folder` keeps it meanwhile."""
+    away, pipe = path.rename(folder / "away"), folder / "pipe"
+    os.mkfifo(pipe)
+    path.symlink_to(pipe)
+    try:
+        yield
+    finally:
+        away.rename(path)
+        os.close(os.open(pipe, os.O_RDWR))
 
 
 def expire_locally(node, topic):

@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import os
 import random
 import shutil
 import subprocess
@@ -32,6 +31,7 @@ from lib.tiering import (
     hanging,
     offset,
     read,
+    replaced_by_a_pipe,
     write,
 )
 
@@ -539,14 +539,10 @@ def test_local_retention_checks_all_objects_again_after_a_request_has_hung(folde
             write(broker.servers, "t", 10)
             broker.rows("backup", "now")
         first, second = broker.objects("piece")
-        away, pipe = second.rename(folder / "away"), folder / "pipe"
-        os.mkfifo(pipe)  # the broker waits when it opens this
-        second.symlink_to(pipe)
-        assert_retention_waits(broker, "t")
-        assert "the object store does not answer" in broker.get("/health")[1]
-        first.unlink()
-        away.rename(second)
-        os.close(os.open(pipe, os.O_RDWR))
+        with replaced_by_a_pipe(second, folder):
+            assert_retention_waits(broker, "t")
+            assert "the object store does not answer" in broker.get("/health")[1]
+            first.unlink()
         eventually(lambda: first.name in broker.get("/health")[1], 30, 0.2)
         assert offset(broker, "t", EARLIEST_LOCAL) == 0
 
@@ -620,16 +616,12 @@ def test_a_request_to_the_store_that_hangs_is_reported_and_delays_no_other(folde
         broker.rows("backup", "now")
         await_local_start(broker, "t", 10)
         (piece,) = broker.objects("piece")
-        away, pipe = piece.rename(folder / "away"), folder / "pipe"
-        os.mkfifo(pipe)
-        piece.symlink_to(pipe)
-        assert broker.tool("tier", "verify", "--timeout", "2").returncode == 1
-        eventually(lambda: "has not answered a request" in broker.get("/health")[1], 90, 1)
-        assert "has not answered a request" in broker.tool("tier", "status").stdout
-        write(broker.servers, "t", 10)
-        await_local_start(broker, "t", 20)  # the other objects are still written and read
-        away.rename(piece)
-        os.close(os.open(pipe, os.O_RDWR))
+        with replaced_by_a_pipe(piece, folder):
+            assert broker.tool("tier", "verify", "--timeout", "2").returncode == 1
+            eventually(lambda: "has not answered a request" in broker.get("/health")[1], 90, 1)
+            assert "has not answered a request" in broker.tool("tier", "status").stdout
+            write(broker.servers, "t", 10)
+            await_local_start(broker, "t", 20)  # the other objects are still written and read
         eventually(lambda: "has not answered a request" not in broker.get("/health")[1], 30, 0.2)
 
 

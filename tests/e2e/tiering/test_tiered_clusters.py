@@ -56,6 +56,13 @@ def tiered_cluster(folder, settings, replicas=3, own=None):
         cluster.stop()
 
 
+def controller_and_two_brokers(folder, settings):
+    cluster = Cluster(folder, Loopback(), 1, settings)
+    cluster.nodes[1].roles = "controller"
+    cluster.nodes |= {number: Node(cluster, number, "broker") for number in (2, 3)}
+    return cluster
+
+
 def leader_of(cluster):
     return eventually(lambda: cluster.nodes.get(cluster.leader("t")), 60)
 
@@ -169,12 +176,11 @@ def test_local_retention_waits_for_the_bucket(folder, server, fault):
             await_local_start(broker, "t", 1)
 
 
-def test_a_check_of_the_local_retention_does_not_count_in_a_later_leader_epoch(folder):
+@pytest.mark.parametrize("reads_metadata_first", [True, False])
+def test_a_check_of_the_local_retention_does_not_count_in_a_later_leader_epoch(folder, reads_metadata_first):
     """A paused leader does not see that the topic is uploaded again under another one."""
     settings = [*in_folder(folder / "store"), ON_REQUEST, "remote.log.collect.ms=-1", "log.retention.check.interval.ms=15000"]
-    cluster = Cluster(folder, Loopback(), 1, settings)
-    cluster.nodes[1].roles = "controller"
-    cluster.nodes |= {number: Node(cluster, number, "broker") for number in (2, 3)}
+    cluster = controller_and_two_brokers(folder, settings)
 
     def pieces():
         return set(folder.glob("store/*/t/*/*/*.piece"))
@@ -211,8 +217,12 @@ def test_a_check_of_the_local_retention_does_not_count_in_a_later_leader_epoch(f
             elect(leader, other)
             for new in pieces() - {old}:
                 new.unlink()
+            if reads_metadata_first:
+                leader.resume()
+                time.sleep(1.5)
+        if not reads_metadata_first:
+            time.sleep(0.5)  # the answer of the store is there when it resumes
             leader.resume()
-            time.sleep(1.5)  # it reads the metadata that it has missed
         assert_retention_waits(leader_of(cluster), "t")
         assert offset(leader_of(cluster), "t", EARLIEST_LOCAL) == 0
     finally:
@@ -281,10 +291,8 @@ def test_brokers_with_different_stores_upload_nothing(folder):
 
 
 def test_a_broker_with_another_store_uploads_nothing_while_it_is_the_only_live_one(folder):
-    cluster = Cluster(folder, Loopback(), 1, [])
-    cluster.nodes[1].roles = "controller"
+    cluster = controller_and_two_brokers(folder, [])
     for number in 2, 3:
-        cluster.nodes[number] = Node(cluster, number, "broker")
         cluster.nodes[number].own = [*in_folder(folder / f"store{number}"), ON_REQUEST]
     try:
         cluster.start()
