@@ -69,6 +69,10 @@ class ControllerChannel {
                  std::function<void(Result<control::BrokerHeartbeatReply>)> done);
   /// The controller's committed index in the metadata log, as of its latest answer.
   LogIndex answered_at() const { return answered_at_; }
+  /// Whether this node leads the metadata log as its only voter, so that no other node can have newer metadata.
+  bool is_only_voter() const {
+    return ledger_.leading() && ledger_.runner().membership().voters == std::vector{self_};
+  }
   /// Requests for another node fail from now on.
   void begin_stop() { stopping_ = true; }
 

@@ -122,6 +122,8 @@ void RetentionChecks::probe(const CheckRef& check, const Object& object) {
 
 // After a pause, this broker may not know yet that the objects which it has found are no longer those of the partition.
 void RetentionChecks::sync_metadata(const CheckRef& check) {
+  // On a full disk, the entry would wait for the space that this check is to free.
+  if (controller_.is_only_voter()) return end_turn(check, {}, true);
   controller_.ask(control::CommitPoints{}, [this, check](const Result<control::CommitPointsReply>& reply) {
     end_turn(check, seen_outcome(reply, views_.image()), true);
   });

@@ -50,6 +50,14 @@ def backed_up(folder, *settings, name="broker", **topics):
         yield broker
 
 
+def backed_up_on_a_small_disk(folder, **topics):
+    """Needs the fixture `loop_devices`."""
+    disk = folder / "broker-data"
+    disk.mkdir()
+    loop_image.run("mount", "-t", "tmpfs", "-o", "size=200m", "none", disk)
+    return backed_up(folder, "log.dirs.free.bytes.min=0", **topics)
+
+
 def cluster_id(broker):
     with broker.connect() as c:
         return ask(c, "Metadata", 12, Topics=[])["ClusterId"]
@@ -625,6 +633,23 @@ def test_a_request_to_the_store_that_hangs_is_reported_and_delays_no_other(folde
         eventually(lambda: "has not answered a request" not in broker.get("/health")[1], 30, 0.2)
 
 
+@pytest.mark.tiering
+def test_local_retention_frees_a_disk_on_which_the_metadata_log_has_no_room(folder, loop_devices):
+    with backed_up_on_a_small_disk(folder, t=IN_BOTH_TIERS | {"local.retention.ms": "20000"}, other={}) as broker:
+        write(broker.servers, "t", 10, 300_000)
+        write(broker.servers, "t", 1)
+        broker.rows("backup", "now")
+        time.sleep(3)  # a checkpoint writes the indexes, without which the last segment cannot be closed
+        loop_image.run("mount", "-o", f"remount,size={shutil.disk_usage(broker.directory).used}", broker.directory)
+        for number in range(100):  # until the space that the metadata log has reserved is used up
+            change = "leader.replication.throttled.replicas=" + ",".join([f"{number}:1"] * 4000)
+            if broker.tool("topic", "alter", "other", "--set", change, "--yes", "--timeout", "2").returncode != 0:
+                break
+        assert "retrying until disk space is available" in broker.log()
+        assert offset(broker, "t", EARLIEST_LOCAL) == 0
+        eventually(lambda: offset(broker, "t", EARLIEST_LOCAL) > 0, 60, 0.2)
+
+
 def stop_behind_the_store(broker):
     """Returns the values that its log still has."""
     values = write(broker.servers, "t", 10, 300_000)  # several segments
@@ -639,10 +664,8 @@ def stop_behind_the_store(broker):
 
 @pytest.mark.tiering
 def test_a_leader_that_is_behind_the_store_says_that_it_lacks_space_and_continues_when_it_has_some(folder, loop_devices):
-    disk = folder / "broker-data"
-    disk.mkdir()
-    loop_image.run("mount", "-t", "tmpfs", "-o", "size=200m", "none", disk)
-    with backed_up(folder, "log.dirs.free.bytes.min=0", t=IN_BOTH_TIERS) as broker:
+    with backed_up_on_a_small_disk(folder, t=IN_BOTH_TIERS) as broker:
+        disk = broker.directory
         values = stop_behind_the_store(broker)
         loop_image.run("mount", "-o", f"remount,size={shutil.disk_usage(disk).used + 2_000_000}", disk)
         broker.start()
