@@ -42,21 +42,25 @@ std::string garbage_in(const SimObjectStore& store, const meta::Image& root, con
   return {};
 }
 
-// Only these brokers can tell that a restore point has expired.
-std::set<BrokerId> brokers_with_trusted_clock(const std::vector<std::unique_ptr<SimNode>>& nodes) {
-  std::set<BrokerId> brokers;
+// The wall time of each broker that trusts its clock. Only these can tell that a restore point has expired.
+std::map<BrokerId, int64_t> trusted_times(const std::vector<std::unique_ptr<SimNode>>& nodes) {
+  std::map<BrokerId, int64_t> times;
   for (const auto& node : nodes) {
     const broker::ClusterClock& clock = *node->broker().environment().cluster_clock;
-    if (node->plan().is_broker && clock.trusted(clock.now())) brokers.insert(node->id());
+    if (node->plan().is_broker && clock.trusted(clock.now())) times[node->id()] = clock.now().wall_ms;
   }
-  return brokers;
+  return times;
 }
 
-bool has_unknown_point(const SimObjectStore& store, const meta::Image& image) {
-  return std::ranges::any_of(store.objects(), [&](const auto& object) {
-    const std::optional<tier::PointName> point = tier::point_name_of(image.cluster_id(), object.first);
-    return point && !image.points().contains(point->number);
-  });
+// The latest time of a restore point that only the store has.
+std::optional<int64_t> unknown_point_ms(const SimObjectStore& store, const meta::Image& image) {
+  std::optional<int64_t> latest;
+  for (const auto& [key, object] : store.objects()) {
+    const std::optional<tier::PointName> point = tier::point_name_of(image.cluster_id(), key);
+    if (point && !image.points().contains(point->number))
+      latest = std::max(latest.value_or(point->time_ms), point->time_ms);
+  }
+  return latest;
 }
 
 // The leader, or the first broker that is not fenced if the topic is deleted.
@@ -144,11 +148,16 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
   const tier::RestorePoints points = tier::finished_points(*image);
   const std::optional<meta::Image> root =
       points.empty() ? *image : image_of_point(store, points.begin()->second);
-  const std::set<BrokerId> trusted = brokers_with_trusted_clock(nodes);
+  const std::map<BrokerId, int64_t> trusted = trusted_times(nodes);
   // Older metadata can name a point that had expired. Only a broker with a trusted clock lets it expire again.
   if (!root && (!has_gone_back || !trusted.empty())) return "the oldest restore point is missing";
-  // A collector waits for such a point until it can tell that the point has expired.
-  const bool needs_clock = has_unknown_point(store, *image);
+  // A collector waits for an unknown point while it distrusts its clock, or has set it back to before that point. Any other has expired
+  // long before the verdict.
+  const std::optional<int64_t> point_ms = unknown_point_ms(store, *image);
+  const auto may_wait = [&](BrokerId collector) {
+    if (!point_ms || collector == kNoBroker) return false;
+    return !trusted.contains(collector) || trusted.at(collector) < *point_ms;
+  };
   std::string problem;
   image->tiers().for_each([&](const meta::TierKey& key, const meta::TierRef& state) {
     if (!problem.empty()) return;
@@ -160,9 +169,8 @@ std::string tier_problem(const SimObjectStore& store, const std::vector<std::uni
       if (problem.empty() && replica != nullptr)
         problem = difference(*node, **replica, *state, records.batches);
     }
-    const BrokerId collector = collector_of(*image, key);
-    const bool may_wait = needs_clock && collector != kNoBroker && !trusted.contains(collector);
-    if (problem.empty() && root && !may_wait) problem = garbage_in(store, *root, key);
+    if (problem.empty() && root && !may_wait(collector_of(*image, key)))
+      problem = garbage_in(store, *root, key);
     if (!problem.empty())
       problem =
           fmt::format("the objects of {}-{}: {}", topic != nullptr ? topic->name : key.topic_id.to_string(),
