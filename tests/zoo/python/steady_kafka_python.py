@@ -6,12 +6,18 @@ import traceback
 
 import kafka
 from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer, TopicPartition
+from kafka.protocol.api_header import ResponseClassRegistry
 
 from steady import PAUSE_SECONDS, Steady, clock, payload
 
 logging.basicConfig(level=logging.ERROR, format="%(asctime)s %(threadName)s %(name)s %(message)s")
 steady = Steady("kafka-python", kafka.__version__)
 SERVERS = steady.bootstrap.split(",")
+
+# Threads must not create these classes at the same time: see findings/kafka-python-forgets-response-class.sh.
+for response in list(ResponseClassRegistry._response_class_registry.values()):
+    for version in range(response.max_version + 1):
+        response[version]
 
 
 class Fresh(ConsumerRebalanceListener):
