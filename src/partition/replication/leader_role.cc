@@ -71,6 +71,11 @@ Status LeaderRole::lead(const Leadership& leadership) {
   return outcome.code() == ErrorCode::no_space ? Status() : outcome;
 }
 
+bool LeaderRole::has_proposal() const {
+  const std::lock_guard lock(local_.mutex());
+  return local_.leader() && local_.leader()->proposal_pending();
+}
+
 bool LeaderRole::lacks_room() const {
   const std::lock_guard lock(local_.mutex());
   return lacks_room_locked();

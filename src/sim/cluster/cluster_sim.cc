@@ -378,7 +378,10 @@ class ClusterRun {
     const size_t first = dice.index(nodes_.size());
     for (size_t n = 0; n < nodes_.size(); ++n) {
       SimNode& node = *nodes_[(first + n) % nodes_.size()];
-      bool needed = false;
+      // Its ISR change may leave it as the only replica in sync.
+      bool needed = std::ranges::any_of(node.view().hosted_partitions(), [](const broker::PartitionRef& p) {
+        return p->as_leader().has_proposal();
+      });
       image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
         for (const meta::Partition& p : topic->partitions) {
           const size_t wanted = std::min(p.replicas.size(), static_cast<size_t>(world_.knobs.min_insync));
