@@ -46,7 +46,7 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
     }
     case ChangeKind::remove:
       if (!next.contains(node)) return Error(ErrorCode::invalid_argument, "the node is not a member");
-      if (next.is_voter(node) && next.voters.size() == 1) {
+      if (next.is_only_voter(node)) {
         return Error(ErrorCode::invalid_argument, "the last voter cannot be removed");
       }
       std::erase(next.voters, node);

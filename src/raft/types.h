@@ -45,6 +45,7 @@ struct VoterSet {
   /// two directory ids is not known.
   bool votes_with(NodeId node, const Uuid& directory) const;
   bool is_voter(NodeId node) const;
+  bool is_only_voter(NodeId node) const { return voters.size() == 1 && voters.front() == node; }
   bool is_learner(NodeId node) const;
   bool contains(NodeId node) const { return is_voter(node) || is_learner(node); }
   size_t majority() const { return voters.size() / 2 + 1; }

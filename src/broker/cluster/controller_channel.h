@@ -71,7 +71,7 @@ class ControllerChannel {
   LogIndex answered_at() const { return answered_at_; }
   /// Whether this node leads the metadata log as its only voter, so that no other node can have newer metadata.
   bool is_only_voter() const {
-    return ledger_.leading() && ledger_.runner().membership().voters == std::vector{self_};
+    return ledger_.leading() && ledger_.runner().membership().is_only_voter(self_);
   }
   /// Requests for another node fail from now on.
   void begin_stop() { stopping_ = true; }

@@ -172,7 +172,7 @@ void Quorum::step() {
 void Quorum::refuse_if_behind() {
   const ledger::RaftRunner& raft = ledger_.runner();
   if (!raft.started() || ledger_.failed() || !raft.may_vote() ||
-      raft.membership().voters != std::vector{config_.node_id})
+      !raft.membership().is_only_voter(config_.node_id))
     return;
   const ledger::HelloReply* witness = discovery_.committed_beyond(raft.end_index());
   if (witness == nullptr) return;

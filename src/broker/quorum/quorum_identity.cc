@@ -246,7 +246,7 @@ ledger::HelloReply QuorumIdentity::hello(BrokerId leader) const {
 void QuorumIdentity::update_file() {
   if (rewriting_ || ledger_.failed()) return;
   const ledger::RaftRunner& raft = ledger_.runner();
-  const bool others = raft.membership().voters != std::vector{config_.node_id};
+  const bool others = !raft.membership().is_only_voter(config_.node_id);
   const bool settled = others || (ledger_.leading() && raft.commit_index() >= raft.end_index());
   const bool voters_changed = settled && identity_->votes_alone(config_.node_id) == others;
   if (!voters_changed && identity_->restored == restored()) return;
