@@ -170,6 +170,10 @@ class Leader {
   /// The other replicas: assigned, or in the ISR.
   std::vector<BrokerId> known_replicas() const;
   bool proposal_pending() const { return pending_.has_value(); }
+  /// The size of the ISR if an unanswered proposal is applied; nullopt without one.
+  std::optional<size_t> proposed_isr_size() const {
+    return pending_ ? std::optional(pending_->isr.size()) : std::nullopt;
+  }
   /// nullopt if the replica has not fetched in this leader epoch.
   std::optional<Ends> ends_of(BrokerId id) const;
   std::optional<int64_t> last_caught_up_mono_ms(BrokerId id) const;

@@ -71,9 +71,9 @@ Status LeaderRole::lead(const Leadership& leadership) {
   return outcome.code() == ErrorCode::no_space ? Status() : outcome;
 }
 
-bool LeaderRole::has_proposal() const {
+std::optional<size_t> LeaderRole::proposed_isr_size() const {
   const std::lock_guard lock(local_.mutex());
-  return local_.leader() && local_.leader()->proposal_pending();
+  return local_.leader() ? local_.leader()->proposed_isr_size() : std::nullopt;
 }
 
 bool LeaderRole::lacks_room() const {

@@ -60,8 +60,8 @@ class LeaderRole {
   /// The smallest log start offset in the ISR, as reported by the followers' fetches. Errors: the reason why
   /// this broker does not lead.
   Result<Offset> log_start_of_isr() const;
-  /// Whether the controller has yet to answer an ISR change, which it may still apply after this broker's death.
-  bool has_proposal() const;
+  /// See replica::Leader::proposed_isr_size(). The controller may apply such a proposal even after this broker's death.
+  std::optional<size_t> proposed_isr_size() const;
   /// Whether lead() has failed in the present epoch, because the disk has no room to set the records aside. The caller has
   /// to try again.
   bool lacks_room() const;

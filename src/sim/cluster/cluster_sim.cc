@@ -378,14 +378,15 @@ class ClusterRun {
     const size_t first = dice.index(nodes_.size());
     for (size_t n = 0; n < nodes_.size(); ++n) {
       SimNode& node = *nodes_[(first + n) % nodes_.size()];
-      // Its ISR change may leave it as the only replica in sync.
-      bool needed = std::ranges::any_of(node.view().hosted_partitions(), [](const broker::PartitionRef& p) {
-        return p->as_leader().has_proposal();
-      });
+      bool needed = false;
       image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
-        for (const meta::Partition& p : topic->partitions) {
+        for (int32_t number = 0; const meta::Partition& p : topic->partitions) {
           const size_t wanted = std::min(p.replicas.size(), static_cast<size_t>(world_.knobs.min_insync));
-          if (std::ranges::contains(p.replicas, node.id()) && p.isr.size() <= std::max<size_t>(wanted, 1))
+          size_t in_sync = p.isr.size();
+          // A smaller ISR that it has proposed can be applied after its death.
+          if (const broker::PartitionRef* hosted = node.view().partition(topic->id, number++))
+            in_sync = std::min(in_sync, (*hosted)->as_leader().proposed_isr_size().value_or(in_sync));
+          if (std::ranges::contains(p.replicas, node.id()) && in_sync <= std::max<size_t>(wanted, 1))
             needed = true;
         }
       });
