@@ -12,11 +12,13 @@ constexpr size_t kRemovalsAtOnce = 8;
 
 class Collection : public std::enable_shared_from_this<Collection> {
  public:
-  Collection(io::Loop& loop, const RemoteStorage& storage, std::string folder, meta::TierState state,
-             std::vector<meta::ObjectRange> borrowers, std::function<void(Result<size_t>)> done)
+  Collection(io::Loop& loop, const RemoteStorage& storage, std::string folder, LeaderEpoch epoch,
+             meta::TierState state, std::vector<meta::ObjectRange> borrowers,
+             std::function<void(Result<size_t>)> done)
       : loop_(loop),
         storage_(storage),
         folder_(std::move(folder)),
+        epoch_(epoch),
         state_(std::move(state)),
         done_(std::move(done)),
         roots_(std::move(borrowers)) {
@@ -58,9 +60,11 @@ class Collection : public std::enable_shared_from_this<Collection> {
   }
 
   bool is_garbage(const std::string& key) const {
-    const std::optional<int64_t> sequence = sequence_of(folder_, key);
-    if (!sequence || *sequence > state_.sequence || reached_.contains(key)) return false;
-    return *sequence <= state_.spared_after || *sequence > state_.spared_to;
+    const std::optional<ObjectName> name = object_name_of(folder_, key);
+    if (!name || name->sequence > state_.sequence || reached_.contains(key)) return false;
+    // After a forced recovery, a node of the old quorum may still run, and commit the same sequences as the new one.
+    if (name->epoch > epoch_) return false;
+    return name->sequence <= state_.spared_after || name->sequence > state_.spared_to;
   }
 
   void list() {
@@ -101,6 +105,7 @@ class Collection : public std::enable_shared_from_this<Collection> {
   io::Loop& loop_;
   const RemoteStorage& storage_;
   const std::string folder_;
+  const LeaderEpoch epoch_;
   const meta::TierState state_;
   const std::function<void(Result<size_t>)> done_;
 
@@ -120,11 +125,11 @@ class Collection : public std::enable_shared_from_this<Collection> {
 
 }  // namespace
 
-void collect(io::Loop& loop, const RemoteStorage& storage, std::string folder,
+void collect(io::Loop& loop, const RemoteStorage& storage, std::string folder, LeaderEpoch epoch,
              std::optional<meta::TierState> state, std::vector<meta::ObjectRange> borrowers,
              std::function<void(Result<size_t>)> done) {
   const meta::TierState deleted{.sequence = INT64_MAX};
-  std::make_shared<Collection>(loop, storage, std::move(folder), state.value_or(deleted),
+  std::make_shared<Collection>(loop, storage, std::move(folder), epoch, state.value_or(deleted),
                                std::move(borrowers), std::move(done))
       ->start();
 }

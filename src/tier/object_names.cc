@@ -42,11 +42,13 @@ std::string object_key(std::string_view folder, int64_t sequence, LeaderEpoch ep
   return fmt::format("{}{:08x}-{:016x}{}", sequence_prefix(folder, sequence), epoch.v, random, suffix);
 }
 
-std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key) {
+std::optional<ObjectName> object_name_of(std::string_view folder, std::string_view key) {
   uint8_t sequence[6], epoch[4], random[8];
   const bool fits = take_prefix(key, folder) && decode_hex(take_until(key, '-'), sequence) &&
                     decode_hex(take_until(key, '-'), epoch) && decode_hex(take_until(key, '.'), random);
-  return fits ? std::optional(static_cast<int64_t>(big_endian(sequence))) : std::nullopt;
+  if (!fits) return std::nullopt;
+  return ObjectName{static_cast<int64_t>(big_endian(sequence)),
+                    LeaderEpoch(static_cast<int32_t>(big_endian(epoch)))};
 }
 
 std::optional<ObjectOwner> owner_of(std::string_view key) {

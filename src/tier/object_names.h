@@ -30,8 +30,12 @@ std::string partition_folder(const Uuid& cluster, const Uuid& topic, PartitionId
 std::string sequence_prefix(std::string_view folder, int64_t sequence);
 std::string object_key(std::string_view folder, int64_t sequence, LeaderEpoch epoch, uint64_t random,
                        std::string_view suffix);
+struct ObjectName {
+  int64_t sequence = 0;
+  LeaderEpoch epoch;  ///< of the leader that has written it
+};
 /// nullopt if `key` is not a result of object_key() for this folder.
-std::optional<int64_t> sequence_of(std::string_view folder, std::string_view key);
+std::optional<ObjectName> object_name_of(std::string_view folder, std::string_view key);
 
 /// The partition that has written an object.
 struct ObjectOwner {

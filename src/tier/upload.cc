@@ -270,7 +270,7 @@ class Reconciliation final : public Change {
   }
 
   void note(const std::string& key, uint64_t bytes) {
-    const int64_t sequence = sequence_of(leader_.folder, key).value_or(0);
+    const int64_t sequence = object_name_of(leader_.folder, key).value_or(ObjectName{}).sequence;
     if (sequence <= leader_.state.sequence) return;
     newest_ = std::max(newest_, sequence);
     if (!tried_.manifest.key.empty() && key >= tried_.manifest.key) return;

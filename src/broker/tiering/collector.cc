@@ -83,7 +83,9 @@ void Collector::begin_pass(const meta::Image& root) {
     if (const auto clean = was_clean.find(key);
         !is_deleted && clean != was_clean.end() && clean->second == state->sequence)
       return void(clean_at_.insert(*clean));
-    waiting_.push_back({key, is_deleted ? std::nullopt : std::optional(*state), std::move(borrowers[key])});
+    const LeaderEpoch epoch = partition == nullptr ? LeaderEpoch(INT32_MAX) : partition->leader_epoch;
+    waiting_.push_back(
+        {key, epoch, is_deleted ? std::nullopt : std::optional(*state), std::move(borrowers[key])});
   });
   collect_next();
 }
@@ -107,7 +109,7 @@ void Collector::collect_next() {
   };
   tier::collect(*env_.control_loop, *env_.remote,
                 tier::partition_folder(views_.image().cluster_id(), job.key.topic_id, job.key.partition),
-                job.state, job.borrowers, done);
+                job.epoch, job.state, job.borrowers, done);
 }
 
 void Collector::warn(const Error& error) {

@@ -29,6 +29,7 @@ class Collector {
  private:
   struct Job {
     meta::TierKey key;
+    LeaderEpoch epoch;  // the latest that this broker knows; the greatest possible one if the topic is gone
     std::optional<meta::TierState> state;  // nullopt: the topic was deleted
     std::vector<meta::ObjectRange> borrowers;
   };

@@ -34,7 +34,7 @@ std::string garbage_in(const SimObjectStore& store, const meta::Image& root, con
   const std::string folder = tier::partition_folder(root.cluster_id(), key.topic_id, key.partition);
   for (auto at = store.objects().lower_bound(folder);
        at != store.objects().end() && at->first.starts_with(folder); ++at) {
-    const int64_t sequence = tier::sequence_of(folder, at->first).value();
+    const int64_t sequence = tier::object_name_of(folder, at->first).value().sequence;
     const bool is_spared = sequence > state.spared_after && sequence <= state.spared_to;
     if (sequence <= state.sequence && !is_spared && !reached.contains(at->first))
       return at->first + " is never collected";

@@ -12,6 +12,7 @@ import time
 
 import pytest
 from confluent_kafka import KafkaException, Producer
+from confluent_kafka.admin import NewTopic
 
 from lib.clusters.cluster_under_test import Cluster, Loopback, Node
 from lib.harness import BINARY, Broker, assert_becomes, batch, eventually, passed_on
@@ -225,6 +226,50 @@ def test_a_check_of_the_local_retention_does_not_count_in_a_later_leader_epoch(f
             leader.resume()
         assert_retention_waits(leader_of(cluster), "t")
         assert offset(leader_of(cluster), "t", EARLIEST_LOCAL) == 0
+    finally:
+        cluster.stop()
+
+
+def test_an_only_voter_that_outlives_a_forced_recovery_deletes_nothing_of_the_new_quorum(folder):
+    """Its host was frozen. It then uploads its last records under the sequence that the new leader has used, too."""
+    cluster = Cluster(folder, Loopback(), 1, in_folder(folder / "store"))
+    cluster.nodes |= {number: Node(cluster, number, "broker") for number in (2, 3)}
+    old, recovered, other = cluster.nodes.values()
+    try:
+        cluster.start()
+        assert_becomes(lambda: len(cluster.brokers()), 3, "the brokers")
+        topic = NewTopic("t", 1, replica_assignment=[[1, 2, 3]], config=TIERED | {"local.retention.ms": "3000"})
+        cluster.admin.create_topics([topic])["t"].result(20)
+        values = write(cluster.servers, "t", 10)
+        await_local_start(old, "t", 10)
+        values += write(cluster.servers, "t", 10)
+        old.pause()
+        recovered.kill()
+        other.kill()
+
+        subprocess.run([BINARY, "disk", "recover-quorum", recovered.directory, "--yes"], capture_output=True, check=True)
+        recovered.spawn()
+        other.spawn(
+            more=["controller.quorum.voters=", f"controller.quorum.bootstrap.servers={recovered.host}:{recovered.internal}"]
+        )
+
+        def elect():
+            with recovered.connect(30) as c:
+                ask(c, "ElectLeaders", 2, ElectionType=1, TopicPartitions=[{"Topic": "t", "Partitions": [0]}], TimeoutMs=10000)
+            return recovered.leaders("t").get(0)
+
+        eventually(lambda: recovered.tries(elect) in (2, 3), 60, 1)
+        leader, servers = cluster.nodes[recovered.leaders("t")[0]], f"{recovered.address},{other.address}"
+        values += write(servers, "t", 10)
+        await_local_start(leader, "t", 30)
+        objects = set(folder.glob("store/*/t/*/*/*.piece"))
+
+        old.resume()
+        assert_becomes(lambda: offset(old, "t", LATEST_TIERED), 19, "the end of its upload")
+        time.sleep(3)  # several passes of its collector
+        old.kill()
+        assert all(piece.exists() for piece in objects)
+        assert read(servers, "t") == values
     finally:
         cluster.stop()
 
