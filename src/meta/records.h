@@ -23,6 +23,9 @@
 
 namespace millrace::meta {
 
+/// A forced recovery skips at least so many leader epochs.
+inline constexpr int64_t kRecoveryEpochStep = 10'000;
+
 /// The replicated state of one partition.
 struct Partition {
   std::vector<BrokerId> replicas;  // the first is the preferred leader

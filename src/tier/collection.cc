@@ -62,15 +62,30 @@ class Collection : public std::enable_shared_from_this<Collection> {
   bool is_garbage(const std::string& key) const {
     const std::optional<ObjectName> name = object_name_of(folder_, key);
     if (!name || name->sequence > state_.sequence || reached_.contains(key)) return false;
-    // After a forced recovery, a node of the old quorum may still run, and commit the same sequences as the new one.
-    if (name->epoch > epoch_) return false;
     return name->sequence <= state_.spared_after || name->sequence > state_.spared_to;
+  }
+
+  // A node of the old quorum may still run, and commit the same sequences as the new one. A slightly later epoch proves nothing, because
+  // restored disks bring back older ones.
+  Status check_no_later_recovery(const io::ObjectListing& listing) const {
+    for (const auto& [key, bytes] : listing.objects) {
+      const std::optional<ObjectName> name = object_name_of(folder_, key);
+      if (!name || int64_t{name->epoch.v} - epoch_.v < meta::kRecoveryEpochStep / 2) continue;
+      return Error(
+          ErrorCode::fenced_leader_epoch,
+          "the object " + key +
+              " was written after a forced recovery that these metadata do not know. If this node belongs "
+              "to the old quorum, stop it. If its disks were restored, see \"Restoring a backup\" in "
+              "docs/operating/recovery.md");
+    }
+    return {};
   }
 
   void list() {
     storage_.store.list(folder_, after_, loop_,
                         [this, self = shared_from_this()](const Result<io::ObjectListing>& listing) {
-                          if (!listing) return done_(listing.error());
+                          const Status listed = listing ? check_no_later_recovery(*listing) : listing.error();
+                          if (!listed) return done_(listed.error());
                           for (const auto& [key, bytes] : listing->objects) {
                             if (!is_garbage(key)) continue;
                             if (is_second_pass_ || key.ends_with(kManifestSuffix)) {

@@ -23,6 +23,7 @@ from lib.protocol.messages import ask, errors
 from lib.services import Service
 from lib.targets.object_stores import Garage, MinIO, SeaweedFS
 from lib.tiering import (
+    EARLIEST,
     EARLIEST_LOCAL,
     IN_BOTH_TIERS,
     LATEST,
@@ -62,6 +63,14 @@ def controller_and_two_brokers(folder, settings):
     cluster.nodes[1].roles = "controller"
     cluster.nodes |= {number: Node(cluster, number, "broker") for number in (2, 3)}
     return cluster
+
+
+def set_configs(node, configs):
+    """Asks this node alone. The command line may also ask others that the metadata name."""
+    changes = [{"Name": name, "ConfigOperation": 0, "Value": text} for name, text in configs.items()]
+    topic = {"ResourceType": 2, "ResourceName": "t", "Configs": changes}
+    with node.connect() as c:
+        assert not errors(ask(c, "IncrementalAlterConfigs", 1, Resources=[topic]))
 
 
 def leader_of(cluster):
@@ -192,11 +201,7 @@ def test_a_check_of_the_local_retention_does_not_count_in_a_later_leader_epoch(f
             ask(c, "ElectLeaders", 2, ElectionType=0, TopicPartitions=[{"Topic": "t", "Partitions": [0]}], TimeoutMs=1000)
 
     def switch_tiering(value):
-        configs = {"remote.storage.enable": value, "remote.log.delete.on.disable": "true"}
-        changes = [{"Name": name, "ConfigOperation": 0, "Value": text} for name, text in configs.items()]
-        topic = {"ResourceType": 2, "ResourceName": "t", "Configs": changes}
-        with other.connect() as c:
-            assert not errors(ask(c, "IncrementalAlterConfigs", 1, Resources=[topic]))
+        set_configs(other, {"remote.storage.enable": value, "remote.log.delete.on.disable": "true"})
 
     try:
         cluster.start()
@@ -231,7 +236,8 @@ def test_a_check_of_the_local_retention_does_not_count_in_a_later_leader_epoch(f
 
 
 def test_an_only_voter_that_outlives_a_forced_recovery_deletes_nothing_of_the_new_quorum(folder):
-    """Its host was frozen. It then uploads its last records under the sequence that the new leader has used, too."""
+    """Its host was frozen. It then uploads its last records under the sequence that the new leader has used, too, and
+    its retention gives up the piece that both histories share."""
     cluster = Cluster(folder, Loopback(), 1, in_folder(folder / "store"))
     cluster.nodes |= {number: Node(cluster, number, "broker") for number in (2, 3)}
     old, recovered, other = cluster.nodes.values()
@@ -266,7 +272,10 @@ def test_an_only_voter_that_outlives_a_forced_recovery_deletes_nothing_of_the_ne
 
         old.resume()
         assert_becomes(lambda: offset(old, "t", LATEST_TIERED), 19, "the end of its upload")
+        set_configs(old, {"retention.ms": "3000"})
+        assert_becomes(lambda: offset(old, "t", EARLIEST), 20, "the start of its log")
         time.sleep(3)  # several passes of its collector
+        assert "after a forced recovery that these metadata do not know" in old.log()
         old.kill()
         assert all(piece.exists() for piece in objects)
         assert read(servers, "t") == values
