@@ -75,8 +75,9 @@ class Collection : public std::enable_shared_from_this<Collection> {
           ErrorCode::fenced_leader_epoch,
           "the object " + key +
               " was written after a forced recovery that these metadata do not know. If this node belongs "
-              "to the old quorum, stop it. If its disks were restored, see \"Restoring a backup\" in "
-              "docs/operating/recovery.md");
+              "to the old quorum, stop it. If its disks were restored, see \"Lost disks and restored copies "
+              "of disks\" in "
+              "docs/operating/tiered-storage.md");
     }
     return {};
   }
