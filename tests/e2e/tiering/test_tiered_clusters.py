@@ -19,7 +19,7 @@ from lib.harness import BINARY, Broker, assert_becomes, batch, eventually, passe
 from lib.peers.apache_kafka import JAVA
 from lib.pipelines.connect import STRINGS, Connect
 from lib.platform.sql_client import Sql, SqlError
-from lib.protocol.messages import ask, errors
+from lib.protocol.messages import ask
 from lib.services import Service
 from lib.targets.object_stores import Garage, MinIO, SeaweedFS
 from lib.tiering import (
@@ -67,10 +67,8 @@ def controller_and_two_brokers(folder, settings):
 
 def set_configs(node, configs):
     """Asks this node alone. The command line may also ask others that the metadata name."""
-    changes = [{"Name": name, "ConfigOperation": 0, "Value": text} for name, text in configs.items()]
-    topic = {"ResourceType": 2, "ResourceName": "t", "Configs": changes}
     with node.connect() as c:
-        assert not errors(ask(c, "IncrementalAlterConfigs", 1, Resources=[topic]))
+        assert c.alter_config("t", configs) == 0
 
 
 def leader_of(cluster):
