@@ -10,7 +10,8 @@ from lib.programs import ROOT, passes
 BUILD = ROOT / "build/tsan"
 UNITS = ("test_io", "test_net", "test_partition", "test_cluster")
 FILES = """transactions perf groups ends records log_dirs disk_care cluster tls authentication secure_cluster http_listeners
-service_roles registry_failover schema_validation sql sql_failover worker group interruptions webhook mirrors""".split()
+service_roles registry_failover schema_validation sql sql_failover worker group interruptions webhook mirrors tiered_topics
+backups""".split()
 
 pytestmark = [pytest.mark.races, pytest.mark.timeout(1200)]
 
