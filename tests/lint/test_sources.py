@@ -16,7 +16,7 @@ pytestmark = pytest.mark.builds()
 
 def scripts(interpreter):
     """The files whose first line names it."""
-    folders = (".ci", "bench", "examples", "findings", "packaging", "scripts", "tests")
+    folders = (".ci", "bench", "examples", "packaging", "scripts", "tests")
     files = (
         path for folder in folders for path in (ROOT / folder).rglob("*") if path.is_file() and "node_modules" not in path.parts
     )

@@ -130,7 +130,7 @@ public final class Compare {
         }
     }
 
-    /** The cases in which Java's reader does not keep the promise of Java's verdict (findings/avro-compatible-but-misread.sh). */
+    /** The cases in which Java's reader does not keep the promise of Java's verdict (tests/findings/avro-compatible-but-misread.sh). */
     private enum Help {
         /** A type has moved to another namespace. Java gets an alias for it. */
         MOVED_TYPE,
@@ -138,7 +138,7 @@ public final class Compare {
         WRITER_DEFAULT,
         /** The alias of one of the reader's types is the name of another. Java gets the reader without that alias. */
         ALIAS_OF_LIVE_TYPE,
-        /** The reader's items are wider than the written ones (findings/avro-refuses-widened-array.sh). Java gets spare bytes. */
+        /** The reader's items are wider than the written ones (tests/findings/avro-refuses-widened-array.sh). Java gets spare bytes. */
         WIDER_ITEMS
     }
 

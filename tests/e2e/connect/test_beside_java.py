@@ -174,7 +174,7 @@ def conversation(connect, broker, folder, side):
     connect.set_state("in", "stop")
     settled("in", "STOPPED", 0)
     # The restarts can leave an unused member id, and Java cannot alter the offsets until that has expired
-    # (findings/kafka-group-without-members-is-not-empty.sh).
+    # (tests/findings/kafka-group-without-members-is-not-empty.sh).
     admin = AdminClient({"bootstrap.servers": f"127.0.0.1:{broker.port}"})
     eventually(lambda: admin.describe_consumer_groups(["connect-out"])["connect-out"].result().state.name == "EMPTY", 120, 0.2)
     for name, position in (("in", at_start), ("out", at_one)):

@@ -22,7 +22,7 @@ LEGEND = """## SQL
 
 The clients are unmodified (`tests/e2e/ecosystem/test_zoo_sql.py`), and run their queries over HTTP/2. ksqldb-client is the package on npm, the
 others are on PyPI. Confluent's Java client is not on Maven Central and is **not tested**. These limits are the clients' own;
-the scripts in `findings/` show them without Millrace:
+the scripts in `tests/findings/` show them without Millrace:
 
 - jetblack-ksql-dbapi is tested through its `AsyncKsqlDbClient`. Its `connect()` fails, because the package lacks a file.
 - ksql-python-ng fails with current versions of httpx. Install `httpx==0.27.2`. It also imports `telnetlib`, which Python 3.13

@@ -113,7 +113,7 @@ def read_in_group(servers, client, protocol, count):
             for line in subprocess.run(command, capture_output=True, timeout=120).stdout.splitlines()
             if line.endswith(b"xxx")
         ]
-    # An automatic commit would skip records: see findings/librdkafka-close-commits-unread.sh.
+    # An automatic commit would skip records: see tests/findings/librdkafka-close-commits-unread.sh.
     with contextlib.closing(
         Consumer({"bootstrap.servers": servers, "enable.auto.commit": False, "log_level": 0, **settings})
     ) as consumer:

@@ -26,7 +26,7 @@ function complain(where, error) {
 
 // kafkajs reports success for records that it has not sent in two cases, so each partition has a producer of its own. When a
 // leader moves, it forgets the partitions of a send whose new leader has already responded. And concurrent sends can make it
-// confuse two brokers (findings/kafkajs-send-resolves-unsent.sh).
+// confuse two brokers (tests/findings/kafkajs-send-resolves-unsent.sh).
 async function produceTo(partition) {
   const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 });
   await producer.connect();

@@ -14,7 +14,7 @@ logging.basicConfig(level=logging.ERROR, format="%(asctime)s %(threadName)s %(na
 steady = Steady("kafka-python", kafka.__version__)
 SERVERS = steady.bootstrap.split(",")
 
-# Threads must not create these classes at the same time: see findings/kafka-python-forgets-response-class.sh.
+# Threads must not create these classes at the same time: see tests/findings/kafka-python-forgets-response-class.sh.
 for response in list(ResponseClassRegistry._response_class_registry.values()):
     for version in range(response.max_version + 1):
         response[version]
@@ -46,7 +46,7 @@ def produce():
 
 def repeat_if_search_fails(call, *arguments):
     """The search for the coordinator raises if the broker that it asks stops. That happens with any broker: see
-    findings/kafka-python-raises-refused-connection.sh. The call is repeated once."""
+    tests/findings/kafka-python-raises-refused-connection.sh. The call is repeated once."""
     try:
         return call(*arguments)
     except kafka.errors.KafkaConnectionError as error:

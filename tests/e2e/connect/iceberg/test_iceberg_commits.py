@@ -266,7 +266,7 @@ def test_memory_is_bounded_with_many_keys_and_partitions(sink, table, seed):
 
 @pytest.mark.parametrize("catalog, tasks", [("on_minio", 3), ("on_seaweedfs", 1)], indirect=["catalog"], scope="module")
 def test_kills_of_the_worker_the_catalog_and_the_store(sink, table, tasks, seed):
-    """SeaweedFS takes only one writer: findings/seaweedfs-iceberg-loses-commits.sh."""
+    """SeaweedFS takes only one writer: tests/findings/seaweedfs-iceberg-loses-commits.sh."""
     sink.create_topic("t", 3)
     sink.create(
         table.settings,

@@ -46,7 +46,7 @@ func produce(stop <-chan struct{}) {
 }
 
 // gaveUpSearch reports the error that ends a session when the search for the coordinator meets a stopped broker twice in a row.
-// It happens with any broker: see findings/franz-go-gives-up-finding-coordinator.sh.
+// It happens with any broker: see tests/findings/franz-go-gives-up-finding-coordinator.sh.
 func gaveUpSearch(err error) bool {
 	var session *kgo.ErrGroupSession
 	return errors.As(err, &session) && errors.Is(err, syscall.ECONNREFUSED)

@@ -3,7 +3,7 @@
 # ReplaceField sends the value of an excluded field if that field is also renamed to the name of another.
 # Needs `tests/zoo/run --install-only --only java-tools`.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cat >"$folder/Finding.java" <<'JAVA'
