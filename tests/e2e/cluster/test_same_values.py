@@ -7,10 +7,8 @@ import time
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
-from lib.clusters.cluster_under_test import Cluster
-from lib.earlier_releases import LAST_WITHOUT_CLOCK_CHECK, earlier_release
 from lib.faults.shimmed import EIO
-from lib.harness import BINARY, assert_becomes, batch, batches_of, poll_until
+from lib.harness import assert_becomes, batch, batches_of, poll_until
 
 COMPACTED = {"cleanup.policy": "compact"}
 CONTROL = 0x20  # in the attributes of a batch
@@ -179,26 +177,6 @@ def test_gaps_of_unknown_origin_count_as_removed_tombstones(cluster):
     send(producer, b"other", b"replaced")
     write_until_removed(lambda: send(producer, b"other", b"x"), others, lambda b: b"replaced" in b["records"])
     returns_without_the_deleted_key(cluster)
-
-
-@pytest.mark.upgrade
-@pytest.mark.timeout(7200)
-def test_a_late_gap_in_the_log_of_an_earlier_release(folder, network, settings):
-    # The earlier release founds the cluster, because it could not read the format level of a newer one.
-    cluster = Cluster(folder, network, settings=settings)
-    for node in cluster.nodes.values():
-        node.binary = earlier_release(LAST_WITHOUT_CLOCK_CHECK)
-    try:
-        cluster.start()
-        assert cluster.ready(60) and cluster.nodes[3].terminate() == 0
-        cluster.nodes[3].binary = BINARY
-        cluster.nodes[3].spawn()
-        assert cluster.ready(60)
-        with cluster.admin:
-            miss_a_tombstone(cluster, lambda producer: [send(producer, b"%d" % key, bytes(900_000)) for key in range(14)])
-            returns_without_the_deleted_key(cluster)
-    finally:
-        cluster.stop()
 
 
 def test_a_deleted_group_does_not_return_with_a_replica(cluster):

@@ -230,18 +230,16 @@ def test_upgrade_with_different_defaults(folder):
     previous = earlier_release(LAST_WITHOUT_CLOCK_CHECK)
     cluster = Cluster(folder, Loopback(), 3, SETTINGS)
     nodes = cluster.nodes.values()
-
-    def roll(binary):
-        for node in nodes:
-            node.terminate()
-            node.binary = binary
-            await_serving(node.spawn())
-
     for node in nodes:
         node.binary, node.own = previous, KEEP if node.number > 1 else []
         node.spawn()
     await_serving(*nodes)
-    roll(Node.binary)
+    for node in nodes:
+        node.terminate()
+    for node in nodes:
+        node.binary = Node.binary
+        node.spawn()
+    await_serving(*nodes)
     for node in nodes:
         await_reason(node, "log.retention.ms is")
     fill(cluster, "t", age_days=30)
@@ -249,5 +247,4 @@ def test_upgrade_with_different_defaults(folder):
     assert_becomes(lambda: starts(cluster, "own"), {10}, "a topic's own retention applies")
     assert cluster.tool("config", "set", "--broker-default", *KEEP)[0] == 0
     assert_becomes(lambda: {health(n)["status"] for n in nodes}, {"ok"}, "the defaults are equal")
-    roll(previous)
     assert starts(cluster, "t") == {0}

@@ -5,8 +5,9 @@ import subprocess
 from lib import zoo
 from lib.harness import ROOT
 
-OLDEST_SUPPORTED = "63baa2cea128c6c215ea903da6398a03d959431c"
+FIRST_RELEASE = "68db7e87c9f0c9a363102a9b45ae3c652e8c1a86"  # a rolling upgrade is supported from here on
 LAST_WITHOUT_CLOCK_CHECK = "9754994d900daf8946aeb30da89bfea3712f5676"
+COMPILERS = {LAST_WITHOUT_CLOCK_CHECK: ["-DCMAKE_C_COMPILER=gcc-12", "-DCMAKE_CXX_COMPILER=g++-12"]}
 
 
 def earlier_release(revision):
@@ -17,7 +18,6 @@ def earlier_release(revision):
             source.mkdir(parents=True, exist_ok=True)
             archive = subprocess.check_output(["git", "archive", revision], cwd=ROOT)
             subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
-            compilers = ["-DCMAKE_C_COMPILER=gcc-12", "-DCMAKE_CXX_COMPILER=g++-12"]  # those that built these releases
-            subprocess.run(["cmake", "--preset", "release", *compilers], cwd=source, check=True)
+            subprocess.run(["cmake", "--preset", "release", *COMPILERS.get(revision, [])], cwd=source, check=True)
             subprocess.run(["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True)
     return source / "build/release/millrace"
