@@ -7,7 +7,7 @@
 #   --all        with the slow groups, except the long ones
 #   --long       every test of the repository, or all that match NAME
 #   --no-build   use the programs in build/ as they are
-#   --groups     list the slow groups, and the last commit at which each has passed
+#   --groups     list the slow groups, and the last commit at which each has passed in this checkout
 # JOBS=n: compilers that run at once, default: the number of cores. WORKERS=n: tests that run at once.
 # The last line is `N passed, N failed`. The exit code is 0 only if nothing failed.
 set -euo pipefail
@@ -36,8 +36,8 @@ if ! { installed && scripts/dev/python_env && "${pytest[@]}" "$@" -q -n0 "${prep
   exit 1
 fi
 [[ " ${choice[*]} " == *" --groups "* ]] && exit 0
-# Only whole groups count as a pass, and only with programs that were just built. CI has nobody to commit the record.
-if [ $# -eq 0 ] && [ ${#prepare[@]} -eq 1 ] && [ -z "${MILLRACE_BIN:-}${CI:-}" ]; then set -- --record; fi
+# Only whole groups count as a pass, and only with programs that were just built.
+if [ $# -eq 0 ] && [ ${#prepare[@]} -eq 1 ] && [ -z "${MILLRACE_BIN:-}" ]; then set -- --record; fi
 count=${WORKERS:-$(< "$workers")}
 rm "$workers"
 exec "${pytest[@]}" --numprocesses="$count" --maxschedchunk=1 --durations=10 --junitxml=build/test-results.xml "$@"

@@ -1,6 +1,6 @@
-"""What .ci/run does: scripts/test.sh, then slow groups within a budget. `.ci/run --plan` only prints the choice.
+"""What .ci/run does: scripts/test.sh, the checks of new code, then slow groups within a budget.
 
-The groups whose last pass is oldest go first. The choice depends on the commit alone, so a repeated run makes the same.
+`.ci/run --plan` only prints the choice. It depends on the commit alone, so a repeated run makes the same.
 CI_BASE names the commit since which files count as changed.
 """
 
@@ -14,9 +14,9 @@ import sys
 import threading
 import time
 
-from runner import passes
 from runner.groups import GROUPS, ROOT, commit_number, rotated
 
+EVERY_RUN = "new_code"
 BUDGET_MINUTES = 5
 LONG_TURN_EVERY = 6  # one commit in so many gives its time to one group that does not fit into the budget
 LONG_TURN_MINUTES = 18
@@ -36,29 +36,23 @@ def changed_files():
     return git("diff", "--name-only", base, "HEAD") if base else []
 
 
-def in_turn(groups, changed, number, last_passes):
-    """The groups that watch a changed file, then the others. In both lists the oldest pass comes first, and each commit begins
-    the groups of one day at another place."""
+def in_turn(groups, changed, number):
+    """The groups that watch a changed file, then the others. Each commit begins both lists at another place."""
     touched = [group for group in groups if any(path.startswith(tuple(group.watches)) for path in changed)]
-    order = []
-    for part in touched, [group for group in groups if group not in touched]:
-        days = {group.name: last_passes.get(group.name, {}).get("date", "") for group in part}
-        for day in sorted(set(days.values())):
-            order += rotated([group for group in part if days[group.name] == day], number)
-    return order
+    return rotated(touched, number) + rotated([group for group in groups if group not in touched], number)
 
 
-def plan(groups, changed, number, last_passes):
+def plan(groups, changed, number):
     """(the groups to run, the minutes after which no test starts). The time may end within the last group."""
-    groups = [group for group in groups if not group.not_in_ci for _ in range(group.turns)]
+    groups = [group for group in groups if not group.not_in_ci and group.name != EVERY_RUN for _ in range(group.turns)]
     number, kind = divmod(number, LONG_TURN_EVERY)
     if kind == 0:
         # Every other long turn ignores the changes, so that a group which nothing touches gets its turn, too.
         long = [group for group in groups if group.least_minutes > BUDGET_MINUTES]
-        return in_turn(long, changed if number % 2 else [], number // 2, last_passes)[:1], LONG_TURN_MINUTES
+        return in_turn(long, changed if number % 2 else [], number // 2)[:1], LONG_TURN_MINUTES
     chosen, left = [], BUDGET_MINUTES
     short = [group for group in groups if group.least_minutes <= left]
-    for group in in_turn(short, changed if kind > 1 else [], number, last_passes):
+    for group in in_turn(short, changed if kind > 1 else [], number):
         if group.least_minutes <= left and group not in chosen:
             chosen.append(group)
             left -= group.minutes
@@ -104,15 +98,18 @@ def main():
     start = time.time()
     deadline = start + 60 * LIMIT_MINUTES
     last_start = deadline - 120  # of a slow test
-    groups, minutes = plan(GROUPS.values(), changed_files(), commit_number(), passes.read())
+    groups, minutes = plan(GROUPS.values(), changed_files(), commit_number())
     names = [group.name for group in groups]
-    print(f"== the default level, then for {minutes} minutes: {', '.join(names)}", flush=True)
+    print(f"== the default level and {EVERY_RUN}, then for {minutes} minutes: {', '.join(names)}", flush=True)
     if options.plan:
         return 0
 
     passed, failed, interrupted = run_tests(options.no_build, start + 60 * DEFAULT_LEVEL_LIMIT_MINUTES)
+    if not interrupted and not failed:
+        more, failed, interrupted = run_tests([*options.no_build, EVERY_RUN], start + 60 * DEFAULT_LEVEL_LIMIT_MINUTES)
+        passed += more
     if interrupted:
-        print(f"== the default level has not ended after {DEFAULT_LEVEL_LIMIT_MINUTES} minutes")
+        print(f"== the default level and {EVERY_RUN} have not ended after {DEFAULT_LEVEL_LIMIT_MINUTES} minutes")
         failed += 1
     elif not failed and time.time() > last_start:
         print("== no time is left for slow groups on this machine")

@@ -1,4 +1,4 @@
-"""tests/passes.json: for each slow group, the last commit at which all of its tests ran without a failure."""
+"""build/passes.json: for each slow group, the last commit at which all of its tests ran here without a failure."""
 
 import datetime
 import json
@@ -6,12 +6,12 @@ import subprocess
 
 from runner.groups import ROOT
 
-FILE = ROOT / "tests/passes.json"
+FILE = ROOT / "build/passes.json"
 
 
 def read(file=FILE):
     """{group: {"commit", "date", "passed", "skipped"}}"""
-    return json.loads(file.read_text())
+    return json.loads(file.read_text()) if file.exists() else {}
 
 
 def describe(last):
@@ -21,13 +21,12 @@ def describe(last):
 
 
 def clean_commit():
-    """The commit that is checked out. None if there is none, or if a file other than the record differs from it."""
+    """The commit that is checked out. None if there is none, or if a file differs from it."""
 
     def git(*arguments):
         return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True).stdout.strip()
 
-    changes = git("status", "--porcelain", "--", ".", f":!{FILE.relative_to(ROOT)}")
-    return None if changes else git("rev-parse", "--short=8", "HEAD") or None
+    return None if git("status", "--porcelain") else git("rev-parse", "--short=8", "HEAD") or None
 
 
 def record(outcomes, commit, file=FILE):
@@ -37,7 +36,4 @@ def record(outcomes, commit, file=FILE):
         if counts["passed"] and not counts["failed"]:
             today = datetime.date.today().isoformat()
             passes[group] = {"commit": commit, "date": today, "passed": counts["passed"], "skipped": counts["skipped"]}
-    # One line for each group, so that the passes of two branches merge.
-    lines = [f"  {json.dumps(group)}: {json.dumps(last)}" for group, last in sorted(passes.items())]
-    if lines:
-        file.write_text("{\n" + ",\n".join(lines) + "\n}\n")
+    file.write_text(json.dumps(passes, indent=2))

@@ -30,7 +30,7 @@ def pytest_addoption(parser):
     add("--prepare", metavar="FILE", help="run no test: install and build for them, and write the number of workers to FILE")
     add("--no-build", action="store_true", help="with --prepare: only install")
     add("--start-before", type=float, metavar="TIME", help="start no test after this time (seconds since 1970)")
-    add("--record", action="store_true", help="the programs are built: note the groups that pass in tests/passes.json")
+    add("--record", action="store_true", help="the programs are built: note the groups that pass in build/passes.json")
     add("--seed", type=int, help="the first seed, instead of that of the commit")
     add("--update", action="store_true", help="tests that compare with a file of the repository rewrite it")
 

@@ -25,25 +25,18 @@ def run_pytest(folder, source, *options):
     return subprocess.run([*command, *options], capture_output=True, text=True)
 
 
-def turns(changed, last_passes=None):
-    plans = (ci.plan(GROUPS.values(), changed, number, last_passes or {})[0] for number in COMMITS)
+def turns(changed):
+    plans = (ci.plan(GROUPS.values(), changed, number)[0] for number in COMMITS)
     return collections.Counter(group.name for groups in plans for group in groups)
 
 
 @pytest.mark.parametrize("changed", [[], ["src/platform/sql/x.cc"], ["src/broker/x.cc", "src/sim/x.cc"]])
 def test_every_group_of_ci_gets_its_turn(changed):
-    assert set(turns(changed)) == {group.name for group in GROUPS.values() if not group.not_in_ci}
+    assert set(turns(changed)) == {group.name for group in GROUPS.values() if not group.not_in_ci} - {ci.EVERY_RUN}
 
 
 def test_a_change_brings_its_groups_forward():
     assert turns(["tests/differential/x"])["differential"] > len(COMMITS) / 2 > turns([])["differential"]
-
-
-def test_the_oldest_pass_goes_first():
-    last_passes = {name: {"date": "2027-01-02"} for name in GROUPS} | {"hdfs": {"date": "2027-01-01"}}
-    del last_passes["races"]
-    first = {ci.plan(GROUPS.values(), [], number, last_passes)[0][0].name for number in COMMITS}
-    assert first == {"hdfs", "races"}, "in the short turns and in the long ones"
 
 
 @pytest.mark.parametrize(
@@ -67,7 +60,6 @@ def test_the_groups_watch_paths_that_exist():
 
 def test_only_a_group_without_a_failure_is_recorded(folder):
     file = folder / "passes.json"
-    file.write_text("{}")
     counts = collections.Counter
     passes.record({"zoo": counts(passed=3), "cdc": counts(passed=2)}, "first", file)
     passes.record(
@@ -75,7 +67,6 @@ def test_only_a_group_without_a_failure_is_recorded(folder):
     )
     recorded = {group: (last["commit"], last["skipped"]) for group, last in passes.read(file).items()}
     assert recorded == {"zoo": ("first", 0), "cdc": ("next", 1)}
-    assert passes.read().keys() <= GROUPS.keys()
 
 
 RECORD_ELSEWHERE = """
@@ -107,7 +98,6 @@ def test_c(request): {}
     ids=["whole", "in_part", "interrupted", "worker_crashes", "teardown_fails"],
 )
 def test_a_group_is_recorded_when_all_its_tests_have_ended(folder, last_test, options, recorded):
-    (folder / "passes.json").write_text("{}")
     (folder / "conftest.py").write_text(RECORD_ELSEWHERE)
     done = run_pytest(folder, TWO_GROUPS.format(last_test), "--record", f"--confcutdir={folder}", *options)
     assert passes.read(folder / "passes.json").keys() == recorded, done.stdout + done.stderr

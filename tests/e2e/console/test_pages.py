@@ -3,18 +3,14 @@ finding of axe-core."""
 
 import json
 import re
-import shutil
 import signal
-import sys
 
 import confluent_kafka
 import pytest
 
-from lib import zoo
-from lib.harness import ROOT, eventually
+from lib.harness import eventually
 from lib.pipelines.connect import PLAIN_JSON, STRINGS, consume, produce
 from lib.platform.console import Console, dev_cluster, secure_console
-from lib.programs import passes
 from lib.services import Service, start_platform
 
 pytestmark = [pytest.mark.console, pytest.mark.clients("console", "playwright"), pytest.mark.packages("browser")]
@@ -335,13 +331,3 @@ def test_a_user_with_few_rights_and_an_administrator(open_tab, in_folder):
         admin.press("Cancel")
         ann.press("Log out")
         ann.sees("Log in as a user")
-
-
-@pytest.mark.builds()
-def test_types_format_and_libraries(folder):
-    tools = zoo.BUILD / "console/node_modules"
-    shutil.copytree(zoo.WEB, folder / "web", ignore=shutil.ignore_patterns("vendor", "node_modules", "package-lock.json"))
-    (folder / "node_modules").symlink_to(tools)
-    passes(tools / ".bin/tsc", "-p", folder / "web")
-    passes(tools / ".bin/prettier", "--check", *(zoo.WEB / name for name in ("main.tsx", "lib", "parts", "pages", "style.css")))
-    passes(sys.executable, ROOT / "scripts/dev/web_libraries", "--check")
