@@ -26,6 +26,8 @@ class PersistentMap {
  public:
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
+  /// Whether one map is an unchanged copy of the other.
+  bool shares_all_with(const PersistentMap& other) const { return root_ == other.root_; }
 
   /// The value of `key`, or nullptr. The pointer is valid until this map is changed or destroyed.
   template <class Q>

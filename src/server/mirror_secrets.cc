@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "io/local_file.h"
 #include "io/posix_host.h"
+#include "io/text_file.h"
 #include "net/tcp_network.h"
 #include "platform/blocking/session.h"
 
@@ -11,7 +11,7 @@ namespace millrace::server {
 namespace {
 
 Result<blocking::SessionSetup> read_mirror_secrets(const std::string& path, const std::string& bootstrap) {
-  TRY_ASSIGN(const std::string text, io::read_local_file(path));
+  TRY_ASSIGN(const std::string text, io::read_text_file(path));
   TRY_ASSIGN(const client::ClientProperties properties,
              client::parse_client_properties(text, {io::read_local_file, io::environment_variable}));
   if (properties.bootstrap != bootstrap)

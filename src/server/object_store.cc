@@ -84,6 +84,7 @@ Result<s3::BucketConfig> bucket_config(const ServerConfig& config, std::string_v
       style.empty() ? !address.url.value.empty() || !s3::worker_endpoint_url("S3").empty() : style == "true";
   address.tls.truststore_location = setting("remote.log.storage.ssl.truststore.location").value;
   TRY_ASSIGN(s3::BucketConfig out, s3::BucketConfig::at(address));
+  out.http.use_proxy = out.endpoint.scheme == "https";  // without TLS, a proxy could read the records
   out.retries = 2;
   out.backoff_ms = 100;
   out.http.body_bytes_max = tier::kRangeBytesMax;

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
+#include <map>
 #include <span>
 
 #include <fmt/format.h>
 
 #include "base/strings/properties.h"
+#include "base/strings/text_decoder.h"
 #include "io/posix_error.h"
 #include "server/config/config.h"
 #include "server/config/image_variables.h"
@@ -50,6 +52,23 @@ bool is_service_link(std::string_view rest) {
       static_cast<size_t>(std::find_if_not(rest.begin(), rest.end(), is_digit) - rest.begin());
   rest.remove_prefix(digits);
   return digits > 0 && (rest.starts_with("_TCP") || rest.starts_with("_UDP"));
+}
+
+/// Gives the variables of Bitnami's image the names that Apache's image has for them.
+void translate_bitnami_variables(std::map<std::string, std::string>& environment) {
+  constexpr std::string_view kPrefix = "KAFKA_CFG_";
+  std::map<std::string, std::string> translated;
+  std::erase_if(environment, [&](const auto& variable) {
+    const auto& [name, value] = variable;
+    if (name == "KAFKA_KRAFT_CLUSTER_ID") return translated.emplace("CLUSTER_ID", value).second;
+    if (name.starts_with(kPrefix))
+      return translated.emplace("KAFKA_" + name.substr(kPrefix.size()), value).second;
+    return name == "KAFKA_ENABLE_KRAFT";
+  });
+  // The volume of such a compose file is there. Elsewhere, the records would vanish with the container.
+  if (!translated.empty() && environment.contains("MILLRACE_IMAGE") && ::access("/bitnami", F_OK) == 0)
+    environment.emplace("KAFKA_LOG_DIRS", "/bitnami/kafka/data");
+  for (auto& [name, value] : translated) environment[name] = std::move(value);
 }
 
 }  // namespace
@@ -100,19 +119,19 @@ Result<std::string> read_config_file(const std::string& path) {
     return Error(ErrorCode::limit_exceeded,
                  fmt::format("{} is larger than {} bytes", path, kPropertiesBytesMax));
   }
-  return text;
+  return decode_text(text, path);
 }
 
 std::vector<std::pair<std::string, std::string>> process_environment() {
-  std::vector<std::pair<std::string, std::string>> environment;
+  std::map<std::string, std::string> environment;
   for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
     const std::string_view text(*entry);
     const size_t equals = text.find('=');
     if (equals == std::string_view::npos) continue;
-    environment.emplace_back(text.substr(0, equals), text.substr(equals + 1));
+    environment.emplace(text.substr(0, equals), text.substr(equals + 1));
   }
-  std::sort(environment.begin(), environment.end());
-  return environment;
+  translate_bitnami_variables(environment);
+  return {environment.begin(), environment.end()};
 }
 
 }  // namespace millrace::server

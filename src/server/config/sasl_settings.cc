@@ -6,7 +6,7 @@
 #include <cstdlib>
 
 #include "base/strings/text.h"
-#include "io/local_file.h"
+#include "io/text_file.h"
 #include "security/sasl/jaas.h"
 
 namespace millrace::server {
@@ -32,7 +32,7 @@ struct MechanismKeys {
     const std::string value = text("sasl.jaas.config");
     const std::string path = text("sasl.jaas.file");
     if (!value.empty() || path.empty()) return security::parse_jaas(value);
-    TRY_ASSIGN(const std::string file, io::read_local_file(path));
+    TRY_ASSIGN(const std::string file, io::read_text_file(path));
     const char* class_name = scram_of(mechanism)                  ? "ScramLoginModule"
                              : mechanism == SaslMechanism::gssapi ? "Krb5LoginModule"
                                                                   : "PlainLoginModule";
