@@ -82,6 +82,12 @@ void ConnectionSet::sweep() {
   if (!closing_) loop_.call_after(kSweepMs, [this] { sweep(); });
 }
 
+void ConnectionSet::close_revoked() {
+  if (gates_.empty()) return;
+  const auto all = connections_;  // a connection that closes leaves the set
+  for (const auto& [id, connection] : all) connection->check_revoked();
+}
+
 void ConnectionSet::close_all(bool flush) {
   closing_ = true;
   for (const auto& [id, stream] : std::exchange(undecided_, {})) stream->close(false);

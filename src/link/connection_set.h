@@ -34,6 +34,8 @@ class ConnectionSet {
   /// Closes all connections; with `flush`, after their queued responses are sent. New ones are refused. On
   /// the loop.
   void close_all(bool flush);
+  /// Closes the connections whose user or delegation token is gone. On the loop.
+  void close_revoked();
   size_t size() const { return connections_.size(); }
 
   // For ServerConnection.

@@ -108,6 +108,10 @@ ServerConnection::~ServerConnection() {
   stream_->set_handler(nullptr);
 }
 
+void ServerConnection::check_revoked() {
+  if (login_) login_->check_revoked();
+}
+
 void ServerConnection::start(LoginGate* gate) {
   if (gate != nullptr && !gate->make_room()) {
     stream_->close(false);

@@ -48,6 +48,8 @@ class ServerConnection final : public io::StreamHandler,
 
   /// Closes at once (`flush` false) or after the queued responses are sent.
   void close(bool flush);
+  /// See ServerLogin::check_revoked().
+  void check_revoked();
   int64_t last_active_ms() const { return last_active_ms_; }
   bool idle() const { return slots_.empty() && !muted_; }
   /// Called while the connection waits for memory. True: it reads again, or is closing. False: there is still

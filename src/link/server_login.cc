@@ -1,5 +1,6 @@
 #include "link/server_login.h"
 
+#include "base/saturating.h"
 #include "link/server_connection.h"
 #include "security/sasl/sasl_text.h"
 #include "wire/messages/sasl_authenticate.h"
@@ -165,7 +166,31 @@ void ServerLogin::run_slowly(std::function<security::SaslStep()> work) {
   if (!queued) drop("too many logins are waiting to be checked");
 }
 
+bool ServerLogin::is_stored_user(std::string_view name) const {
+  return std::ranges::any_of(security::kScramMechanisms, [&](security::ScramMechanism mechanism) {
+    return gate_.credentials_->scram(name, mechanism).has_value();
+  });
+}
+
+void ServerLogin::check_revoked() {
+  if (revocable_name_.empty() || ended_) return;
+  if (!context_.principal.by_token) {
+    if (!is_stored_user(revocable_name_)) drop("the user was deleted");
+    return;
+  }
+  const auto token = gate_.credentials_->token(revocable_name_);
+  const Now now = gate_.clock_.now();
+  if (!token || token->expiry_ms <= now.wall_ms)
+    return drop("the delegation token has expired or was removed");
+  session_end_ms_ = std::min(session_end_ms_, saturating_add(now.mono_ms, token->expiry_ms - now.wall_ms));
+}
+
 void ServerLogin::succeed(const security::SaslStep& step) {
+  const std::string& name = exchange_->claimed_name();
+  const bool has_password =
+      mechanism_->mechanism == security::SaslMechanism::plain || scram_of(mechanism_->mechanism).has_value();
+  const bool is_configured = mechanism_->plain_users.contains(name) || mechanism_->scram_users.contains(name);
+  revocable_name_ = has_password && (!is_configured || is_stored_user(name)) ? name : "";
   const Now now = gate_.clock_.now();
   // Java clients convert the session lifetime to nanoseconds, which must not overflow.
   constexpr int64_t kSessionMsMax = int64_t{10} * 365 * 86'400'000;
@@ -184,6 +209,8 @@ void ServerLogin::succeed(const security::SaslStep& step) {
     gate_.audit_.login(now.mono_ms, {step.principal.text, context_.peer.host, context_.listener},
                        name_of(mechanism_->mechanism));
   }
+  check_revoked();  // a password is checked on another thread, and its user can be deleted meanwhile
+  if (ended_) return;
   // With bare tokens, the last message of GSSAPI is the client's.
   const bool is_silent = bare_tokens_ && mechanism_->mechanism == security::SaslMechanism::gssapi;
   is_silent ? responder_.no_reply() : responder_.reply(token_response(step.message, session_ms));

@@ -28,6 +28,9 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   /// Closes the connection without a verdict on the credentials, so the client will try again.
   void drop(std::string_view reason);
 
+  /// Closes the connection if its user was deleted or its token was removed, and ends the session no later than the token.
+  void check_revoked();
+
   /// True: the request is for the service. Otherwise it has been handled here.
   bool admits(Request& request);
   /// Whether the next frame is a bare token, for on_token().
@@ -49,6 +52,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   void succeed(const security::SaslStep& step);
   /// Sends `response`, which may be empty, after the failure delay, and closes the connection.
   void fail(std::string_view reason, Payload response = {});
+  bool is_stored_user(std::string_view name) const;
   void audit_failure(std::string_view reason);
   void leave_pending();
   Payload token_response(std::string_view token, int64_t session_ms) const;
@@ -68,6 +72,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
   int32_t correlation_id_ = 0;
   int16_t version_ = 0;
 
+  std::string revocable_name_;  // the stored user or the token that has logged in; empty for other logins
   io::TimerId deadline_ = 0;
   int64_t session_end_ms_ = kNoDeadline;  // monotonic clock
   int api_versions_requests_ = 0;

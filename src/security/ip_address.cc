@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -86,6 +87,37 @@ std::optional<std::string> canonical_address(std::string_view text) {
   if (read_ipv4(text, groups)) return ipv4_text(groups[0], groups[1]);
   if (read_ipv6(text, groups)) return ipv6_text(groups);
   return std::nullopt;
+}
+
+std::optional<AddressRange> AddressRange::parse(std::string_view text) {
+  constexpr unsigned kAllBits = 128;
+  constexpr unsigned kMappingBits = 96;
+  const AddressGroups mapping{0, 0, 0, 0, 0, 0xffff};
+  const bool has_prefix = text.contains('/');
+  std::string_view address = take_until(text, '/');
+  if (address.starts_with('[') && address.ends_with(']')) address = address.substr(1, address.size() - 2);
+  const bool is_dotted = !address.contains(':');
+  AddressGroups groups = is_dotted ? mapping : AddressGroups();
+  // The zone of a link-local address, as in fe80::1%eth0, names an interface of this machine.
+  if (!(is_dotted ? read_ipv4(address, groups) : read_ipv6(take_until(address, '%'), groups)))
+    return std::nullopt;
+  const unsigned bits_max = is_dotted ? kAllBits - kMappingBits : kAllBits;
+  const std::optional<unsigned> bits = has_prefix ? parse_integer<unsigned>(text, 0, bits_max) : bits_max;
+  if (!bits) return std::nullopt;
+  AddressRange range;
+  std::ranges::copy(groups, range.groups_.begin());
+  range.prefix_bits_ = kAllBits - bits_max + *bits;
+  range.is_ipv4_ =
+      range.prefix_bits_ >= kMappingBits && std::equal(mapping.begin(), mapping.end(), groups.begin());
+  return range;
+}
+
+bool AddressRange::contains(const AddressRange& other) const {
+  if (is_ipv4_ != other.is_ipv4_ || prefix_bits_ > other.prefix_bits_) return false;
+  const unsigned whole = prefix_bits_ / 16;
+  const unsigned rest = prefix_bits_ % 16;
+  return std::equal(groups_.begin(), groups_.begin() + whole, other.groups_.begin()) &&
+         (rest == 0 || (groups_[whole] ^ other.groups_[whole]) >> (16 - rest) == 0);
 }
 
 }  // namespace millrace::security

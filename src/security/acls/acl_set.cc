@@ -13,10 +13,11 @@ namespace millrace::security {
 // An ACL without its resource pattern.
 struct AclRule {
   std::string principal;
-  std::string address;  // `host` in the spelling of connections
+  std::string address;  // `host` in the spelling of connections, or kSomeRange
   std::string host;
   Operation operation;
   Permission permission;
+  std::optional<AddressRange> range;
 
   auto operator<=>(const AclRule&) const = default;
 };
@@ -50,10 +51,15 @@ using AclPatterns = PersistentMap<std::string, AclRules, std::hash<std::string>,
 namespace {
 
 constexpr size_t kResourceTypes = static_cast<size_t>(ResourceType::user) + 1;
+// A range cannot be looked up by the client's address, so all ranges of a principal are adjacent, and are tried in turn.
+constexpr std::string_view kSomeRange = "/";
 
 AclRule rule_of(const Acl& acl) {
-  return {acl.principal, canonical_address(acl.host).value_or(acl.host), acl.host, acl.operation,
-          acl.permission};
+  const std::optional<AddressRange> range =
+      acl.host.contains('/') ? AddressRange::parse(acl.host) : std::nullopt;
+  return {acl.principal,  range ? std::string(kSomeRange) : canonical_address(acl.host).value_or(acl.host),
+          acl.host,       acl.operation,
+          acl.permission, range};
 }
 
 // Only an ACL that allows has implied operations.
@@ -77,10 +83,16 @@ Operations covered_by(const Acl& acl) {
 void add_grants(const AclRules* rules, AclClient client, Grants& grants) {
   if (rules == nullptr) return;
   grants.has_acls = true;
+  std::optional<AddressRange> peer;  // parsed at the first range
+  const auto is_in_range = [&](const AclRule& rule) {
+    if (!peer) peer = AddressRange::parse(client.address);
+    return rule.range && peer && rule.range->contains(*peer);
+  };
   for (const std::string_view principal : {client.principal, kEveryPrincipal}) {
-    for (const std::string_view address : {client.address, kWildcard}) {
+    for (const std::string_view address : {client.address, kWildcard, kSomeRange}) {
       rules->scan(AclClient{principal, address}, [&](const AclRule& rule, Operations covered) {
         if (rule.principal != principal || rule.address != address) return false;
+        if (address == kSomeRange && !is_in_range(rule)) return true;
         (rule.permission == Permission::deny ? grants.denied : grants.allowed) |= covered;
         return true;
       });

@@ -32,6 +32,8 @@ KINDS = {
     "at_services": [f"--host {SERVICES}"],
     "not_at_home": ["", f"--host {HOME} --deny"],
     "not_at_services": ["", f"--host {SERVICES} --deny"],
+    "in_range": [f"--host {HOME}/31"],
+    "not_in_range": ["", f"--host {HOME}/31 --deny"],
 }
 PORTS = {"registry": 8081, "rest": 8082, "connect": 8083, "sql": 8088, "console": 9021}
 V2_JSON = "application/vnd.kafka.json.v2+json"
@@ -144,6 +146,8 @@ def test_each_door_gives_the_answer_of_the_broker(site, operation):
     expected = table[f"{operation}_broker"]
     assert {at for topic, at in expected if topic == "at_home"} == {HOME}
     assert {at for topic, at in expected if topic == "not_at_home"} == {SERVICES, ELSEWHERE}
+    assert {at for topic, at in expected if topic == "in_range"} == {HOME, ELSEWHERE}
+    assert {at for topic, at in expected if topic == "not_in_range"} == {SERVICES}
     assert {door: allowed ^ expected for door, allowed in table.items() if allowed != expected} == {}
 
 

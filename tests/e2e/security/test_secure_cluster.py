@@ -175,7 +175,7 @@ def users():
     expect("user password ann --password-file -", 2, "cannot read a password")
     expect("user password ann --password-file -", 0, r"\A\Z", given="two words\n")
     assert_becomes(lambda: millrace("topic list --json", ann), (0, "[]\n"), "the password works")
-    expect("user delete ann")
+    expect("user delete ann --yes")
     assert_becomes(lambda: millrace("topic list", ann)[0], 5, "a deleted user is refused")
 
 
@@ -193,7 +193,7 @@ def acls():
     expect("acl add --user ann --group g --operation write", 2, "only ALL, READ")
     expect("acl add --user ann --topic a* --consumer", 2, "--prefix")
     expect("acl remove", 2)
-    expect("acl remove --topic a", 4, "no ACL matches")
+    expect("acl remove --topic a --yes", 4, "no ACL matches")
     for words in ("remove --user ann --dry-run", "remove --user ann"):
         assert_becomes(lambda: listed(words), allowed, words)
     assert_becomes(lambda: listed("list --user ann"), ["DENY ALL ab"], "the denial stays")
