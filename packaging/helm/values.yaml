@@ -30,8 +30,8 @@ brokers:
   moveThrottle: 50MB
   # This label of a Kubernetes node becomes broker.rack. Reading it needs a ClusterRole; "" turns that off.
   rackLabel: topology.kubernetes.io/zone
-  # true: never put two brokers on one node. false: avoid it if possible.
-  requireSeparateNodes: false
+  # Two brokers on one node would fail together. Set false to try the chart on fewer nodes than brokers.
+  requireSeparateNodes: true
   # true: the pods start without their brokers, so that you can repair the data directories.
   maintenance: false
   storage:

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/cluster/automatic_topics.h"
+#include "broker/cluster/clock_record.h"
 #include "broker/cluster/cluster_clock.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/cluster/membership.h"
@@ -26,6 +27,7 @@
 #include "broker/request/broker_requests.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/view_publisher.h"
+#include "broker/shares/dead_letter_tally.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
 #include "broker/tiering/tiering.h"
@@ -85,6 +87,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
   ASSERT(!env_.loops.empty() && env_.control_loop != nullptr && config_.settings != nullptr);
   clock_ = std::make_unique<ClusterClock>(*env_.clock, config_.setting_int({}, "clock.skew.max.ms"), trace_);
   env_.clock = env_.cluster_clock = clock_.get();
+  clock_record_ = std::make_unique<ClockRecord>(env_, config_);
   views_ = std::make_unique<ViewPublisher>([this] {
     if (ready_ && membership_->serves()) started({});
   });
@@ -249,6 +252,7 @@ void Broker::start(std::function<void(Status)> ready) {
             env_.disk->watch_failures(
                 [this](const std::string& path, const Error& error) { on_storage_failure(path, error); });
             TRY(opened);
+            clock_record_->read();
             return identity_->load(found->stored);
           }();
         },
@@ -272,6 +276,7 @@ void Broker::run_at_start(std::function<void()> job, std::function<void()> then)
 
 void Broker::on_directories_open(const Status& status) {
   if (!status.ok()) return started(status);
+  clock_record_->start();
   if (const Status prepared = identity_->prepare(); !prepared.ok()) return started(prepared);
   identity_->find([this](const Status& found) { on_identity_found(found); });
 }
@@ -465,6 +470,10 @@ std::string Broker::suspended_deletion() const {
   return clock_->problem().empty() ? housekeeping_->differing_defaults() : clock_->problem();
 }
 
+std::vector<std::string> Broker::dead_letter_warnings() const {
+  return context_->dead_letters().warnings(views_->image());
+}
+
 std::string Broker::tiering_problem() const {
   return tiering_->problem();
 }
@@ -519,6 +528,7 @@ void Broker::stop(std::function<void(Status)> done) {
 void Broker::begin_stop() {
   stopping_ = true;
   quorum_->begin_stop();
+  clock_record_->begin_stop();
   auto_join_->begin_stop();
   safe_stop_->begin_stop();
   controller_->begin_stop();
@@ -551,7 +561,7 @@ void Broker::stop_all(std::function<void(Status)> done) {
 }
 
 // A log needs about five syncs to close, and each would write a block or two. So all logs first write their files,
-// and the file system writes these blocks together (decision 93).
+// and the file system writes these blocks together.
 void Broker::close_partitions(std::function<void(Status)> done) {
   auto closing = std::make_shared<Closing>();
   closing->partitions = views_->newest().hosted_partitions();

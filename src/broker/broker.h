@@ -17,6 +17,7 @@ namespace millrace::broker {
 
 class AutoJoin;
 class AutomaticTopics;
+class ClockRecord;
 class ControllerChannel;
 class Forwarding;
 class Generations;
@@ -86,6 +87,8 @@ class Broker {
   std::string refused_writes() const;
   /// Why this node has suspended retention or expiry; empty if it has not.
   std::string suspended_deletion() const;
+  /// What share groups have given up recently, as text for the operator.
+  std::vector<std::string> dead_letter_warnings() const;
   /// Why uploads, reads from the object store or restore points fail; empty if they do not.
   std::string tiering_problem() const;
   struct NoController {
@@ -135,6 +138,7 @@ class Broker {
   const BrokerConfig config_;
   const Trace trace_;
   std::unique_ptr<ClusterClock> clock_;
+  std::unique_ptr<ClockRecord> clock_record_;
   std::unique_ptr<ViewPublisher> views_;
   std::unique_ptr<PartitionHost> host_;
   std::unique_ptr<Peers> peers_;

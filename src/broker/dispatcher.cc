@@ -263,6 +263,7 @@ Status run_at_controller(Forwarding& forwarding, Call&& call, MutableByteView bo
   passed.principal = call.principal().text;
   passed.by_token = call.principal().by_token;
   passed.client_host = call.connection().peer.host;
+  passed.caller_addresses = call.connection().caller_addresses;
   passed.needs_authorizer =
       call.checks_acls() && !call.broker().config().authorizer.is_super_user(passed.principal);
   passed.body = Slice::copy_of(body);
@@ -370,7 +371,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
 void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink) {
   if (!is_handled(request.api_key) || !kIsForController[slot_of(static_cast<wire::ApiKey>(request.api_key))])
     return;
-  if (state.checks_acls ? request.principal.empty() : request.needs_authorizer) {
+  if (request.needs_authorizer && !state.checks_acls) {
     uint64_t held_back = 0;
     if (state.complaints.admit(UINT64_MAX, state.broker.environment().clock->now().mono_ms, held_back))
       state.trace.warn("refusing a forwarded request: authorizer.class.name is set on some nodes only");
@@ -384,7 +385,8 @@ void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, Forw
   auto client = std::make_shared<link::ConnectionContext>();
   client->listener = request.listener;
   client->peer.host = request.client_host;
-  if (!request.principal.empty()) client->principal = {request.principal, request.by_token};
+  client->caller_addresses = request.caller_addresses;
+  client->principal = {request.principal, request.by_token};
   run_locally(state, std::move(header), std::move(client), body, std::move(sink));
 }
 

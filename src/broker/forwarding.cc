@@ -5,6 +5,7 @@
 #include "broker/cluster/controller_channel.h"
 #include "broker/dispatcher.h"
 #include "broker/quorum/quorum.h"
+#include "broker/repeated_changes.h"
 #include "broker/request/call.h"
 #include "broker/request/view_publisher.h"
 
@@ -22,6 +23,8 @@ struct Forwarding::Passing {
   SharedCall call;
   std::function<void(const ledger::ForwardRequest&)> here;
   int64_t deadline_ms = 0;
+  std::shared_ptr<const meta::Image> before;  // the metadata when the request arrived
+  int attempts = 0;
 };
 
 Forwarding::Forwarding(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
@@ -42,20 +45,23 @@ void Forwarding::pass_on(ledger::ForwardRequest request, std::shared_ptr<Call> c
                          std::function<void(const ledger::ForwardRequest&)> here) {
   auto passing = std::make_shared<Passing>();
   passing->request = std::move(request);
+  passing->before = call->view().image;
   passing->call = std::move(call);
   passing->here = std::move(here);
   passing->deadline_ms = env_.clock->now().mono_ms + kPassTimeoutMs;
   env_.control_loop->post([this, passing = std::move(passing)] { try_passing(passing); });
 }
 
-// A request whose connection was lost is sent again, as Kafka's brokers do. If the change was made the first
-// time, the answer says that it exists already.
+// A request whose connection was lost is sent again; see broker/repeated_changes.h.
 void Forwarding::try_passing(std::shared_ptr<Passing> passing) {
   const auto run_here = [passing] {
     passing->call->loop().post([passing] { passing->here(passing->request); });
   };
-  const auto reply = [passing](const ledger::ForwardReply& r) {
-    passing->call->loop().post([passing, answer = std::make_shared<ledger::ForwardReply>(r)] {
+  const auto reply = [this, passing](const ledger::ForwardReply& r) {
+    const auto answer = std::make_shared<ledger::ForwardReply>(r);
+    if (passing->attempts > 1 && r.error == ErrorCode::none)
+      answer->body = response_to_first_attempt(passing->request, r.body, *passing->before, views_.image());
+    passing->call->loop().post([passing, answer] {
       if (answer->error == ErrorCode::none) {
         passing->call->reply_encoded(answer->body.view());
       } else {
@@ -68,6 +74,7 @@ void Forwarding::try_passing(std::shared_ptr<Passing> passing) {
     env_.control_loop->call_after(kPassRetryMs, [this, passing] { try_passing(passing); });
   };
   if (ledger_.leading()) {
+    ++passing->attempts;
     return on_forward(passing->request, [reply, again](const ledger::ForwardReply& r) {
       if (r.error == ErrorCode::not_controller) return again();
       reply(r);
@@ -77,6 +84,7 @@ void Forwarding::try_passing(std::shared_ptr<Passing> passing) {
   // Raft messages use the same connection: they must not wait behind more than one request of the largest
   // size.
   if (peers_.unsent_bytes(quorum_.leader()) > kForwardBytesMax) return again();
+  ++passing->attempts;
   peers_.ask(quorum_.leader(), ledger::kForwardApi, ledger::encode(passing->request), kOneAskMs,
              [this, reply, again](Result<MutableByteView> bytes) {
                if (!bytes.ok()) return again();

@@ -10,6 +10,7 @@
 #include "broker/quorum/quorum.h"
 #include "broker/request/throttling.h"
 #include "broker/request/view_publisher.h"
+#include "broker/shares/dead_letter_tally.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
 #include "log/segment/file_names.h"
@@ -48,6 +49,7 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
       client_metrics_(std::make_shared<ClientMetrics>(
           *env.clock, static_cast<size_t>(config.setting_int(views.image(), "telemetry.max.series")),
           *env.metrics)),
+      dead_letters_(std::make_shared<DeadLetterTally>(*env.clock, *env.metrics)),
       fetch_session_slots_(config.setting_int(views.image(), "max.incremental.fetch.session.cache.slots")) {}
 
 Uuid HandlerContext::quorum_id() const {

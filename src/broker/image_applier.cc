@@ -152,13 +152,16 @@ void ImageApplier::next_change() {
   const bool registered = membership_.is_registered(*change->image);
   if (registered) change->replanned.merge(std::exchange(withheld_, {}));
   change->delta.topics.insert(change->replanned.begin(), change->replanned.end());
+  host_.found().note_topics(change->delta.topics);
   // Nothing is served before this broker has registered: the registration begins new leader epochs.
   if (const meta::Broker* self = change->image->broker(config_.node_id)) {
     if (!registered) host_.missing().expect(self->log_dirs);
     if (registered) change->keeps_moved = !strays_reported_ && membership_.started_from_backup();
+    // First, because a new topic may have the name of a deleted one.
+    if (registered) change->strays = host_.found().take_deleted(*change->image);
     for (const Uuid& id : change->delta.topics) plan_topic(*change, id);
     if (registered) {
-      change->strays = host_.found().take_strays(*change->image);
+      change->strays.append_range(host_.found().take_strays(*change->image));
       if (!std::exchange(strays_reported_, true)) {
         host_.found().report_strays(*change->image);
         host_.found().add_leftovers(host_.moved().unwanted(*change->image));

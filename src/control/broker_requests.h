@@ -92,8 +92,6 @@ struct BrokerHeartbeat {
   std::vector<Uuid> offline_log_dirs = {};
   /// Damaged replicas that the broker wants to copy again. Allowed only if enough other replicas are in sync.
   std::vector<DamagedReplica> damaged = {};
-  /// As in RegisterBroker, which a controller of an earlier release may have handled.
-  meta::ConfigValues retention_defaults = {};
   /// The reports of several heartbeats add up. Absent: the broker's release does not report logs.
   std::optional<std::vector<LogReport>> logs = {};
 };
@@ -229,6 +227,7 @@ struct ChangeMirror {
   bool sets_acls = false;  ///< `mirror` has all ACLs of the source
   std::vector<meta::MirroredTopicRecord> topics{};
   std::vector<int32_t> source_epochs{};  ///< optional: the leader epoch of each partition of the only topic
+  int32_t source_replicas = 0;           ///< of that topic; 0 if it is not known
 };
 
 struct ChangeMirrorReply {

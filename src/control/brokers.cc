@@ -203,6 +203,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
     });
     for (const PartitionKey& key : request.unassigned) add_candidate(draft, key, request.id);
     if (!request.alone) draft.add(meta::RegisterBrokerRecord{std::move(broker)});
+    if (known == nullptr) extend_replicas(draft, request.id);
   }
   decision.records = draft.take();
   return decision;

@@ -235,7 +235,6 @@ void put(const BrokerHeartbeat& m, pb::BrokerRequest& request) {
   out.set_applied(m.applied.v);
   out.set_want_fence(m.want_fence);
   out.set_want_shutdown(m.want_shutdown);
-  put_settings(m.retention_defaults, *out.mutable_retention_defaults());
   for (const Uuid& d : m.offline_log_dirs) out.add_offline_log_dirs(protobuf_uuid(d));
   if (m.logs) put_logs(*m.logs, *out.mutable_logs());
   for (const DamagedReplica& r : m.damaged) {
@@ -253,7 +252,6 @@ Result<BrokerRequest> take(const pb::HeartbeatRequest& in) {
   m.applied = LogIndex(in.applied());
   m.want_fence = in.want_fence();
   m.want_shutdown = in.want_shutdown();
-  TRY(take_settings(in.retention_defaults(), m.retention_defaults));
   TRY(take_uuids(in.offline_log_dirs(), m.offline_log_dirs));
   if (in.has_logs()) TRY(take_logs(in.logs(), m.logs.emplace()));
   if (in.damaged_size() > kListMax) return not_asked("a list too long");
@@ -462,11 +460,13 @@ void put(const ChangeMirror& m, pb::BrokerRequest& request) {
   out.set_records(std::string(as_text(meta::encode_entry(records))));
   out.set_sets_acls(m.sets_acls);
   out.mutable_source_epochs()->Add(m.source_epochs.begin(), m.source_epochs.end());
+  out.set_source_replicas(m.source_replicas);
 }
 
 Result<BrokerRequest> take(const pb::ChangeMirrorRequest& in) {
   ChangeMirror m{.sets_acls = in.sets_acls(),
-                 .source_epochs = {in.source_epochs().begin(), in.source_epochs().end()}};
+                 .source_epochs = {in.source_epochs().begin(), in.source_epochs().end()},
+                 .source_replicas = in.source_replicas()};
   TRY_ASSIGN(const std::vector<meta::Record> records, meta::decode_entry(as_bytes(in.records())));
   for (const meta::Record& record : records) {
     if (const auto* topic = std::get_if<meta::MirroredTopicRecord>(&record)) {

@@ -207,6 +207,8 @@ class Controller {
   void settle_min_isr(Draft& draft, const meta::ConfigResource& resource) const;
   AlteredPartition alter_partition(Draft& draft, TopicRules& rules, const AlterPartition& request,
                                    const PartitionKey& key, const AlterPartitionItem& item) const;
+  /// Call it when `joined` has registered for the first time.
+  void extend_replicas(Draft& draft, BrokerId joined) const;
   Outcome reassign(Draft& draft, TopicRules& rules, const Reassignment& item, bool factor_may_change) const;
 
   BrokerId self_;

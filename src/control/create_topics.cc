@@ -11,6 +11,7 @@
 #include "control/draft.h"
 #include "control/partitions/placement.h"
 #include "control/tiering.h"
+#include "meta/default_replicas.h"
 #include "meta/options.h"
 #include "meta/unsupported_settings.h"
 
@@ -21,14 +22,6 @@ using Places = std::vector<std::vector<BrokerId>>;
 
 Error cannot_create(ErrorCode code, std::string why) {
   return Error(code, std::move(why));
-}
-
-int64_t default_replication_factor(const meta::ConfigView& own) {
-  constexpr std::string_view kKey = "default.replication.factor";
-  int64_t factor = own.broker_number(kKey);
-  for (const meta::ConfigView& broker : own.of_brokers())
-    factor = std::max(factor, broker.broker_number(kKey));
-  return factor;
 }
 
 Status check_topic_configs(const std::vector<NamedValue>& configs, size_t value_bytes_max) {
@@ -96,8 +89,8 @@ Result<Places> automatic_places(const meta::Image& image, const meta::ConfigView
         ErrorCode::policy_violation,
         fmt::format("Cannot create {} partitions: the limit is {}", partitions, partitions_max));
   }
-  int64_t factor =
-      topic.replication_factor == -1 ? default_replication_factor(view) : topic.replication_factor;
+  int64_t factor = topic.replication_factor == -1 ? meta::default_replicas(view).among(image.brokers().size())
+                                                  : topic.replication_factor;
   if (topic.fit_single_broker && image.brokers().size() == 1) factor = 1;
   const auto choose = [&](bool with_cordoned) {
     return place(image, static_cast<size_t>(partitions), static_cast<int16_t>(factor),

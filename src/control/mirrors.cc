@@ -4,6 +4,7 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "meta/config_view.h"
+#include "meta/default_replicas.h"
 
 namespace millrace::control {
 namespace {
@@ -16,8 +17,13 @@ Error mirror_changed() {
 
 class MirrorDecision {
  public:
-  MirrorDecision(Controller& controller, const ChangeMirror& request, Draft& draft, Now now)
-      : controller_(controller), request_(request), draft_(draft), now_(now) {}
+  MirrorDecision(Controller& controller, const ChangeMirror& request, Draft& draft,
+                 int64_t configured_replicas, Now now)
+      : controller_(controller),
+        request_(request),
+        draft_(draft),
+        configured_replicas_(configured_replicas),
+        now_(now) {}
 
   Status decide() {
     if (request_.mirror)
@@ -69,6 +75,12 @@ class MirrorDecision {
     std::set<security::Acl> now_owned;
     for (const security::Acl& acl : wanted) {
       TRY(security::check(acl));
+      // The source's authorizer may know groups. Here the entry would deny nothing, while those that allow were copied.
+      if (acl.permission == security::Permission::deny && !acl.principal.starts_with("User:"))
+        return Error(
+            ErrorCode::policy_violation,
+            fmt::format("'{}' would have no effect here. In the source, replace it by an entry for each user",
+                        to_string(acl)));
       const bool is_new = !image().acls().contains(acl);
       if (is_new) draft_.add(meta::AclRecord{acl});
       if (is_new || owned.contains(acl)) now_owned.insert(acl);
@@ -126,6 +138,11 @@ class MirrorDecision {
     NewTopic topic;
     topic.name = name;
     topic.partitions = static_cast<int32_t>(request_.source_epochs.size());
+    if (request_.source_replicas > 0) {
+      const int64_t possible =
+          std::min<int64_t>(request_.source_replicas, static_cast<int64_t>(image().brokers().size()));
+      topic.replication_factor = static_cast<int16_t>(std::max({possible, configured_replicas_, int64_t{1}}));
+    }
     for (const auto& [key, value] : state.settings) topic.configs.push_back({key, value});
     TRY(include(controller_.handle(
                     CreateTopics{{topic}}, [&] { return state.id; }, now_),
@@ -214,6 +231,7 @@ class MirrorDecision {
   Controller& controller_;
   const ChangeMirror& request_;
   Draft& draft_;
+  const int64_t configured_replicas_;  // default.replication.factor, which a copy has at least
   const Now now_;
 };
 
@@ -222,7 +240,9 @@ class MirrorDecision {
 Decision<ChangeMirrorReply> Controller::handle(const ChangeMirror& request, Now now) {
   Draft draft(image_);
   Decision<ChangeMirrorReply> decision;
-  decision.reply.outcome = Outcome::of(MirrorDecision(*this, request, draft, now).decide());
+  const int64_t configured_replicas = meta::default_replicas(view(image_)).configured;
+  decision.reply.outcome =
+      Outcome::of(MirrorDecision(*this, request, draft, configured_replicas, now).decide());
   if (decision.reply.outcome.ok()) decision.records = draft.take();
   return decision;
 }

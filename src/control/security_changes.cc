@@ -6,6 +6,7 @@
 
 #include "control/controller.h"
 #include "control/draft.h"
+#include "security/acls/new_acl.h"
 
 namespace millrace::control {
 namespace {
@@ -96,6 +97,14 @@ Outcome check_credential_change(const meta::Image& image, const std::string& use
   return {};
 }
 
+// The user knows the secret of each token that it has requested, whoever the owner is.
+void remove_tokens_of(Draft& draft, const std::string& principal) {
+  const auto tokens = draft.image().tokens();
+  tokens.for_each([&](const std::string& id, const meta::TokenRef& token) {
+    if (token->owner == principal || token->requester == principal) draft.add(meta::RemoveTokenRecord{id});
+  });
+}
+
 Outcome change_user(Draft& draft, const Limits& limits, const std::string& user,
                     const std::vector<CredentialChange>& changes) {
   if (user.empty() || user.size() > limits.name_bytes)
@@ -115,6 +124,7 @@ Outcome change_user(Draft& draft, const Limits& limits, const std::string& user,
           security::credential_of_salted_password(c.mechanism, c.salted_password, c.salt, c.iterations);
     draft.add(std::move(record));
   }
+  if (!draft.image().users().contains(user)) remove_tokens_of(draft, "User:" + user);
   return {};
 }
 
@@ -154,8 +164,8 @@ Outcome change_quotas(Draft& draft, const Limits& limits, const security::QuotaE
 
 Decision<Outcomes> Controller::handle(const CreateAcls& request, Now) {
   return change_each(image_, limits_, request.acls, [&](Draft& draft, const security::Acl& acl) -> Outcome {
-    if (const Status valid = security::check(acl); !valid.ok()) return Outcome::of(valid.error());
     if (draft.image().acls().contains(acl)) return {};
+    if (const Status valid = security::check_new(acl); !valid.ok()) return Outcome::of(valid.error());
     if (draft.image().acls().size() >= limits_.acls_total) return beyond_limit("ACLs", limits_.acls_total);
     draft.add(meta::AclRecord{acl});
     return {};

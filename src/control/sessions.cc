@@ -244,11 +244,6 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
     // A broker that is back before its turn has already left the ISRs that it shared with fenced brokers.
     unfence(draft, rules, request.broker);
   }
-  if (broker.retention_defaults.empty() && !request.retention_defaults.empty() && !request.want_shutdown) {
-    meta::Broker completed = *draft.image().broker(request.broker);
-    completed.retention_defaults = request.retention_defaults;
-    draft.add(meta::RegisterBrokerRecord{std::move(completed)});
-  }
   reported_logs_[request.broker].update(request, image_);
   elect_by_logs(draft, rules, request.broker);
   reply.fenced = draft.image().broker(request.broker)->fenced;

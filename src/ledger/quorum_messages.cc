@@ -273,7 +273,7 @@ Bytes encode(const HelloReply& m) {
   out.set_process_id(protobuf_uuid(m.process));
   for (const BrokerId node : m.founders) out.add_founders(node.v);
   out.set_is_duplicate(m.is_duplicate);
-  if (m.clock.machine_ms) out.set_machine_time_ms(*m.clock.machine_ms);
+  out.set_machine_time_ms(m.clock.machine_ms);
   if (m.clock.cluster_ms) out.set_cluster_time_ms(*m.clock.cluster_ms);
   out.set_committed(m.committed.v);
   for (const Generation& g : m.generations) put_generation(g, *out.add_generations());
@@ -295,7 +295,7 @@ Result<HelloReply> decode_hello_reply(ByteView bytes) {
   TRY(get_uuid(in.process_id(), m.process));
   for (const int32_t node : in.founders()) m.founders.emplace_back(node);
   m.is_duplicate = in.is_duplicate();
-  if (in.has_machine_time_ms()) m.clock.machine_ms = in.machine_time_ms();
+  m.clock.machine_ms = in.machine_time_ms();
   if (in.has_cluster_time_ms()) m.clock.cluster_ms = in.cluster_time_ms();
   m.committed = LogIndex(in.committed());
   TRY(get_all(in.generations(), m.generations, get_generation));
@@ -370,6 +370,7 @@ Bytes encode(const ForwardRequest& m) {
   out.set_principal(m.principal);
   out.set_by_token(m.by_token);
   out.set_client_host(m.client_host);
+  out.mutable_caller_addresses()->Add(m.caller_addresses.begin(), m.caller_addresses.end());
   out.set_api_version(m.api_version);
   out.set_client_id(m.client_id);
   out.set_listener(m.listener);
@@ -393,7 +394,8 @@ Result<ForwardRequest> decode_forward_request(ByteView bytes) {
                         in.principal(),
                         in.by_token(),
                         in.client_host(),
-                        checked};
+                        checked,
+                        {in.caller_addresses().begin(), in.caller_addresses().end()}};
 }
 
 Bytes encode(const ForwardReply& m) {

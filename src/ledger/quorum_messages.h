@@ -139,7 +139,7 @@ struct HelloRequest {
 
 /// The time of a node in Unix milliseconds; see broker/cluster/cluster_clock.h.
 struct ClockReading {
-  std::optional<int64_t> machine_ms;  // absent: the node's release does not send its time
+  int64_t machine_ms = 0;
   std::optional<int64_t> cluster_ms;  // absent: the node has not seen a majority of clocks that agree
 };
 
@@ -152,7 +152,7 @@ struct HelloReply {
   BrokerId leader = kNoBroker;
   std::vector<NodeAddress> addresses;
   int32_t format_level_max = 0;  // the highest level of millrace.version that the sender supports
-  Uuid process{};                // new at each start; zero: the sender's release has none of the next fields
+  Uuid process{};                // new at each start
   /// Without `founding`: the voters with which the sender would found a quorum, ascending. Empty: with none.
   std::vector<BrokerId> founders{};
   bool is_duplicate = false;  // another process has the sender's node id and came first
@@ -189,10 +189,11 @@ struct ForwardRequest {
   std::string client_id;
   std::string listener;
   Slice body;
-  std::string principal{};  // of the client; empty if the sender's version has no principals
+  std::string principal{};  // of the client
   bool by_token = false;    // the client logged in with a delegation token
   std::string client_host{};
-  bool needs_authorizer = false;  // a node that does not check ACLs must refuse the request
+  bool needs_authorizer = false;                // a node that does not check ACLs must refuse the request
+  std::vector<std::string> caller_addresses{};  // see link::ConnectionContext
 };
 
 struct ForwardReply {

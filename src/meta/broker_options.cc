@@ -216,9 +216,10 @@ constexpr OptionDef kListedOptions[] = {
      .max = 100000},
     {.name = "default.replication.factor",
      .type = ConfigType::int32,
-     .default_value = "1",
-     .doc = "Replication factor of topics created without one.",
-     .min = 1,
+     .default_value = "0",
+     .doc = "Replicas of a topic that is created without a number. 0: three, or one on each broker while "
+            "there are fewer.",
+     .min = 0,
      .max = 32767},
     {.name = "delegation.token.expiry.check.interval.ms",
      .type = ConfigType::int64,
@@ -603,8 +604,9 @@ constexpr OptionDef kListedOptions[] = {
      .mode = OptionMode::cluster_wide},
     {.name = "log.dirs.record.file",
      .type = ConfigType::string,
-     .doc = "A file outside the data disks in which the node records its data directories. The node then "
-            "does not start while a disk is not mounted. The systemd unit sets this key."},
+     .doc = "A file outside the data disks in which the node records its data directories, so that it does "
+            "not start "
+            "while a disk is not mounted. By default it is in ~/.local/state/millrace."},
     {.name = "log.flush.interval.ms",
      .type = ConfigType::int64,
      .doc = "Default of the topic key flush.ms.",
@@ -830,7 +832,8 @@ constexpr OptionDef kListedOptions[] = {
     {.name = "offsets.topic.replication.factor",
      .type = ConfigType::int16,
      .default_value = "3",
-     .doc = "Replicas of the topic of group offsets; a single broker uses one replica.",
+     .doc = "Replicas of the topic of group offsets. A single broker uses one, and by default two brokers "
+            "use two.",
      .min = 1},
     {.name = "offsets.topic.segment.bytes",
      .type = ConfigType::int32,

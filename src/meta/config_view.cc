@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "meta/default_replicas.h"
 #include "meta/min_insync.h"
 
 namespace millrace::meta {
@@ -115,15 +116,16 @@ std::vector<ConfigView> ConfigView::of_brokers() const {
 
 // If a topic's partitions have different numbers of replicas, the first partition is shown.
 EffectiveConfig ConfigView::shown(const OptionDef& option, EffectiveConfig config, const Topic* topic) const {
-  if (option.name != kMinInsyncReplicas) return config;
-  const Result<int64_t> factor = parse_config_int(broker_value("default.replication.factor").value_or("1"));
-  const std::string by_replicas = std::to_string(
-      topic != nullptr && !topic->partitions.empty()
-          ? min_insync_replicas(kMinInsyncByReplicas, topic->partitions[0])
-          : min_insync_replicas(kMinInsyncByReplicas,
-                                factor.ok() ? static_cast<size_t>(std::max<int64_t>(*factor, 1)) : 1));
+  if (option.name != kMinInsyncReplicas && option.name != kDefaultReplicationFactor) return config;
+  size_t number = 0;
+  if (topic != nullptr && !topic->partitions.empty()) {
+    number = min_insync_replicas(kMinInsyncByReplicas, topic->partitions[0]);
+  } else {
+    number = static_cast<size_t>(default_replicas(*this).among(image_.brokers().size()));
+    if (option.name == kMinInsyncReplicas) number = min_insync_replicas(kMinInsyncByReplicas, number);
+  }
   const auto resolve = [&](std::optional<std::string>& value) {
-    if (value == std::to_string(kMinInsyncByReplicas)) value = by_replicas;
+    if (value == "0") value = std::to_string(number);
   };
   resolve(config.value);
   for (ConfigSynonym& s : config.synonyms) resolve(s.value);

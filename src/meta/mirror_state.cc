@@ -42,8 +42,12 @@ SettingFate fate_of_setting(std::string_view key, std::string_view value, int8_t
   constexpr auto kAlsoAsDefault = std::to_array<std::string_view>(
       {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"});
   const auto origin = static_cast<ConfigSource>(source);
-  const bool is_of_cluster = key.ends_with(".replicas") || key.starts_with("unclean.") ||
-                             key.starts_with("remote.") || key.starts_with("local.");
+  // A broker's minimum of one is Kafka's default, which it also reports as set. This cluster's default is safer.
+  const bool is_weak_default =
+      key == "min.insync.replicas" && value == "1" && origin != ConfigSource::dynamic_topic;
+  const bool is_of_cluster = is_weak_default || key.ends_with(".throttled.replicas") ||
+                             key.starts_with("unclean.") || key.starts_with("remote.") ||
+                             key.starts_with("local.");
   if (is_of_cluster ||
       (origin == ConfigSource::default_config && !std::ranges::contains(kAlsoAsDefault, key)))
     return SettingFate::local;

@@ -132,10 +132,12 @@ int run_daemon(const DaemonOptions& options) {
   const ServerConfig for_services = config->service_roles.empty() ? ServerConfig() : *config;
   const std::string first_directory = config->log_dirs.empty() ? "" : config->log_dirs.front();
   std::atomic<bool> storage_lost{false};
-  Node node(std::move(*config), sink.get(), [&storage_lost] {
-    storage_lost = true;
-    (void)::kill(::getpid(), SIGTERM);
-  });
+  Node node(std::move(*config), sink.get(),
+            [&storage_lost] {
+              storage_lost = true;
+              (void)::kill(::getpid(), SIGTERM);
+            },
+            {.is_daemon = true});
   ServiceNotifier service(node);
   const Status started = node.start([&] {
     service.poll();

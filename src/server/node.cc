@@ -13,10 +13,11 @@
 #include "base/strings/json_string.h"
 #include "broker/cluster/credentials.h"
 #include "broker/cluster/safe_stop.h"
-#include "io/local_file.h"
 #include "io/marked_store.h"
+#include "io/text_file.h"
 #include "millrace/version.h"
 #include "server/logins/http_logins.h"
+#include "server/lone_node.h"
 #include "server/mirror_secrets.h"
 #include "server/object_store.h"
 #include "server/services/schema_follower.h"
@@ -251,6 +252,12 @@ Result<broker::BrokerConfig> Node::broker_config() {
   c.cluster_id = config_.cluster_id.value_or("");
   c.log_dirs = config_.log_dirs;
   c.log_dirs_record = config_.value("log.dirs.record.file").text.value_or("");
+  // No other node would notice that this one has lost its disk or its time.
+  if (shared_process_.is_daemon && config_.is_controller &&
+      config_.voters.size() + config_.bootstrap_controllers.size() <= 1) {
+    c.records_clock = true;
+    if (!config_.value("log.dirs.record.file").text) c.log_dirs_record = default_directory_record(c.log_dirs);
+  }
   for (size_t i = 0; i < config_.listeners.size(); ++i) {
     const Listener& l = config_.listeners[i];
     meta::Endpoint e;
@@ -285,7 +292,7 @@ Result<broker::BrokerConfig> Node::broker_config() {
   c.is_controller = config_.is_controller;
   c.rack = config_.rack;
   if (const std::optional<std::string>& path = config_.value("bootstrap.users.file").text) {
-    TRY_ASSIGN(const std::string text, io::read_local_file(*path));
+    TRY_ASSIGN(const std::string text, io::read_text_file(*path));
     TRY_ASSIGN(c.first_users, broker::parse_first_users(text, random_));
   }
   c.forwarding_secret = config_.value("forwarded.address.secret").text.value_or("");
@@ -346,6 +353,7 @@ void Node::make_server() {
   environment.trace = trace_;
   environment.trace_levels = &trace_levels_;
   environment.recent_log = [this] { return recent_log_.text(); };
+  environment.is_clock_synchronized = is_clock_synchronized;
   environment.write_back = [this](const std::string& directory) { disk_->write_back(directory); };
   environment.on_all_directories_failed = [this] {
     trace_.error("every data directory failed: the node stops; restart it after they are repaired");
@@ -594,6 +602,7 @@ std::vector<std::string> Node::warnings() const {
   if (!server_->serving()) return all;
   all.push_back(server_->broker().auto_join().missing_vote());
   all.push_back(server_->broker().safe_stop().obstacle());
+  all.append_range(server_->broker().dead_letter_warnings());
   std::erase(all, "");
   return all;
 }

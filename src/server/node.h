@@ -39,6 +39,7 @@ struct SharedProcess {
   /// Whether the node uses a GatedNetwork, which set_reach() and kill() need to block its traffic.
   bool gated = false;
   Reach reach = Reach::everyone;  // initial value
+  bool is_daemon = false;         // the node of `millrace serve`, whose data is meant to last
 };
 
 class Node {

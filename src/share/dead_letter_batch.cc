@@ -38,7 +38,7 @@ void DeadLetterBatch::add_copies(ByteView log) {
         const Offset offset = opened->offset_of(original);
         if (offset >= end) break;
         add_plain(offset);
-        if (next() == offset) add(original.key, original.value);
+        if (next() == offset) add(&original);
       }
     }
     add_plain(end);
@@ -46,10 +46,10 @@ void DeadLetterBatch::add_copies(ByteView log) {
 }
 
 void DeadLetterBatch::add_plain(Offset end) {
-  while (next() < end) add(std::nullopt, std::nullopt);
+  while (next() < end) add(nullptr);
 }
 
-void DeadLetterBatch::add(record::OptionalBytes key, record::OptionalBytes value) {
+void DeadLetterBatch::add(const record::Record* original) {
   const auto count = static_cast<size_t>(builder_.count());
   const std::string partition = std::to_string(source_.partition);
   const std::string offset = std::to_string(dead_[count].first.v);
@@ -63,8 +63,12 @@ void DeadLetterBatch::add(record::OptionalBytes key, record::OptionalBytes value
                                     {as_bytes("__dlq.errors.group"), as_bytes(source_.group)},
                                     {as_bytes("__dlq.errors.delivery.count"), as_bytes(deliveries)},
                                     {as_bytes("__dlq.errors.message"), as_bytes(cause)}};
-  if (builder_.size() + record::BatchBuilder::record_size_max(key, value, headers) <= bytes_max_) {
-    builder_.append(timestamp_ms_, key, value, headers);
+  const record::Record copied = original != nullptr ? *original : record::Record();
+  std::vector<record::Header> all;
+  for (const record::Header& header : copied.headers) all.push_back(header);
+  all.append_range(headers);
+  if (builder_.size() + record::BatchBuilder::record_size_max(copied.key, copied.value, all) <= bytes_max_) {
+    builder_.append(timestamp_ms_, copied.key, copied.value, all);
   } else if (count == 0) {
     builder_.append(timestamp_ms_, std::nullopt, std::nullopt, headers);
   } else {

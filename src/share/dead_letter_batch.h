@@ -1,5 +1,5 @@
 // Builds a record batch for a dead letter topic (KIP-1191). Each letter has Kafka's six `__dlq.errors.*`
-// headers, and optionally the key and the value of the original record.
+// headers, and optionally the key, the value and the headers of the original record.
 #pragma once
 
 #include <string>
@@ -34,7 +34,8 @@ class DeadLetterBatch {
 
  private:
   Offset next() const;
-  void add(record::OptionalBytes key, record::OptionalBytes value);
+  /// `original` may be null.
+  void add(const record::Record* original);
 
   const Source source_;
   std::vector<DeadRange> dead_;  // one record each; ends early when the batch is full

@@ -26,7 +26,11 @@ BROKERS = "-l app.kubernetes.io/component=broker"
 PASSWORD = "not a $(secret)"
 VALUES = {
     "image": {"repository": "localhost/millrace", "tag": "1"},
-    "brokers": {"config": {"log.retention.ms": 6_048_000_000}, "resources": {"requests": {"cpu": "100m"}}},
+    "brokers": {
+        "requireSeparateNodes": False,
+        "config": {"log.retention.ms": 6_048_000_000},
+        "resources": {"requests": {"cpu": "100m"}},
+    },
     "balancer": {"interval": "2s"},
     "services": {"registry": {"replicas": 2}},
     "external": {"type": "NodePort", "host": NODE_ADDRESS},

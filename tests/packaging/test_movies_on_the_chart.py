@@ -24,7 +24,9 @@ def save_the_image(work):
 
 
 def follow_the_guide(folder):
-    (folder / "my-values.yaml").write_text('image: {repository: localhost/millrace, tag: "1"}\n')
+    (folder / "my-values.yaml").write_text(
+        'image: {repository: localhost/millrace, tag: "1"}\nbrokers: {requireSeparateNodes: false}\n'
+    )
     for name in "examples", "packaging":
         (folder / name).symlink_to(ROOT / name)
     variables = shlex.join(f"{name}={os.environ[name]}" for name in ("KUBECONFIG", "HOME", "NO_PROXY", "no_proxy"))

@@ -42,8 +42,7 @@ forwarded.address.secret=${file:/etc/millrace/credentials/forwarding}
 {{/* scripts/broker.sh replaces {id} and {node_port}. */}}
 {{- define "millrace.brokerProperties" -}}
 {{- $host := print (include "millrace.name" .) "-{id}." (include "millrace.domain" .) }}
-{{- $external := .Values.external }}
-{{- $copies := min 3 .Values.brokers.voters -}}
+{{- $external := .Values.external -}}
 node.id={id}
 process.roles=broker,controller
 log.dirs=/var/lib/kafka/data
@@ -51,9 +50,6 @@ controller.quorum.bootstrap.servers=
 {{- range until (int .Values.brokers.voters) }}{{ if . }},{{ end }}{{ replace "{id}" (toString .) $host }}:9093{{ end }}
 controller.quorum.auto.join.enable=true
 controlled.shutdown.wait.ms={{ mul 1000 .Values.brokers.stopWaitSeconds }}
-default.replication.factor={{ $copies }}
-offsets.topic.replication.factor={{ $copies }}
-transaction.state.log.replication.factor={{ $copies }}
 listeners=INTERNAL://:9092,CONTROLLER://:9093{{ if $external.type }},EXTERNAL://:9094{{ end }}
 advertised.listeners=INTERNAL://{{ $host }}:9092,CONTROLLER://{{ $host }}:9093
 {{- if $external.type }},EXTERNAL://{{ $external.host }}:{{ eq $external.type "NodePort" | ternary "{node_port}" $external.port }}{{ end }}

@@ -65,11 +65,15 @@ ledger::ClockReading ClusterClock::reading() const {
 void ClusterClock::learn(BrokerId node, int64_t asked_mono_ms, const ledger::ClockReading& reading) {
   if (machine_.now().mono_ms - asked_mono_ms > skew_ms_max_ / 2 || samples_.size() >= kClockSamplesMax)
     return;
-  const auto offset_of = [&](std::optional<int64_t> wall_ms) -> std::optional<int64_t> {
-    if (!wall_ms) return std::nullopt;
-    return std::clamp<int64_t>(*wall_ms, 0, kWallMsMax) - asked_mono_ms;
+  const auto offset_of = [&](int64_t wall_ms) {
+    return std::clamp<int64_t>(wall_ms, 0, kWallMsMax) - asked_mono_ms;
   };
-  samples_[node] = {asked_mono_ms, offset_of(reading.machine_ms), offset_of(reading.cluster_ms)};
+  samples_[node] = {asked_mono_ms, offset_of(reading.machine_ms), reading.cluster_ms.transform(offset_of)};
+}
+
+void ClusterClock::recall(int64_t last_wall_ms, std::string remedy) {
+  accepted_offset_ms_ = last_wall_ms - machine_.now().mono_ms;
+  remedy_ = std::move(remedy);
 }
 
 void ClusterClock::compare(std::span<const BrokerId> others) {
@@ -88,7 +92,7 @@ void ClusterClock::compare(std::span<const BrokerId> others) {
     const auto found = samples_.find(node);
     if (found == samples_.end()) {
       some_silent = true;
-    } else if (found->second.machine_offset_ms) {
+    } else {
       answers.push_back(found->second);
     }
   }
@@ -98,15 +102,14 @@ void ClusterClock::compare(std::span<const BrokerId> others) {
 
 bool ClusterClock::is_skewed(BrokerId node) const {
   const auto found = samples_.find(node);
-  return found != samples_.end() && found->second.machine_offset_ms &&
-         !agree(*found->second.machine_offset_ms, offset_ms_);
+  return found != samples_.end() && !agree(found->second.machine_offset_ms, offset_ms_);
 }
 
 void ClusterClock::compare_with(std::span<const Sample> samples, Now machine) {
   settled_ms_ = machine.mono_ms;
   const int64_t own = wall_offset_ms(machine);
   std::vector<int64_t> all{own};
-  for (const Sample& s : samples) all.push_back(*s.machine_offset_ms);
+  for (const Sample& s : samples) all.push_back(s.machine_offset_ms);
   std::ranges::sort(all);
   const int64_t median = all[all.size() / 2];
   if (2 * std::ranges::count_if(all, [&](int64_t o) { return agree(o, median); }) > std::ssize(all)) {
@@ -143,7 +146,8 @@ void ClusterClock::compare_alone(bool others_exist, Now machine) {
   }
   if (accepted_offset_ms_) {
     suspend(confirmed_ ? *accepted_offset_ms_ : std::max(own, *accepted_offset_ms_),
-            skew_text(skew_ms_) + " its earlier time (if it is right now, restart the node)");
+            fmt::format("{} its earlier time (if it is right now, {}restart the node)", skew_text(skew_ms_),
+                        remedy_));
   } else if (waited_ms >= kClockFreshMs) {
     suspend(std::max<int64_t>(own, offset_ms_), "no other node has confirmed the clock of this node");
   }
@@ -156,6 +160,7 @@ void ClusterClock::accept(Now machine) {
   settled_ms_ = machine.mono_ms;
   if (!problem_.empty()) trace_.info("the clock of this node is trusted again; deletion by age resumes");
   problem_.clear();
+  remedy_.clear();
 }
 
 void ClusterClock::suspend(int64_t offset_ms, const std::string& why) {

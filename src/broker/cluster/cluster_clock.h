@@ -41,6 +41,11 @@ class ClusterClock final : public io::Clock {
   /// Whether a recent answer of `node` shows that its machine's clock disagrees with now().
   bool is_skewed(BrokerId node) const;
 
+  /// For a node that has no other to ask: treats the time since `last_wall_ms` like a jump of the clock, until accept_jump()
+  /// or until as much time has passed again. `remedy` tells the operator how to end that. Call it before compare().
+  void recall(int64_t last_wall_ms, std::string remedy);
+  void accept_jump() { accept(machine_.now()); }
+
   /// Why deletion by age is suspended, as text for the operator. Empty if it is not, and in the first seconds
   /// of waiting for other nodes.
   const std::string& problem() const { return problem_; }
@@ -49,7 +54,7 @@ class ClusterClock final : public io::Clock {
  private:
   struct Sample {
     int64_t asked_ms = 0;
-    std::optional<int64_t> machine_offset_ms;  // absent: the node's release does not send its time
+    int64_t machine_offset_ms = 0;
     std::optional<int64_t> cluster_offset_ms;
   };
 
@@ -71,6 +76,7 @@ class ClusterClock final : public io::Clock {
   int64_t compared_ms_ = 0;                    // when compare() last ran
   int64_t skew_ms_ = 0;                        // positive: the machine's clock is ahead
   std::string problem_;
+  std::string remedy_;  // of recall(), until the clock is accepted
 };
 
 }  // namespace millrace::broker

@@ -178,9 +178,7 @@ Lifecycle::Links BrokerRegistration::lifecycle_links() {
     request.own = ledger_.leading();
     controller_.ask(std::move(request), std::move(done));
   };
-  links.heartbeat = [this, defaults = meta::retention_defaults_of(*config_.settings)](
-                        control::BrokerHeartbeat request, auto done) {
-    request.retention_defaults = defaults;
+  links.heartbeat = [this](control::BrokerHeartbeat request, auto done) {
     request.logs = next_log_reports();
     controller_.heartbeat(std::move(request), std::move(done));
   };

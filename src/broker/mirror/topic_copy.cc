@@ -267,6 +267,10 @@ Result<control::ChangeMirror> TopicCopy::plan(const client::TopicInfo& topic) co
   bool differs = before == nullptr || wanted != *before;
   for (const client::PartitionInfo& partition : topic.partitions) {
     request.source_epochs.push_back(std::max(partition.leader_epoch, 0));
+    // A partition that is being moved lists its old and its new replicas.
+    const auto replicas = static_cast<int32_t>(partition.replicas.size());
+    request.source_replicas =
+        request.source_replicas == 0 ? replicas : std::min(request.source_replicas, replicas);
     const meta::Partition* own =
         local == nullptr ? nullptr : local->partitions.find(PartitionId(partition.id));
     differs = differs || own == nullptr ||

@@ -1,4 +1,4 @@
-// The broker's side of schema validation (docs/guides/schema-validation.md). The broker knows no schema format:
+// The broker's side of schema validation (docs/guides/schema-registry.md). The broker knows no schema format:
 // `server` implements SchemaTable from the registry's topic.
 #pragma once
 

@@ -195,7 +195,7 @@ void Discovery::choose_address(BrokerId node) {
     if (current != nullptr) add_hint({node, current->at});
     return peers_.set_address(node, hint);
   }
-  // Requests for the controller must not reach another cluster, which would serve them if it ran an earlier release.
+  // Requests for the controller must not reach another cluster.
   if (current == nullptr || !current->reply || !current->reply->founding || is_member(*current->reply))
     return;
   const ledger::Founding& other = *current->reply->founding;

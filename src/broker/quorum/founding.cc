@@ -253,8 +253,7 @@ std::string QuorumFounding::found_with_all() {
   std::set<Uuid> configured{params_.configured_cluster};
   std::pair<BrokerId, Uuid> lowest(config_.node_id, params_.proposed_cluster);
   for (const auto& [from, r] : answers_) {
-    // Older releases do not name their founders; they found a quorum only with listed voters.
-    if (r.process.is_zero() ? config_.voters.empty() : r.founders != founders_) {
+    if (r.founders != founders_) {
       return fmt::format(
           "this node would create a cluster with the voters {} ({}), but node {} at {} {}",
           ids_text(founders_), quorum_key(config_), r.node.v, to_string(from),

@@ -33,6 +33,20 @@ void add_everything(const meta::Image& image, meta::Delta& delta) {
   delta.features = delta.producer_ids = delta.cluster = true;
 }
 
+// A snapshot of the leader may replace the entries before they are applied again. If it lacks one of their topics,
+// nothing else would tell that the topic was deleted, and its directories would stay.
+void add_created_topics(const raft::EntryLog& log, meta::Delta& delta) {
+  for (LogIndex index = log.base_index() + 1; index <= log.last_index(); ++index) {
+    const raft::Entry& entry = log.at(index);
+    if (entry.kind != raft::EntryKind::payload) continue;
+    const Result<std::vector<meta::Record>> records = meta::decode_entry(entry.payload.view());
+    if (!records.ok()) return;  // on_commit() reports it
+    for (const meta::Record& record : *records) {
+      if (const auto* topic = std::get_if<meta::TopicRecord>(&record)) delta.topics.insert(topic->id);
+    }
+  }
+}
+
 }  // namespace
 
 void MetadataLedger::start(Start start) {
@@ -47,6 +61,7 @@ void MetadataLedger::start(Start start) {
   handlers.on_leadership = [this](bool leading) { on_leadership(leading); };
   handlers.on_failure = [this](const Error& why) { fail(why); };
   runner_.start(start_.quorum, std::move(handlers));
+  if (runner_.core() != nullptr) add_created_topics(runner_.core()->log(), delta_);
 }
 
 Status MetadataLedger::append(std::span<const meta::Record> records, bool atomic) {

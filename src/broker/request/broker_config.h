@@ -67,6 +67,8 @@ struct BrokerEnvironment {
   /// Writes everything that is cached for this directory's file system to the disk, so that many syncs which
   /// follow are cheap or free. Blocks. May be empty.
   std::function<void(const std::string& directory)> write_back;
+  /// Whether a time service such as NTP keeps the machine's clock right. May be empty.
+  std::function<bool()> is_clock_synchronized;
   /// Reads the file of a mirror's secrets, if it has one. Blocks. Error: invalid_config. If it is empty, mirrors use `network`.
   std::function<Result<SourceAccess>(const meta::Mirror&)> source_access;
 };
@@ -83,6 +85,7 @@ struct BrokerConfig {
   std::string cluster_id;  // empty: taken from the directories, or generated
   std::vector<std::string> log_dirs;
   std::string log_dirs_record;             // log.dirs.record.file; empty: none
+  bool records_clock = false;              // see broker/cluster/clock_record.h
   std::vector<meta::Endpoint> advertised;  // one per client listener
   // The metadata quorum. Without voters and bootstrap servers this node is the whole quorum.
   std::vector<ledger::NodeAddress> voters;         // controller.quorum.voters

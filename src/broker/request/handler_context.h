@@ -27,6 +27,7 @@ namespace millrace::broker {
 class AutomaticTopics;
 class ClientMetrics;
 class ControllerChannel;
+class DeadLetterTally;
 class Housekeeping;
 class PartitionHost;
 class ProducerIds;
@@ -58,6 +59,8 @@ class HandlerContext {
   // Clients.
   security::QuotaUsage& quota_usage() { return *quota_usage_; }
   ClientMetrics& client_metrics() { return *client_metrics_; }
+  /// On the control loop.
+  DeadLetterTally& dead_letters() { return *dead_letters_; }
 
   // Fetches.
   /// Limits the memory that fetches use for cold reads (records that are not in the page cache). Replicas
@@ -124,6 +127,7 @@ class HandlerContext {
   const std::shared_ptr<partition::ReplicationThrottle> leader_throttle_;
   const std::shared_ptr<security::QuotaUsage> quota_usage_;
   const std::shared_ptr<ClientMetrics> client_metrics_;
+  const std::shared_ptr<DeadLetterTally> dead_letters_;
   const int64_t fetch_session_slots_;
 };
 

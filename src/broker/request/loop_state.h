@@ -88,10 +88,16 @@ class ViewWaits {
   uint64_t last_ = 0;
 };
 
+/// Images share what has not changed, so equal maps are recognised without reading them.
+inline bool has_same_logins(const meta::Image& a, const meta::Image& b) {
+  return a.users().shares_all_with(b.users()) && a.tokens().shares_all_with(b.tokens());
+}
+
 struct LoopState {
   /// Installs the next view. Call it on `loop`.
   void show(std::shared_ptr<const View> next) {
-    view = std::move(next);
+    const std::shared_ptr<const View> before = std::exchange(view, std::move(next));
+    if (on_logins_changed && !has_same_logins(*view->image, *before->image)) on_logins_changed();
     view_waits.tell();
   }
 
@@ -119,7 +125,8 @@ struct LoopState {
   std::shared_ptr<ShareSessions> share_sessions{};
   std::shared_ptr<ClientSubscriptions> client_subscriptions{};  // null until a client asks for its own
   std::shared_ptr<TxnProduces> txn_produces{};  // null until the first transactional produce request
-  std::shared_ptr<Mirrors> mirrors{};           // the same object on all loops
+  std::function<void()> on_logins_changed{};
+  std::shared_ptr<Mirrors> mirrors{};  // the same object on all loops
 };
 
 }  // namespace millrace::broker

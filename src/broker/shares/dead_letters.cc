@@ -3,9 +3,12 @@
 #include "broker/request/broker_requests.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/loop_state.h"
+#include "broker/shares/dead_letter_tally.h"
 #include "broker/tiering/remote_reads.h"
 #include "meta/config_view.h"
+#include "meta/dead_letter_topic.h"
 #include "meta/topic_config.h"
+#include "security/acls/readers.h"
 #include "share/dead_letter_batch.h"
 #include "wire/messages/produce.h"
 
@@ -13,6 +16,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr size_t kLetterBytesMax = 1 << 20;  // of the originals that are read at once
+constexpr size_t kDefaultLetterBytesMax = 32 << 20;
 constexpr int32_t kLetterTimeoutMs = 10'000;
 constexpr int16_t kLetterProduceVersion = 11;
 
@@ -24,16 +28,24 @@ struct LetterTarget {
 };
 
 // The prefix and the topic's own key keep a group's configuration from writing to just any topic.
-Result<LetterTarget> letter_target(LoopState& state, const std::string& name, PartitionId source) {
+Result<LetterTarget> letter_target(LoopState& state, const std::string& name, bool is_default,
+                                   PartitionId source) {
   const BrokerConfig& config = state.broker.config();
   const meta::Image& image = *state.view->image;
   const auto refuse = [&](const char* why) { return Error(ErrorCode::invalid_config, name + why); };
-  if (!name.starts_with(config.setting(image, "errors.deadletterqueue.topic.name.prefix").value_or("")))
+  if (!is_default &&
+      !name.starts_with(config.setting(image, "errors.deadletterqueue.topic.name.prefix").value_or("")))
     return refuse(" does not begin with errors.deadletterqueue.topic.name.prefix");
   const meta::Topic* topic = image.topic(name);
   if (topic == nullptr || topic->partitions.size() == 0) {
-    if (config.setting_bool(image, "errors.deadletterqueue.auto.create.topics.enable"))
-      state.broker.create_automatically(name, {{"errors.deadletterqueue.group.enable", "true"}});
+    // A letter is the last copy of its record, and is larger than that record.
+    if (is_default || config.setting_bool(image, "errors.deadletterqueue.auto.create.topics.enable"))
+      state.broker.create_automatically(name,
+                                        {{"errors.deadletterqueue.group.enable", "true"},
+                                         {"cleanup.policy", "delete"},
+                                         {"retention.ms", "-1"},
+                                         {"retention.bytes", "-1"},
+                                         {"max.message.bytes", std::to_string(kDefaultLetterBytesMax)}});
     return refuse(" does not exist");
   }
   const meta::TopicConfig own = meta::topic_config({image, config.node_id, *config.settings}, name);
@@ -78,18 +90,38 @@ void produce_letters(LoopState& state, const LetterTarget& target, share::DeadLe
                           });
 }
 
+DeadLettersDone with_tally(LoopState& state, const std::string& topic, DeadLettersDone done) {
+  return
+      [&broker = state.broker, topic, done = std::move(done)](Result<std::vector<share::DeadRange>> written) {
+        broker.environment().control_loop->post([&broker, topic, written] {
+          if (!written) return broker.dead_letters().failed(topic, written.error());
+          broker.dead_letters().written(topic, std::ssize(*written));
+        });
+        done(std::move(written));
+      };
+}
+
 }  // namespace
 
 void send_dead_letters(LoopState& state, const std::string& group, const PartitionRef& source,
                        const ShareSettings& settings, const std::vector<share::DeadRange>& dead,
-                       DeadLettersDone done) {
+                       DeadLettersDone then) {
   const partition::PartitionName& name = source->name();
-  const Result<LetterTarget> target = letter_target(state, settings.dead_letter_topic, name.partition);
+  const bool is_default = settings.dead_letter_topic.empty();
+  const std::string topic = is_default ? meta::default_dead_letter_topic(group) : settings.dead_letter_topic;
+  if (name.topic == topic) return then(dead);  // they are there already
+  const DeadLettersDone done = with_tally(state, topic, std::move(then));
+  const Result<LetterTarget> target = letter_target(state, topic, is_default, name.partition);
   if (!target) return done(target.error());
   const auto letters = std::make_shared<share::DeadLetterBatch>(
       share::DeadLetterBatch::Source{group, name.topic, name.partition.v}, dead, target->batch_bytes_max,
       state.broker.environment().clock->now().wall_ms);
-  if (!settings.dead_letter_copies_record) {
+  // Nobody has chosen the default topic, so it must not show a record to more users than the record's own topic does.
+  const bool copies_records = is_default
+                                  ? !security::has_other_readers(state.broker.config().authorizer,
+                                                                 state.view->image->acls(), topic, name.topic)
+                                  : settings.dead_letter_copies_record;
+  if (!copies_records) {
     letters->add_plain(dead.back().last + 1);
     return produce_letters(state, *target, *letters, done);
   }

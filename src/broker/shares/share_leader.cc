@@ -328,7 +328,6 @@ void ShareLeader::write_dead_letters() {
   });
   when_stored([this, dead, on_written](ErrorCode code) {
     if (code != ErrorCode::none) return on_written(code);
-    if (settings_->dead_letter_topic.empty()) return on_written(dead);
     send_dead_letters(state_, key_.group, partition_, *settings_, dead, on_written);
   });
 }

@@ -8,7 +8,7 @@ namespace millrace::broker {
 ShareSettings share_settings(const BrokerConfig& config, const meta::Image& image, const std::string& group) {
   ShareSettings s{meta::share_group_config({image, config.node_id, *config.settings}, group)};
   s.limits = {s.record_lock_duration_ms, static_cast<int16_t>(s.delivery_count_limit), s.record_locks_max,
-              !s.dead_letter_topic.empty()};
+              true};
   if (s.read_committed) s.isolation = partition::Isolation::read_committed;
   return s;
 }

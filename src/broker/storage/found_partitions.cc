@@ -124,7 +124,7 @@ FoundPartitions::Owner FoundPartitions::owner_of(const Found& f, const log::Topi
   const bool may_be_moved = recorded_.lost({topic_id, key.partition}).has_value();
   if (f.metadata_error != ErrorCode::none) return may_be_moved ? Owner::unknown : Owner::other;
 
-  // Without the file, the directory is this topic's only if another file says so (decision 156).
+  // Without the file, the directory is this topic's only if another file says so.
   const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
   const partition::CommitRecorder& recorder = *directories_.recorder(f.directory);
   const std::optional<log::Presence> presence = recorder.presence({topic_id, key.partition});
@@ -254,6 +254,33 @@ void FoundPartitions::forget(const log::TopicPartition& key, const Uuid& topic_i
     found_.erase(found);
 }
 
+FoundPartitions::Stray FoundPartitions::make_stray(const log::TopicPartition& key, const Found& f,
+                                                   const meta::Partition* moved) {
+  trace_.info("{} is removed: the {}", f.path,
+              moved != nullptr ? "partition was reassigned to other brokers" : "topic was deleted");
+  recorded_.forget_offsets({*f.topic_id, key.partition});
+  recorded_.forget_checkpoints(key);
+  placement_.removed(f.directory);
+  return {f.path, directories_.tombstone(io::parent_path(f.path), key),
+          moved != nullptr ? moved->unclean_epoch : kNoLeaderEpoch, moved != nullptr};
+}
+
+void FoundPartitions::note_topics(const std::set<Uuid>& topics) {
+  for (auto& [key, f] : found_) f.is_noted = f.is_noted || (f.topic_id && topics.contains(*f.topic_id));
+}
+
+std::vector<FoundPartitions::Stray> FoundPartitions::take_deleted(const meta::Image& image) {
+  std::vector<Stray> strays;
+  std::erase_if(found_, [&](const auto& entry) {
+    const auto& [key, f] = entry;
+    if (!f.is_noted || f.claimed || rivals_.contains(key) || image.topic(*f.topic_id) != nullptr)
+      return false;
+    strays.push_back(make_stray(key, f, nullptr));
+    return true;
+  });
+  return strays;
+}
+
 std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Image& image) {
   std::vector<Stray> strays;
   for (auto it = found_.begin(); it != found_.end();) {
@@ -271,13 +298,7 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
       ++it;
       continue;
     }
-    trace_.info("{} is removed: the {}", f.path,
-                moved ? "partition was reassigned to other brokers" : "topic was deleted");
-    strays.push_back({f.path, directories_.tombstone(io::parent_path(f.path), key),
-                      moved ? known->unclean_epoch : kNoLeaderEpoch, moved});
-    recorded_.forget_offsets({*f.topic_id, key.partition});
-    recorded_.forget_checkpoints(key);
-    placement_.removed(f.directory);
+    strays.push_back(make_stray(key, f, moved ? known : nullptr));
     it = found_.erase(it);
   }
   return strays;

@@ -79,6 +79,11 @@ class FoundPartitions {
   }
   /// What was found of deleted topics at start, to be removed.
   std::vector<std::string> take_leftovers() { return std::exchange(leftovers_, {}); }
+  /// Notes that the metadata log has, or had, these topics.
+  void note_topics(const std::set<Uuid>& topics);
+  /// The directories of noted topics that were deleted before this broker could open them. `image` must not be older
+  /// than this broker's registration.
+  std::vector<Stray> take_deleted(const meta::Image& image);
   /// Directories of partitions that are not open and do not belong here any more: their topic was deleted, or
   /// their replica was moved to other brokers, while this broker was down or could not open them. A directory
   /// that this broker never served is left alone, as it may come from another place. A directory is also kept
@@ -97,6 +102,7 @@ class FoundPartitions {
     std::string path;
     std::optional<Uuid> topic_id;
     bool claimed = false;
+    bool is_noted = false;                       // see note_topics()
     bool identified_late = false;                // see OpenPlan
     ErrorCode metadata_error = ErrorCode::none;  // see log::PartitionDirectory
     // All segments are empty. Only determined if another directory has a partition of the same name.
@@ -116,6 +122,8 @@ class FoundPartitions {
                  bool existed_at_start) const;
   bool has_synced_records(const Found& f, const log::TopicPartition& key, const Uuid& topic_id) const;
   bool has_no_record(const std::string& path) const;
+  /// `moved` is the partition, or null if its topic was deleted.
+  Stray make_stray(const log::TopicPartition& key, const Found& f, const meta::Partition* moved);
 
   io::Disk& disk_;
   DataDirectories& directories_;

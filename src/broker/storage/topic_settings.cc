@@ -4,6 +4,7 @@
 
 #include "broker/request/broker_config.h"
 #include "broker/request/internal_topics.h"
+#include "meta/config_view.h"
 #include "meta/min_insync.h"
 
 namespace millrace::broker {
@@ -127,6 +128,10 @@ control::NewTopic automatic_topic(const BrokerConfig& broker, const meta::Image&
     std::string factor_key = prefix + "replication.factor";
     if (!broker.setting(image, factor_key)) factor_key = "offsets.topic.replication.factor";
     t.replication_factor = static_cast<int16_t>(broker.setting_int(image, factor_key));
+    const meta::ConfigView view(image, broker.node_id, *broker.settings);
+    if (image.brokers().size() == 2 &&
+        view.broker(*meta::find_broker_option(factor_key)).source == meta::ConfigSource::default_config)
+      t.replication_factor = 2;  // a third broker gets its replica when it joins
     t.fit_single_broker = true;
     for (const auto& [topic, key, value] : meta::kRequiredSettings) {
       if (topic == name) t.configs.push_back({std::string(key), std::string(value)});

@@ -1,5 +1,5 @@
 // Before a leader deletes uploaded records from its disk, it checks that the store still has their objects. If a bucket was emptied or
-// its server is gone for good, the disks have the last copy (decision 190). Runs on the control loop.
+// its server is gone for good, the disks have the last copy. Runs on the control loop.
 #pragma once
 
 #include "broker/tiering/uploads.h"

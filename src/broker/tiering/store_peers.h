@@ -1,6 +1,6 @@
 // Proves that brokers use the same object store: each writes a small object with a random name, and asks the others whether they
 // find it in theirs. Without this, a leader with a wrong bucket, a folder on its own disk or a copy of the store would make all
-// replicas delete records that they could never read again (decision 188). Runs on the control loop.
+// replicas delete records that they could never read again. Runs on the control loop.
 #pragma once
 
 #include <map>

@@ -1,5 +1,7 @@
 #include "client/admin/topics.h"
 
+#include <set>
+
 #include "wire/messages/create_partitions.h"
 #include "wire/messages/create_topics.h"
 #include "wire/messages/delete_topics.h"
@@ -38,23 +40,68 @@ ErrorCode first_error_to_retry(const auto& results) {
   return code == ErrorCode::unknown_topic_or_partition ? ErrorCode::none : code;
 }
 
+/// Those of `names` that the broker says are missing.
+std::set<std::string> missing_topics(Session& session, const std::vector<std::string>& names) {
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace();
+  for (const std::string& name : names) request.topics->emplace_back().name = name;
+  std::set<std::string> missing;
+  if (const auto response = session.call(Target::any(), std::move(request))) {
+    for (const auto& topic : response->topics) {
+      if (error_from_wire(topic.error_code) == ErrorCode::unknown_topic_or_partition)
+        missing.insert(topic.name.value_or(""));
+    }
+  }
+  return missing;
+}
+
+/// A response to a change of topics. An attempt that has failed may still have made the change, so that the next one
+/// finds it made.
+template <class Response>
+struct Attempts {
+  Response response;
+  bool is_repeated = false;
+};
+
+template <class Request, class Results>
+Result<Attempts<typename Request::Response>> change_topics(Session& session, Request request,
+                                                           Results Request::Response::* results) {
+  const auto answers = std::make_shared<int>(0);
+  const auto error_of = [answers, results](const typename Request::Response& r) {
+    ++*answers;
+    return first_error_to_retry(r.*results);
+  };
+  TRY_ASSIGN(auto response, session.call(Target::controller(), std::move(request), error_of));
+  if ((response.*results).empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
+  return Attempts<typename Request::Response>{std::move(response), *answers > 1};
+}
+
 }  // namespace
 
 Status create_topic(Session& session, const NewTopic& topic) {
-  TRY(session.change(creation_request(session, {topic}), &wire::CreateTopicsResponse::topics));
-  return {};
+  TRY_ASSIGN(const std::vector<TopicResult> results, create_topics(session, {topic}));
+  return results.front().status;
 }
 
 Result<std::vector<TopicResult>> create_topics(Session& session, const std::vector<NewTopic>& topics,
                                                bool validate_only) {
   wire::CreateTopicsRequest request = creation_request(session, topics);
   request.validate_only = validate_only;
-  const auto error_of = [](const wire::CreateTopicsResponse& r) { return first_error_to_retry(r.topics); };
-  TRY_ASSIGN(const auto response, session.call(Target::controller(), std::move(request), error_of));
-  if (response.topics.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
+  std::vector<std::string> names;
+  for (const NewTopic& topic : topics) names.push_back(topic.name);
+  const std::set<std::string> missing =
+      validate_only ? std::set<std::string>() : missing_topics(session, names);
+  TRY_ASSIGN(const auto answer,
+             change_topics(session, std::move(request), &wire::CreateTopicsResponse::topics));
   std::vector<TopicResult> out;
-  for (const auto& t : response.topics)
-    out.push_back({t.name, status_of_result(t), t.topic_id, t.num_partitions, t.replication_factor});
+  for (const auto& t : answer.response.topics) {
+    TopicResult& result =
+        out.emplace_back(t.name, status_of_result(t), t.topic_id, t.num_partitions, t.replication_factor);
+    if (answer.is_repeated && result.status.code() == ErrorCode::topic_already_exists &&
+        missing.contains(t.name))
+      result.status = {};
+  }
   return out;
 }
 
@@ -112,12 +159,16 @@ Status delete_topic(Session& session, const Uuid& id) {
 }
 
 Result<std::vector<TopicResult>> delete_topics(Session& session, const std::vector<std::string>& names) {
-  const auto error_of = [](const wire::DeleteTopicsResponse& r) { return first_error_to_retry(r.responses); };
-  TRY_ASSIGN(const auto response,
-             session.call(Target::controller(), deletion_request(session, names), error_of));
+  const std::set<std::string> missing = missing_topics(session, names);
+  TRY_ASSIGN(const auto answer, change_topics(session, deletion_request(session, names),
+                                              &wire::DeleteTopicsResponse::responses));
   std::vector<TopicResult> out;
-  for (const auto& t : response.responses)
-    out.push_back({t.name.value_or(t.topic_id.to_string()), status_of_result(t)});
+  for (const auto& t : answer.response.responses) {
+    TopicResult& result = out.emplace_back(t.name.value_or(t.topic_id.to_string()), status_of_result(t));
+    if (answer.is_repeated && result.status.code() == ErrorCode::unknown_topic_or_partition &&
+        !missing.contains(result.name))
+      result.status = {};
+  }
   session.on_loop([&] {
     for (const std::string& name : names) session.client().forget_topic(name);
   });

@@ -8,6 +8,8 @@
 #include "control/controller.h"
 #include "control/draft.h"
 #include "control/partitions/placement.h"
+#include "meta/coordinator_topics.h"
+#include "meta/default_replicas.h"
 #include "meta/min_insync.h"
 
 namespace millrace::control {
@@ -63,6 +65,27 @@ Outcome Controller::reassign(Draft& draft, TopicRules& rules, const Reassignment
   }
   if (auto record = change.build()) draft.add(std::move(*record));
   return {};
+}
+
+// A partition that is on every broker could not have had more replicas. So a cluster that began with one broker, or whose
+// brokers started one after the other, still ends with the default number.
+void Controller::extend_replicas(Draft& draft, BrokerId joined) const {
+  const size_t before = image_.brokers().size();
+  const meta::ConfigView settings = view(draft.image());
+  const auto of_topics = static_cast<size_t>(meta::default_replicas(settings).among(before + 1));
+  const auto of_coordinators =
+      static_cast<size_t>(settings.broker_number("offsets.topic.replication.factor"));
+  if (before >= std::max(of_topics, of_coordinators)) return;
+  TopicRules rules(view(image_));
+  image_.topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
+    if (before >= (meta::is_coordinator_topic(name) ? of_coordinators : of_topics)) return;
+    for (int32_t number = 0; const meta::Partition& p : topic->partitions) {
+      Reassignment item{{name, PartitionId(number++)}, p.replicas};
+      if (p.replicas.size() != before || !p.removing_replicas.empty() || p.awaits_comparison()) continue;
+      item.replicas->push_back(joined);
+      (void)reassign(draft, rules, item, true);  // a broker that is cordoned already gets nothing
+    }
+  });
 }
 
 Decision<AlterReassignmentsReply> Controller::handle(const AlterReassignments& request, Now) {

@@ -1,4 +1,4 @@
-// The clusters that the services of one process have used since their start (decision 173).
+// The clusters that the services of one process have used since their start.
 //
 // A restored cluster has the topic ids, groups and schema ids of the lost one, but gives new meanings to all offsets and
 // ids after its restore point. So nothing that a running service has in memory may reach it.

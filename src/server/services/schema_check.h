@@ -1,4 +1,4 @@
-// Checks the records of a batch against a snapshot of the registry (docs/guides/schema-validation.md). Can run on an
+// Checks the records of a batch against a snapshot of the registry (docs/guides/schema-registry.md). Can run on an
 // event loop, so it parses no schema: it reports which ones it lacks.
 #pragma once
 

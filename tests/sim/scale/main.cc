@@ -1,5 +1,5 @@
 // Takes a large simulated cluster through the failure of a zone and a rolling restart, and prints the work of each
-// step as a table (docs/internals/simulation.md).
+// step as a table (docs/internals/testing.md).
 //
 // usage: millrace-scale-sim [--brokers N] [--partitions N] [--double] [--restarts N] [--seed N] [--cpu] [--verbose]
 //   --double      instead, doubles the number of brokers and rebalances the replicas

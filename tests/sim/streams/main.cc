@@ -1,4 +1,4 @@
-// Runs the simulation of the streams runtime (docs/internals/streams-simulation.md).
+// Runs the simulation of the streams runtime (docs/internals/testing.md).
 //
 // usage: millrace-streams-sim [--seed N | --seeds A..B] [--listed FILE] [--jobs N] [--query PATTERN] [--first]
 //   --seed N      one seed, told step by step

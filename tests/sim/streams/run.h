@@ -1,4 +1,4 @@
-// One run of the simulation of the streams runtime: docs/internals/streams-simulation.md.
+// One run of the simulation of the streams runtime: docs/internals/testing.md.
 #pragma once
 
 #include <cstdint>

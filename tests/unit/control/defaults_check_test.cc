@@ -60,9 +60,9 @@ TEST_CASE("a default for retention is changed for all brokers or for none") {
 
 TEST_CASE("brokers that differed before an upgrade stay, and their topics are disputed") {
   Cluster c(2);
-  BrokerHeartbeat beat = c.beat(1);
-  beat.retention_defaults = meta::retention_defaults_of(kKeepsAll);
-  CHECK_FALSE(c.run(beat).fenced);
+  meta::Broker stored = *c.image().broker(BrokerId(1));
+  stored.retention_defaults = meta::retention_defaults_of(kKeepsAll);
+  c.append({meta::RegisterBrokerRecord{stored}}, true);
   CHECK(registers_with(c, 2, {}));
   CHECK(registers_with(c, 2, {}));
   CHECK(meta::DisputedTopics(c.image(), meta::Deletion::retention).contains("t"));
