@@ -1,4 +1,4 @@
-# How the modules are compiled. Why so: src/DECISIONS.md, 104.
+# How the modules are compiled. Why so: src/DECISIONS.md.
 
 # millrace_unoptimized(TARGET)
 # For code that takes longer to optimize than it ever runs: tests and build tools.

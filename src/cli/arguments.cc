@@ -5,7 +5,7 @@
 
 #include "base/strings/text.h"
 #include "cli/units.h"
-#include "io/local_file.h"
+#include "io/text_file.h"
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::cli {
@@ -16,17 +16,21 @@ constexpr size_t kPartitionsMax = 100'000;
 }  // namespace
 
 Result<int64_t> parse_time(std::string_view text, int64_t wall_now_ms) {
+  if (text == "now") return wall_now_ms;
   if (!text.empty() && text.front() == '-') {
     const Result<int64_t> ago = parse_duration(text.substr(1));
     if (ago.ok() && *ago <= wall_now_ms) return wall_now_ms - *ago;
   } else if (const auto ms = parse_integer(text); ms && text.size() != 4) {
-    return *ms;
+    // As milliseconds, nine or ten digits would be early in 1970, and more than 15 beyond the year 30000.
+    if (text.size() == 9 || text.size() == 10) return *ms * 1000;
+    if (text.size() <= 15) return *ms;
   } else if (const auto calendar = serde::parse_iso_time(text)) {
     return *calendar;
   }
-  return Error(ErrorCode::invalid_argument, "\"" + std::string(text) +
-                                                "\" is not a time: use Unix milliseconds, 2026-11-21, "
-                                                "2026-11-21T13:45:00Z, or -15m (s, m, h, d, w)");
+  return Error(ErrorCode::invalid_argument,
+               "\"" + std::string(text) +
+                   "\" is not a time: use Unix seconds or milliseconds, 2026-11-21, "
+                   "2026-11-21T13:45:00Z, or -15m (s, m, h, d, w)");
 }
 
 Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms) {
@@ -37,7 +41,7 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms)
     TRY_ASSIGN(const int64_t ms, parse_time(text.substr(1), wall_now_ms));
     return OffsetSpec{OffsetSpec::Kind::timestamp, ms};
   }
-  const auto number = parse_integer(text);
+  const auto number = parse_integer(plain_number(text));
   if (!number || *number == std::numeric_limits<int64_t>::min()) {
     return Error(ErrorCode::invalid_argument,
                  "\"" + std::string(text) +
@@ -123,12 +127,12 @@ Result<int16_t> parse_acks(std::string_view text) {
 
 Result<std::string> read_file_argument(const std::string& path) {
   constexpr size_t kInputBytesMax = 1 << 20;
-  if (path != "-") return io::read_local_file(path);
+  if (path != "-") return io::read_text_file(path);
   std::string text(kInputBytesMax + 1, '\0');
   text.resize(std::fread(text.data(), 1, text.size(), stdin));
   if (std::ferror(stdin) != 0) return Error(ErrorCode::io_error, "cannot read standard input");
   if (text.size() > kInputBytesMax) return Error(ErrorCode::limit_exceeded, "the input is larger than 1 MiB");
-  return text;
+  return decode_text(text, "standard input");
 }
 
 }  // namespace millrace::cli

@@ -3,6 +3,8 @@
 #include "cli/command_words.h"
 #include "cli/completion.h"
 #include "cli/manual.h"
+#include "cli/output/terminal.h"
+#include "cli/units.h"
 
 namespace millrace::cli {
 namespace {
@@ -28,13 +30,25 @@ CommandTree tree_of(const CLI::App& app) {
   return tree;
 }
 
+/// CLI11 would reject 1,000, and read 010 as 8.
+void accept_typed_numbers(CLI::App& command) {
+  for (CLI::Option* option : command.get_options()) {
+    const std::string type = option->get_type_name();
+    if (const std::string name = type.substr(0, type.find(':')); name == "N" || name == "OFFSET")
+      option->transform([](const std::string& typed) { return plain_number(typed); });
+  }
+  for (CLI::App* subcommand : command.get_subcommands({})) accept_typed_numbers(*subcommand);
+}
+
 void add_manual(CommandTable& table) {
   auto& directory = table.make_options<std::string>();
   CLI::App* c = table.command(table.app(), "manual", "Write the manual pages", [&table, &directory] {
-    const Status written = write_manual(tree_of(table.app()), directory);
-    return conclude(written);
+    const CommandTree program = tree_of(table.app());
+    return conclude(directory == "-" ? print(command_reference(program)) : write_manual(program, directory));
   });
-  c->add_option("directory", directory, "An existing directory")->required()->type_name("DIR");
+  c->add_option("directory", directory, "An existing directory, or - for Markdown on standard output")
+      ->required()
+      ->type_name("DIR");
 }
 
 void add_completion(CommandTable& table) {
@@ -102,6 +116,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_perf(*table);
   add_completion(*table);
   add_manual(*table);
+  accept_typed_numbers(table->app());
   return table;
 }
 

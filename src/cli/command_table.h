@@ -194,7 +194,7 @@ inline void add_pause(CLI::App* c, const std::string& name, double& seconds, con
 }
 
 inline void add_yes(CLI::App* c, bool& yes) {
-  c->add_flag("--yes", yes, "Confirm the operation (required if standard input is a terminal)");
+  c->add_flag("--yes", yes, "Confirm the operation");
 }
 
 /// `orders` begins with "name".

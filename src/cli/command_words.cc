@@ -50,6 +50,7 @@ constexpr Spelling kOptionSpellings[] = {
     {"--topic-config", "--config"},
     {"--from-beginning", "--from=beginning"},
     {"--offset", "--from"},
+    {"--to-datetime", "--to-timestamp"},
     {"-c,--num,--max-messages", "--count"},
     {"-G", "--group"},
     {"--partitions", "--partition"},
@@ -65,9 +66,13 @@ constexpr Spelling kOptionAdvice[] = {
     {"-X,--consumer-property,--producer-property", "put client properties into the file of --command-config"},
     {"--property", "produce reads keys with -K SEPARATOR, and consume prints them with -f '%k %s\\n'"},
     {"--include,--whitelist", "use --regex PATTERN"},
-    {"--isolation-level", "use --read-committed"},
+    {"--isolation-level", "committed records are the default; --read-uncommitted shows all"},
     {"--zookeeper", "name a broker with -b HOST:PORT"},
     {"-J", "use --json"},
+    {"-l", "use --file PATH --lines"},
+    {"--by-duration", "use --to-timestamp with a time before now, such as -2h"},
+    {"--timeout-ms", "consume stops at the end with -e; --timeout takes seconds or a unit"},
+    {"-D,--line-reader", "each line is a record, and --file sends a whole file as one"},
     {"-C,-P", "the commands are consume and produce"},
 };
 

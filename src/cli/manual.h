@@ -11,4 +11,7 @@ namespace millrace::cli {
 /// Writes PROGRAM.1, and PROGRAM-COMMAND.1 for each command, into an existing directory. Errors: io_error.
 Status write_manual(const CommandTree& program, const std::string& directory);
 
+/// The same content as one page of Markdown: docs/reference/commands.md.
+std::string command_reference(const CommandTree& program);
+
 }  // namespace millrace::cli

@@ -6,8 +6,8 @@
 #include "base/strings/text.h"
 #include "client/addresses.h"
 #include "client/client_properties.h"
-#include "io/local_file.h"
 #include "io/posix_host.h"
+#include "io/text_file.h"
 
 namespace millrace::cli {
 namespace {
@@ -21,7 +21,7 @@ Error command_config_error(const ConnectionOptions& options, const Error& error)
 Result<std::string> client_property(const ConnectionOptions& options, std::string_view key) {
   std::string value;
   if (options.command_config.empty()) return value;
-  TRY_ASSIGN(const std::string text, io::read_local_file(options.command_config));
+  TRY_ASSIGN(const std::string text, io::read_text_file(options.command_config));
   TRY_ASSIGN(const std::vector<Property> properties, parse_properties(text));
   for (const Property& p : properties) {
     if (p.key == key) value = trim(p.value);
@@ -32,7 +32,7 @@ Result<std::string> client_property(const ConnectionOptions& options, std::strin
 Result<client::ClientProperties> read_client_properties(const ConnectionOptions& options) {
   std::string text;
   if (!options.command_config.empty()) {
-    TRY_ASSIGN(text, io::read_local_file(options.command_config));
+    TRY_ASSIGN(text, io::read_text_file(options.command_config));
   }
   auto properties = client::parse_client_properties(text, {io::read_local_file, io::environment_variable});
   if (!properties.ok()) return command_config_error(options, properties.error());

@@ -71,8 +71,23 @@ int64_t time_scale_of(std::string_view key) {
 
 }  // namespace
 
+std::string plain_number(std::string_view text) {
+  std::string_view rest = text;
+  std::string digits = take_prefix(rest, "-") ? "-" : "";
+  const std::string_view first = take_while(rest, "0123456789");
+  digits += first;
+  // Only groups of three: "1,5" may be a decimal or a list.
+  while (!first.empty() && first.size() <= 3 && (take_prefix(rest, ",") || take_prefix(rest, "_"))) {
+    const std::string_view group = take_while(rest, "0123456789");
+    if (group.size() != 3) return std::string(text);
+    digits += group;
+  }
+  const auto number = parse_integer(digits);
+  return number && rest.empty() ? std::to_string(*number) : std::string(text);
+}
+
 Result<int64_t> parse_size(std::string_view text) {
-  const std::string lower = lower_case(text);
+  const std::string lower = lower_case(plain_number(text));
   std::string_view rest = lower;
   const auto bytes = take_quantity(rest, kSizeUnits);
   if (bytes && (rest.empty() || rest == "/s")) return *bytes;
@@ -125,8 +140,8 @@ Result<std::string> without_unit(std::string_view key, std::string_view value) {
   const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
   const std::string_view text = trim(value);
   const int64_t scale = time_scale_of(key);
-  if (text.empty() || !is_digit(text.front()) || is_digit(text.back()) || (scale == 0 && !holds_bytes(key)))
-    return std::string(value);
+  if (text.empty() || !is_digit(text.front()) || (scale == 0 && !holds_bytes(key))) return std::string(value);
+  if (is_digit(text.back())) return plain_number(value);
   const Result<int64_t> number = scale == 0 ? parse_size(text) : parse_duration(text);
   if (!number.ok()) return Error(number.code(), fmt::format("{}: {}", key, number.error().message));
   if (scale == 0) return std::to_string(*number);

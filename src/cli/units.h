@@ -27,6 +27,9 @@ Result<std::string> without_unit(std::string_view key, std::string_view value);
 /// A value for people: "604800000 (7d)". Unchanged if a unit would not help.
 std::string with_unit(std::string_view key, std::string_view value);
 
+/// "1000000" for "1,000,000", "1_000_000" or "01000000". Other text stays as it is.
+std::string plain_number(std::string_view text);
+
 /// "1 record", "2 records". `plural` is needed if it is not `noun` with an s.
 template <class Number>
 std::string counted(Number count, std::string_view noun, std::string_view plural = {}) {

@@ -24,7 +24,7 @@ Status execute(const ClusterFeatures&, const CommandContext& context) {
 }
 
 Status execute(const ClusterFinalize& options, const CommandContext& context) {
-  if (!options.dry_run) TRY(confirm(options.yes, "finalizing the upgrade"));
+  if (!options.dry_run) TRY(confirm_on_terminal(options.yes, "finalizing the upgrade"));
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY(client::upgrade_feature(*session, meta::kFormatFeature, meta::kFormatLatest, options.dry_run));
   Table table({{"feature", "FEATURE"}, {"level", "LEVEL"}, {"state", "STATE"}});

@@ -636,7 +636,7 @@ Status execute(const DiskAdopt& options, const CommandContext& context) {
   if (options.leader_epoch < 0)
     return Error(ErrorCode::invalid_argument, "the leader epoch must not be negative");
   TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path));
-  TRY(confirm(options.yes, "rewriting the identity of " + place.partition.path));
+  TRY(confirm_on_terminal(options.yes, "rewriting the identity of " + place.partition.path));
   TRY(log::complete_segments(disk, place.directory.path, place.name()));
   TRY(place.restore_pending(disk));
   const log::CommitKey key{*topic_id, place.partition.partition};

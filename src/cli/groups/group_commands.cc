@@ -11,13 +11,42 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "cli/units.h"
+#include "client/admin/configs.h"
 #include "client/admin/group_changes.h"
 #include "client/admin/group_description.h"
+#include "meta/dead_letter_topic.h"
 
 namespace millrace::cli {
 namespace {
 
 using client::TopicPartition;
+
+struct DeadLetters {
+  std::string topic;
+  int64_t count = 0;
+};
+
+/// Fails if the share group has no dead letter topic yet, or if this user may not see it.
+Result<DeadLetters> dead_letters_of(Session& session, const std::string& group) {
+  DeadLetters letters{meta::default_dead_letter_topic(group)};
+  if (const auto own =
+          client::describe_configs(session, {.group = group}, {"errors.deadletterqueue.topic.name"})) {
+    for (const auto& config : own->configs) {
+      if (config.value && !config.value->empty()) letters.topic = *config.value;
+    }
+  }
+  TRY_ASSIGN(const client::TopicInfo topic, session.topic(letters.topic));
+  for (const int64_t edge : {client::kLatest, client::kEarliest}) {
+    std::map<TopicPartition, int64_t> wanted;
+    for (const auto& partition : topic.partitions) wanted[{topic.name, partition.id}] = edge;
+    TRY_ASSIGN(const auto offsets, offsets_at(session, wanted));
+    for (const auto& [where, found] : offsets) {
+      if (found.error != ErrorCode::none) return found.error;
+      letters.count += edge == client::kLatest ? found.offset : -found.offset;
+    }
+  }
+  return letters;
+}
 
 }  // namespace
 
@@ -108,12 +137,17 @@ Result<ExitCode> execute(const GroupDescribe& options, const CommandContext& con
     }
     one["members"] = std::move(members);
     one["partitions"] = json_of(table);
+    const Result<DeadLetters> dead =
+        described->type == "share" ? dead_letters_of(*session, name) : ErrorCode::not_found;
+    if (dead.ok()) one["dead_letters"] = {{"topic", dead->topic}, {"count", dead->count}};
     all.push_back(std::move(one));
     if (!text.empty()) text += "\n";
     text += fmt::format("{}  {}  {}  lag {}{}{}\n", printable(name), printable(described->state),
                         counted(described->members.size(), "member"), whole ? "" : "at least ", total_lag,
                         described->assignor.empty() ? "" : "  assignor " + printable(described->assignor));
     if (table.size() > 0) text += table.text();
+    if (dead.ok() && dead->count > 0)
+      text += fmt::format("{} in {}\n", counted(dead->count, "dead letter"), printable(dead->topic));
   }
   if (all.empty()) return code;
   return finish(print(context.output == Output::json ? render_json(all) : text), code);
@@ -206,7 +240,7 @@ Result<ExitCode> execute(const GroupResetOffsets& options, const CommandContext&
     return Error(ErrorCode::invalid_argument,
                  "specify one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by, --set");
   }
-  if (options.execute) TRY(confirm(options.yes, "resetting offsets"));
+  if (options.execute) TRY(confirm_on_terminal(options.yes, "resetting offsets"));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const auto committed, committed_of(*session, options.group));
   TRY_ASSIGN(const auto offsets, new_offsets(*session, options, committed));

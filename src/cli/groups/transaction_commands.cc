@@ -93,7 +93,7 @@ Status execute(const TransactionAbort& options, const CommandContext& context) {
     return Error(ErrorCode::invalid_argument,
                  "specify either a transactional id, or --topic, --partition and --start-offset");
   }
-  TRY(confirm(options.yes, "aborting a transaction"));
+  TRY(confirm_on_terminal(options.yes, "aborting a transaction"));
   return print_table_of(context, {}, [&](Session& session) -> Result<Table> {
     if (options.id.empty()) {
       TRY_ASSIGN(const auto aborted,

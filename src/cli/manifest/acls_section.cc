@@ -103,9 +103,6 @@ Status plan_acls(const Json& section, ManifestPlan& plan) {
   for (const security::Acl& acl : wanted) {
     TRY(parse_operation(std::string(name_of(acl.operation)), acl.resource_type));
     if (const Status valid = check_new_acl(acl); !valid.ok()) return about(to_string(acl), valid.error());
-    if (!acl.principal.starts_with("User:"))
-      return Error(ErrorCode::invalid_argument,
-                   fmt::format("the principal {} must begin with User:", acl.principal));
   }
   plan_acls_at_once("create", wanted, client::create_acls, plan);
   if (plan.prunes("acls")) plan_acls_at_once("delete", surplus, delete_exactly, plan);

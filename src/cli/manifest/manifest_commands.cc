@@ -7,7 +7,7 @@
 #include "cli/manifest/sections.h"
 #include "cli/manifest/yaml_tree.h"
 #include "cli/units.h"
-#include "io/local_file.h"
+#include "io/text_file.h"
 
 namespace millrace::cli {
 namespace {
@@ -26,8 +26,11 @@ constexpr ManifestSection kManifestSections[] = {{"topics", export_topics, plan_
                                                  {"connectors", export_connectors, plan_connectors}};
 
 Result<Json> read_manifest(const ApplyManifest& options) {
-  TRY_ASSIGN(const std::string text, io::read_local_file(options.file));
+  TRY_ASSIGN(const std::string text, io::read_text_file(options.file));
   TRY_ASSIGN(Json manifest, parse_yaml(text));
+  // As in compose files, such sections hold anchors.
+  for (auto section = manifest.begin(); manifest.is_object() && section != manifest.end();)
+    section = section.key().starts_with("x-") ? manifest.erase(section) : std::next(section);
   TRY(check_fields(manifest, {}, {"acls", "quotas"}, {"topics", "schemas", "connectors"}));
   for (const std::string& pruned : options.prune) {
     const std::string section = pruned == "topic-configs" ? "topics" : pruned;

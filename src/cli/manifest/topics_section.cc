@@ -6,6 +6,7 @@
 #include "cli/topics/config_commands.h"
 #include "cli/units.h"
 #include "client/admin/cluster_state.h"
+#include "client/admin/service_topics.h"
 #include "client/admin/topics.h"
 #include "platform/serde/json/document.h"
 
@@ -14,8 +15,7 @@ namespace {
 
 /// Whether the brokers or the services own the topic, judging by their default names.
 bool is_platform_topic(std::string_view name) {
-  return name.starts_with('_') || name == "connect-configs" || name == "connect-offsets" ||
-         name == "connect-status";
+  return name.starts_with('_') || client::is_service_topic(name);
 }
 
 /// The keys that are set on the topic itself, without the throttle of a running move.

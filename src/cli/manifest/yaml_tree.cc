@@ -64,6 +64,14 @@ Result<Json> read_yaml_node(yaml_document_t& document, int id, int depth, size_t
     if (object.contains(name)) return yaml_error(at, fmt::format("the key {} is repeated", name));
     TRY_ASSIGN(object[name], read_yaml_node(document, pair.value, depth + 1, bytes));
   }
+  if (!object.contains("<<")) return object;
+  // YAML's merge key: the mapping's own fields win, and then those that are merged first.
+  const Json merged = object["<<"].is_array() ? object["<<"] : Json::array({object["<<"]});
+  object.erase("<<");
+  for (const Json& fields : merged) {
+    if (!fields.is_object()) return yaml_error(node.start_mark, "<< needs a mapping, or a list of mappings");
+    for (const auto& field : fields.items()) object.emplace(field.key(), Json(field.value()));
+  }
   return object;
 }
 

@@ -155,13 +155,14 @@ Result<ExitCode> execute(const MirrorVerb& options, const CommandContext& contex
   if (options.action == MirrorAction::alter && !names_a_change(options.request))
     return Error(ErrorCode::invalid_argument, "specify what to change; --help lists the options");
   if (options.action == MirrorAction::failover)
-    TRY(confirm(options.yes, "a failover gives up the records that are not yet copied"));
+    TRY(confirm_on_terminal(options.yes, "a failover gives up the records that are not yet copied"));
   if (options.action == MirrorAction::resync)
     TRY(confirm(options.yes,
                 "this deletes the copies, with any records that the source has deleted or lost"));
   if (options.action == MirrorAction::reverse)
-    TRY(confirm(options.yes,
-                "this makes the topics of this cluster read-only, and overwrites the offsets of its groups"));
+    TRY(confirm_on_terminal(
+        options.yes,
+        "this makes the topics of this cluster read-only, and overwrites the offsets of its groups"));
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY_ASSIGN(const wire::MirrorResponse response,
              client::ask_mirror(*session, options.action, options.request));

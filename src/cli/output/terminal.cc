@@ -127,8 +127,12 @@ void progress(std::string_view line) {
   fmt::print(stderr, "\r{}\x1b[K\r", line.substr(0, fitting_prefix(line, columns - 1).bytes));
 }
 
+Status confirm_on_terminal(bool yes, std::string_view what) {
+  return confirm(yes || ::isatty(STDIN_FILENO) != 1, what);
+}
+
 Status confirm(bool yes, std::string_view what) {
-  if (yes || ::isatty(STDIN_FILENO) != 1) return {};
+  if (yes) return {};
   return Error(ErrorCode::invalid_argument,
                fmt::format("{}: this cannot be undone; use --yes to confirm", what));
 }

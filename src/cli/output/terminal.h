@@ -36,8 +36,10 @@ std::string advice(const Error& error);
 bool progress_wanted();
 /// One line of progress that replaces the one before; no effect unless progress_wanted().
 void progress(std::string_view line);
-/// Succeeds if a destructive command may continue: if `yes` is set, or if standard input is not a terminal.
+/// Succeeds if a command that deletes something may continue, which needs --yes.
 Status confirm(bool yes, std::string_view what);
+/// For a command that deletes nothing: a script needs no --yes.
+Status confirm_on_terminal(bool yes, std::string_view what);
 
 /// The bytes of the control character with which `text` begins, or 0. U+0080 to U+009F take two in UTF-8.
 size_t control_character_size(std::string_view text);

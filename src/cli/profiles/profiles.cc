@@ -12,8 +12,8 @@
 #include "cli/output/table.h"
 #include "cli/security/credential_files.h"
 #include "client/addresses.h"
-#include "io/local_file.h"
 #include "io/posix_host.h"
+#include "io/text_file.h"
 
 namespace millrace::cli {
 namespace {
@@ -46,7 +46,7 @@ std::vector<std::string> profile_names() {
 
 std::string current_profile() {
   if (profiles_folder().empty()) return "";
-  const Result<std::string> text = io::read_local_file(profiles_folder() + "/" + kCurrentProfileFile);
+  const Result<std::string> text = io::read_text_file(profiles_folder() + "/" + kCurrentProfileFile);
   return text.ok() ? std::string(trim(*text)) : "";
 }
 
@@ -109,7 +109,7 @@ Status execute(const ProfileCreate& options, const CommandContext&) {
     return Error(ErrorCode::already_exists, fmt::format("profile {} exists; use --replace", options.name));
   std::string text;
   if (!options.file.empty()) {
-    TRY_ASSIGN(text, io::read_local_file(options.file));
+    TRY_ASSIGN(text, io::read_text_file(options.file));
     TRY(parse_properties(text));
     text += "\n";
   }

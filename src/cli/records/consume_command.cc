@@ -12,6 +12,7 @@
 
 #include "cli/arguments.h"
 #include "cli/output/progress_line.h"
+#include "cli/records/last_records.h"
 #include "cli/records/record_format.h"
 #include "cli/records/terminal_records.h"
 #include "cli/topics/topic_names.h"
@@ -66,8 +67,7 @@ Result<Offsets> starting_offsets(Session& session, const std::set<TopicPartition
   if (from.kind == OffsetSpec::Kind::before_end) {
     for (auto& [where, timestamp] : asked) timestamp = client::kEarliest;
     TRY_ASSIGN(const Offsets starts, resolve(session, asked, read_committed));
-    for (auto& [where, offset] : found)
-      offset = std::max(starts.at(where), offset - std::min(from.value, offset));
+    return start_of_last_records(session, starts, std::move(found), from.value, read_committed);
   }
   // Where no record is that new, reading begins at the end.
   Offsets ends;
@@ -342,6 +342,21 @@ Status check_group_options(const Consume& options, const OffsetSpec& from) {
   return {};
 }
 
+Status mention_open_transactions(Session& session, const std::set<TopicPartition>& partitions,
+                                 const Offsets& stable_ends) {
+  TRY_ASSIGN(const Offsets ends, starting_offsets(session, partitions, {OffsetSpec::Kind::end, 0}, false));
+  if (ends == stable_ends) return {};
+  // The ends also differ if records have arrived meanwhile. Those have moved the stable end, too.
+  TRY_ASSIGN(const Offsets stable_now,
+             starting_offsets(session, partitions, {OffsetSpec::Kind::end, 0}, true));
+  for (const auto& [where, stable] : stable_ends) {
+    if (ends.at(where) > stable && stable_now.at(where) == stable)
+      complain(fmt::format("{} is read up to offset {}, where an open transaction begins", to_string(where),
+                           stable));
+  }
+  return {};
+}
+
 Result<ReadRange> range_to_read(Session& session, const Consume& options, const OffsetSpec& from) {
   if (!options.group.empty()) TRY(check_group_options(options, from));
   TRY_ASSIGN(const OffsetSpec until,
@@ -358,7 +373,10 @@ Result<ReadRange> range_to_read(Session& session, const Consume& options, const 
   if (!options.exit_at_end && options.until.empty()) return range;
   TRY_ASSIGN(range.ends,
              starting_offsets(session, partitions, {OffsetSpec::Kind::end, 0}, options.read_committed));
-  if (until.kind == OffsetSpec::Kind::end) return range;
+  if (until.kind == OffsetSpec::Kind::end) {
+    if (options.read_committed) TRY(mention_open_transactions(session, partitions, *range.ends));
+    return range;
+  }
   TRY_ASSIGN(const Offsets limits, starting_offsets(session, partitions, until, options.read_committed));
   for (auto& [where, end] : *range.ends) end = std::min(end, limits.at(where));
   return range;

@@ -21,7 +21,7 @@ struct Consume {
   bool exit_at_end = false;
   std::string format = "%s\\n";
   bool raw = false;  // a terminal gets the stored bytes, too
-  bool read_committed = false;
+  bool read_committed = true;
   std::string grep;  // empty: all records
   RecordSchemas schemas;
   bool skip_invalid = false;  // records that cannot be read with a schema

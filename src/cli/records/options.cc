@@ -13,11 +13,19 @@ namespace {
 
 /// Returns the error message, if any.
 std::string to_unix_ms(std::string& time) {
-  if (parse_integer(time)) return "";
+  if (parse_integer(time) && time.size() <= 4) return "";
   const Result<int64_t> ms = parse_time(time, io::PosixClock().now().wall_ms);
   if (!ms.ok()) return ms.error().message;
   time = std::to_string(*ms);
   return "";
+}
+
+/// As in kcat, because a tab is hard to type.
+std::string unescaped_separator(const std::string& typed) {
+  if (typed == "\\t") return "\t";
+  const auto code =
+      typed.starts_with("\\x") ? parse_integer<uint8_t>(typed.substr(2), 0, UINT8_MAX, 16) : std::nullopt;
+  return code ? std::string(1, static_cast<char>(*code)) : typed;
 }
 
 void add_schema_format(CLI::App* c, std::optional<serde::Format>& format, const std::string& lead) {
@@ -52,7 +60,8 @@ void add_produce(CommandTable& table) {
       ->check(CLI::IsMember({"lines", "json"}))
       ->type_name("FORMAT");
   c->add_option("-K,--key-separator", o.key_separator, "Split each line into key and value at this text")
-      ->type_name("TEXT");
+      ->type_name("TEXT")
+      ->transform(unescaped_separator);
   c->add_option_function<std::string>(
        "-k,--key",
        [&o](const std::string& key) {
@@ -67,6 +76,12 @@ void add_produce(CommandTable& table) {
   c->add_option("--file", o.file, "Send this file as one record, instead of reading standard input")
       ->type_name("PATH");
   c->add_flag("--lines", o.lines, "With --file: every line is a record");
+  c->add_option("--encoding", o.encoding,
+                "Of the lines, unless they begin with a byte order mark; binary: change no byte, and end "
+                "lines only at LF")
+      ->type_name("NAME")
+      ->capture_default_str();
+  c->add_flag("-Z,--empty-as-null", o.empty_is_null, "Send an empty key or value as null");
   c->add_flag("--tombstone", o.tombstone,
               "Send records without a value: one for each line (the key), or one for --key");
   c->add_option("-z,--compression", o.compression, "none, gzip, snappy, lz4 or zstd")->type_name("CODEC");
@@ -88,9 +103,12 @@ void add_produce(CommandTable& table) {
   c->add_flag("--no-idempotent", o.may_repeat, "Use no producer id: retries may create duplicates")
       ->excludes(idempotent);
   c->add_option("--timestamp", o.timestamp_ms,
-                "Timestamp of every record, as Unix ms, 2026-11-21T13:45:00Z or -15m (default: now)")
+                "Timestamp of every record, as Unix ms, 2026-11-21T13:45:00Z, -15m or now (the default, "
+                "unless a JSON line has one)")
       ->type_name("TIME")
       ->transform(CLI::Validator(to_unix_ms, ""));
+  c->add_flag("--allow-expired", o.allows_expired,
+              "Also send records that are older than the topic's retention");
   add_record_schemas(table, c, o.schemas,
                      "Encode JSON values with this schema; a file is registered as TOPIC-value, and registry "
                      "is the latest version");
@@ -126,8 +144,9 @@ void add_consume(CommandTable& table) {
       "%t topic %p partition %o offset %k key %s value %h headers %T timestamp %K %S lengths; \\n \\t");
   format->type_name("FORMAT")->capture_default_str();
   c->add_flag("--raw", o.raw, "On a terminal, too, print the stored bytes: decode and escape nothing");
-  c->add_flag("--read-committed", o.read_committed,
-              "Skip aborted transactions, and wait until open ones end");
+  c->add_flag(
+      "--read-committed,!--read-uncommitted", o.read_committed,
+      "Skip aborted transactions, and wait until open ones end (the default); or show their records, too");
   add_record_schemas(
       table, c, o.schemas,
       "Print values as JSON; a file or an id is the schema of records that do not name theirs");

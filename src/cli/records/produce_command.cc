@@ -11,6 +11,7 @@
 #include <map>
 
 #include "base/strings/text.h"
+#include "base/strings/text_decoder.h"
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/progress_line.h"
@@ -18,13 +19,13 @@
 #include "cli/records/registry_access.h"
 #include "cli/topics/topic_names.h"
 #include "cli/units.h"
+#include "client/admin/expiry_check.h"
 #include "io/posix_error.h"
 
 namespace millrace::cli {
 namespace {
 
 constexpr size_t kReadBytes = 64 * 1024;
-constexpr size_t kLineBytesMax = 64 << 20;
 constexpr size_t kHeldBytesMax = 32 << 20;   // of records in flight, before reading pauses
 constexpr size_t kChunkRecords = 1'000;      // records handed to the loop at once
 constexpr size_t kFileBytesMax = 256 << 20;  // of a file that is one record
@@ -81,8 +82,9 @@ Status create_missing_topic(Session& session, const std::string& name) {
 /// A producer on the session's loop, which gets its records from the main thread.
 class Feed {
  public:
-  Feed(Session& session, const client::ProducerOptions& options, RecordEncoder encode)
+  Feed(Session& session, const client::ProducerOptions& options, RecordEncoder encode, bool allows_expired)
       : session_(session), encode_(std::move(encode)) {
+    if (!allows_expired) expiry_.emplace(session);
     session_.on_loop([&] { producer_ = std::make_unique<client::Producer>(session_.client(), options); });
   }
   ~Feed() {
@@ -93,6 +95,13 @@ class Feed {
   Status add(client::ProducerRecord record, const Json* line = nullptr) {
     TRY(encode_(record, line));
     if (!std::exchange(has_begun_, true)) TRY(create_missing_topic(session_, record.topic));
+    if (const Status kept = expiry_ ? expiry_->check(record.topic, record.timestamp_ms) : Status();
+        !kept.ok()) {
+      if (kept.code() != ErrorCode::invalid_argument) return kept;
+      return Error(kept.code(), kept.error().message +
+                                    ". Raise the retention, give the records the current time with "
+                                    "--timestamp now, or send them anyway with --allow-expired");
+    }
     chunk_bytes_ += payload_bytes(record);
     chunk_.push_back(std::move(record));
     ++added_;
@@ -121,7 +130,7 @@ class Feed {
   }
   /// Waits until every record was delivered or has failed.
   Status finish() {
-    TRY(hand_over());
+    if (const Status handed = hand_over(); handed.code() == ErrorCode::cancelled) return handed;
     return session_.wait<void>([this](client::Done<void> done) { producer_->flush([done] { done({}); }); });
   }
   Tally tally() {
@@ -145,6 +154,7 @@ class Feed {
  private:
   Session& session_;
   const RecordEncoder encode_;
+  std::optional<client::ExpiryCheck> expiry_;
   std::unique_ptr<client::Producer> producer_;
   Tally tally_;
   int64_t sent_ = 0;  // for the loop
@@ -172,13 +182,21 @@ client::ProducerRecord bare_record(const Produce& options) {
 }
 
 Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInput json, int descriptor) {
-  std::string pending;
+  std::optional<TextDecoder> decoder;
+  if (options.encoding != "binary") {
+    TRY_ASSIGN(decoder, TextDecoder::of(options.encoding));
+  }
+  LineReader lines(std::move(decoder));
   std::string buffer(kReadBytes, '\0');
-  int64_t number = 0;
-  const auto one = [&](std::string_view line) -> Status {
-    ++number;
-    feed.note_read(line.size() + 1);
-    if (options.input == "json" && trim(line).empty()) return {};
+  // An empty line can be a plain value, but nothing else.
+  const bool skips_blank_lines = options.input == "json" || !options.key_separator.empty() ||
+                                 options.tombstone || !options.schemas.value.empty() ||
+                                 options.schemas.format;
+  const std::function<Status(std::string_view)> one = [&](std::string_view line) -> Status {
+    const int64_t number = lines.number();
+    if (skips_blank_lines && trim(line).empty() &&
+        (options.key_separator.empty() || !line.contains(options.key_separator)))
+      return {};
     if (number == 1 && options.input.empty() && is_record_json(line)) {
       return Error(
           ErrorCode::invalid_argument,
@@ -193,31 +211,21 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
   };
   while (true) {
     // What was read is sent before this waits for more: a user may be typing.
-    if (pending.empty() || ::isatty(descriptor) == 1) TRY(feed.hand_over());
+    TRY(feed.hand_over());
     if (!session.interrupts().wait_readable(descriptor)) return Error(ErrorCode::cancelled, "interrupted");
     const ssize_t n = ::read(descriptor, buffer.data(), buffer.size());
     if (n < 0) {
       if (errno == EINTR) continue;
       return Error(ErrorCode::io_error, std::string("reading: ") + io::posix_message(errno));
     }
-    if (n == 0) break;
-    std::string_view rest(buffer.data(), static_cast<size_t>(n));
-    for (size_t end = rest.find('\n'); end != std::string_view::npos; end = rest.find('\n')) {
-      if (pending.empty()) {
-        TRY(one(rest.substr(0, end)));
-      } else {
-        pending.append(rest.substr(0, end));
-        TRY(one(pending));
-        pending.clear();
-      }
-      rest.remove_prefix(end + 1);
-    }
-    pending.append(rest);
-    if (pending.size() > kLineBytesMax)
-      return Error(ErrorCode::limit_exceeded, "a line is longer than 64 MiB");
+    feed.note_read(static_cast<size_t>(n));
+    const Status read = lines.read({buffer.data(), static_cast<size_t>(n)}, n == 0, one);
+    if (read.code() == ErrorCode::parse_error)
+      return Error(ErrorCode::invalid_argument,
+                   fmt::format("{}, {}; name its encoding with --encoding, or use --encoding binary",
+                               options.file.empty() ? "standard input" : options.file, read.error().message));
+    if (n == 0 || !read.ok()) return read;
   }
-  if (!pending.empty()) TRY(one(pending));
-  return {};
 }
 
 Status feed_whole(const Produce& options, Feed& feed, int descriptor) {
@@ -298,7 +306,8 @@ Result<client::ProducerRecord> record_of_line(const Produce& options, std::strin
   } else if (options.tombstone && !options.has_key) {
     r.key = to_bytes(line);
   }
-  if (!options.tombstone) r.value = to_bytes(value);
+  if (options.empty_is_null && r.key && r.key->empty()) r.key.reset();
+  if (!options.tombstone && !(options.empty_is_null && value.empty())) r.value = to_bytes(value);
   return r;
 }
 
@@ -319,7 +328,7 @@ Status execute(const Produce& options, const CommandContext& context) {
     TRY(topic_named(*session, options.topic));
     p.create_topics = false;
   }
-  Feed feed(*session, p, encode);
+  Feed feed(*session, p, encode, options.allows_expired);
   std::optional<ProgressLine> line;
   if (::isatty(descriptor) != 1) {  // it would overwrite what the user types
     struct stat input{};
@@ -338,8 +347,8 @@ Status execute(const Produce& options, const CommandContext& context) {
     done = feed_whole(options, feed, descriptor);
   }
   if (descriptor != STDIN_FILENO) ::close(descriptor);
-  // Records before an invalid line are still sent and counted, unless their order is wrong.
-  if (done.ok() || done.code() == ErrorCode::invalid_argument) {
+  // What was read before an error is still sent or awaited, so that the count is exact.
+  if (done.code() != ErrorCode::cancelled) {
     const Status flushed = feed.finish();
     if (done.ok() && !flushed.ok()) done = flushed.error();
   }

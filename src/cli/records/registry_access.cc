@@ -83,9 +83,10 @@ Result<std::vector<int32_t>> versions_in(const serde::Json& answer) {
 Result<registry::SchemaContent> read_schema_file(const std::string& path,
                                                  std::optional<serde::Format> format) {
   TRY_ASSIGN(std::string text, read_file_argument(path));
-  if (!format && path.ends_with(".avsc")) format = serde::Format::avro;
-  if (!format && path.ends_with(".proto")) format = serde::Format::protobuf;
-  if (!format && path.ends_with(".json")) format = serde::Format::json_schema;
+  const std::string name = lower_case(path);
+  if (!format && name.ends_with(".avsc")) format = serde::Format::avro;
+  if (!format && name.ends_with(".proto")) format = serde::Format::protobuf;
+  if (!format && name.ends_with(".json")) format = serde::Format::json_schema;
   if (!format)
     return Error(ErrorCode::invalid_argument,
                  path + ": name the format with --avro, --protobuf or --json-schema");

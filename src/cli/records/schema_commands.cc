@@ -8,7 +8,7 @@
 #include "cli/output/line_diff.h"
 #include "cli/records/registry_access.h"
 #include "cli/units.h"
-#include "io/local_file.h"
+#include "io/text_file.h"
 #include "meta/options.h"
 
 namespace millrace::cli {
@@ -257,7 +257,7 @@ class SchemaTool {
   Result<Json> saved_schemas() {
     if (options_.file.empty())
       return remote_.call("GET", "/v1/history/schemas?subjectPrefix=:*:&deleted=true");
-    TRY_ASSIGN(const std::string text, io::read_local_file(options_.file));
+    TRY_ASSIGN(const std::string text, io::read_text_file(options_.file));
     return serde::parse_json(text);
   }
 

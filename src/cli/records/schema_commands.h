@@ -1,4 +1,4 @@
-// `millrace schema`: the subjects of a schema registry, Millrace's or another. See docs/guides/schemas-cli.md.
+// `millrace schema`: the subjects of a schema registry, Millrace's or another. See docs/guides/schema-registry.md.
 #pragma once
 
 #include <optional>

@@ -7,7 +7,7 @@
 
 #include "cli/output/table.h"
 #include "client/admin/acls.h"
-#include "security/ip_address.h"
+#include "security/acls/new_acl.h"
 
 namespace millrace::cli {
 namespace {
@@ -38,11 +38,7 @@ Result<std::set<AclOperation>> chosen_operations(const AclCommand& o, AclResourc
                "(topics, groups)");
 }
 
-std::string principal_of_user(const std::string& user) {
-  return user.starts_with("User:") ? user : "User:" + user;
-}
-
-std::vector<AclFilter> chosen_resources(const AclCommand& o) {
+Result<std::vector<AclFilter>> chosen_resources(const AclCommand& o) {
   const PatternType pattern = o.prefix                               ? PatternType::prefixed
                               : o.action == AclCommand::Action::list ? PatternType::match
                                                                      : PatternType::literal;
@@ -51,15 +47,17 @@ std::vector<AclFilter> chosen_resources(const AclCommand& o) {
   for (const auto& name : o.groups) out.push_back({AclResource::group, name, pattern});
   for (const auto& name : o.transactional_ids) out.push_back({AclResource::transactional_id, name, pattern});
   for (const auto& name : o.tokens) out.push_back({AclResource::delegation_token, name, pattern});
-  for (const auto& name : o.token_owners)
-    out.push_back({AclResource::user, name == "*" ? name : principal_of_user(name), pattern});
+  for (const auto& name : o.token_owners) {
+    TRY_ASSIGN(const std::string owner, security::principal_of_user(name));
+    out.push_back({AclResource::user, name == "*" ? name : owner, pattern});
+  }
   if (o.cluster)
     out.push_back({AclResource::cluster, std::string(security::kClusterName), PatternType::literal});
   return out;
 }
 
 Result<std::vector<AclFilter>> chosen_filters(const AclCommand& o) {
-  std::vector<AclFilter> resources = chosen_resources(o);
+  TRY_ASSIGN(std::vector<AclFilter> resources, chosen_resources(o));
   if (o.action == AclCommand::Action::add && (o.users.empty() || resources.empty()))
     return Error(ErrorCode::invalid_argument, "specify --user and a resource, such as --topic");
   if (o.action == AclCommand::Action::remove && o.users.empty() && resources.empty())
@@ -76,7 +74,9 @@ Result<std::vector<AclFilter>> chosen_filters(const AclCommand& o) {
     for (const AclOperation operation : operations) {
       filter.operation = operation;
       if (o.users.empty()) out.push_back(filter);
-      for (const std::string& user : o.users) out.emplace_back(filter).principal = principal_of_user(user);
+      for (const std::string& user : o.users) {
+        TRY_ASSIGN(out.emplace_back(filter).principal, security::principal_of_user(user));
+      }
     }
   }
   return out;
@@ -127,14 +127,7 @@ Result<AclOperation> parse_operation(const std::string& text, AclResource type) 
 }
 
 Status check_new_acl(const Acl& acl) {
-  if (acl.host != security::kWildcard && !security::canonical_address(acl.host))
-    return Error(ErrorCode::invalid_argument, "the host of an ACL must be an IP address or *");
-  // Such an entry would be stored, but it would never match a topic.
-  if (acl.resource_type == AclResource::topic && acl.resource_name.ends_with('*') &&
-      (acl.resource_name.size() > 1 || acl.pattern_type == PatternType::prefixed))
-    return Error(ErrorCode::invalid_argument,
-                 "use either '*' alone, or --prefix with a name that has no '*'");
-  if (const Status valid = security::check(acl); !valid.ok())
+  if (const Status valid = security::check_new(acl); !valid.ok())
     return Error(ErrorCode::invalid_argument, valid.error().message);
   return {};
 }

@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "base/strings/text_decoder.h"
 #include "cli/output/table.h"
 #include "cli/security/credential_files.h"
 #include "client/admin/users.h"
@@ -22,10 +23,11 @@ Result<std::string> read_password(const std::string& path) {
   if (path == "-" && ::isatty(STDIN_FILENO) == 1) {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): only this thread reads the terminal
     if (const char* typed = ::getpass("Password: ")) password = typed;
-  } else if (std::ifstream(path == "-" ? "/dev/stdin" : path).getline(line, sizeof(line))) {
-    password = line;
+  } else if (std::ifstream file(path == "-" ? "/dev/stdin" : path); file.getline(line, sizeof(line))) {
+    TRY_ASSIGN(password,
+               decode_text({line, static_cast<size_t>(file.gcount()) - (file.eof() ? 0 : 1)}, path));
   }
-  if (password.ends_with('\r')) password.pop_back();
+  if (password.ends_with('\n')) password.pop_back();
   if (password.empty())
     return Error(ErrorCode::invalid_argument,
                  path + ": cannot read a password of 1 to " + std::to_string(kPasswordBytesMax) + " bytes");

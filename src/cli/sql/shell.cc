@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "base/strings/text.h"
+#include "base/strings/text_decoder.h"
 #include "cli/output/json.h"
 #include "cli/sql/entities.h"
 #include "cli/sql/input.h"
@@ -205,9 +206,15 @@ class Shell {
   /// Stops at the first error.
   Status run_lines(std::istream& lines) {
     InputBuffer buffer;
+    LineReader reader(*TextDecoder::of());
     while (lines && !stopped()) {
-      if (std::string line; std::getline(lines, line)) buffer.add_line(line);
+      std::string bytes;
+      if (std::getline(lines, bytes) && !lines.eof()) bytes += '\n';
       if (lines.bad()) return Error(ErrorCode::io_error, io::posix_message(errno));
+      TRY(reader.read(bytes, !lines, [&buffer](std::string_view line) {
+        buffer.add_line(std::string(line));
+        return Status();
+      }));
       for (auto entry = buffer.next(!lines); entry && !stopped(); entry = buffer.next(!lines))
         TRY(run_entry(*entry));
     }

@@ -157,10 +157,11 @@ Result<int64_t> records_deleted_by(Session& session, const std::string& topic,
 }
 
 Status alter_configs(Session& session, const client::ConfigResource& resource,
-                     const std::vector<std::string>& set, const std::vector<std::string>& unset,
-                     bool dry_run) {
+                     const std::vector<std::string>& set, const std::vector<std::string>& unset, bool dry_run,
+                     const DeletionConsent& consent) {
   TRY(check_named_once(resource));
   TRY_ASSIGN(const client::ConfigChanges changes, parse_changes(set, unset));
+  TRY(consent.check_settings(session, resource, changes, dry_run));
   const Status changed = change_configs(session, resource, changes, dry_run);
   if (changed.ok()) return changed;
   return with_similar_keys(changed.error(), resource, set.empty() ? unset : set);
@@ -169,9 +170,10 @@ Status alter_configs(Session& session, const client::ConfigResource& resource,
 namespace {
 
 Status alter_and_tell(const client::ConfigResource& resource, const std::vector<std::string>& set,
-                      const std::vector<std::string>& unset, bool dry_run, const CommandContext& context) {
+                      const std::vector<std::string>& unset, bool dry_run, const DeletionConsent& consent,
+                      const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
-  return alter_configs(*session, resource, set, unset, dry_run);
+  return alter_configs(*session, resource, set, unset, dry_run, consent);
 }
 
 // Brokers also store unknown keys, so without this a misspelt key would not be noticed.
@@ -188,13 +190,13 @@ void mention_unknown_keys(const ConfigSet& options) {
 }  // namespace
 
 Status execute(const ConfigSet& options, const CommandContext& context) {
-  TRY(alter_and_tell(options.resource, options.pairs, {}, options.dry_run, context));
+  TRY(alter_and_tell(options.resource, options.pairs, {}, options.dry_run, options.consent, context));
   mention_unknown_keys(options);
   return {};
 }
 
 Status execute(const ConfigUnset& options, const CommandContext& context) {
-  return alter_and_tell(options.resource, {}, options.keys, options.dry_run, context);
+  return alter_and_tell(options.resource, {}, options.keys, options.dry_run, options.consent, context);
 }
 
 }  // namespace millrace::cli

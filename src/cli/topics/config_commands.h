@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/context.h"
+#include "cli/topics/deletion_consent.h"
 #include "client/admin/configs.h"
 
 namespace millrace::cli {
@@ -19,11 +20,13 @@ struct ConfigSet {
   client::ConfigResource resource;
   std::vector<std::string> pairs;
   bool dry_run = false;
+  DeletionConsent consent;
 };
 struct ConfigUnset {
   client::ConfigResource resource;
   std::vector<std::string> keys;
   bool dry_run = false;
+  DeletionConsent consent;
 };
 struct LogLevel {
   std::string level;  // empty: change nothing; "default": use the level of the root logger
@@ -42,8 +45,8 @@ Error with_similar_keys(const Error& error, const client::ConfigResource& resour
                         const std::vector<std::string>& settings);
 /// IncrementalAlterConfigs for one resource; `topic alter` uses it, too.
 Status alter_configs(Session& session, const client::ConfigResource& resource,
-                     const std::vector<std::string>& set, const std::vector<std::string>& unset,
-                     bool dry_run);
+                     const std::vector<std::string>& set, const std::vector<std::string>& unset, bool dry_run,
+                     const DeletionConsent& consent = {});
 /// Those arguments as changes. Error: invalid_argument.
 Result<client::ConfigChanges> parse_changes(const std::vector<std::string>& set,
                                             const std::vector<std::string>& unset);

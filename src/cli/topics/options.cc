@@ -16,6 +16,12 @@ void add_resource(CLI::App* c, client::ConfigResource& r) {
   c->add_flag("--broker-default", r.broker_default, "The defaults for all brokers");
 }
 
+void add_consent(CLI::App* c, DeletionConsent& consent) {
+  add_yes(c, consent.yes);
+  c->add_flag("--destroy-service-state", consent.destroys_service_state,
+              "Also if the topic holds the schemas, connectors or queries of a service");
+}
+
 }  // namespace
 
 void add_topic(CommandTable& table) {
@@ -56,14 +62,14 @@ void add_topic(CommandTable& table) {
         ->type_name("KEY")
         ->allow_extra_args(false);
     add_dry_run(c, o.dry_run);
-    add_yes(c, o.yes);
+    add_consent(c, o.consent);
   }
   {
     auto& o = table.make_options<TopicDelete>();
     CLI::App* c = table.broker_command(*topic, "delete", "Delete topics and all their records", o);
     c->add_option("names", o.names, "Topics")->required()->type_name("NAME...");
     c->add_flag("--if-exists", o.if_exists, "Do not fail if a topic does not exist");
-    add_yes(c, o.yes);
+    add_consent(c, o.consent);
   }
   {
     auto& o = table.make_options<TopicAddPartitions>();
@@ -84,7 +90,7 @@ void add_topic(CommandTable& table) {
                   "Delete the records before this offset or @TIME; \"end\": all records")
         ->required()
         ->type_name("OFFSET");
-    add_yes(c, o.yes);
+    add_consent(c, o.consent);
   }
 }
 
@@ -104,12 +110,14 @@ void add_config(CommandTable& table) {
     add_resource(c, config_set.resource);
     c->add_option("pairs", config_set.pairs, "Keys and values")->required()->type_name("KEY=VALUE...");
     add_dry_run(c, config_set.dry_run);
+    add_consent(c, config_set.consent);
   }
   auto& config_unset = table.make_options<ConfigUnset>();
   CLI::App* c = table.broker_command(*config, "unset", "Reset keys to their defaults", config_unset);
   add_resource(c, config_unset.resource);
   c->add_option("keys", config_unset.keys, "Keys")->required()->type_name("KEY...");
   add_dry_run(c, config_unset.dry_run);
+  add_consent(c, config_unset.consent);
 }
 
 void add_partition(CommandTable& table) {

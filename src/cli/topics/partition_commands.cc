@@ -167,8 +167,8 @@ Result<ExitCode> execute(const PartitionReassign& options, const CommandContext&
     const auto move = state.moves.find(partition);
     const size_t replicas = move == state.moves.end() ? p->replicas.size() : move->second.target().size();
     if (to.size() < replicas) {
-      TRY(confirm(options.yes, fmt::format("{} goes from {} replicas to {}", client::to_string(partition),
-                                           replicas, to.size())));
+      TRY(confirm_on_terminal(options.yes, fmt::format("{} goes from {} replicas to {}",
+                                                       client::to_string(partition), replicas, to.size())));
     }
     moves.push_back({partition.topic, partition.partition, p->replicas, to});
   }

@@ -48,19 +48,6 @@ Result<int64_t> first_kept_offset(Session& session, const client::TopicPartition
   return offset;
 }
 
-/// Says how many records a shorter retention deletes, where a person reads it. What fails here fails in the change, too.
-Status confirm_deletion(Session& session, const TopicAlter& options) {
-  if (!options.dry_run && confirm(options.yes, "").ok()) return {};
-  TRY_ASSIGN(const client::ConfigChanges changes, parse_changes(options.set, options.unset));
-  const Result<int64_t> deleted = records_deleted_by(session, options.name, changes);
-  if (deleted.ok() ? *deleted == 0 : deleted.code() == ErrorCode::unknown_topic_or_partition) return {};
-  const std::string effect = deleted.ok() ? "this deletes up to " + counted(*deleted, "record")
-                                          : "this may delete records, which cannot be counted now";
-  if (!options.dry_run) return confirm(options.yes, effect);
-  complain(effect);
-  return {};
-}
-
 }  // namespace
 
 Result<ExitCode> execute(const TopicCreate& options, const CommandContext& context) {
@@ -227,13 +214,13 @@ Status execute(const TopicAlter& options, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   client::ConfigResource resource;
   resource.topic = options.name;
-  TRY(confirm_deletion(*session, options));
-  const Status done = alter_configs(*session, resource, options.set, options.unset, options.dry_run);
+  const Status done =
+      alter_configs(*session, resource, options.set, options.unset, options.dry_run, options.consent);
   return done.ok() ? done : about("topic " + options.name, done.error());
 }
 
 Result<ExitCode> execute(const TopicDelete& options, const CommandContext& context) {
-  TRY(confirm(options.yes, "deleting topics"));
+  for (const std::string& name : options.names) TRY(options.consent.check(name, "deleting topics"));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const auto results, client::delete_topics(*session, options.names));
   ExitCode exit_code = ExitCode::ok;
@@ -257,7 +244,7 @@ Status execute(const TopicAddPartitions& options, const CommandContext& context)
 }
 
 Result<ExitCode> execute(const TopicDeleteRecords& options, const CommandContext& context) {
-  TRY(confirm(options.yes, "deleting records"));
+  TRY(options.consent.check(options.name, "deleting records"));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const auto before, parse_offset_spec(options.before, session->wall_ms()));
   if (before.kind == OffsetSpec::Kind::beginning || before.kind == OffsetSpec::Kind::before_end) {

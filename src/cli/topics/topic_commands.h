@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/context.h"
+#include "cli/topics/deletion_consent.h"
 
 namespace millrace::cli {
 
@@ -29,12 +30,12 @@ struct TopicAlter {
   std::vector<std::string> set;    // key=value
   std::vector<std::string> unset;  // key
   bool dry_run = false;
-  bool yes = false;
+  DeletionConsent consent;
 };
 struct TopicDelete {
   std::vector<std::string> names;
   bool if_exists = false;
-  bool yes = false;
+  DeletionConsent consent;
 };
 struct TopicAddPartitions {
   std::string name;
@@ -45,7 +46,7 @@ struct TopicDeleteRecords {
   std::string name;
   std::string partitions;  // "0,3,5-7"; empty: all
   std::string before;      // offset, @TIME, or "end"
-  bool yes = false;
+  DeletionConsent consent;
 };
 
 Result<ExitCode> execute(const TopicCreate& options, const CommandContext& context);

@@ -29,7 +29,7 @@ def test_the_commands_follow_a_connector_through_its_life(platform, folder):
     assert tool("stop", "in")[0] == 0
     assert_becomes(lambda: '{"position":4,"head":' in tool("offsets", "in")[1], True, "the offsets")
     (saved := folder / "saved.json").write_text(tool("offsets", "in", "--json")[1])
-    assert "position" not in tool("offsets", "in", "--reset")[1]
+    assert "position" not in tool("offsets", "in", "--reset", "--yes")[1]
     assert '{"position":4,"head":' in tool("offsets", "in", "--alter", saved)[1]
 
     assert tool("create", settings, "--replace", "--set", "file=.")[0] == 0 and tool("resume", "in")[0] == 0
@@ -37,7 +37,7 @@ def test_the_commands_follow_a_connector_through_its_life(platform, folder):
     code, said = tool("status", "in")
     assert code == 1 and "Task 0 has failed:" in said and "millrace connect restart in" in said
     assert [
-        tool(*words)[0] for words in (("restart", "in", "--failed"), ("pause", "in"), ("delete", "in"), ("status", "in"))
+        tool(*words)[0] for words in (("restart", "in", "--failed"), ("pause", "in"), ("delete", "in", "--yes"), ("status", "in"))
     ] == [0, 0, 0, 4]
 
     sinks = json.loads(tool("plugins", "--type", "sink", "--json")[1])

@@ -27,6 +27,7 @@ OWN_ENVIRONMENT = {
     for k, v in os.environ.items()
     if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_", "AWS_")) and k != "CLUSTER_ID"
 } | {"MILLRACE_PROFILE": ""}  # not the cluster that the developer has chosen
+OWN_ENVIRONMENT["XDG_STATE_HOME"] = "/dev/null"  # a node records its data directories there
 # A worker under test must not find the AWS credentials of the developer or of the machine.
 OWN_ENVIRONMENT |= {
     "AWS_EC2_METADATA_DISABLED": "true",

@@ -208,7 +208,7 @@ def test_accidents_in_the_source_stop_their_topics(kafka, target):
     assert "is stopped" in mirror.attempt("promote").stderr
 
     mirror("failover", "--topics", "recreated")
-    mirror("resync")
+    mirror("resync", "--yes")
     mirror.await_copy("unclean", "overtaken")
     assert read(target.servers, "recreated") == values["recreated"] and read(target.servers, "unclean") == later["unclean"]
     assert read(target.servers, "overtaken", start=15) == later["overtaken"][5:]

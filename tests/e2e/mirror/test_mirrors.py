@@ -142,7 +142,7 @@ def test_the_way_back_keeps_what_only_the_old_cluster_has(source, target, mirror
     assert read(source.servers, "ahead") == values["ahead"] + stranded and old.committed_offset("g", "ahead")[1] == 1
     assert "987654321" not in source.tool("topic", "describe", "ahead", "--json").stdout, "it keeps its settings, too"
     assert old.produce("t", batch([b"early"]))[0] == POLICY_VIOLATION and back.attempt("verify").returncode != 0
-    back("resync", "--yes")
+    back("resync", "--yes", "--yes")
     back.await_copy(*values)
     back("promote", "--timeout", 60)
     for topic in values:
@@ -261,7 +261,7 @@ def test_a_repair_is_not_taken_for_compaction(source, target, mirror, is_way_bac
         copy("reverse", "--source", target.servers, "--yes")
     for topic in topics:
         copy.await_problem(topic, "stopped", "repair")
-    copy("resync")
+    copy("resync", "--yes")
     assert_becomes(lambda: repaired.connect().fetch("compacted", 1)["records"] != [], True, "the new copy")
     copy.await_copy(*topics)
     assert len(read(repaired.servers, "compacted")) == 3
@@ -289,7 +289,7 @@ def test_a_damaged_copy_is_not_promoted_but_can_fail_over(source, target, mirror
     refused = mirror.attempt("promote", "--topics", "t", "--timeout", 10)
     assert refused.returncode != 0 and "Topic 't' is stopped" in refused.stderr
     assert "first save any records that only this cluster has" in mirror.attempt("status").stderr
-    mirror("resync", "--topics", "t")
+    mirror("resync", "--yes", "--topics", "t")
     mirror.await_copy("t")
     mirror("promote", "--topics", "t", "--timeout", 60)
     assert read(target.servers, "t") == values
@@ -329,7 +329,7 @@ def test_a_damaged_copy_stops_only_if_no_replica_is_intact(folder, source, damag
         else:
             eventually(lambda: read_as_preferred_leader() or mirror.row("t").get("state") == "stopped", 60, 0.5)
             mirror.await_problem("t", "stopped", "the copy is damaged")
-            mirror("resync", "--topics", "t")
+            mirror("resync", "--yes", "--topics", "t")
         mirror.await_copy("t")
         assert read(cluster.servers, "t") == values
         mirror("promote", "--timeout", 60)

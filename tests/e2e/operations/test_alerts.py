@@ -315,7 +315,7 @@ def test_rules_and_panels_of_the_services(folder):
 
         job.fires("SqlQueryBehind", once=flood)
         assert millrace(node, "quota", "unset", "--client-id-default", "consumer_byte_rate")[0] == 0
-        job.fires("SqlQueryFailing", once=lambda: millrace(node, "topic", "delete", "o"), repeat=lambda: post("s"))
+        job.fires("SqlQueryFailing", once=lambda: millrace(node, "topic", "delete", "--yes", "o"), repeat=lambda: post("s"))
         job.fires("ServiceErrors", once=node.kill, repeat=lambda: proxy.http.get("/topics"))
         job.prometheus.stop()
     assert sorted(rules(of_services=True) - fired) == [], "every rule has fired"

@@ -323,7 +323,7 @@ def test_follow_and_interrupt(topics):
         time.sleep(0.3)
     assert r.code == 0 and r.json[0]["state"] == "Stable", f"the group is stable: {r}"
     assert r.json[0]["partitions"][0]["client_id"] == "millrace-cli", f"its member has the partition: {r}"
-    r = expect("group delete while it has members", REFUSED, "group", "delete", "cli-follow")
+    r = expect("group delete while it has members", REFUSED, "group", "delete", "--yes", "cli-follow")
     assert "NON_EMPTY_GROUP" in r.err, f"NON_EMPTY_GROUP: {r}"
     expect(
         "reset while it has members",
@@ -428,8 +428,8 @@ def test_groups(topics):
     expect("--from OFFSET with a group", USAGE, "consume", "cli-p", "--group", "cli-g", "--from", "5")
     expect("--partition with a group", USAGE, "consume", "cli-p", "--group", "cli-g", "--partition", "0")
     expect("describe a group that is not there", NOT_FOUND, "group", "describe", "cli-no-group")
-    expect("group delete", OK, "group", "delete", "cli-g", "--yes")
-    expect("group delete again", NOT_FOUND, "group", "delete", "cli-g", "--yes")
+    expect("group delete", OK, "group", "delete", "--yes", "cli-g", "--yes")
+    expect("group delete again", NOT_FOUND, "group", "delete", "--yes", "cli-g", "--yes")
 
 
 def test_two_members():
@@ -475,14 +475,14 @@ def test_two_members():
 
 def test_delete(topics):
     assert run("topic", "create", "cli-1", "cli-many", "cli-share").code == OK
-    r = expect("delete-records", OK, "topic", "delete-records", "cli-pos", "--before", "3", "--output", "json")
+    r = expect("delete-records", OK, "topic", "delete-records", "--yes", "cli-pos", "--before", "3", "--output", "json")
     assert r.json[0]["start_offset"] == 3, f"the new start: {r}"
     r = expect("consume after it", OK, "consume", "cli-pos", "-n", "1", "-f", "%o\n")
     assert r.text == "3\n", f"it begins there: {r}"
-    expect("delete-records to the end", OK, "topic", "delete-records", "cli-pos", "--partition", "0", "--before", "end")
-    expect("delete-records past the end", REFUSED, "topic", "delete-records", "cli-pos", "--before", "999999")
-    expect("delete-records, not there", NOT_FOUND, "topic", "delete-records", "cli-nobody", "--before", "1")
-    expect("delete-records, bad offset", USAGE, "topic", "delete-records", "cli-pos", "--before", "-1")
+    expect("delete-records to the end", OK, "topic", "delete-records", "--yes", "cli-pos", "--partition", "0", "--before", "end")
+    expect("delete-records past the end", REFUSED, "topic", "delete-records", "--yes", "cli-pos", "--before", "999999")
+    expect("delete-records, not there", NOT_FOUND, "topic", "delete-records", "--yes", "cli-nobody", "--before", "1")
+    expect("delete-records, bad offset", USAGE, "topic", "delete-records", "--yes", "cli-pos", "--before", "-1")
 
     # A terminal at standard input: nothing is deleted without --yes.
     main, terminal = pty.openpty()
@@ -492,9 +492,9 @@ def test_delete(topics):
     assert done.returncode == OK, f"with --yes it is done: {done}"
     os.close(main)
     os.close(terminal)
-    expect("topic delete", OK, "topic", "delete", "cli-p", "cli-1", "cli-many", "cli-share")
-    expect("topic delete, not there", NOT_FOUND, "topic", "delete", "cli-nobody")
-    expect("topic delete --if-exists", OK, "topic", "delete", "cli-nobody", "--if-exists")
+    expect("topic delete", OK, "topic", "delete", "--yes", "cli-p", "cli-1", "cli-many", "cli-share")
+    expect("topic delete, not there", NOT_FOUND, "topic", "delete", "--yes", "cli-nobody")
+    expect("topic delete --if-exists", OK, "topic", "delete", "--yes", "cli-nobody", "--if-exists")
     names = [t["topic"] for t in run("topic", "list", "--output", "json").json]
     assert not {"cli-a", "cli-p", "cli-1"} & set(names), f"they are gone: {names}"
 
@@ -592,7 +592,7 @@ def test_dump(broker):
         open(damaged, "wb").write(content)
         r = expect("dump a damaged segment", FAILED, "dump", damaged)
         assert damaged in r.err, f"the damage is told: {r}"
-    expect("delete it", OK, "topic", "delete", "cli-dump")
+    expect("delete it", OK, "topic", "delete", "--yes", "cli-dump")
 
 
 def murmur2(data):

@@ -172,7 +172,7 @@ def test_ranges_and_several_topics(tool):
     tool("consume --regex a", NOT_FOUND, "matches a")
     tool("consume --regex 'a('", USAGE, "pattern a(")
     tool("consume a1 --until 1 --group g", USAGE)
-    assert tool.json(f"topic delete-records a1 --before @{now + 3}")[0]["start_offset"] == 3
+    assert tool.json(f"topic delete-records a1 --before @{now + 3} --yes")[0]["start_offset"] == 3
 
 
 def stored_records(broker, topic, count):
@@ -380,7 +380,7 @@ def test_profiles(tool, broker, folder):
     tool("profile create local --replace --set security.protocol=wrong")
     tool("cluster info", USAGE, "security.protocol")
     tool(f"cluster info -b {address}")  # does not use the current profile
-    tool("profile delete local")
+    tool("profile delete local --yes")
     assert [p["current"] for p in tool.json("profile list")] == [False]
 
 

@@ -1,4 +1,4 @@
-"""The ways to run the services (docs/operating/services.md), and the commands of docs/guides/schemas-cli.md."""
+"""The ways to run the services (docs/operating/services.md), and the commands of docs/guides/schema-registry.md#the-command-line."""
 
 import contextlib
 import json
@@ -125,9 +125,9 @@ def test_schema_commands(node):
         ("mode a/b --unset", 0, "^READWRITE$"),
         ("delete a/b --version 1", 0, r"\[1\]"),
         ("get a/b --version 1 --deleted", 0, "fields"),
-        ("delete a/b --permanent", 0, ""),
+        ("delete a/b --permanent --yes", 0, ""),
         ("list --deleted", 0, "^$"),
-        ("delete a/b --permanent", 4, ""),
+        ("delete a/b --permanent --yes", 4, ""),
         ("register pay payment.avsc", 0, ""),
         ("register order order", 2, "name the format"),
         ("register order order --avro --reference zoo.Payment=pay", 0, "version 1"),

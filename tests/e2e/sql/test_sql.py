@@ -511,7 +511,16 @@ def test_emptied_topic(node):
     with server(node, "emptied", "emptied").start() as one:
         one.sql.run("CREATE TYPE t AS INT;")
         one.kill()
-        _, said = millrace(node, "topic", "delete-records", "_confluent-ksql-emptied_command_topic", "--before", "end")
+        _, said = millrace(
+            node,
+            "topic",
+            "delete-records",
+            "--yes",
+            "--destroy-service-state",
+            "_confluent-ksql-emptied_command_topic",
+            "--before",
+            "end",
+        )
         answer = one.start().sql.post("/ksql", {"ksql": "CREATE TYPE t AS INT;"})[1]
         assert "ksql.service.id" in str(answer), f"a service whose commands were deleted does not begin again: {(said, answer)}"
 

@@ -85,7 +85,7 @@ def test_wrong_offsets(sql, broker):
     group = sql.explain(server, "n")["consumerGroupId"]
     server.stop(60)
     sql.write("e", ["a:1"] * 3)
-    sql.cli("topic", "delete-records", "e", "--before", "12", "--partition", "0")
+    sql.cli("topic", "delete-records", "--yes", "e", "--before", "12", "--partition", "0")
     server.start()
     has_rows("a query continues after records that were deleted unread", server, [["a", 11]])
     assert "offsets 10 to 11 were deleted before the query read them" in server.log(), "and reports them"
@@ -111,7 +111,7 @@ def test_replaced_repartition(sql):
     has_rows("a count by another key runs", server, [[1]], "c")
     topic = internal(sql, "repartition")
     server.stop(60)
-    sql.cli("topic", "delete", topic, "--yes")
+    sql.cli("topic", "delete", "--yes", topic, "--yes")
     server.start()
     fails("a repartition topic that was deleted is an error", sql, server, f"{topic} was created again")
 
@@ -209,7 +209,7 @@ def test_replaced_changelog(sql):
     server.stop(60)
     files = sorted(pathlib.Path(server.state).rglob("*.sst"))
     changelog = internal(sql, "changelog")
-    sql.cli("topic", "delete", changelog)
+    sql.cli("topic", "delete", "--yes", "--destroy-service-state", changelog)
     sql.cli("topic", "create", changelog, "-p", "1")
     sql.write("e", ["a:1"])
     server.start()
@@ -255,7 +255,17 @@ def test_old_events(sql):
     restore()
     has_rows("and is restored from the rest", server, [["a", 4]])
     server.stop(60)
-    sql.cli("topic", "delete-records", changelog, "--before", str(offsets(sql, changelog)[-1] + 1), "--partition", "0")
+    sql.cli(
+        "topic",
+        "delete-records",
+        "--yes",
+        "--destroy-service-state",
+        changelog,
+        "--before",
+        str(offsets(sql, changelog)[-1] + 1),
+        "--partition",
+        "0",
+    )
     shutil.rmtree(server.state)
     server.start()
     fails("a query that needs deleted records of its changelog fails", sql, server, "were deleted. Drop the query")

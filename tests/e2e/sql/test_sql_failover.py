@@ -204,7 +204,7 @@ def test_the_life_of_one_server(folder, brokers):
             True,
         )
 
-        sql.cli("topic", "delete", "recent")
+        sql.cli("topic", "delete", "--yes", "recent")
         expect("a missing sink is an error", lambda: sql.explain(server, "recent")["state"], "ERROR")
         sql.write("clicks", ["eve:exit"])
         sql.cli("topic", "create", "recent")
@@ -238,18 +238,18 @@ def test_broken_topics(folder, brokers):
         assert sql.cli("consume", changelog, "--from", "beginning", "--exit-at-end", "-f", "%o") == "", (
             "the state does not get ahead of them"
         )
-        sql.cli("topic", "delete", "totals")
+        sql.cli("topic", "delete", "--yes", "totals")
         sql.cli("topic", "create", "totals")
         assert_becomes(lambda: sql.counts("totals"), {"a": 1}, "so failed attempts do not count", seconds=PATIENCE)
 
         eventually(lambda: sql.explain(server, "totals")["counters"]["commits"], PATIENCE)
-        sql.cli("topic", "delete", changelog)
+        sql.cli("topic", "delete", "--yes", "--destroy-service-state", changelog)
         sql.write("votes", ["b:1"])
         expect_error("a query does not continue without its changelog", "totals", "so the state is lost")
         server.sql.run(f"TERMINATE {sql.queries['totals']};")
 
         def replace_input(lines):
-            sql.cli("topic", "delete", "votes")
+            sql.cli("topic", "delete", "--yes", "votes")
             sql.cli("topic", "create", "votes", "-p", "1")
             sql.write("votes", lines)
 
@@ -282,7 +282,7 @@ def test_lost_offsets(folder, brokers):
         vote("two queries count", 1)
         groups = {query: sql.explain(server, query)["consumerGroupId"] for query in sql.queries}
         server.stop(60)
-        sql.cli("group", "delete", *groups.values())
+        sql.cli("group", "delete", "--yes", *groups.values())
         server.start()
         for query, group in groups.items():
             for topic in [

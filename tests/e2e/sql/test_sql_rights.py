@@ -137,7 +137,7 @@ def test_rights_of_every_statement(request, in_folder):
             for user, client in {**users, "administrator": admin}.items():
                 if not fresh:
                     admin.run("TERMINATE ALL; DROP STREAM IF EXISTS s; DROP TYPE IF EXISTS money;")
-                    command("topic delete t-s")
+                    command("topic delete t-s --yes")
                     if before:
                         admin.run(before)
                 count = stored()

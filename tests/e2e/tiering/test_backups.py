@@ -182,7 +182,7 @@ def test_a_restored_topic_keeps_the_defaults_of_its_time(folder):
         values = write(broker.servers, "t", 5)
         broker.rows("backup", "now")
         assert broker.tool("topic", "delete", "t", "--yes").returncode == 0
-        assert broker.tool("config", "set", "--broker-default", "log.retention.ms=1").returncode == 0
+        assert broker.tool("config", "set", "--broker-default", "log.retention.ms=1", "--yes").returncode == 0
         broker.rows("topic", "restore", "t")
         assert "604800000" in broker.tool("config", "get", "--topic", "t").stdout
         assert read(broker.servers, "t") == values

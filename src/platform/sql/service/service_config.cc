@@ -6,8 +6,8 @@
 #include <re2/re2.h>
 #include <unistd.h>
 #include "base/strings/text.h"
-#include "io/local_file.h"
 #include "io/posix_host.h"
+#include "io/text_file.h"
 #include "platform/http/syntax.h"
 #include "platform/service/callers.h"
 #include "platform/service/options.h"
@@ -131,7 +131,7 @@ void read_processing_log(const service::Options& options, ServiceConfig& out) {
 
 Result<std::vector<ast::Statement>> read_queries_file(const std::string& path) {
   using enum ast::StatementKind;
-  TRY_ASSIGN(const std::string script, io::read_local_file(path));
+  TRY_ASSIGN(const std::string script, io::read_text_file(path));
   const Variables none;
   TRY_ASSIGN(std::vector<ast::Statement> statements, parse_script(script, &none));
   bool has_query = false;

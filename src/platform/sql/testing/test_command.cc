@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "io/local_file.h"
+#include "io/text_file.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/functions/user_functions.h"
 #include "platform/sql/testing/test_file.h"
@@ -38,7 +38,7 @@ int run_sql_tests(const std::vector<std::string>& paths, const std::string& exte
   size_t failed = 0;
   for (const std::string& path : paths) {
     for (const std::string& file : test_files_at(path)) {
-      const Result<std::string> text = io::read_local_file(file);
+      const Result<std::string> text = io::read_text_file(file);
       for (const TestOutcome& outcome : text ? run_test_file(file, *text, functions)
                                              : std::vector{TestOutcome{file, text.error().message}}) {
         fmt::print("{}", outcome.printed);

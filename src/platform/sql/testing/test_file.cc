@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "base/strings/text.h"
-#include "io/local_file.h"
+#include "io/text_file.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/settings.h"
 #include "platform/sql/syntax/parser.h"
@@ -168,8 +168,8 @@ class TestRun {
 
   Status run_script(const std::string& name, int depth) {
     if (depth > kScriptDepthMax) return refusal({}, "RUN SCRIPT is nested too deeply.");
-    Result<std::string> script = io::read_local_file(path_.substr(0, path_.rfind('/') + 1) + name);
-    if (!script) script = io::read_local_file(name);
+    Result<std::string> script = io::read_text_file(path_.substr(0, path_.rfind('/') + 1) + name);
+    if (!script) script = io::read_text_file(name);
     if (!script) return script.error();
     for (const StatementText& statement : split_statements(*script)) {
       if (const Status status = execute(statement, depth); !status)

@@ -1,0 +1,65 @@
+#include "cli/topics/deletion_consent.h"
+
+#include <fmt/format.h>
+
+#include "cli/output/terminal.h"
+#include "cli/topics/config_commands.h"
+#include "cli/units.h"
+#include "client/admin/service_topics.h"
+#include "meta/retention_defaults.h"
+
+namespace millrace::cli {
+namespace {
+
+using ChangesByTopic = std::map<std::string, client::ConfigChanges>;
+
+/// The changes that new defaults of the brokers mean for the topics that do not set these keys themselves.
+Result<ChangesByTopic> inherited_changes(Session& session, const client::ConfigChanges& changes) {
+  client::ConfigChanges of_topics;
+  for (const auto& [key, value] : changes) {
+    const auto known = std::ranges::find(meta::kRetentionKeys, key, &meta::RetentionKey::name);
+    if (known == std::end(meta::kRetentionKeys) || known->topic_key.empty()) continue;
+    if (!value)
+      TRY(confirm(false,
+                  fmt::format("without {}, the brokers' files decide which records are deleted", key)));
+    of_topics.emplace_back(known->topic_key, value);
+  }
+  ChangesByTopic by_topic;
+  if (of_topics.empty()) return by_topic;
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::nullopt));
+  for (const auto& [name, topic] : view.topics()) {
+    TRY_ASSIGN(const auto own, client::own_configs(session, name));
+    std::ranges::copy_if(of_topics, std::back_inserter(by_topic[name]),
+                         [&](const auto& change) { return !own.contains(change.first); });
+  }
+  return by_topic;
+}
+
+}  // namespace
+
+Status DeletionConsent::check(std::string_view topic, std::string_view what) const {
+  if (!destroys_service_state) TRY(client::check_not_service_topic(topic));
+  return confirm(yes, what);
+}
+
+Status DeletionConsent::check_settings(Session& session, const client::ConfigResource& resource,
+                                       const client::ConfigChanges& changes, bool dry_run) const {
+  if (!resource.group.empty() || (!dry_run && check(resource.topic, "").ok())) return {};
+  ChangesByTopic by_topic{{resource.topic, changes}};
+  if (resource.topic.empty()) {
+    TRY_ASSIGN(by_topic, inherited_changes(session, changes));
+  }
+  for (const auto& [topic, of_topic] : by_topic) {
+    const Result<int64_t> deleted = records_deleted_by(session, topic, of_topic);
+    // A missing topic is reported by the change itself.
+    if (deleted.ok() ? *deleted == 0 : deleted.code() == ErrorCode::unknown_topic_or_partition) continue;
+    std::string effect = deleted.ok() ? "this deletes up to " + counted(*deleted, "record")
+                                      : "this may delete records, which cannot be counted now";
+    if (resource.topic.empty()) effect = fmt::format("in the topic {}, {}", topic, effect);
+    if (!dry_run) return check(topic, effect);
+    complain(effect);
+  }
+  return {};
+}
+
+}  // namespace millrace::cli
