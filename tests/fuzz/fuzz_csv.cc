@@ -7,7 +7,7 @@ using namespace millrace::connectors::spooldir;
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 3) return 0;
-  CsvStyle style{.separator = ",;\t "[data[0] & 3], .space_before_quote = (data[0] & 4) != 0};
+  CsvStyle style{.separator = std::string(1, ",;\t "[data[0] & 3]), .space_before_quote = (data[0] & 4) != 0};
   if ((data[0] & 8) != 0) style.escape = '\\';
   if ((data[0] & 16) != 0) style.quote.reset();
   const std::string_view text = as_text({data + 2, size - 2});

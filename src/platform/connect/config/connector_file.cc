@@ -4,7 +4,7 @@
 
 #include "base/strings/properties.h"
 #include "base/strings/text.h"
-#include "io/local_file.h"
+#include "io/text_file.h"
 
 namespace millrace::connect {
 
@@ -43,7 +43,7 @@ Result<ConnectorDefinition> definition_of(const serde::Json& request) {
 }
 
 Result<ConnectorDefinition> read_connector_file(const std::string& path) {
-  TRY_ASSIGN(const std::string text, io::read_local_file(path));
+  TRY_ASSIGN(const std::string text, io::read_text_file(path));
   ConnectorDefinition out;
   if (!trim(text).starts_with('{')) {
     TRY_ASSIGN(const std::vector<Property> properties, parse_properties(text));

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "io/local_file.h"
+#include "io/text_file.h"
 
 namespace millrace::connectors::bigquery {
 namespace {
@@ -12,7 +12,7 @@ Result<OAuthGrant> service_account(const service::Options& options, connect::Con
   if (options.text("keySource") == "FILE" && !text.empty()) {
     TRY_ASSIGN(const std::string path, context.allowed_path(text));
     // The reader's message has the resolved path. If that is the key itself, the worker would not recognize and hide it.
-    Result<std::string> content = io::read_local_file(path);
+    Result<std::string> content = io::read_text_file(path);
     if (!content)
       return Error(ErrorCode::invalid_config,
                    "the file cannot be read. If this is the key itself, set keySource=JSON");

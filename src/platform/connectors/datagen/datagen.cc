@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "io/local_file.h"
+#include "io/text_file.h"
 #include "platform/connect/converters/registry_schemas.h"
 #include "platform/connectors/datagen/generator.h"
 #include "platform/connectors/datagen/quickstarts.h"
@@ -120,7 +120,7 @@ class DatagenSource final : public connect::SourceTask {
     std::string key_field = options.text("schema.keyfield");
     if (const std::string file = options.text("schema.filename"); !file.empty()) {
       TRY_ASSIGN(const std::string path, context_.allowed_path(file));
-      TRY_ASSIGN(text, io::read_local_file(path));
+      TRY_ASSIGN(text, io::read_text_file(path));
     }
     for (const Quickstart& quickstart : kQuickstarts) {
       if (quickstart.name != options.text("quickstart")) continue;

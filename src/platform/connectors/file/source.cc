@@ -62,6 +62,9 @@ class FileSource final : public connect::SourceTask {
     take_lines(batch);
     if (batch.records.empty()) {
       TRY_ASSIGN(const bool has_read, read_more());
+      if (position_ == 0 && (buffer_.starts_with("\xff\xfe") || buffer_.starts_with("\xfe\xff")))
+        return Error(ErrorCode::invalid_record,
+                     name_ + " is UTF-16. Write it as UTF-8, or use the spool directory source");
       take_lines(batch);
       if (!has_read && batch.records.empty()) context_.sleep(kIdleMs);
     }
@@ -102,6 +105,7 @@ class FileSource final : public connect::SourceTask {
 
   void take_lines(connect::SourceBatch& batch) {
     std::string_view rest = std::string_view(buffer_).substr(taken_);
+    if (position_ == 0 && take_prefix(rest, "\xef\xbb\xbf")) position_ = static_cast<int64_t>(taken_ = 3);
     for (size_t newline = 0; batch.records.size() < lines_max_;) {
       // Kept between lines, or a file that has only CR would be searched to its end for each of them.
       if (newline == 0 || newline > rest.size()) newline = std::min(rest.find('\n'), rest.size());

@@ -1,6 +1,6 @@
 #include "platform/connectors/gcs/gcs.h"
 
-#include "io/local_file.h"
+#include "io/text_file.h"
 #include "platform/connect/api/proxy.h"
 #include "platform/connectors/s3/bucket.h"
 #include "platform/connectors/s3/options.h"
@@ -42,7 +42,7 @@ Result<std::optional<OAuthGrant>> grant_of(const service::Options& options, cons
   if (has_hmac) return std::optional<OAuthGrant>();
   if (!path.empty()) {
     // The reader's message has the path, which could be the key itself by mistake.
-    Result<std::string> content = io::read_local_file(path);
+    Result<std::string> content = io::read_text_file(path);
     if (!content) return connect::wrong_setting("gcs.credentials.path", "the file cannot be read");
     json = std::move(*content);
   }

@@ -63,6 +63,8 @@ Result<DataFile> FileWriter::finish() {
   ASSERT(file_.rows > 0);
   TRY(drain());
   TRY(writer_.finish(ready_));
+  for (; ready_.size() > kPartBytes; ready_.erase(0, kPartBytes))
+    TRY(storage_.append(output_, ready_.substr(0, kPartBytes), false));
   ASSERT(writer_.statistics().size() == layout_.columns().size());
   TRY(storage_.append(output_, std::move(ready_), true));
   file_.bytes = std::exchange(output_, {}).bytes;

@@ -24,9 +24,12 @@ std::string md5_of(ByteView bytes) {
   return made ? security::to_base64(digest) : "";
 }
 
-Status status_of(const http::Response& response, std::string_view method, std::string_view name_key) {
-  // CompleteMultipartUpload can fail after it has sent the status 200.
-  const bool failed_late = method != "GET" && response.status == 200 && response.body.contains("<Error>");
+/// `expected` is text that the body of a success contains.
+Status status_of(const http::Response& response, std::string_view method, std::string_view name_key,
+                 std::string_view expected = "") {
+  // CompleteMultipartUpload sends the status 200 before it knows the outcome, and may then fail or break off.
+  const bool failed_late = method != "GET" && response.status == 200 &&
+                           (response.body.contains("<Error>") || !response.body.contains(expected));
   if (response.status / 100 == 2 && !failed_late) return {};
   const std::string code = element_of(response.body, "Code");
   std::string message = fmt::format("HTTP {} {}: {}", response.status, bounded_text(code),
@@ -36,7 +39,7 @@ Status status_of(const http::Response& response, std::string_view method, std::s
     message += fmt::format(" (the bucket's region is {})", bounded_text(*region));
   // NoSuchUpload may answer the repetition of a completion that has succeeded. The next task writes the object again.
   if (failed_late || is_transient_status(response.status) || response.status == 409 ||
-      code == "NoSuchUpload" || code == "RequestTimeout" || code == "BadDigest")
+      RE2::FullMatch(code, "NoSuchUpload|RequestTimeout|BadDigest|RequestTimeTooSkewed|SlowDown|.*Throttl.*"))
     return connect::unavailable(std::move(message));
   if (code == "NoSuchBucket") return wrong_setting(name_key, message);
   if (code == "NoSuchKey") return Error(ErrorCode::not_found, std::move(message));
@@ -62,7 +65,8 @@ Result<Endpoint> endpoint_of(const Address& address, const std::string& url) {
                              &endpoint.host, &endpoint.path)) {
     return wrong_setting(address.url.key, "expected http://HOST:PORT or https://HOST:PORT, without a login");
   }
-  if (address.path_style) {
+  // Amazon's certificates match only one label before the endpoint.
+  if (address.path_style || (url.empty() && bucket.contains('.'))) {
     endpoint.path += "/" + bucket;
   } else {
     endpoint.host = bucket + "." + endpoint.host;
@@ -215,10 +219,12 @@ Result<http::Response> Bucket::send(std::string_view method, std::string_view ob
                               .headers = std::move(headers),
                               .cancelled = &context_.stopping()};
   request.content_type = query.empty() ? "application/octet-stream" : "application/xml";
+  const bool is_completion = method == "POST" && http::find_field(query, "uploadId");
+  const std::string_view expected = is_completion ? "<CompleteMultipartUploadResult" : "";
   for (int64_t attempt = 0;; ++attempt) {
     Result<http::Response> response = send_as_user(client_, request, object, query);
     const Status status =
-        response ? status_of(*response, method, config_.name_key) : Status(response.error());
+        response ? status_of(*response, method, config_.name_key, expected) : Status(response.error());
     if (status) return response;
     Error error = status.error();
     error.message +=
@@ -238,10 +244,26 @@ Status Bucket::probe() {
   return status.code() == ErrorCode::permission_denied ? Status() : status;
 }
 
+// A store may end its scan early, for example among delete markers, and return only a token.
+Result<http::Response> Bucket::first_filled_page(const http::Fields& query) {
+  for (std::string token; !context_.stopping();) {
+    http::Fields continued = query;
+    if (!token.empty()) continued.emplace_back("continuation-token", token);
+    TRY_ASSIGN(http::Response page, send("GET", "", continued));
+    if (element_of(page.body, "IsTruncated") != "true" || page.body.contains("<Contents>") ||
+        page.body.contains("<CommonPrefixes>"))
+      return page;
+    const std::string before = std::exchange(token, element_of(page.body, "NextContinuationToken"));
+    if (token.empty() || token == before)
+      return Error(ErrorCode::parse_error, "the store's listing does not continue");
+  }
+  return connect::unavailable("stopped during a listing");
+}
+
 Result<bool> Bucket::exists(const std::string& object) {
   // A listing needs no key for an encrypted object, and is allowed to more logins than reading is.
   const Result<http::Response> listing =
-      send("GET", "", {{"list-type", "2"}, {"max-keys", "1"}, {"prefix", object}});
+      first_filled_page({{"list-type", "2"}, {"max-keys", "1"}, {"prefix", object}});
   if (listing.code() == ErrorCode::permission_denied) return false;
   TRY(listing);
   return !element_of(listing->body, "Key").empty();  // no other object's name begins with this one
@@ -301,7 +323,7 @@ Result<io::ObjectListing> Bucket::list(const std::string& folder, const std::str
   http::Fields query{{"list-type", "2"}, {"prefix", folder}};
   if (subfolders) query.emplace_back("delimiter", "/");
   if (!after.empty()) query.emplace_back("start-after", after);
-  TRY_ASSIGN(const http::Response response, send("GET", "", query));
+  TRY_ASSIGN(const http::Response response, first_filled_page(query));
   const auto wrong = [] {
     return Error(ErrorCode::parse_error, "the store's answer is not the listing that was asked for");
   };

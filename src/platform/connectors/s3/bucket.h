@@ -69,6 +69,8 @@ class Bucket final : public Store {
   Result<http::Response> send(std::string_view method, std::string_view object, const http::Fields& query,
                               std::string body = {}, http::Fields headers = {});
 
+  Result<http::Response> first_filled_page(const http::Fields& query);
+
   /// Sets the URL and the login of `request`, and sends it. After a refusal it may do so again with a new login.
   Result<http::Response> send_as_user(const http::Client& client, http::ClientRequest& request,
                                       std::string_view object, const http::Fields& query);

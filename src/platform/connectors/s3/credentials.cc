@@ -229,7 +229,9 @@ class KeySearch {
       request.body += "&WebIdentityToken=" + http::percent_encode(token);
     }
     const Result<http::Response> response =
-        http::Client({.timeout_ms = 10'000, .proxy = sts.scheme == "https" ? config_.proxy : http::Proxy()})
+        http::Client({.timeout_ms = 10'000,
+                      .use_proxy = sts.scheme == "https",
+                      .proxy = sts.scheme == "https" ? config_.proxy : http::Proxy()})
             .send(request);
     if (!response) return transport_error(response.error(), sts.host);
     const auto member = [&](const char* name) { return element_of(response->body, name); };
@@ -265,7 +267,10 @@ bool is_aws_region(const std::string& region) {
 }
 
 std::string aws_host(std::string_view service, std::string_view region) {
-  return fmt::format("{}.{}.amazonaws.com{}", service, region, region.starts_with("cn-") ? ".cn" : "");
+  return fmt::format("{}.{}.amazonaws.{}", service, region,
+                     region.starts_with("cn-")     ? "com.cn"
+                     : region.starts_with("eusc-") ? "eu"
+                                                   : "com");
 }
 
 Result<AccessKey> Credentials::key() {

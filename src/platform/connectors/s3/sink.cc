@@ -55,6 +55,8 @@ struct Object {
   const serde::Schema* schema = nullptr;
   Upload upload;
 
+  size_t part_bytes = 0;  // of each part but the last
+
   size_t held_bytes() const {
     return file ? kObjectOverheadBytes + file->ready.capacity() + file->buffered_bytes() : 0;
   }
@@ -142,7 +144,7 @@ class Sink final : public connect::SinkTask {
       for (const std::unique_ptr<Group>& group : partition.round.groups) {
         for (Object& object : group->objects) {
           TRY_ASSIGN(const bool is_done, object.file ? config_.store->exists(object.upload.object) : true);
-          if (!is_done) TRY(store(*group, object));
+          if (!is_done) TRY(store(partition.round, *group, object));
         }
       }
       discard(partition.round);
@@ -324,20 +326,23 @@ class Sink final : public connect::SinkTask {
     }
     ASSERT(object.schema == schema || !config_.formats[role]->has_schema());
     TRY(object.file->add_staged());
-    // Parts of one size, which Cloudflare's R2 demands.
-    while (object.file->ready.size() >= config_.part_bytes)
-      TRY(upload_part(round, object, config_.part_bytes));
+    TRY(upload_whole_parts(round, object, config_.part_bytes));
     count(round, before, object.held_bytes());
     return {};
   }
 
-  Status upload_part(Round& round, Object& object, size_t bytes) {
-    ASSERT(object.file && bytes <= object.file->ready.size());
-    std::string part;
-    part.swap(object.file->ready);
-    object.file->ready = part.substr(bytes);
-    part.resize(bytes);
-    TRY(config_.store->add_part(object.upload, std::move(part)));
+  /// Cloudflare's R2 demands parts of one size, so `first_bytes` counts only for an object's first part.
+  Status upload_whole_parts(Round& round, Object& object, size_t first_bytes) {
+    ASSERT(object.file);
+    std::string& ready = object.file->ready;
+    const size_t bytes = object.upload.etags.empty() ? first_bytes : object.part_bytes;
+    if (ready.size() < bytes) return {};
+    object.part_bytes = bytes;
+    while (ready.size() >= bytes) {
+      std::string part = std::exchange(ready, ready.substr(bytes));
+      part.resize(bytes);
+      TRY(config_.store->add_part(object.upload, std::move(part)));
+    }
     if (object.upload.etags.size() >= kPartsMax) round.has_most_parts = true;
     return {};
   }
@@ -376,8 +381,7 @@ class Sink final : public connect::SinkTask {
         const size_t before = object.held_bytes();
         if (before < kPartBytesMin) continue;
         if (object.file->buffered_bytes() >= kPartBytesMin) TRY(object.file->drain());
-        if (object.file->ready.size() >= kPartBytesMin)
-          TRY(upload_part(round, object, object.file->ready.size()));
+        TRY(upload_whole_parts(round, object, kPartBytesMin));
         count(round, before, object.held_bytes());
       }
     }
@@ -443,7 +447,7 @@ class Sink final : public connect::SinkTask {
       for (const std::unique_ptr<Group>& group : round.groups) {
         for (Object& object : group->objects) {
           if (!object.file) continue;
-          TRY(store(*group, object));
+          TRY(store(round, *group, object));
           // A killed task can have left uploads for the round of its last plan and for the next one.
           if (partition.rounds_stored < 2) config_.store->abort_others(object.upload.object);
           last_stored_ = fmt::format("{} with {} records ({})", object.upload.object, group->records, reason);
@@ -458,9 +462,10 @@ class Sink final : public connect::SinkTask {
     return {};
   }
 
-  Status store(const Group& group, Object& object) {
+  Status store(Round& round, const Group& group, Object& object) {
     ASSERT(object.file);
     TRY(object.file->finish());
+    if (!object.upload.etags.empty()) TRY(upload_whole_parts(round, object, object.part_bytes));
     TRY(config_.store->complete(object.upload, std::move(object.file->ready)));
     object.file.reset();
     if (!config_.tags) return {};

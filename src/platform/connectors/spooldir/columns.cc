@@ -1,5 +1,7 @@
 #include "platform/connectors/spooldir/columns.h"
 
+#include <fmt/ranges.h>
+
 #include <nlohmann/json.hpp>
 
 #include "base/strings/text.h"
@@ -131,25 +133,57 @@ std::vector<std::string> Columns::declared() const {
   return names;
 }
 
+std::string loose_name(std::string_view name) {
+  std::string loose = lower_case(name);
+  std::erase_if(loose, [](char c) { return c == ' ' || c == '_' || c == '-'; });
+  return loose;
+}
+
 Status Columns::set_names(const std::vector<std::string>& names, bool ignore_case) {
+  const auto folded = [ignore_case](const std::string& name) {
+    return ignore_case ? lower_case(name) : name;
+  };
   std::map<std::string, size_t> positions;
+  std::multimap<std::string, size_t> loose_positions;
   for (const std::string& name : names) {
-    if (!positions.emplace(ignore_case ? lower_case(name) : name, positions.size()).second)
+    if (ignore_case) loose_positions.emplace(loose_name(name), positions.size());
+    if (!positions.emplace(folded(name), positions.size()).second)
       return bad_record("two columns have the name '{}'", bounded_text(name));
   }
+  const auto position_of = [&](const std::string& field) {
+    if (const auto found = positions.find(folded(field)); found != positions.end()) return found->second;
+    const std::string loose = loose_name(field);
+    return loose_positions.count(loose) == 1 ? loose_positions.find(loose)->second : SIZE_MAX;
+  };
+  const auto listed = [](const std::vector<std::string>& list) {
+    return bounded_text(fmt::format("{}", fmt::join(list, ", ")));
+  };
   if (generated_name_) value_.schema = struct_of_strings(*generated_name_, names, context_->schemas());
+  std::vector<std::string> unused = names;
+  std::vector<std::string> unfilled;
   for (Part* part : {&key_, &value_}) {
     part->cells.clear();
-    bool has_column = part->schema->fields.empty();
     for (const serde::Field& field : part->schema->fields) {
-      const auto found = positions.find(ignore_case ? lower_case(field.name) : field.name);
-      if (found == positions.end() && part == &key_)
-        return bad_record("there is no column '{}' for the key", field.name);
-      has_column = has_column || found != positions.end();
-      part->cells.push_back(found == positions.end() ? SIZE_MAX : found->second);
+      const size_t position = part->cells.emplace_back(position_of(field.name));
+      if (position != SIZE_MAX) {
+        unused[position].clear();
+      } else if (part == &key_) {
+        return bad_record("there is no column '{}' for the key among {}", field.name, listed(names));
+      } else {
+        unfilled.push_back(field.name);
+      }
     }
-    if (!has_column) return bad_record("no column has the name of a field of value.schema");
   }
+  std::erase(unused, "");
+  if (!unfilled.empty() && unfilled.size() == value_.cells.size())
+    return bad_record("no column has the name of a field of value.schema: the columns are {}", listed(names));
+  // One is probably another spelling of the other, and the field would be null in every record.
+  if (!unfilled.empty() && !unused.empty())
+    return bad_record("there is no column for {}, and value.schema has no field for {}", listed(unfilled),
+                      listed(unused));
+  const std::string before = std::exchange(omitted_, listed(unused));
+  if (omitted_ != before && !unused.empty())
+    context_->trace().warn("value.schema leaves out the columns {}", omitted_);
   return {};
 }
 

@@ -17,6 +17,8 @@ class Columns {
   std::vector<std::string> declared() const;
   /// Names the cells of the following rows. Error: invalid_record.
   Status set_names(const std::vector<std::string>& names, bool ignore_case);
+  /// The names of the last set_names() that are in neither schema.
+  const std::string& omitted() const { return omitted_; }
   /// `cells` has null or a string for each name. Error: invalid_record.
   Status fill(std::span<const serde::Value> cells, serde::Arena& arena, connect::Record& record);
 
@@ -37,11 +39,15 @@ class Columns {
   Part key_;
   Part value_;
   std::optional<std::string> generated_name_;
+  std::string omitted_;
   std::optional<size_t> timestamp_field_;
   std::vector<connect::DatePattern> formats_;
   serde::Zone zone_;
   std::map<const serde::Schema*, std::shared_ptr<serde::Decoder>> decoders_;  // for cells that hold JSON
 };
+
+/// In lower case, and without the characters by which "Order ID", "order-id" and "order_id" differ.
+std::string loose_name(std::string_view name);
 
 /// A struct of optional strings.
 const serde::Schema* struct_of_strings(std::string name, const std::vector<std::string>& fields,

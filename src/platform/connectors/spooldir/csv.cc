@@ -3,8 +3,12 @@
 namespace millrace::connectors::spooldir {
 namespace {
 
-bool ends_cell(char c, const CsvStyle& style) {
-  return c == style.separator || c == '\n' || c == '\r';
+bool is_separator(std::string_view text, size_t at, const CsvStyle& style) {
+  return text[at] == style.separator.front() && text.substr(at).starts_with(style.separator);
+}
+
+bool ends_cell(std::string_view text, size_t at, const CsvStyle& style) {
+  return is_separator(text, at, style) || text[at] == '\n' || text[at] == '\r';
 }
 
 /// Reads from `at`, and returns the position of the closing quote or of the cell's end.
@@ -15,7 +19,7 @@ size_t read_cell(std::string_view text, size_t at, bool quoted, const CsvStyle& 
     const bool is_quote = quoted && c == style.quote;
     if (is_quote ? next == c : c == style.escape && (next == c || next == style.quote)) {
       ++at;
-    } else if (quoted ? is_quote : ends_cell(c, style)) {
+    } else if (quoted ? is_quote : ends_cell(text, at, style)) {
       break;
     }
     cell += text[at];
@@ -31,19 +35,19 @@ Result<size_t> split_row(std::string_view text, bool at_end, const CsvStyle& sty
   cells.clear();
   std::string cell;
   size_t at = 0;
-  for (;; ++at) {
+  for (;; at += style.separator.size()) {
     const size_t first =
-        style.space_before_quote && style.separator != ' ' ? text.find_first_not_of(' ', at) : at;
+        style.space_before_quote && style.separator != " " ? text.find_first_not_of(' ', at) : at;
     const bool quoted = first < text.size() && text[first] == style.quote;
     at = read_cell(text, quoted ? first + 1 : at, quoted, style, cell) + (quoted ? 1 : 0);
     if (at >= text.size() && !at_end) return size_t{0};
     if (at > text.size()) return Error(ErrorCode::invalid_record, "a quote is not closed");
-    if (at < text.size() && !ends_cell(text[at], style))
-      return Error(ErrorCode::invalid_record, "text follows a closing quote");
+    if (at < text.size() && !ends_cell(text, at, style))
+      return Error(ErrorCode::invalid_record, "text follows a closing quote; check csv.separator.char");
     if (cells.size() == kColumnsMax) return Error(ErrorCode::invalid_record, "there are too many columns");
     const bool is_null = cell.empty() && (quoted ? style.empty_quotes_are_null : style.empty_is_null);
     cells.push_back(is_null ? serde::Value() : arena.string(cell));
-    if (at == text.size() || text[at] != style.separator) break;
+    if (at == text.size() || !is_separator(text, at, style)) break;
   }
   if (at == 0) cells.clear();
   const std::string_view end = text.substr(at, 2);

@@ -12,7 +12,7 @@ namespace millrace::connectors::spooldir {
 inline constexpr size_t kColumnsMax = 4096;
 
 struct CsvStyle {
-  char separator = ',';
+  std::string separator = ",";  ///< one character, in UTF-8
   std::optional<char> quote = '"';
   std::optional<char> escape{};  ///< of the quote and of itself; before any other character it is kept
   bool space_before_quote = false;

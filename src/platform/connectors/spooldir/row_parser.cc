@@ -1,9 +1,13 @@
 #include "platform/connectors/spooldir/row_parser.h"
 
+#include <ranges>
 #include "base/strings/utf8.h"
 #include "platform/connect/converters/datum.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/json/repair.h"
+
+#include "base/strings/text.h"
+#include "base/strings/text_decoder.h"
 
 namespace millrace::connectors::spooldir {
 
@@ -11,7 +15,8 @@ using connect::converters::bad_record;
 using serde::Value;
 
 Status RowParser::configure(const service::Options& options) {
-  is_latin1_ = options.text("file.charset") == "ISO-8859-1";
+  if (const auto decoder = TextDecoder::of(options.text("file.charset")); !decoder.ok())
+    return connect::wrong_setting("file.charset", decoder.error().message);
   any_json_ = serde::schemaless_json_decoder();
   if (format_ == Format::lines || format_ == Format::schemaless_json)
     return options.text("timestamp.mode") == "FIELD"
@@ -28,7 +33,9 @@ Status RowParser::configure(const service::Options& options) {
       return connect::wrong_setting(key, "it cannot be a line break");
   }
   const std::string nulls = options.text("csv.null.field.indicator");
-  style_ = {.separator = static_cast<char>(options.number("csv.separator.char")),
+  std::string separator;
+  append_code_point(static_cast<char32_t>(options.number("csv.separator.char")), separator);
+  style_ = {.separator = separator,
             .quote = static_cast<char>(options.number("csv.quote.char")),
             .escape = static_cast<char>(options.number("csv.escape.char")),
             .space_before_quote = options.flag("csv.ignore.leading.whitespace"),
@@ -37,7 +44,7 @@ Status RowParser::configure(const service::Options& options) {
   if (options.flag("csv.rfc.4180.parser.enabled") || style_.escape == '\0' || style_.escape == style_.quote)
     style_.escape.reset();
   if (options.flag("csv.ignore.quotations")) style_.quote.reset();
-  if (style_.separator == style_.quote || style_.separator == style_.escape)
+  if (separator.front() == style_.quote || separator.front() == style_.escape)
     return connect::wrong_setting("csv.separator.char",
                                   "it must differ from the quote and the escape character");
   return {};
@@ -47,23 +54,21 @@ void RowParser::begin_file() {
   lines_left_ = skipped_lines_;
   names_.clear();
   json_cells_.reset();
+  follows_header_ = false;
 }
 
 Result<RowParser::Row> RowParser::parse(std::string_view text, bool at_end, serde::Arena& arena,
                                         connect::Record& record) {
-  if (lines_left_ > 0) {  // they end as rows of CSV do: with CR, LF or both
-    const size_t end = std::min(text.find_first_of("\r\n"), text.size());
-    if (end + 1 >= text.size() && !at_end) return Row();
-    --lines_left_;
-    return Row{std::min(end + (text.substr(end, 2) == "\r\n" ? 2 : 1), text.size())};
-  }
-  if (format_ == Format::lines) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    if (line.size() == text.size() && !at_end) return Row();
-    const size_t bytes = std::min(line.size() + 1, text.size());
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    TRY_ASSIGN(const Value value, decoded(arena.string(line).as_string(), arena));
-    record.value = {string_, value};
+  if (lines_left_ > 0 || format_ == Format::lines) {  // they end as rows of CSV do: with CR, LF or both
+    const auto end = static_cast<size_t>(
+        std::ranges::find_if(text, [](char c) { return c == '\n' || c == '\r'; }) - text.begin());
+    if (!at_end && (end == text.size() || text.substr(end) == "\r")) return Row();
+    const size_t bytes = std::min(end + (text.substr(end, 2) == "\r\n" ? 2 : 1), text.size());
+    if (lines_left_ > 0) {
+      --lines_left_;
+      return Row{bytes};
+    }
+    record.value = {string_, arena.string(text.substr(0, end))};
     return Row{bytes, true};
   }
   if (format_ == Format::csv) return parse_csv(text, at_end, arena, record);
@@ -71,7 +76,7 @@ Result<RowParser::Row> RowParser::parse(std::string_view text, bool at_end, serd
     return Row{std::min(space, text.size())};
   const size_t bytes = serde::end_of_first_value(text);
   if (bytes == text.size() && !at_end) return Row();
-  TRY_ASSIGN(const Value json, decoded(arena.string(text.substr(0, bytes)).as_string(), arena));
+  const Value json = arena.string(text.substr(0, bytes));
   if (const Status parsed = parse_json(json.as_string(), arena, record); !parsed.ok())
     return bad_record("{}", parsed.error().message);
   return Row{bytes, true};
@@ -84,24 +89,62 @@ Result<RowParser::Row> RowParser::parse_csv(std::string_view text, bool at_end, 
   if (cells_.empty() && names_.size() == 1)
     cells_.push_back(style_.empty_is_null ? Value() : Value::string(""));
   if (bytes == 0 || cells_.empty()) return Row{bytes};
-  for (Value& cell : cells_) {
-    if (cell.is_null()) continue;
-    TRY_ASSIGN(cell, decoded(cell.as_string(), arena));
-  }
+  const std::string_view row = text.substr(0, bytes);
+  // Spreadsheets write an empty row as separators alone.
+  const auto is_blank = [](Value cell) { return cell.is_null() || trim(cell.as_string()).empty(); };
+  if (names_.size() != 1 && std::ranges::all_of(cells_, is_blank) &&
+      !(style_.quote && row.contains(*style_.quote)))
+    return Row{bytes};
   if (names_.empty()) {
-    for (const Value cell : cells_) {
-      const bool is_named = has_header_ && !cell.is_null() && !cell.as_string().empty();
-      names_.push_back(is_named ? std::string(cell.as_string())
-                                : fmt::format("column{:02}", names_.size() + 1));
-    }
-    if (!has_header_ && !generates_) names_ = columns_->declared();
-    TRY(columns_->set_names(names_, ignores_case_));
+    TRY(read_first_row(row));
     if (has_header_) return Row{bytes};
   }
+  if (std::exchange(follows_header_, false)) TRY(check_row_after_header());
   if (cells_.size() != names_.size())
     return bad_record("it has {} columns instead of {}", cells_.size(), names_.size());
   TRY(columns_->fill(cells_, arena, record));
   return Row{bytes, true};
+}
+
+Status RowParser::read_first_row(std::string_view row) {
+  const bool may_have_other_separator =
+      (has_header_ || cells_.size() == 1) && style_.separator.front() != '\0';
+  for (const char other : std::string_view(may_have_other_separator ? ",;\t|" : "")) {
+    size_t count = 0;
+    for (bool is_quoted = false; const char c : row) {
+      is_quoted ^= c == style_.quote;
+      count += c == other && !is_quoted ? 1 : 0;
+    }
+    if (other != style_.separator.front() && count > 0 && count + 1 >= cells_.size())
+      return bad_record(
+          "its columns seem to be separated by {:?}: set csv.separator.char={}, or 0 if there is only one "
+          "column",
+          other, int{other});
+  }
+  std::vector<std::string> texts;
+  for (const Value cell : cells_) texts.emplace_back(cell.is_null() ? "" : trim(cell.as_string()));
+  if (!has_header_ && !generates_) {
+    names_ = columns_->declared();
+    if (std::ranges::is_permutation(texts, names_, {}, loose_name, loose_name))
+      return bad_record("it has the names of the columns: set csv.first.row.as.header=true");
+  }
+  for (size_t i = 0; i < texts.size() && (has_header_ || generates_); ++i) {
+    const bool is_named = has_header_ && !texts[i].empty();
+    names_.push_back(is_named ? texts[i] : fmt::format("column{:02}", i + 1));
+    if (is_named) named_columns_ = i + 1;
+  }
+  follows_header_ = has_header_;
+  const Status named = columns_->set_names(names_, ignores_case_);
+  if (named.ok()) return {};
+  return bad_record("{}; check csv.separator.char and csv.skip.lines", named.error().message);
+}
+
+// A title is shorter than the header below it, or is filled up with empty cells.
+Status RowParser::check_row_after_header() const {
+  const auto has_value = [](Value cell) { return !cell.is_null() && !cell.as_string().empty(); };
+  if (std::ranges::none_of(cells_ | std::views::drop(named_columns_), has_value)) return {};
+  return bad_record("it has {} columns, but the header names {}; if that line is a title, set csv.skip.lines",
+                    cells_.size(), named_columns_);
 }
 
 Status RowParser::parse_json(std::string_view text, serde::Arena& arena, connect::Record& record) {
@@ -134,16 +177,6 @@ Status RowParser::parse_json(std::string_view text, serde::Arena& arena, connect
       return bad_record("no member has the name of a field of value.schema");
   }
   return columns_->fill(cells.items(), arena, record);
-}
-
-Result<Value> RowParser::decoded(std::string_view text, serde::Arena& arena) const {
-  if (!is_latin1_) {
-    if (is_utf8(as_bytes(text))) return Value::string(text);
-    return bad_record("it is not UTF-8; see file.charset");
-  }
-  std::string utf8;
-  for (const uint8_t byte : as_bytes(text)) append_code_point(byte, utf8);
-  return arena.string(utf8);
 }
 
 }  // namespace millrace::connectors::spooldir

@@ -19,6 +19,8 @@ class RowParser {
   Status configure(const service::Options& options);
 
   void begin_file();
+  /// Those of the last file that are in neither schema, as a list for people.
+  std::string omitted_columns() const { return columns_ ? columns_->omitted() : ""; }
   /// Whether the start of the file is still needed. After that, reading may continue at any row.
   bool needs_head() const { return lines_left_ > 0 || (format_ == Format::csv && names_.empty()); }
   /// Reads the first row of `text`, which is not empty. The record refers only to `arena`. Error: invalid_record.
@@ -27,15 +29,14 @@ class RowParser {
  private:
   Result<Row> parse_csv(std::string_view text, bool at_end, serde::Arena& arena, connect::Record& record);
   Status parse_json(std::string_view text, serde::Arena& arena, connect::Record& record);
-  /// As a string of UTF-8, which may refer to `text`.
-  Result<serde::Value> decoded(std::string_view text, serde::Arena& arena) const;
+  Status read_first_row(std::string_view row);
+  Status check_row_after_header() const;
 
   const Format format_;
   connect::Context& context_;
   const serde::Schema* const string_ = context_.schemas().primitive(serde::Type::string);
   std::optional<Columns> columns_;
   CsvStyle style_;
-  bool is_latin1_ = false;
   bool has_header_ = false;
   bool ignores_case_ = false;
   bool generates_ = false;
@@ -44,6 +45,8 @@ class RowParser {
   // Of the current file.
   int64_t lines_left_ = 0;
   std::vector<std::string> names_;
+  size_t named_columns_ = 0;  // up to the last one that has a name in the header
+  bool follows_header_ = false;
   std::unique_ptr<serde::Decoder> json_cells_;
   std::vector<serde::Value> cells_;
 };

@@ -1,15 +1,16 @@
 // The task of the spool directory sources. A file passes three steps, and a task can continue after each: its rows and its
 // last offset are stored, it is moved or deleted, and the offset is deleted. So no marker files are needed.
 //
-// The offset of {"fileName": NAME} is {"offset": RECORDS, "position": BYTES, "line": NUMBER, "file": "SIZE-TIME"}.
+// The offset of {"fileName": NAME} is {"offset": RECORDS, "position": BYTES, "line": NUMBER, "file": "SIZE-TIME"}. If the
+// file is not plain UTF-8, the position is 0 until its end, and a task continues by counting the records.
 #include <fcntl.h>
 
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "base/strings/json_string.h"
-#include "io/descriptor.h"
 #include "io/posix_error.h"
+#include "platform/connectors/spooldir/file_text.h"
 #include "platform/connectors/spooldir/folders.h"
 #include "platform/connectors/spooldir/options.h"
 #include "platform/connectors/spooldir/row_parser.h"
@@ -39,6 +40,7 @@ class Source final : public connect::SourceTask {
         folders_(std::move(folders)),
         parser_(format, context),
         topic_(options.text("topic")),
+        encoding_(options.text("file.charset")),
         batch_rows_(static_cast<size_t>(options.number("batch.size"))),
         idle_ms_(options.number("empty.poll.wait.ms")),
         halts_(options.flag("halt.on.error")),
@@ -63,11 +65,12 @@ class Source final : public connect::SourceTask {
     if (!input_) return {};
     outcome_ = read_rows(batch);
     if (!outcome_.ok() && outcome_.code() != ErrorCode::invalid_record) return outcome_;
-    if (at_.position >= resume_.position)
+    at_.position = input_->position();
+    if (at_.records >= resume_.records)
       batch.offsets.push_back(
           {partition_of(file_.name), fmt::format(R"({{"offset":{},"position":{},"line":{},"file":"{}"}})",
                                                  at_.records, at_.position, at_.line, identity_of(file_))});
-    batch.wants_confirmation = !outcome_.ok() || at_.position == file_.size;
+    batch.wants_confirmation = !outcome_.ok() || input_->is_over();
     return {};
   }
 
@@ -99,9 +102,7 @@ class Source final : public connect::SourceTask {
   }
 
  private:
-  static constexpr size_t kReadBytes = 256 << 10;
-  static constexpr int64_t kBatchBytes = 1 << 20;
-  static constexpr size_t kRowBytesMax = 16 << 20;
+  static constexpr size_t kBatchBytes = 1 << 20;
 
   Status forget() { return context_.store({{{partition_of(file_.name), ""}}}); }
 
@@ -124,6 +125,8 @@ class Source final : public connect::SourceTask {
   void describe(std::string words) {
     if (broken_ > 0) words += fmt::format("; {} files moved to error.path", broken_);
     if (misnamed_ > 0) words += fmt::format("; {} names are not UTF-8 and are skipped", misnamed_);
+    if (!parser_.omitted_columns().empty())
+      words += "; value.schema leaves out the columns " + parser_.omitted_columns();
     context_.set_activity(words);
   }
 
@@ -143,10 +146,11 @@ class Source final : public connect::SourceTask {
     TRY_ASSIGN(const std::optional<File> now, folders_.find(file_.name));
     if (now != file_) return {};
     TRY_ASSIGN(const std::string path, context_.allowed_path(folders_.path_of(file_.name)));
-    input_.emplace(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
-    if (input_->get() < 0) return connect::unavailable(io::posix_error(errno, "open", path).message);
+    TRY_ASSIGN(TextDecoder decoder, TextDecoder::of(encoding_));
+    const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (descriptor < 0) return connect::unavailable(io::posix_error(errno, "open", path).message);
+    input_.emplace(descriptor, file_.name, file_.size, std::move(decoder));
     at_ = {};
-    unread_ = {};
     resume_ = stored_progress(file_).value_or(Progress());
     parser_.begin_file();
     describe("reading " + path);
@@ -155,12 +159,12 @@ class Source final : public connect::SourceTask {
 
   Status read_rows(connect::SourceBatch& batch) {
     const std::vector<connect::Header> common = file_headers(batch.arena);
-    const int64_t end = std::min(file_.size, at_.position + kBatchBytes);
-    while (at_.position < end && batch.records.size() < batch_rows_ && !context_.schemas().full()) {
-      const bool is_repeated = at_.position < resume_.position;
-      if (is_repeated && !parser_.needs_head()) {
+    batch_bytes_ = 0;
+    while (!input_->is_over() && batch_bytes_ < kBatchBytes && batch.records.size() < batch_rows_ &&
+           !context_.schemas().full()) {
+      const bool is_repeated = at_.records < resume_.records;
+      if (is_repeated && !parser_.needs_head() && input_->seek(resume_.position)) {
         at_ = resume_;
-        unread_ = {};
         continue;
       }
       connect::Record record{.topic = topic_};
@@ -179,28 +183,18 @@ class Source final : public connect::SourceTask {
 
   Result<bool> read_row(serde::Arena& arena, connect::Record& record) {
     RowParser::Row row;
-    if (at_.position == 0 && unread_.starts_with("\xef\xbb\xbf")) {
-      row.bytes = 3;
-    } else if (!unread_.empty()) {
-      TRY_ASSIGN(row,
-                 parser_.parse(unread_, at_.position + std::ssize(unread_) == file_.size, arena, record));
+    const std::string_view text = input_->unread();
+    if (!text.empty()) {
+      TRY_ASSIGN(row, parser_.parse(text, input_->has_end(), arena, record));
     }
-    if (row.bytes == 0) TRY(read_more());
-    at_.line += std::ranges::count(unread_.substr(0, row.bytes), '\n');
-    at_.position += static_cast<int64_t>(row.bytes);
-    unread_.remove_prefix(row.bytes);
+    if (row.bytes == 0) {
+      TRY(input_->read_more());
+      return false;
+    }
+    at_.line += std::ranges::count(text.substr(0, row.bytes), '\n') + (text[row.bytes - 1] == '\r' ? 1 : 0);
+    batch_bytes_ += row.bytes;
+    input_->take(row.bytes);
     return row.has_record;
-  }
-
-  /// Reads again from the start of the unfinished row.
-  Status read_more() {
-    const size_t had = unread_.size();
-    if (had >= kRowBytesMax) return Error(ErrorCode::invalid_record, "the row does not end within 16 MiB");
-    buffer_.resize(std::min(std::max(kReadBytes, 2 * had), static_cast<size_t>(file_.size - at_.position)));
-    const ssize_t got = ::pread(input_->get(), buffer_.data(), buffer_.size(), at_.position);
-    if (got < 0) return connect::unavailable(io::posix_error(errno, "read", file_.name).message);
-    unread_ = std::string_view(buffer_).substr(0, static_cast<size_t>(got));
-    return unread_.size() > had ? Status() : connect::unavailable(file_.name + " has become shorter");
   }
 
   /// The last one needs its value.
@@ -221,6 +215,7 @@ class Source final : public connect::SourceTask {
   const Folders folders_;
   RowParser parser_;
   const std::string topic_;
+  const std::string encoding_;
   const size_t batch_rows_;
   const int64_t idle_ms_;
   const bool halts_;
@@ -234,9 +229,8 @@ class Source final : public connect::SourceTask {
   size_t misnamed_ = 0;
   // The current file.
   File file_;
-  std::optional<io::Descriptor> input_;
-  std::string buffer_;
-  std::string_view unread_;  // the end of the buffer, from at_.position
+  std::optional<FileText> input_;
+  size_t batch_bytes_ = 0;
   Progress at_;
   Progress resume_;  // where an earlier task has stopped
   Status outcome_;
