@@ -2,6 +2,7 @@
 
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
+#include "base/strings/text_decoder.h"
 #include "base/user_budget.h"
 #include "platform/http/browser_rules.h"
 #include "platform/http/sessions.h"
@@ -226,6 +227,16 @@ void ServerCall::read(std::function<void(std::string, bool)> got) {
 }
 
 void ServerCall::dispatch() {
+  if (const std::string type = lower_case(request_.header("content-type"));
+      !request_.body.empty() && type.contains("json")) {
+    const size_t named = type.find("charset=");
+    std::string charset =
+        named == type.npos ? "UTF-8" : type.substr(named + 8, type.find(';', named) - named - 8);
+    std::erase_if(charset, [](char c) { return c == '"' || c == ' '; });
+    Result<std::string> text = decode_text(request_.body, "The body", charset);
+    if (!text.ok()) return refuse(400, text.error().message);
+    request_.body = std::move(*text);
+  }
   stage_ = Stage::handler;
   waiting_since_ms_ = front_.now_ms();
   if (route_->blocking) return offload(route_->blocking);

@@ -110,18 +110,21 @@ Checked<serde::Json> RegistryCall::body() const {
   return std::move(*parsed);
 }
 
+// Each member is inherited by itself, so that setting one of them switches off no level and no rule of a wider scope.
 serde::Json RegistryCall::config_of(const std::string& name) const {
-  const std::string* narrowest = nullptr;
+  serde::Json merged = serde::Json::object();
   for (const std::string& owner : scopes_of(name)) {
-    if (const std::string* stored = store.setting(Setting::config, owner)) narrowest = stored;
+    if (const std::string* stored = store.setting(Setting::config, owner)) merged.update(object_of(*stored));
   }
-  return with_level(narrowest);
+  merged.emplace("compatibilityLevel", policy.compatibility);
+  return merged;
 }
 
-serde::Json RegistryCall::with_level(const std::string* config) const {
-  serde::Json json = object_of(config != nullptr ? *config : "");
-  json.emplace("compatibilityLevel", policy.compatibility);
-  return json;
+serde::Json RegistryCall::own_config_of(const std::string& name) const {
+  const std::string* stored = store.setting(Setting::config, name);
+  serde::Json own = object_of(stored != nullptr ? *stored : "");
+  if (!own.contains("compatibilityLevel")) own["compatibilityLevel"] = config_of(name)["compatibilityLevel"];
+  return own;
 }
 
 Mode RegistryCall::mode_of(const std::string& name) const {

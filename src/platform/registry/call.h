@@ -48,11 +48,11 @@ struct RegistryCall {
   /// A JSON object.
   Checked<serde::Json> body() const;
 
-  /// The config of the subject, else that of its context, else that of the context .__GLOBAL. As in Confluent's
-  /// registry they are not merged: if the first one has no level, that of the Policy applies.
+  /// Each member from the config of the subject, else from that of its context, else from that of the context .__GLOBAL.
+  /// Without a level in any of them, that of the Policy applies.
   serde::Json config_of(const std::string& name) const;
-  /// A stored config, or null, with the Policy's level if it has none.
-  serde::Json with_level(const std::string* config) const;
+  /// Only what is stored for `name`, and the level that applies to it.
+  serde::Json own_config_of(const std::string& name) const;
   /// From the same scopes, but READONLY_OVERRIDE of a context or of the whole registry wins.
   Mode mode_of(const std::string& name) const;
   Checked<> check_writable(const std::string& name) const;

@@ -1,5 +1,7 @@
 #include "platform/registry/changes.h"
 
+#include <nlohmann/json.hpp>
+
 #include "platform/registry/client/contract.h"
 #include "platform/registry/forwarded.h"
 #include "platform/registry/history.h"

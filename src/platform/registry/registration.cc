@@ -18,6 +18,34 @@ bool is_set(const Proposal& p, std::string_view member, bool otherwise) {
   return serde::boolean_member(p.config, member).value_or(otherwise);
 }
 
+/// The number of members with tags in `json`. Clients ignore a malformed one, and leave its field unprotected.
+Checked<size_t> count_tags(const serde::Json& json) {
+  size_t count = 0;
+  if (const serde::Json* tags = serde::find_member(json, serde::kTagsMember);
+      tags != nullptr && !tags->is_object()) {
+    if (!tags->is_array() || serde::tags_in(tags).size() != tags->size())
+      return invalid_schema(R"(confluent:tags must be an array of strings, such as ["PII"])");
+    if (!tags->empty()) ++count;
+  }
+  if (!json.is_structured()) return count;
+  for (const serde::Json& part : json) {
+    TRY_ASSIGN(const size_t within, count_tags(part));
+    count += within;
+  }
+  return count;
+}
+
+Checked<> check_tags(const Proposal& p) {
+  if (p.content.format == serde::Format::protobuf || !p.content.text.contains(serde::kTagsMember)) return {};
+  const Result<serde::Json> root = serde::parse_json(p.content.text);
+  if (!root.ok()) return invalid_schema(root.error().message);
+  TRY_ASSIGN(const size_t written, count_tags(*root));
+  if (p.content.format == serde::Format::avro && written > p.parsed->tags().size())
+    return invalid_schema(
+        "confluent:tags tags nothing inside a field's type: put it beside the field's name");
+  return {};
+}
+
 /// The rules that stored schemas may break.
 Checked<> check_new(const RegistryCall& call, const Proposal& p) {
   if (p.importing) return {};
@@ -30,6 +58,7 @@ Checked<> check_new(const RegistryCall& call, const Proposal& p) {
   }
   if (const Status valid = p.parsed->check_new(); strict && !valid.ok())
     return invalid_schema(valid.error().message + " (the config validateNewSchemas=false allows it)");
+  if (strict) TRY(check_tags(p));
   if (!is_set(p, "validateFields", call.policy.validates_fields)) return {};
   if (p.content.format == serde::Format::protobuf) {
     if (const std::string path = serde::missing_protobuf_import(*p.parsed); !path.empty())

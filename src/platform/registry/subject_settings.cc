@@ -120,7 +120,7 @@ Outcome get_config(const RegistryCall& call) {
   if (call.request.flag("defaultToGlobal")) return Answer{serde::dump_json(call.config_of(scope))};
   const std::string* stored = call.store.setting(Setting::config, scope);
   if (stored != nullptr || always_has_settings(scope))
-    return Answer{serde::dump_json(call.with_level(stored))};
+    return Answer{serde::dump_json(call.own_config_of(scope))};
   return Refusal{Code::config_not_set,
                  fmt::format("Subject '{}' does not have subject-level compatibility configured", scope)};
 }
@@ -157,7 +157,7 @@ Outcome delete_config(const RegistryCall& call) {
   const std::string* stored = call.store.setting(Setting::config, scope);
   if (stored == nullptr && !always_has_settings(scope)) return subject_not_found(scope);
   TRY(call.check_writable(scope));
-  return delete_setting(call, Setting::config, serde::dump_json(call.with_level(stored)));
+  return delete_setting(call, Setting::config, serde::dump_json(call.own_config_of(scope)));
 }
 
 Outcome get_mode(const RegistryCall& call) {

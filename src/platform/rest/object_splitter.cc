@@ -18,8 +18,9 @@ Result<std::string_view> ObjectSplitter::next() {
     } else if (c == '{') {
       ++depth_;
     } else if (depth_ == 0) {
-      if (c != ' ' && c != '\n' && c != '\r' && c != '\t')
-        return problem(Problem::bad_request, "the body must be a sequence of JSON objects");
+      // The last three are the byte order mark, which each of several concatenated files can have.
+      if (!std::string_view(" \n\r\t\xef\xbb\xbf").contains(c))
+        return problem(Problem::bad_request, "the body must be a sequence of JSON objects in UTF-8");
       start_ = scanned_;
     } else if (c == '"') {
       in_string_ = true;

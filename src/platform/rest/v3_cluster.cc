@@ -3,6 +3,7 @@
 
 #include "base/strings/text.h"
 #include "client/admin/cluster_state.h"
+#include "client/admin/service_topics.h"
 #include "client/admin/topics.h"
 #include "platform/rest/v3_address.h"
 #include "security/acls/acl.h"
@@ -157,6 +158,7 @@ Answer add_partitions(const ProxyCall& call) {
 
 Answer remove_topic(const ProxyCall& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
+  TRY(client::check_not_service_topic(topic.name));
   TRY(client::delete_topic(call.session(), topic.name));
   return no_content();
 }

@@ -3,22 +3,29 @@
 #include <fmt/core.h>
 
 #include "base/strings/text.h"
+#include "client/admin/expiry_check.h"
 #include "client/admin/records.h"
 
 namespace millrace::search {
 namespace {
 
-constexpr std::string_view kErrorHeaders = "__connect.errors.";
+constexpr std::string_view kConnectHeaders = "__connect.errors.";
+constexpr std::string_view kShareGroupHeaders = "__dlq.errors.";
 constexpr size_t kChunkRecordsMax = 500;
 constexpr size_t kChunkBytesMax = 4 << 20;
 constexpr size_t kTargetsMax = 1'000;
 constexpr int64_t kNoLimitMs = INT64_MAX / 2;
 
+/// Removes the prefix from the key of a header that describes a dead letter. False for other keys.
+bool take_error_prefix(std::string_view& key) {
+  return take_prefix(key, kConnectHeaders) || take_prefix(key, kShareGroupHeaders);
+}
+
 /// The last header counts, as a record that has failed twice has two.
 std::string_view error_header(const client::FetchedRecord& record, std::string_view name) {
   std::string_view found;
   for (const record::Header& header : record.headers) {
-    if (std::string_view key = as_text(header.key); take_prefix(key, kErrorHeaders) && key == name)
+    if (std::string_view key = as_text(header.key); take_error_prefix(key) && key == name)
       found = as_text(header.value.value_or(ByteView()));
   }
   return found;
@@ -102,10 +109,19 @@ class Replayer {
           ErrorCode::invalid_argument,
           fmt::format(
               "The record at offset {} of partition {} does not say which topic it came from. Name the "
-              "topic to send to. Dead letters name it if their connector has "
-              "errors.deadletterqueue.context.headers.enable=true.",
+              "topic to send to.",
               record.offset, found.partition));
     TRY_ASSIGN(const int32_t partitions, partitions_of(out.topic));
+    if (!record.key && !record.value && !error_header(record, "group").empty())
+      return Error(ErrorCode::invalid_argument,
+                   fmt::format("The dead letter at offset {} of partition {} has no copy of its record, "
+                               "which is at offset {} of {}.",
+                               record.offset, found.partition, bounded_text(error_header(record, "offset")),
+                               bounded_text(origin)));
+    if (const Status kept = expiry_.check(out.topic, options_.keeps_timestamps ? record.timestamp_ms : -1);
+        !kept.ok())
+      return Error(kept.code(), fmt::format("The timestamp at offset {} of partition {} cannot be kept: {}.",
+                                            record.offset, found.partition, kept.error().message));
     if (!producer_) {
       ++report_.by_topic[out.topic];
       return {};
@@ -116,7 +132,7 @@ class Replayer {
     if (record.value) out.value.emplace(record.value->begin(), record.value->end());
     if (options_.keeps_timestamps) out.timestamp_ms = record.timestamp_ms;
     for (const record::Header& header : record.headers) {
-      if (as_text(header.key).starts_with(kErrorHeaders)) continue;
+      if (std::string_view key = as_text(header.key); take_error_prefix(key)) continue;
       auto& copy = out.headers.emplace_back(as_text(header.key), std::nullopt);
       if (header.value) copy.second.emplace(header.value->begin(), header.value->end());
     }
@@ -167,6 +183,7 @@ class Replayer {
   blocking::Session& session_;
   const ReplayOptions& options_;
   ReplayReport& report_;
+  client::ExpiryCheck expiry_{session_};
   std::optional<blocking::Producer> producer_;  // none while counting
   std::string source_;
   std::map<std::string, int32_t> partitions_;  // their number, by topic

@@ -136,7 +136,7 @@ def test_a_replay_leaves_out_no_record_without_saying_so(site):
     producer.begin_transaction()
     producer.produce("source", "undecided")
     producer.flush(60)
-    assert millrace(site.node, "topic", "delete-records", "source", "--before", "1")[0] == 0
+    assert millrace(site.node, "topic", "delete-records", "--yes", "source", "--before", "1")[0] == 0
     for offsets, reason in {"0:0-3": "0 to 0 of partition 0 have been deleted", "0:1-4": "only before offset 3"}.items():
         code, said = replay("--offsets", offsets)
         assert code != 0 and reason in said, said
@@ -165,7 +165,7 @@ def test_a_disturbed_replay_fails_and_tells_what_it_has_sent(site, disturbance):
             assert process.poll() is None, process.stdout.read()
         process.send_signal(signal.SIGSTOP)
         if disturbance == "trim":
-            assert millrace(site.node, "topic", "delete-records", disturbance, "--before", count - 10)[0] == 0
+            assert millrace(site.node, "topic", "delete-records", "--yes", disturbance, "--before", count - 10)[0] == 0
         else:
             process.send_signal(signal.SIGINT)
         process.send_signal(signal.SIGCONT)

@@ -1,4 +1,4 @@
-"""Topics that validate schemas (docs/guides/schema-validation.md): on one node with a registry, and on three nodes without one."""
+"""Topics that validate schemas (docs/guides/schema-registry.md#validation-by-the-broker): on one node with a registry, and on three nodes without one."""
 
 import json
 import pathlib

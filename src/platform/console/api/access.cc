@@ -7,6 +7,7 @@
 #include "io/posix_random.h"
 #include "platform/console/api/call.h"
 #include "security/acls/authorizer.h"
+#include "security/acls/new_acl.h"
 
 namespace millrace::console {
 namespace {
@@ -66,6 +67,7 @@ Answer create_acls(const Call& call) {
   std::set<Acl> acls;
   for (const Json& entry : member(call.body, "acls")) {
     TRY_ASSIGN(const Acl acl, acl_of(entry));
+    TRY(security::check_new(acl));  // before any is sent, so that no ALLOW is created without its DENY
     acls.insert(acl);
   }
   if (acls.empty()) return bad_request("Choose at least one operation.");

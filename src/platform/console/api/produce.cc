@@ -1,6 +1,7 @@
 // Writing records: from a form, from a file, and from a dead letter topic.
 #include <fmt/format.h>
 
+#include "client/admin/expiry_check.h"
 #include "platform/blocking/producer.h"
 #include "platform/console/api/connect_secrets.h"
 #include "platform/console/api/record_search.h"
@@ -43,9 +44,20 @@ Answer produce_records(const Call& call) {
     return bad_request("A request can have at most 5,000 records.");
   std::vector<client::ProducerRecord> records;
   const std::shared_ptr<registry::Client> schemas = call.schemas();
+  client::ExpiryCheck expiry(call.session());
+  const auto read_record = [&](registry::JsonLineReader& reader,
+                               const Json& json) -> Result<client::ProducerRecord> {
+    TRY_ASSIGN(client::ProducerRecord record, read_line(reader, json, topic));
+    if (member(call.body, "current_time") == true) record.timestamp_ms = -1;
+    const Status kept = expiry.check(topic.name, record.timestamp_ms);
+    if (kept.code() == ErrorCode::invalid_argument)
+      return bad_request(kept.error().message + ". Raise the retention, or use the current time");
+    TRY(kept);
+    return record;
+  };
   for (registry::JsonLineReader reader(schemas.get(), topic.name);
        const Json& json : member(call.body, "records")) {
-    Result<client::ProducerRecord> record = read_line(reader, json, topic);
+    Result<client::ProducerRecord> record = read_record(reader, json);
     if (!record.ok())
       return Error(record.code(),
                    fmt::format("{}: {}{}", name_of_record(call, records.size()), record.error().message,

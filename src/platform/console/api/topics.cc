@@ -5,6 +5,7 @@
 
 #include "client/admin/records.h"
 #include "client/admin/retention.h"
+#include "client/admin/service_topics.h"
 #include "platform/console/api/configs.h"
 #include "platform/console/api/connect_secrets.h"
 
@@ -129,6 +130,7 @@ Answer add_partitions(const Call& call) {
 }
 
 Answer trim_topic(const Call& call) {
+  TRY(client::check_not_service_topic(call.name()));
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   TRY_ASSIGN(const int64_t only, call.number("partition", -1, 0, std::ssize(topic.partitions) - 1));
   TRY_ASSIGN(const int64_t offset, call.number("offset", client::kLatest, 0, INT64_MAX));
@@ -145,6 +147,7 @@ Answer trim_topic(const Call& call) {
 }
 
 Answer delete_topic(const Call& call) {
+  TRY(client::check_not_service_topic(call.name()));
   TRY(client::delete_topic(call.session(), call.name()));
   return json_answer();
 }
@@ -163,6 +166,7 @@ Answer preview_configs(const Call& call) {
                }
                return bytes;
              }));
+  if (deleted > 0) TRY(client::check_not_service_topic(topic.name));
   return json_answer({{"deleted", deleted}});
 }
 

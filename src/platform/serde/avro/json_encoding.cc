@@ -132,14 +132,14 @@ class AvroJsonReader {
     const auto values = arena_.values(fields.size());
     const auto seen = arena_.allocate(fields.size());
     std::fill(seen.begin(), seen.end(), uint8_t{0});
-    std::string_view unknown;
     for (size_t i = 0; 2 * i < members.size(); ++i) {
       const std::string_view name = members[2 * i].as_string();
       // Members usually come in the schema's order, which saves the search.
       const bool in_order = i < fields.size() && fields[i].name == name;
       if (!in_order && !budget_.take(1 + search_cost(schema), depth)) return ValueBudget::error();
       const auto index = in_order ? i : schema.find(name);
-      if (!index && unknown.empty()) unknown = name;
+      if (!index && !is_default_)
+        return in_field(name, {ErrorCode::invalid_record, schema.name + " has no such field"});
       if (!index) continue;
       const auto value = read(*fields[*index].schema, members[2 * i + 1], depth);
       if (!value) return in_field(name, value.error());
@@ -148,9 +148,6 @@ class AvroJsonReader {
     }
     for (size_t i = 0; i < fields.size(); ++i) {
       if (seen[i] != 0) continue;
-      // A misspelled name must not give a field its default.
-      if (!unknown.empty() && !is_default_)
-        return in_field(unknown, {ErrorCode::invalid_record, schema.name + " has no such field"});
       if (!fields[i].default_value)
         return in_field(fields[i].name, type_mismatch(*fields[i].schema, "nothing"));
       values[i] = *fields[i].default_value;

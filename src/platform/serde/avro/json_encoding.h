@@ -9,11 +9,11 @@ namespace millrace::serde::avro {
 
 Status write_json(const Schema& schema, Value value, std::string& out);
 
-/// `json` is a value of Type::any; the result can refer to it. Absent fields get their defaults. Unknown
-/// members are ignored, as in Java, unless a field of their record is absent.
+/// `json` is a value of Type::any; the result can refer to it. Absent fields get their defaults. An unknown
+/// member is an error, because its value would be lost.
 Result<Value> read_json(const Schema& schema, Value json, Arena& arena, ValueBudget& budget);
 /// The same for the default of a field: a union has no wrapper and takes the first branch that fits, and
-/// unknown members are always ignored.
+/// unknown members are ignored.
 Result<Value> read_default(const Schema& schema, Value json, Arena& arena, ValueBudget& budget);
 
 }  // namespace millrace::serde::avro

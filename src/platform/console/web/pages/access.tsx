@@ -17,7 +17,8 @@ const operations: Record<string, string[]> = {
   CLUSTER: ["DESCRIBE", "ALTER", "CREATE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "CLUSTER_ACTION"],
 };
 const word = (name: string) => name.toLowerCase().replaceAll("_", " ");
-const principalOf = (user: string) => (user.startsWith("User:") ? user : `User:${user}`);
+// A principal of another type stays as it is, so that the server rejects it.
+const principalOf = (user: string) => (/^(user|group|role):/i.test(user) ? user : `User:${user}`);
 const choices = (names: string[]) => Object.fromEntries(names.map((name) => [name, word(name)]));
 
 function aclCommand(verb: string, acl: Acl) {

@@ -295,6 +295,7 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
   const [file, setFile] = useState<File>();
   const [keep, setKeep] = useState(false);
   const [anyOrder, setAnyOrder] = useState(false);
+  const [currentTime, setCurrentTime] = useState(false);
   const [sent, setSent] = useState(0);
   const earlier = useRef<Line[]>([]);
   const isClosed = useRef(false);
@@ -315,7 +316,7 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
       const chunk = lines.slice(first, next);
       const records = chunk.map(({ record }) => (keep ? record : { ...record, partition: null }));
       const answer: { problem?: string; unsent?: number[] } = await call("POST", pathOf("topics", topic.name, "/records"), {
-        body: { records, lines: chunk.map((line) => line.number) },
+        body: { records, lines: chunk.map((line) => line.number), current_time: currentTime },
       });
       const unsent = new Set(answer.unsent);
       chunk.forEach((line, i) => (line.isStored = !unsent.has(i)));
@@ -335,6 +336,7 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
     "json",
     keep && "--keep-partition",
     anyOrder && "--any-order",
+    currentTime && "--timestamp=now",
   );
   return (
     <Form
@@ -360,6 +362,9 @@ export function Import({ topic, close }: Close & { topic: Topic }) {
       />
       <Check checked={keep} set={setKeep}>
         Keep the partitions
+      </Check>
+      <Check checked={currentTime} set={setCurrentTime}>
+        Use the current time
       </Check>
       <Check checked={anyOrder} set={setAnyOrder}>
         Accept any order of the offsets
