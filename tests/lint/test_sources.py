@@ -35,7 +35,7 @@ def test_names_and_links_in_documents():
     passes("scripts/check/docs")
 
 
-@pytest.mark.builds("millrace_options_dump")
+@pytest.mark.builds("millrace", "millrace_options_dump")
 def test_generated_documents():
     passes("scripts/dev/generate_docs", "--check", "--dump", RELEASE / "millrace_options_dump")
 
