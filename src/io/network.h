@@ -49,6 +49,8 @@ class Stream {
   virtual void send(Payload payload) = 0;
   /// Bytes queued and not yet taken by the kernel.
   virtual size_t unsent_bytes() const = 0;
+  /// Bytes of send() that the peer's machine has not confirmed. After the close, the number at that moment.
+  virtual size_t unacknowledged_bytes() const { return unsent_bytes(); }
   /// Stops and resumes reading (throttling, back-pressure). on_bytes is not called while reading is paused.
   /// After resuming, the unconsumed bytes are offered again even if no new ones arrive; that call comes from
   /// the loop, never from inside resume_reading.
@@ -78,8 +80,7 @@ class Network {
   virtual ~Network() = default;
   /// Accepts connections on `endpoint`. `choose` returns the loop for each new stream; `accepted` then runs
   /// on that loop.
-  /// Errors: already_exists (address in use), invalid_argument (no such address), permission_denied,
-  /// io_error.
+  /// Errors: address_in_use, invalid_argument (no such address), permission_denied, io_error.
   virtual Result<std::unique_ptr<Listener>> listen(
       const Endpoint& endpoint, std::function<Loop&()> choose,
       std::function<void(Loop&, std::unique_ptr<Stream>)> accepted) = 0;

@@ -1,6 +1,8 @@
 #include "net/tcp_stream.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <utility>
@@ -185,6 +187,13 @@ void TcpConnection::send(Payload payload) {
   schedule_flush();
 }
 
+size_t TcpConnection::unacknowledged_bytes() {
+  if (dead_) return unacknowledged_at_close_;
+  int in_kernel = 0;
+  (void)::ioctl(socket_.native_handle(), SIOCOUTQ, &in_kernel);  // fails only for a listening socket
+  return unsent_bytes() + static_cast<size_t>(in_kernel);
+}
+
 void TcpConnection::schedule_flush() {
   if (flush_scheduled_ || write_armed_ || reading_cold_) return;
   flush_scheduled_ = true;
@@ -304,6 +313,7 @@ void TcpConnection::abandon() {
 
 void TcpConnection::finish(Status why, bool now) {
   if (dead_) return;
+  unacknowledged_at_close_ = unacknowledged_bytes();
   dead_ = true;
   why_ = std::move(why);
   if (deadline_ != 0) loop_.cancel(std::exchange(deadline_, 0));

@@ -35,6 +35,7 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
 
   void send(Payload payload);
   size_t unsent_bytes() const { return queue_.bytes() + (tls_ ? tls_->unsent_bytes() : 0); }
+  size_t unacknowledged_bytes();
   void pause_reading();
   void resume_reading();
   void close(bool flush);
@@ -85,6 +86,7 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
   SendQueue queue_;
   io::TimerId deadline_ = 0;  // of the TLS handshake, or of the flush before the close
   Status why_;
+  size_t unacknowledged_at_close_ = 0;
 
   bool paused_ = false;
   bool read_armed_ = false;
@@ -107,6 +109,7 @@ class TcpStream final : public io::Stream {
 
   void send(Payload payload) override { connection_->send(std::move(payload)); }
   size_t unsent_bytes() const override { return connection_->unsent_bytes(); }
+  size_t unacknowledged_bytes() const override { return connection_->unacknowledged_bytes(); }
   void pause_reading() override { connection_->pause_reading(); }
   void resume_reading() override { connection_->resume_reading(); }
   void close(bool flush) override { connection_->close(flush); }

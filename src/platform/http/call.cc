@@ -280,6 +280,13 @@ void ServerCall::respond(Response response) {
   });
 }
 
+DeliveryReport ServerCall::watch_delivery() {
+  auto report =
+      std::make_shared<std::atomic<Delivery>>(Delivery::missing);  // stays so if the call has closed
+  post([this, report] { connection_.watch_delivery(report); });
+  return report;
+}
+
 void ServerCall::respond_blocking(Handler handler) {
   post([this, run = std::move(handler)]() mutable { offload(std::move(run)); });
 }

@@ -36,6 +36,7 @@ class ServerCall final : public Exchange, public std::enable_shared_from_this<Se
   void read(std::function<void(std::string, bool)> got) override;
   void on_close(std::function<void()> closed) override;
   bool is_closed() const override { return closed_; }
+  DeliveryReport watch_delivery() override;
 
  private:
   enum class Stage : uint8_t { admission, body, handler };

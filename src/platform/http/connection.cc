@@ -3,6 +3,12 @@
 #include "platform/http/call.h"
 
 namespace millrace::http {
+namespace {
+
+constexpr int64_t kAcknowledgementMs = 300;  // a receiver may delay its acknowledgement for 200 ms
+constexpr int64_t kDeliveryStepMs = 50;
+
+}  // namespace
 
 Connection::Connection(Front& front, std::unique_ptr<io::Stream> stream, bool tls)
     : front_(front),
@@ -16,6 +22,7 @@ Connection::Connection(Front& front, std::unique_ptr<io::Stream> stream, bool tl
 
 Connection::~Connection() {
   stream_->set_handler(nullptr);
+  stop_watching();
   close(false);
   for (const auto& entry : std::exchange(calls_, {})) entry.second->close();
 }
@@ -31,6 +38,8 @@ size_t Connection::on_bytes(MutableByteView bytes) {
 }
 
 std::shared_ptr<ServerCall> Connection::add_call(StreamId id, Request request) {
+  report_delivery(Delivery::assumed);
+  stop_watching();
   request.peer = stream_->peer().host;
   request.tls = tls_;
   if (std::string name = stream_->certified_name(); !name.empty()) {
@@ -63,6 +72,39 @@ void Connection::send(std::string bytes) {
 void Connection::on_drained() {
   if (framing_) framing_->on_drained();
   count_unsent();
+}
+
+void Connection::on_closed(const Status& why) {
+  // After our own orderly close, the kernel goes on sending.
+  if (!closing_ || dropped_ || !why.ok()) {
+    const Delivery if_acknowledged = why.ok() ? Delivery::assumed : Delivery::doubtful;
+    report_delivery(stream_->unacknowledged_bytes() > 0 ? Delivery::missing : if_acknowledged);
+  }
+  front_.forget(this);
+}
+
+void Connection::watch_delivery(DeliveryReport report) {
+  *report = Delivery::assumed;
+  watched_.push_back(std::move(report));
+  if (delivery_timer_ == 0) check_delivery_after(kAcknowledgementMs);
+}
+
+void Connection::check_delivery_after(int64_t delay_ms) {
+  delivery_timer_ = front_.runtime().loop.call_after(delay_ms, [this] {
+    delivery_timer_ = 0;
+    const bool is_missing = stream_->unacknowledged_bytes() > 0;
+    report_delivery(is_missing ? Delivery::missing : Delivery::assumed);
+    if (is_missing) check_delivery_after(kDeliveryStepMs);
+  });
+}
+
+void Connection::report_delivery(Delivery delivery) {
+  for (const DeliveryReport& report : watched_) *report = delivery;
+}
+
+void Connection::stop_watching() {
+  watched_.clear();
+  if (delivery_timer_ != 0) front_.runtime().loop.cancel(std::exchange(delivery_timer_, 0));
 }
 
 void Connection::count_unsent() {

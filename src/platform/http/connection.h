@@ -2,6 +2,7 @@
 // Used on the server's loop.
 #pragma once
 
+#include "platform/http/delivery.h"
 #include "platform/http/framing.h"
 #include "platform/http/front.h"
 
@@ -39,12 +40,16 @@ class Connection final : private io::StreamHandler {
   bool congested() const { return stream_->unsent_bytes() >= kWindowBytes; }
   /// The connection is closed unless a call starts within Limits::request_ms.
   void expect_request();
+  void watch_delivery(DeliveryReport report);
 
  private:
   size_t on_bytes(MutableByteView bytes) override;
   void on_drained() override;
-  void on_closed(const Status&) override { front_.forget(this); }
+  void on_closed(const Status& why) override;
   void count_unsent();
+  void check_delivery_after(int64_t delay_ms);
+  void report_delivery(Delivery delivery);
+  void stop_watching();
 
   Front& front_;
   const std::unique_ptr<io::Stream> stream_;
@@ -57,6 +62,8 @@ class Connection final : private io::StreamHandler {
   uint64_t taken_bytes_ = 0;           // of those by the client, as of `taken_at_ms_`
   int64_t taken_at_ms_;
   size_t counted_bytes_ = 0;
+  std::vector<DeliveryReport> watched_;  // of the responses since the last request
+  io::TimerId delivery_timer_ = 0;
   bool closing_ = false;
   bool dropped_ = false;  // closed without a flush
 };

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "platform/http/delivery.h"
 #include "platform/http/message.h"
 
 namespace millrace {
@@ -51,6 +52,8 @@ class Exchange {
   /// also called if that has happened already, unless the server has stopped.
   virtual void on_close(std::function<void()> closed) = 0;
   virtual bool is_closed() const = 0;
+  /// Call it just before respond().
+  virtual DeliveryReport watch_delivery() = 0;
 };
 
 using ExchangePtr = std::shared_ptr<Exchange>;

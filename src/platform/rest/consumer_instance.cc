@@ -97,7 +97,7 @@ Status ConsumerInstance::subscribe(std::set<std::string> topics, TopicPattern pa
   return session_->wait<void>([&](const client::Done<void>& done) {
     if (!wanted_.assigned.empty()) return done(mixed_modes());
     wanted_.pattern = std::move(pattern);
-    unconfirmed_.clear();
+    confirm_last_response();
     if (wanted_.pattern) return match_topics(done);
     if (topics == wanted_.topics) return done({});
     wanted_.topics = std::move(topics);
@@ -132,6 +132,7 @@ Status ConsumerInstance::assign(const std::set<client::TopicPartition>& partitio
   TRY_ASSIGN(const Offsets defaults, look_up(resets));
   return session_->wait<void>([&](const client::Done<void>& done) {
     if (wanted_.pattern || !wanted_.topics.empty()) return done(mixed_modes());
+    confirm_last_response();
     // A partition that stays assigned keeps its position; a new one starts at its committed offset, else by
     // auto.offset.reset.
     Offsets current = sent_offsets();
@@ -145,14 +146,13 @@ Status ConsumerInstance::assign(const std::set<client::TopicPartition>& partitio
       if (known < 0 && config_.consumer.start == client::StartAt::fail) next.without_offset.insert(where);
     }
     wanted_ = std::move(next);
-    unconfirmed_.clear();
     restart(done);
   });
 }
 
 Status ConsumerInstance::unsubscribe() {
   return session_->wait<void>([this](const client::Done<void>& done) {
-    unconfirmed_.clear();
+    confirm_last_response();
     end_consumption(done);
   });
 }
@@ -284,16 +284,30 @@ Status ConsumerInstance::seek(const Offsets& offsets) {
         return done(
             problem(Problem::illegal_state, "Illegal state: " + to_string(where) + " is not assigned"));
     }
-    for (const auto& [where, offset] : offsets) {
-      if (consumer_) (void)consumer_->seek(where, offset);  // checked above
-      if (!wanted_.assigned.empty()) wanted_.assigned[where] = offset;
-      wanted_.without_offset.erase(where);
-      unconfirmed_.erase(where);
-    }
-    std::erase_if(fetched_, [&](const client::FetchedBatch& batch) { return offsets.contains(batch.where); });
-    page_outdated_ = true;
+    move_to(offsets);
     done({});
   });
+}
+
+void ConsumerInstance::move_to(const Offsets& offsets) {
+  for (const auto& [where, offset] : offsets) {
+    if (consumer_) (void)consumer_->seek(where, offset);
+    if (!wanted_.assigned.empty()) wanted_.assigned[where] = offset;
+    wanted_.without_offset.erase(where);
+    unconfirmed_.erase(where);
+  }
+  std::erase_if(fetched_, [&](const client::FetchedBatch& batch) { return offsets.contains(batch.where); });
+  page_outdated_ = true;
+}
+
+void ConsumerInstance::confirm_last_response() {
+  const Offsets first_offsets = std::exchange(unconfirmed_, {});
+  if (first_offsets.empty()) return;
+  const http::Delivery delivery = *delivery_;
+  if (delivery == http::Delivery::assumed) doubtful_in_a_row_ = 0;
+  // Only the first doubt counts: behind a load balancer that resets every connection, reads would never advance.
+  const bool is_first_doubt = delivery == http::Delivery::doubtful && doubtful_in_a_row_++ == 0;
+  if (is_first_doubt || delivery == http::Delivery::missing) move_to(first_offsets);
 }
 
 // The consumer's position is ahead of the caller by the records that are fetched but not sent.
@@ -311,7 +325,10 @@ Status ConsumerInstance::commit(client::GroupOffsets offsets) {
     if (offsets.empty() && std::exchange(lost_sent_records_, false))
       return done(problem(Problem::kafka,
                           "the partitions were revoked before the commit; their records are read again"));
-    if (offsets.empty()) offsets = without_metadata(sent_offsets());
+    if (offsets.empty()) {
+      confirm_last_response();
+      offsets = without_metadata(sent_offsets());
+    }
     for (const auto& [where, offset] : offsets) unconfirmed_.erase(where);
     send_commit(offsets, done);
   });
@@ -372,7 +389,7 @@ void ConsumerInstance::read(Read request) {
     if (wanted_.topics.empty() && !wanted_.pattern && wanted_.assigned.empty())
       return end_read(problem(Problem::illegal_state,
                               "Illegal state: the consumer has no subscription and no assignment"));
-    unconfirmed_.clear();
+    confirm_last_response();
     lost_sent_records_ = false;
     read_timer_ = client_.loop().call_after(request.wait_ms, [this] {
       read_timer_ = 0;
@@ -434,6 +451,7 @@ void ConsumerInstance::send_page(Page& page) {
   fetched_ = std::move(page.batches);
   std::erase_if(fetched_, [](const client::FetchedBatch& batch) { return batch.records.empty(); });
   unconfirmed_ = std::move(page.first_offsets);
+  delivery_ = read_->exchange->watch_delivery();
   end_read(std::move(page.body += ']'));
 }
 

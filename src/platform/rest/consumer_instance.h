@@ -2,7 +2,7 @@
 //
 // A record passes three stages: fetched, sent (in a response), and confirmed (by the next read, a commit, or a
 // request that ends the consumption). Automatic commits cover only confirmed records, so the last response to
-// a client that crashes is read again.
+// a client that crashes is read again. So is a response that the network has lost.
 #pragma once
 
 #include "client/admin/group_description.h"
@@ -84,6 +84,10 @@ class ConsumerInstance {
 
   client::Partitions assigned_partitions() const;
   Offsets sent_offsets() const;
+  /// The partitions must be assigned.
+  void move_to(const Offsets& offsets);
+  /// The caller is back, so it has the last response, unless that was lost: then its records are sent again.
+  void confirm_last_response();
   void commit_periodically();
   void commit_confirmed(client::Done<void> done);
   void send_commit(const client::GroupOffsets& offsets, client::Done<void> done);
@@ -116,6 +120,9 @@ class ConsumerInstance {
   Offsets committed_;               // by the last automatic commit
   bool revoked_ = false;            // the consumer's positions are void until the next assignment
   bool lost_sent_records_ = false;  // the partitions of the last response were taken away
+
+  http::DeliveryReport delivery_;  // of the last response
+  int doubtful_in_a_row_ = 0;
 
   std::optional<Read> read_;
   io::TimerId read_timer_ = 0;  // 0 once the read has waited long enough
