@@ -113,6 +113,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND MILLRACE_SANITIZE MATCHES "thread")
   target_compile_options(millrace_warnings INTERFACE -Wno-tsan)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 sees phantoms through std::variant at -O2; clang's analysis and the sanitizers watch the real thing.
+  # The warning is often wrong about std::variant. clang's analysis and the sanitizers find real cases.
   target_compile_options(millrace_warnings INTERFACE -Wno-maybe-uninitialized)
 endif()

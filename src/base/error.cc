@@ -223,6 +223,7 @@ constexpr auto kErrors = std::to_array<ErrorRow>({
     {ErrorCode::parse_error, "PARSE_ERROR", false, ErrorCode::invalid_request},
     {ErrorCode::permission_denied, "PERMISSION_DENIED", false, ErrorCode::kafka_storage_error},
     {ErrorCode::internal, "INTERNAL", false, ErrorCode::unknown_server_error},
+    {ErrorCode::address_in_use, "ADDRESS_IN_USE", false, ErrorCode::unknown_server_error},
 });
 
 const ErrorRow& row_of(ErrorCode code) {

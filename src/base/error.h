@@ -163,6 +163,7 @@ enum class ErrorCode : int16_t {
   parse_error = 1010,
   permission_denied = 1011,
   internal = 1012,
+  address_in_use = 1013,
 };
 
 /// Kafka's upper-case name of a code (docs and CLI output), private codes included.

@@ -1,5 +1,5 @@
 // The node that a request between nodes is meant for. An outdated DNS entry can lead to any other node, also of another cluster, which must
-// not serve the request. The addressee is at the end of the client id, so that one check covers all APIs, and earlier releases ignore it.
+// not serve the request. The addressee is at the end of the client id, so that one check covers all APIs.
 #pragma once
 
 #include <string>

@@ -39,7 +39,7 @@ struct ShareGroupConfig {
   OffsetReset offset_reset{};
   bool read_committed = false;
   bool renew_enabled = true;
-  std::string dead_letter_topic{};  // empty: none
+  std::string dead_letter_topic{};  // empty: the default topic
   bool dead_letter_copies_record = false;
 };
 ShareGroupConfig share_group_config(const ConfigView& view, std::string_view group);

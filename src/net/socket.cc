@@ -30,7 +30,7 @@ Address address_of(int socket, int (*ask)(int, sockaddr*, socklen_t*)) {
 
 Error listen_error(int number, const io::Endpoint& endpoint) {
   ErrorCode code = ErrorCode::io_error;
-  if (number == EADDRINUSE) code = ErrorCode::already_exists;
+  if (number == EADDRINUSE) code = ErrorCode::address_in_use;
   if (number == EADDRNOTAVAIL || number == EAFNOSUPPORT) code = ErrorCode::invalid_argument;
   if (number == EACCES) code = ErrorCode::permission_denied;
   return Error(code, "listen on " + endpoint.host + ":" + std::to_string(endpoint.port) + ": " +
@@ -191,7 +191,7 @@ Result<std::vector<SocketDescriptor>> open_listening_sockets(const io::Endpoint&
     // A machine without IPv6 has no ::1.
     if (!sockets.empty() && (failed.ok() || failed.code() == ErrorCode::invalid_argument)) return sockets;
     // The port that the system chose for one address may be taken at the other.
-    if (endpoint.port != 0 || failed.code() != ErrorCode::already_exists || tries == kPortTries)
+    if (endpoint.port != 0 || failed.code() != ErrorCode::address_in_use || tries == kPortTries)
       return std::move(failed).error();
     sockets.clear();
   }

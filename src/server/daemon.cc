@@ -86,10 +86,6 @@ bool is_forbidden(std::filesystem::path directory) {
 
 /// For the two usual reasons why a first start fails.
 Error with_advice(const Error& error, const std::string& first_directory) {
-  if (exit_code_of(error) == kExitPort && error.message.starts_with("listener "))
-    return Error(
-        error.code,
-        error.message + "; stop the program that has the port, or choose another with --set listeners=...");
   if (exit_code_of(error) != kExitFailed || !is_forbidden(first_directory)) return error;
   return Error(error.code,
                fmt::format("this user may not write to the data directory {}. Choose another with --set "

@@ -90,7 +90,7 @@ auto listen_with_retries(const Listen& listen) {
   const auto until = std::chrono::steady_clock::now() + kPortPatience;
   for (;;) {
     auto made = listen();
-    if (made.code() != ErrorCode::already_exists || std::chrono::steady_clock::now() >= until) return made;
+    if (made.code() != ErrorCode::address_in_use || std::chrono::steady_clock::now() >= until) return made;
     std::this_thread::sleep_for(kPortStep);
   }
 }
@@ -101,8 +101,12 @@ Status open_listener(const Listener& l, const Listen& listen) {
   const Status opened =
       listen_with_retries([&] { return listen(l.name, io::Endpoint{l.address.host, l.address.port}); });
   if (opened.ok()) return {};
-  return Error(opened.code(),
-               "listener " + l.name + "://" + l.address.to_string() + ": " + opened.error().message);
+  const bool is_taken = opened.code() == ErrorCode::address_in_use;
+  return Error(
+      opened.code(),
+      "listener " + l.name + "://" + l.address.to_string() + ": " + opened.error().message +
+          (is_taken ? "; stop the program that has the port, or choose another with --set listeners=..."
+                    : ""));
 }
 
 /// One read from a connection can contain thousands of requests. This route runs `answer` only a limited number
@@ -421,7 +425,7 @@ Status Node::listen_admin() {
     return listen_with_retries(listen);
   // This port is a default, not a setting. If another node on this machine uses it, try the next ones.
   Status listening = listen();
-  for (uint16_t i = 1; i < kAdminPortsTried && listening.code() == ErrorCode::already_exists; ++i) {
+  for (uint16_t i = 1; i < kAdminPortsTried && listening.code() == ErrorCode::address_in_use; ++i) {
     ++at.port;
     listening = listen();
   }

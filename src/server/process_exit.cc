@@ -10,11 +10,10 @@ int exit_code_of(const Error& error) {
     case ErrorCode::parse_error:
       return kExitConfig;
     case ErrorCode::inconsistent_cluster_id:
-      return kExitDirectory;
     case ErrorCode::already_exists:
-      return error.message.starts_with("listener ") || error.message.starts_with("admin.listener ")
-                 ? kExitPort
-                 : kExitDirectory;
+      return kExitDirectory;
+    case ErrorCode::address_in_use:
+      return kExitPort;
     default:
       return kExitFailed;
   }

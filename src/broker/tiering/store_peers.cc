@@ -28,7 +28,7 @@ void StorePeers::step(const meta::Image& image) {
   // A broker may have started on a copy that has the present object.
   const bool has_new_broker = image.next_broker_epoch() != next_epoch_at_write_;
   if (!is_writing_ && (has_new_broker || --steps_until_write_ <= 0)) write(image);
-  // An earlier release would close the connection, because it does not know the request.
+  // Nodes may not know the request below this format level.
   if (own_key_.empty() || image.format_level() < meta::kFormatTiering) return;
   for (const BrokerId id : unfenced_brokers(image)) {
     if (id != self_ && image.broker(id)->epoch < next_epoch_at_write_) ask(*image.broker(id));

@@ -203,7 +203,7 @@ Result<ExitCode> unregister_when_stopped(Work& work, int32_t node, bool voted, s
     TRY(work.session.pause(kStepMs));
   }
   progress("");
-  // A controller of an earlier release ignores the cordon, and may have placed a topic there.
+  // The node must still be empty when it is unregistered.
   TRY_ASSIGN(const ExitCode code, empty_broker(work, node, moved, at_once, throttle));
   if (code != ExitCode::ok) return code;
   // If the node was restarted meanwhile, controller.quorum.auto.join.enable has given it a vote again.

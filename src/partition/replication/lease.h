@@ -28,7 +28,7 @@ class Lease {
   int64_t session_ends_mono_ms() const { return until_ms_.load(std::memory_order_relaxed); }
 
   /// A leader that is alone in its ISR has no follower to show that it still leads. After the session, it continues
-  /// only while the control loop extends this time (decision 29).
+  /// only while the control loop extends this time.
   void lead_alone_until(int64_t mono_ms) { alone_until_ms_.store(mono_ms, std::memory_order_relaxed); }
   bool may_lead_alone(int64_t now_mono_ms) const {
     return now_mono_ms <= alone_until_ms_.load(std::memory_order_relaxed);

@@ -7,7 +7,7 @@
 namespace millrace::service {
 
 /// Carries the id of the sender's cluster. A mirrored or restored cluster has the secret and the addresses of the original one, whose
-/// instances may still be running. Earlier releases send none.
+/// instances may still be running.
 inline constexpr char kClusterHeader[] = "x-millrace-cluster";
 
 /// The header for a POST of `body` to `url`: the time, and an HMAC-SHA256 of all three.

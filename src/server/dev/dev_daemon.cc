@@ -208,7 +208,7 @@ int run_dev(const DevOptions& options) {
       std::ranges::any_of(options.settings, [](const std::string& s) { return s.starts_with("listeners="); });
   for (int port = options.port; !own_listeners && port < options.port + options.brokers; ++port) {
     if (net::open_listening_sockets({"localhost", static_cast<uint16_t>(port)}, 1).code() !=
-        ErrorCode::already_exists)
+        ErrorCode::address_in_use)
       continue;
     fmt::print(stderr,
                "millrace: port {} is in use: stop the other broker, or choose other ports with --port\n",

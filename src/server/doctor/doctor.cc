@@ -251,7 +251,7 @@ class Doctor {
     const auto bound = net::open_listening_sockets({at.host, at.port}, 1);
     if (bound.ok()) {
       ok("port", at.to_string() + " is free");
-    } else if (bound.code() != ErrorCode::already_exists) {
+    } else if (bound.code() != ErrorCode::address_in_use) {
       error("port", bound.error().message,
             "put an address of this machine and a port above 1023 into " + key);
     } else if (running_) {

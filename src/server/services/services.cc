@@ -31,7 +31,7 @@ Result<std::unique_ptr<service::Service>> create_service(const ServiceRole& role
 }
 
 Error service_error(const ServiceRole& role, const Error& error) {
-  if (error.code != ErrorCode::already_exists)
+  if (error.code != ErrorCode::address_in_use)
     return Error(error.code, fmt::format("{}: {}", role.name, error.message));
   return Error(error.code, fmt::format("listener of the {}: {}; choose another port with {}.listeners",
                                        role.title, error.message, role.name));
@@ -96,7 +96,7 @@ Status Services::start(const ServerConfig& config, const ServiceHost& host) {
   if (host.on_cluster_replaced) clusters_ = std::make_shared<KnownClusters>(host.on_cluster_replaced);
   for (const ServiceRole* role : config.service_roles) {
     Status started = start_one(*role, config, host, std::max(role->port + host.port_offset, 0));
-    if (started.code() == ErrorCode::already_exists && host.any_port_if_taken)
+    if (started.code() == ErrorCode::address_in_use && host.any_port_if_taken)
       started = start_one(*role, config, host, 0);
     if (!started.ok()) return service_error(*role, started.error());
   }

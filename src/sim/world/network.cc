@@ -173,7 +173,7 @@ Result<std::unique_ptr<io::Listener>> SimHost::open_port(const io::Endpoint& end
   uint16_t number = endpoint.port;
   while (number == 0 || (endpoint.port == 0 && ports_.contains(number))) number = ++next_port_;
   if (ports_.contains(number)) {
-    return Error(ErrorCode::already_exists, name_ + ":" + std::to_string(number) + ": address in use");
+    return Error(ErrorCode::address_in_use, name_ + ":" + std::to_string(number) + ": address in use");
   }
   auto made = std::make_shared<Port>(std::move(port));
   ports_[number] = made;

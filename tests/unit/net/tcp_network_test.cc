@@ -63,7 +63,7 @@ TEST_CASE("localhost is both loopback addresses, with one port", "[network]") {
   CHECK(connect_code(rig, {.host = "127.0.0.1", .port = port}, 5000) == ErrorCode::none);
   if (v6) CHECK(connect_code(rig, {.host = "::1", .port = port}, 5000) == ErrorCode::none);
   // Whoever else has one of the two would get some of the clients.
-  CHECK(open_listening_sockets({.host = "localhost", .port = port}, 1).code() == ErrorCode::already_exists);
+  CHECK(open_listening_sockets({.host = "localhost", .port = port}, 1).code() == ErrorCode::address_in_use);
   for (int i = 0; i < (v6 ? 2 : 1); ++i) CHECK(accepted.try_acquire_for(std::chrono::seconds(5)));
 }
 
@@ -72,7 +72,7 @@ TEST_CASE("a port that is taken at one loopback address is taken for localhost",
     const auto other = open_listening_socket({.host = host, .port = 0}, 1);
     if (!other.ok()) continue;  // no IPv6
     const uint16_t port = local_address(other->get()).endpoint().port;
-    CHECK(open_listening_sockets({.host = "localhost", .port = port}, 1).code() == ErrorCode::already_exists);
+    CHECK(open_listening_sockets({.host = "localhost", .port = port}, 1).code() == ErrorCode::address_in_use);
   }
 }
 
@@ -116,7 +116,7 @@ TEST_CASE("a listener says what is wrong with its address", "[network]") {
             {.host = host, .port = port}, [&]() -> io::Loop& { return rig.loop; }, [](auto&, auto) {})
         .code();
   };
-  CHECK(listen("127.0.0.1", rig.port()) == ErrorCode::already_exists);
+  CHECK(listen("127.0.0.1", rig.port()) == ErrorCode::address_in_use);
   CHECK(listen("192.0.2.1", 0) == ErrorCode::invalid_argument);
   CHECK(listen("no-such-host.invalid", 0) == ErrorCode::invalid_argument);
   CHECK(listen("localhost", 0) == ErrorCode::none);

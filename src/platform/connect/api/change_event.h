@@ -31,7 +31,7 @@ struct ChangeEvent {
 };
 
 /// Gives the fields of keys the types that they have in the rows. A key lacks them, and so the unit of a time, if its
-/// converter writes no schemas, or if it keeps an old Protobuf schema (decision 152). It lives no longer than the task's
+/// converter writes no schemas, or if it keeps an old Protobuf schema. It lives no longer than the task's
 /// Schemas.
 class KeyTypes {
  public:

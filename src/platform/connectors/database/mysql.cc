@@ -375,7 +375,7 @@ class Mysql final : public Connection {
                       parse_integer<int64_t>(r[1], 0, INT64_MAX / 1000).value_or(0) * 1000});
 
     // innodb_trx is a cache that is refreshed only if it has not been read for 100 ms, by any client. It is current
-    // if it shows this very statement. See findings/mariadb-innodb-trx-stays-stale.sh.
+    // if it shows this very statement. See tests/findings/mariadb-innodb-trx-stays-stale.sh.
     for (int attempt = 1; attempt <= 8 && !context_.stopping(); ++attempt) {
       const int64_t mark = io::PosixClock().mono_ns();
       TRY(execute("START TRANSACTION WITH CONSISTENT SNAPSHOT"));
@@ -477,7 +477,7 @@ class Mysql final : public Connection {
                        : Error(ErrorCode::invalid_config, "libmariadb is too old: version 3.3 is needed");
   }
 
-  /// With TLS, the library's non-blocking calls block in the socket (findings/libmariadb-tls-blocks.sh). With a
+  /// With TLS, the library's non-blocking calls block in the socket (tests/findings/libmariadb-tls-blocks.sh). With a
   /// timeout there, they return to complete().
   void limit_blocking() {
     const timeval limit{.tv_sec = 0, .tv_usec = kStopCheckMs * 1000L};

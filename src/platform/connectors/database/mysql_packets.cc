@@ -35,7 +35,7 @@ class LibraryPackets final : public MysqlPackets {
                                      as_text(argument).data(), argument.size(), 1, nullptr) != 0)
       return last_error();
     socket_ = my_.get_socket(handle_);
-    // With TLS the library would block in the socket (findings/libmariadb-tls-blocks.sh).
+    // With TLS the library would block in the socket (tests/findings/libmariadb-tls-blocks.sh).
     ::fcntl(socket_, F_SETFL, ::fcntl(socket_, F_GETFL) | O_NONBLOCK);
     hook_ = {.methods = *handle_->methods, .read_packet = my_.net_read_packet, .size = 0};
     hook_.methods.db_read_query_result = [](MYSQL* handle) {

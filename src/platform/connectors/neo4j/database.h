@@ -10,7 +10,7 @@ Result<HttpCaller::Config> database_config(const service::Options& options, conn
 
 /// Runs a statement with the list `$events`, whose elements `events` has as typed JSON. Success means that the
 /// transaction is committed. Errors: unavailable(); invalid_record if a value can be the cause, which includes a
-/// SyntaxError (findings/neo4j-syntax-error-from-a-value.sh); and others that no record can cause.
+/// SyntaxError (tests/findings/neo4j-syntax-error-from-a-value.sh); and others that no record can cause.
 Status run(HttpCaller& database, std::string_view statement, std::string_view events);
 
 }  // namespace millrace::connectors::neo4j

@@ -94,7 +94,7 @@ class Webhook final : public connect::SourceTask {
     auto server = http::Server::start(std::move(config), std::move(api),
                                       {context_.trace(), log_in, std::make_shared<http::ServerMetrics>()});
     // The task that this one replaces may still have the port.
-    if (server.code() == ErrorCode::already_exists) return connect::unavailable(server.error().message);
+    if (server.code() == ErrorCode::address_in_use) return connect::unavailable(server.error().message);
     TRY_ASSIGN(server_, std::move(server));
     context_.set_activity("listening on " + server_->bound()[0].to_string());
     return {};

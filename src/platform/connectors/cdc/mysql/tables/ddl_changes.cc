@@ -136,7 +136,7 @@ class Alteration {
       const int64_t characters = column.bytes_max() / character_bytes_max(column.charset);
       column.type = large_type(true, characters * character_bytes_max(converted_to_));
     }
-    // The servers keep the bytes of labels (findings/mysql-convert-to-garbles-enum-labels.sh).
+    // The servers keep the bytes of labels (tests/findings/mysql-convert-to-garbles-enum-labels.sh).
     const bool stays_utf8 = column.charset.starts_with("utf8") && converted_to_.starts_with("utf8");
     if (column.charset != converted_to_ && !stays_utf8 && !std::ranges::all_of(column.labels, is_ascii))
       return misfit("CONVERT TO changes the labels of", column.name);
