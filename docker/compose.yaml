@@ -64,6 +64,7 @@ services:
     <<: *service
     environment:
       CONTROL_CENTER_BOOTSTRAP_SERVERS: broker:29092
+      CONTROL_CENTER_LISTENERS: http://0.0.0.0:9021
       CONTROL_CENTER_SCHEMA_REGISTRY_URL: http://registry:8081
       CONTROL_CENTER_CONNECT_URL: http://connect:8083
       CONTROL_CENTER_KSQL_URL: http://sql:8088

@@ -256,8 +256,8 @@ class ConfigLoader {
     }
     config_.services[std::string(owner->name)].insert_or_assign(std::string(key), value);
     if (owner == inputs_->service && key.ends_with("listeners"))
-      named_for_peer_[std::string(key)] =
-          source == ConfigSource::environment && !origin.starts_with("MILLRACE_");
+      peer_variables_[std::string(key)] =
+          source == ConfigSource::environment && !origin.starts_with("MILLRACE_") ? origin : "";
     return true;
   }
 
@@ -380,12 +380,27 @@ class ConfigLoader {
     config_.recovery_threads = static_cast<uint32_t>(config_.number("num.recovery.threads.per.data.dir"));
   }
 
+  /// A compose file for Confluent's image cannot have allow.unauthenticated; see is_named_for_kafka(). A worker reaches
+  /// files and databases, so a host name is not enough to open it: the variable must name the listener.
+  bool implies_consent(const std::string& key, bool leads_to_worker) {
+    const std::string& variable = peer_variables_[key];
+    return leads_to_worker ? variable.ends_with("LISTENERS") : !variable.empty();
+  }
+
   void derive_service(const ServiceRole& role) {
     config_.is_broker = config_.is_controller = false;
     config_.service_roles = {&role};
     ServiceKeys& keys = config_.services[std::string(role.name)];
-    // A compose file for Confluent's image cannot have our key; see is_named_for_kafka().
-    if (named_for_peer_["listeners"]) keys.emplace("allow.unauthenticated", "true");
+    const auto names_service = [](const auto& entry) {
+      const std::string& key = entry.first;
+      return !entry.second.empty() &&
+             (key.starts_with("connect.") || (key.starts_with("ksql.") && key.ends_with(".url")));
+    };
+    const bool leads_to_worker =
+        role.name == "connect" || (role.name == "console" && std::ranges::any_of(keys, names_service)) ||
+        (role.name == "sql" &&
+         (keys.contains("ksql.connect.url") || keys.contains("connect.bootstrap.servers")));
+    if (implies_consent("listeners", leads_to_worker)) keys.emplace("allow.unauthenticated", "true");
     if (role.name == "sql" && keys.contains("connect.bootstrap.servers")) embed_worker(keys);
     if (keys.contains("kafkastore.connection.url") && !keys.contains("kafkastore.bootstrap.servers") &&
         !keys.contains("bootstrap.servers")) {
@@ -403,7 +418,7 @@ class ConfigLoader {
       std::string_view key = entry.first;
       return take_prefix(key, "connect.") && worker.emplace(key, entry.second).second;
     });
-    if (named_for_peer_["connect.listeners"]) worker.emplace("allow.unauthenticated", "true");
+    if (implies_consent("connect.listeners", true)) worker.emplace("allow.unauthenticated", "true");
     config_.service_roles.insert(config_.service_roles.begin(),
                                  &*std::ranges::find(kServiceRoles, "connect", &ServiceRole::name));
   }
@@ -641,7 +656,8 @@ class ConfigLoader {
   const ConfigInputs* inputs_ = nullptr;
   ServerConfig config_;
   SecurityFindings security_;
-  std::map<std::string, bool> named_for_peer_;  // by key of listeners: a variable of another image has set it
+  std::map<std::string, std::string>
+      peer_variables_;  // by key of listeners: another image's variable that has set it
   std::vector<std::string> errors_;
   std::vector<std::string> ignored_;
   std::string aiven_bucket_, aiven_prefix_;

@@ -67,3 +67,11 @@ def test_the_health_check_finds_a_worker_by_its_rest_port(broker, folder):
     with Broker(folder, "worker") as worker:
         worker.spawn(["--config", ROOT / "docker/millrace.properties"], variables)
         assert_becomes(lambda: subprocess.run([BINARY, "health"], env=OWN_ENVIRONMENT | variables).returncode, 0, "healthy")
+
+
+def test_a_host_name_alone_opens_no_worker(broker):
+    variables = {"MILLRACE_IMAGE": "1", "CONNECT_BOOTSTRAP_SERVERS": f"127.0.0.1:{broker.port}"}
+    variables |= {"CONNECT_REST_ADVERTISED_HOST_NAME": "connect", "CONNECT_REST_PORT": str(free_ports(1)[0])}
+    command = [BINARY, "server", "--config", ROOT / "docker/millrace.properties"]
+    done = subprocess.run(command, env=OWN_ENVIRONMENT | variables, capture_output=True, text=True, timeout=30)
+    assert done.returncode != 0 and "has no authentication" in done.stderr

@@ -40,6 +40,24 @@ TEST_CASE("only the variables of the replaced image open a service to the networ
   CHECK_FALSE(keys().contains("allow.unauthenticated"));
 }
 
+TEST_CASE("only a variable that names the listener opens a way to a worker without a login") {
+  const auto is_open = [](const std::string& role, decltype(ConfigInputs::environment) variables) {
+    ConfigInputs inputs;
+    inputs.environment = std::move(variables);
+    inputs.environment.emplace_back("MILLRACE_IMAGE", "1");
+    inputs.service = implied_service(inputs);
+    return load_config(inputs)->services.at(role).contains("allow.unauthenticated");
+  };
+  CHECK_FALSE(is_open("connect", {{"CONNECT_BOOTSTRAP_SERVERS", "b:1"}, {"CONNECT_REST_ADVERTISED_HOST_NAME", "c"}}));
+  CHECK(is_open("connect", {{"CONNECT_BOOTSTRAP_SERVERS", "b:1"}, {"CONNECT_LISTENERS", "http://0.0.0.0:8083"}}));
+  CHECK(is_open("sql", {{"KSQL_BOOTSTRAP_SERVERS", "b:1"}, {"KSQL_HOST_NAME", "s"}}));
+  CHECK_FALSE(is_open("sql", {{"KSQL_BOOTSTRAP_SERVERS", "b:1"}, {"KSQL_HOST_NAME", "s"}, {"KSQL_KSQL_CONNECT_URL", "http://c"}}));
+  CHECK_FALSE(is_open("connect", {{"KSQL_BOOTSTRAP_SERVERS", "b:1"}, {"KSQL_CONNECT_BOOTSTRAP_SERVERS", "b:1"},
+                                  {"KSQL_CONNECT_REST_ADVERTISED_HOST_NAME", "c"}}));
+  CHECK(is_open("console", {{"CONTROL_CENTER_BOOTSTRAP_SERVERS", "b:1"}}));
+  CHECK_FALSE(is_open("console", {{"CONTROL_CENTER_BOOTSTRAP_SERVERS", "b:1"}, {"CONTROL_CENTER_CONNECT_CLUSTER", "c:1"}}));
+}
+
 TEST_CASE("the image runs a service only if no broker is configured") {
   ConfigInputs inputs;
   inputs.environment = {{"KAFKA_REST_BOOTSTRAP_SERVERS", "b:1"}};
@@ -70,8 +88,7 @@ TEST_CASE("the variables of Debezium's image give a worker") {
                         {"GROUP_ID", "g"},
                         {"CONNECT_GROUP_ID", "h"}};
   inputs.service = implied_service(inputs);
-  CHECK(load_config(inputs)->services.at("connect") == ServiceKeys{{"allow.unauthenticated", "true"},
-                                                                   {"bootstrap.servers", "b:1"},
+  CHECK(load_config(inputs)->services.at("connect") == ServiceKeys{{"bootstrap.servers", "b:1"},
                                                                    {"config.storage.topic", "c"},
                                                                    {"group.id", "h"},
                                                                    {"listeners", "http://0.0.0.0:8083"}});
