@@ -38,6 +38,7 @@ struct TestContext final : SourceContext, SinkContext {
   }
   Status report(const Report&) override { return {}; }
   Status reject(const Record&, Error why) override { return why; }
+  Status skip(const Record&, Error) override { return {}; }
   void request_commit() override {}
   Status commit_note(const client::TopicPartition&, int64_t, std::string) override { return {}; }
   void set_note(const client::TopicPartition&, std::string) override {}

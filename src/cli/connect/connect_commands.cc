@@ -29,6 +29,12 @@ bool is_waiting(const Json& task) {
   return serde::boolean_member(task, "waiting") == true;
 }
 
+int64_t skipped_by(const Json& tasks) {
+  int64_t count = 0;
+  for (const Json& task : tasks) count += serde::integer_member(task, "skipped").value_or(0);
+  return count;
+}
+
 /// Messages of a worker have several lines.
 std::string indented_lines(std::string_view text) {
   std::string out;
@@ -152,10 +158,10 @@ class ConnectTool {
       const std::string name =
           text_member(serde::member(serde::member(entry.value(), "info"), "config"), "connector.class");
       table.add({entry.key(), text_member(status, "type"), name.substr(name.rfind('.') + 1),
-                 std::ranges::any_of(tasks, has_failed) ? "FAILED"
-                 : std::ranges::any_of(tasks, is_waiting)
-                     ? "WAITING"
-                     : text_member(serde::member(status, "connector"), "state"),
+                 std::ranges::any_of(tasks, has_failed)   ? "FAILED"
+                 : std::ranges::any_of(tasks, is_waiting) ? "WAITING"
+                 : skipped_by(tasks) > 0 ? "SKIPPING"
+                                         : text_member(serde::member(status, "connector"), "state"),
                  running, std::ssize(tasks), lag ? Cell(*lag) : Cell()});
     }
     return print(table.render(output_));
@@ -176,10 +182,20 @@ class ConnectTool {
         failures += fmt::format("\nTask {} has failed:\n{}", serde::integer_member(task, "id").value_or(0),
                                 indented_lines(text_member(task, "trace")));
     }
+    const int64_t skipped = skipped_by(serde::member(answer, "tasks"));
+    const std::string skips = skipped == 0
+                                  ? ""
+                                  : fmt::format("\nSkipped records: {}. They are in the topic {}.\n", skipped,
+                                                printable(text_member(answer, "dead_letter_topic")));
     TRY(show(answer, printable(fmt::format("{} {} is {}", text_member(answer, "type"), command_.name,
                                            text_member(connector, "state"))) +
-                         "\n" + (table.size() > 0 ? "\n" + table.text() : "") + failures));
-    if (failures.empty()) return {};
+                         "\n" + (table.size() > 0 ? "\n" + table.text() : "") + skips + failures));
+    if (failures.empty() && skipped == 0) return {};
+    if (failures.empty())
+      return Error(
+          ErrorCode::io_error,
+          "correct the cause and replay the dead letters, then clear the count: millrace connect restart " +
+              command_.name);
     if (failures.contains("A restart does not help"))
       return Error(ErrorCode::io_error, "the connector needs new offsets");
     return Error(ErrorCode::io_error,
@@ -267,7 +283,7 @@ class ConnectTool {
       TRY_ASSIGN(std::string body, read_file_argument(command_.file));
       TRY(worker_.ask("PATCH", path, std::move(body)));
     }
-    TRY_ASSIGN(const Json answer, worker_.ask("GET", path));
+    TRY_ASSIGN(const Json answer, worker_.ask("GET", path + (command_.with_secrets ? "?secrets=true" : "")));
     Table table({{"partition", "PARTITION"}, {"offset", "OFFSET"}});
     for (const Json& entry : serde::member(answer, "offsets"))
       table.add({serde::dump_json(serde::member(entry, "partition")),

@@ -33,6 +33,7 @@ struct ConnectCommand {
   int32_t task = -1;
   bool replace = false;
   bool only_failed = false;
+  bool with_secrets = false;
   bool reset = false;
   bool yes = false;
   // For verify.

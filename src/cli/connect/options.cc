@@ -40,8 +40,9 @@ void add_connect(CommandTable& table) {
   };
 
   command(Verb::list, "list", "List the connectors");
-  of_connector(Verb::status, "status",
-               "Show what each task does and how far behind it is; fails if one has failed");
+  of_connector(
+      Verb::status, "status",
+      "Show what each task does and how far behind it is; fails if one has failed or skipped records");
   with_settings(command(Verb::create, "create", "Create a connector"))
       ->add_flag("--replace", o.replace, "If it exists, replace its settings");
   CLI::App* alter =
@@ -66,6 +67,7 @@ void add_connect(CommandTable& table) {
                    "Store the offsets in this file, which is like the output of --json; - is standard input")
       ->type_name("FILE")
       ->excludes(offsets->add_flag("--reset", o.reset, "Delete them all"));
+  offsets->add_flag("--secrets", o.with_secrets, "Show passwords and keys in the offsets");
   add_yes(offsets, o.yes);
   CLI::App* verify =
       of_connector(Verb::verify, "verify",

@@ -101,7 +101,9 @@ Status execute(const ExportManifest& options, const CommandContext& context) {
     const std::string name(section.name);
     if (!options.only.empty() && !std::ranges::contains(options.only, name)) continue;
     TRY_ASSIGN(const bool is_known, has_service_for(name, context));
-    const Result<Json> read = is_known ? section.read(*session, context) : unknown_service(name);
+    const auto reader =
+        options.with_secrets && name == "connectors" ? export_connectors_with_secrets : section.read;
+    const Result<Json> read = is_known ? reader(*session, context) : unknown_service(name);
     if (read.ok()) {
       manifest[name] = *read;
     } else if (options.only.empty() && (!is_known || read.code() == ErrorCode::security_disabled)) {

@@ -14,6 +14,7 @@ struct ApplyManifest {
 };
 struct ExportManifest {
   std::vector<std::string> only;  // names of sections; empty: all that the cluster is known to have
+  bool with_secrets = false;
 };
 
 Status execute(const ApplyManifest& options, const CommandContext& context);

@@ -13,6 +13,7 @@ void add_manifest(CommandTable& table) {
   add_repeated(e, "--only", exported.only, "Print only this section")
       ->delimiter(',')
       ->check(CLI::IsMember(sections));
+  e->add_flag("--secrets", exported.with_secrets, "Print the passwords of connectors instead of [hidden]");
 
   sections.emplace_back("topic-configs");
   auto& applied = table.make_options<ApplyManifest>();

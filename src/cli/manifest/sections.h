@@ -36,6 +36,7 @@ Status plan_quotas(const Json& section, ManifestPlan& plan);
 Result<Json> export_schemas(Session& session, const CommandContext& context);
 Status plan_schemas(const Json& section, ManifestPlan& plan);
 Result<Json> export_connectors(Session& session, const CommandContext& context);
+Result<Json> export_connectors_with_secrets(Session& session, const CommandContext& context);
 Status plan_connectors(const Json& section, ManifestPlan& plan);
 
 // For reading the entries of a section. Error: invalid_argument.

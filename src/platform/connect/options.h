@@ -164,8 +164,9 @@ inline constexpr service::Option kOptions[] = {
     {.name = "rest.hide.secrets",
      .type = service::OptionType::flag,
      .default_value = "false",
-     .doc =
-         "Whether responses have `[hidden]` in place of the passwords and keys in a connector's settings."},
+     .doc = "Whether the secrets in a connector's settings stay hidden even from a caller who may change "
+            "connectors "
+            "and asks for them with `secrets=true`."},
     {.name = "rest.extension.classes",
      .doc = "Not supported: these are Java classes. For a login, set `authentication.method`."},
     {.name = "sink.buffer.max.bytes",

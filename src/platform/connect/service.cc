@@ -58,6 +58,9 @@ class ConnectService final : public service::Service {
   Answer serve(const http::Request& request, bool changes, Answer (*answer)(const Call&)) {
     if (!started_) return unavailable("The worker is starting.");
     TRY(check_rights(request, changes ? security::Operation::write : security::Operation::read));
+    if (config_.hides_secrets && request.flag("secrets"))
+      return Error(ErrorCode::permission_denied,
+                   "This worker shows no secrets, because rest.hide.secrets is set.");
     return answer({*worker_, request});
   }
 
@@ -120,7 +123,7 @@ class ConnectService final : public service::Service {
         of_tasks([](const TaskStatus&, const TaskSignals& s) -> Sample { return s.records.load(); }));
     metrics_.computed_counter(
         "millrace_connect_task_skipped_records_total",
-        "Bad records that were skipped or sent to the dead letter topic.",
+        "Records that were skipped and sent to the dead letter topic.",
         of_tasks([](const TaskStatus&, const TaskSignals& s) -> Sample { return s.skipped.load(); }));
     metrics_.computed_counter(
         "millrace_connect_task_missed_records_total",

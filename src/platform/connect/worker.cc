@@ -119,6 +119,10 @@ service::Health Worker::health() const {
       return {HealthState::degraded,
               "records were deleted before a sink had stored them; the metric "
               "millrace_connect_task_missed_records_total names the sink"};
+    if (trouble_.empty() && slot.thread && slot.thread->signals().status().skipped > 0)
+      return {HealthState::degraded,
+              "a connector has skipped records, which are in its dead letter topic; `millrace connect list` "
+              "names the connector"};
   }
   return {trouble_.empty() ? HealthState::serving : HealthState::degraded, trouble_};
 }
@@ -142,6 +146,8 @@ ConnectorPlan Worker::plan_of(const std::string& name, const StoredConnector& co
   const Status usable = blocking::without_exceptions([&]() -> Status {
     ConnectorConfig config = read_config(name, connector);
     plan.plugin = config.connector.plugin;
+    plan.dead_letter_topic = config.dead_letter_topic();
+    plan.secret_keys = config.secret_keys;
     if (config.name != name) config.problems.push_back({"name", "it differs from the key of its record"});
     TRY(try_plugins(parts_, config, false));
     TRY(config.status());

@@ -18,6 +18,8 @@ struct ConnectorPlan {
   const ConnectorPlugin* plugin = nullptr;  ///< null if the class is unknown
   int32_t task_count = 0;                   ///< 0 if there is a failure
   std::string failure{};
+  std::string dead_letter_topic{};
+  std::set<std::string> secret_keys{};  ///< ConnectorConfig::secret_keys
 
   int32_t tasks_in(const StoredConnector& connector) const {
     return connector.target == TargetState::stopped ? 0 : task_count;

@@ -102,8 +102,7 @@ class Replayer {
           ErrorCode::invalid_argument,
           fmt::format(
               "The record at offset {} of partition {} does not say which topic it came from. Name the "
-              "topic to send to. Dead letters name it if their connector has "
-              "errors.deadletterqueue.context.headers.enable=true.",
+              "topic to send to.",
               record.offset, found.partition));
     TRY_ASSIGN(const int32_t partitions, partitions_of(out.topic));
     if (!producer_) {

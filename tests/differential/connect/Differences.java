@@ -130,6 +130,12 @@ final class Differences {
     boolean unchanged = Notation.sorted(c.ours()).equals(Notation.sorted(c.input()));
     if (is("(HeaderFrom|MaskField) apply") && javaError.endsWith("found: null") && given.get(1).isNull() && unchanged)
       return "a tombstone passes; Java fails";
+    if (is("HoistField apply") && given.get(0).isNull() && given.get(1).isNull() && unchanged)
+      return "a tombstone stays one; Java wraps it";
+    if (is("Cast apply") && ourError.contains("the value would change in a cast to") && javaError.isEmpty())
+      return "a value that does not fit its new type is an error; Java wraps it, or takes the limit or false";
+    if (is("ValueToKey apply") && given.get(0).isNull() && ourError.endsWith("for the key") && javaError.isEmpty())
+      return "a missing field is an error also without a schema; Java puts null into the key";
     if (is("SetSchemaMetadata apply") && javaError.endsWith("Cannot list fields on non-struct type") && ourError.isEmpty()
         && Notation.sorted(ourPart.get(1)).equals(Notation.sorted(given.get(1))))
       return "a schema of any type can be renamed; Java fails unless it is a struct";

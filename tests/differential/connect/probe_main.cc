@@ -40,6 +40,10 @@ class Probe {
       BuiltInPlugins::Values settings;
       for (size_t i = 0; i < request[2].items().size(); i += 2)
         settings.emplace(request[2][i].as_string(), request[2][i + 1].as_string());
+      // Java hides nothing where a name is missing.
+      for (const std::string_view hiding : {"MaskField", "ReplaceField", "DropHeaders"}) {
+        if (request[1].as_string().contains(hiding)) settings.emplace("optional", "*");
+      }
       plugins_ = std::make_unique<BuiltInPlugins>();
       converter_ = plugins_->converter(request[1].as_string(), settings);
       transform_ = plugins_->transform(request[1].as_string(), settings);

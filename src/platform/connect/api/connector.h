@@ -23,6 +23,9 @@ struct SourceBatch {
   /// Where to continue after these records. Stored when they and all earlier ones are in the log. A batch may have
   /// offsets and no records, and the reverse.
   std::vector<SourceOffset> offsets;
+  /// A sentence for each part of the input that the task has passed without reading it. Each becomes a dead letter
+  /// without a key or a value, and counts as a skipped record.
+  std::vector<std::string> losses;
   /// False in the middle of a unit that transaction.boundary=connector must not split.
   bool ends_transaction = true;
   /// For a source that acknowledges to a sender: the worker waits until this batch and all before it are in the log and
@@ -78,6 +81,8 @@ class SinkContext : public virtual Context {
   /// For a record of the running put() that the target will never accept. Succeeds if errors.tolerance lets the task
   /// go on without it; the worker then logs it and sends it to the dead letter topic. Otherwise return the error.
   virtual Status reject(const Record& record, Error why) = 0;
+  /// As reject(), whatever errors.tolerance says: for a setting of the connector's own that skips such records.
+  virtual Status skip(const Record& record, Error why) = 0;
   struct Report {
     std::string_view topic;
     int32_t partitions;          ///< of the topic, if it has to be created

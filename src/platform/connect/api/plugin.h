@@ -94,6 +94,9 @@ struct ConnectorPlugin {
   /// Optional: whether a sink's late write could replace a newer one, and its target cannot reject it. The records
   /// after such a write are then delivered again.
   std::function<bool(const service::Options&)> overwrites_without_fence{};
+  /// Optional: whether a sink keeps the latest row of each key. Its copy is complete only if it reads a topic from the
+  /// very first record.
+  std::function<bool(const service::Options&)> keeps_rows_by_key{};
   /// Optional, for `millrace connect verify`. They may connect.
   Make<SourceVerifier, SourceContext> make_source_verifier{};
   Make<SinkVerifier, SinkContext> make_sink_verifier{};
@@ -127,8 +130,10 @@ class Transform {
  public:
   virtual ~Transform() = default;
   /// Replaces parts of `record` by values in `arena` or in the transform. False drops the record. Error:
-  /// invalid_record.
+  /// invalid_record, or wrong_setting() if the settings do not fit the records.
   virtual Result<bool> apply(Record& record, serde::Arena& arena) = 0;
+  /// Whether it removes or masks data, so that a record must not be published before it has passed this transform.
+  virtual bool hides() const { return false; }
 };
 
 struct TransformPlugin {

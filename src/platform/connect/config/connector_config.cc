@@ -57,6 +57,7 @@ class ConnectorReader {
     read_converter("header.converter", out_.header_converter);
     read_transforms();
     read_client();
+    if (out_.problems.empty()) check_topic("errors.deadletterqueue.topic.name", out_.dead_letter_topic());
     if (out_.problems.empty()) out_.is_sink() ? check_sink() : check_source();
   }
 
@@ -123,7 +124,10 @@ class ConnectorReader {
     for (const service::Option& option : info.options) others.push_back(option.name);
     for (const auto& [key, value] : keys) {
       const service::Option* row = row_of(info.options, key);
-      if (row != nullptr && row->secret) out_.secrets.add(value);
+      if (row != nullptr && row->secret) {
+        out_.secrets.add(value);
+        out_.secret_keys.insert(prefix + key);
+      }
       if (row != nullptr) continue;
       if (key_in_list(info.ignored, key) || key_in_list(ignored, key) ||
           (prefix.empty() && is_misplaced(key))) {
@@ -263,11 +267,10 @@ class ConnectorReader {
       return problem("topics", "set either topics or topics.regex");
     const RE2 pattern(regex, RE2::Quiet);
     if (!pattern.ok()) return problem("topics.regex", pattern.error());
-    const std::string dead_letters(trim(options.text("errors.deadletterqueue.topic.name")));
+    const std::string dead_letters = out_.dead_letter_topic();
     for (const std::string_view topic : split_list(topics)) check_topic("topics", topic);
-    check_topic("errors.deadletterqueue.topic.name", dead_letters);
-    if (!dead_letters.empty() &&
-        (std::ranges::count(split_list(topics), dead_letters) > 0 || RE2::FullMatch(dead_letters, pattern)))
+    if (std::ranges::count(split_list(topics), dead_letters) > 0 ||
+        (!dead_letters.starts_with(kDeadLetterPrefix) && RE2::FullMatch(dead_letters, pattern)))
       problem("errors.deadletterqueue.topic.name", "the connector would read its own dead letter topic");
     if (!worker_.standalone() && out_.consumer_group() == worker_.group)
       problem("name",
@@ -384,6 +387,14 @@ bool ConnectorConfig::is_transactional(const WorkerConfig& worker) const {
 std::string ConnectorConfig::consumer_group() const {
   const std::string given = client.text("group.id");
   return given.empty() ? "connect-" + name : given;
+}
+
+std::string ConnectorConfig::dead_letter_topic() const {
+  const std::string given(trim(all.text("errors.deadletterqueue.topic.name")));
+  if (!given.empty()) return given;
+  std::string topic = std::string(kDeadLetterPrefix) + name;
+  std::ranges::replace_if(topic, [](unsigned char c) { return std::isalnum(c) == 0 && c != '_'; }, '-');
+  return topic;
 }
 
 }  // namespace millrace::connect

@@ -23,6 +23,9 @@ struct TransformStep {
   bool negate = false;
 };
 
+/// Begins the name of a dead letter topic that the user has not named.
+inline constexpr std::string_view kDeadLetterPrefix = "connect-dead-letters-";
+
 /// For one thread at a time. Refers to the worker's plug-ins.
 struct ConnectorConfig {
   /// `trusted`: the settings come from the worker's own files. Reads the files of providers; does not connect.
@@ -50,6 +53,8 @@ struct ConnectorConfig {
   service::Settings client;  ///< of a source's producer, or a sink's consumer and dead letter topic
   LocalAccess access;
   Secrets secrets;
+  /// The keys that a plug-in declares as secrets, as they were given.
+  std::set<std::string> secret_keys;
 
   bool is_sink() const { return connector.plugin->make_sink != nullptr; }
   /// Whether a source writes its records and offsets in transactions.
@@ -61,6 +66,7 @@ struct ConnectorConfig {
   service::Options client_options() const;
   int32_t task_count() const;
   std::string consumer_group() const;
+  std::string dead_letter_topic() const;
 };
 
 }  // namespace millrace::connect

@@ -30,7 +30,16 @@ inline constexpr service::Option kConnectorOptions[] = {
      .type = service::OptionType::choice,
      .default_value = "none",
      .allowed = "none,all",
-     .doc = "`none`: a bad record fails the task. `all`: it is counted, logged and skipped."},
+     .doc = "`none`: a bad record fails the task. `all`: it is counted, and goes to the dead letter topic."},
+    {.name = "errors.deadletterqueue.topic.name",
+     .doc = "Skipped records go here, with headers that give their origin and the reason. The default is "
+            "`connect-dead-letters-NAME`."},
+    {.name = "errors.deadletterqueue.topic.replication.factor",
+     .type = service::OptionType::number,
+     .default_value = "-1",
+     .min = -1,
+     .max = INT16_MAX,
+     .doc = "The replication factor if the topic has to be created. -1 means the broker's default."},
     {.name = "errors.log.enable",
      .type = service::OptionType::flag,
      .default_value = "false",
@@ -47,9 +56,11 @@ inline constexpr service::Option kConnectorOptions[] = {
     {.name = "producer.override.*", .doc = "Replace the worker's `producer.*`."},
     {.name = "consumer.override.*", .doc = "Replace the worker's `consumer.*`."},
 };
-/// A task waits without a limit for a system that is unreachable, and has one login. There is no licence. JSON has no comments,
+/// A task waits without a limit for a system that is unreachable, and has one login. Dead letters always have
+/// their headers. There is no licence. JSON has no comments,
 /// so files use keys for them. The other keys belong to a worker or a converter, and Kafka Connect ignores them here, too.
 inline constexpr std::string_view kIgnoredConnectorKeys =
+    "errors.deadletterqueue.context.headers.enable,"
     "errors.retry.timeout,tasks.max.enforce,config.action.reload,connector.plugin.version,admin.override.*,"
     "confluent.license*,confluent.topic*,reporter.*,_*,#*,//*,comment,description,"
     "offset.flush.*,plugin.path,internal.key.converter*,internal.value.converter*,schemas.enable,schema."
@@ -66,18 +77,6 @@ inline constexpr service::Option kSinkOptions[] = {
      .doc = "What happens if records were deleted before the sink read them, or its offsets have expired. "
             "With `warn` "
             "the task continues with the oldest record that it may not have stored."},
-    {.name = "errors.deadletterqueue.topic.name",
-     .doc = "Skipped records go here, with their original bytes."},
-    {.name = "errors.deadletterqueue.topic.replication.factor",
-     .type = service::OptionType::number,
-     .default_value = "-1",
-     .min = -1,
-     .max = INT16_MAX,
-     .doc = "The replication factor if the topic has to be created. -1 means the broker's default."},
-    {.name = "errors.deadletterqueue.context.headers.enable",
-     .type = service::OptionType::flag,
-     .default_value = "false",
-     .doc = "Add the headers `__connect.errors.*`, which say where the record came from and what was wrong."},
 };
 
 inline constexpr service::Option kSourceOptions[] = {

@@ -32,11 +32,12 @@ std::vector<std::string_view> embedded_passwords(std::string_view value) {
   // Latin-1, so that the expressions match any bytes. A password may contain '@', so the last one ends it.
   static const RE2 kUserInfo(R"(//[^/:@\s]*:([^\s,]+)@)", RE2::Latin1);
   static const RE2 kParameter(
-      R"re((?i)(?:password|pwd|secret|token|(?:api|access|account)[-_.]?key|[?&](?:key|sig|signature))\s*=\s*(?:"([^"]*)"|'([^']*)'|\{([^}]*)\}|([^&;]*)))re",
+      R"re((?i)(?:password|passwd|pwd|secret|token|(?:api|access|account|secret|private)[-_.]?key|[?&](?:key|sig|signature|pass|x-amz-signature))\s*=\s*(?:"([^"]*)"|'([^']*)'|\{([^}]*)\}|([^&;]*)))re",
       RE2::Latin1);
   std::vector<std::string_view> passwords;
   const auto keep = [&](re2::StringPiece part) {
-    if (!part.empty()) passwords.emplace_back(part.data(), part.size());
+    const std::string_view text(part.data(), part.size());
+    if (!text.empty() && !is_reference(text)) passwords.push_back(text);
   };
   re2::StringPiece found[4];
   for (re2::StringPiece rest(value.data(), value.size()); RE2::FindAndConsume(&rest, kUserInfo, found);)
@@ -48,23 +49,62 @@ std::vector<std::string_view> embedded_passwords(std::string_view value) {
   return passwords;
 }
 
+/// Those that overlap are joined.
+std::vector<std::string_view> hidden_parts(std::string_view value) {
+  std::vector<std::string_view> parts;
+  for (const std::string_view password : embedded_passwords(value)) {
+    if (parts.empty() || password.begin() >= parts.back().end()) {
+      parts.push_back(password);
+    } else {
+      parts.back() = {parts.back().begin(), std::max(parts.back().end(), password.end())};
+    }
+  }
+  return parts;
+}
+
+/// "password=" or "user:": what says which secret follows `text`.
+std::string_view label_at_end(std::string_view text) {
+  return text.substr(text.find_last_of("/?&; ") + 1);
+}
+
 }  // namespace
+
+bool is_reference(std::string_view value) {
+  return value.starts_with("${") && value.contains(':') && value.find('}') == value.size() - 1;
+}
 
 std::string without_embedded_secrets(std::string_view value) {
   std::string out;
-  size_t done = 0;
-  for (const std::string_view password : embedded_passwords(value)) {
-    const auto start = static_cast<size_t>(password.data() - value.data());
-    if (start >= done) out.append(value.substr(done, start - done)).append(kHidden);
-    done = std::max(done, start + password.size());
+  auto done = value.begin();
+  for (const std::string_view part : hidden_parts(value)) {
+    out.append(done, part.begin()).append(kHidden);
+    done = part.end();
   }
-  return out.append(value.substr(done));
+  return out.append(done, value.end());
+}
+
+std::optional<std::string> with_embedded_secrets(std::string_view hidden, std::string_view original) {
+  std::string out;
+  auto done = original.begin();
+  for (const std::string_view part : hidden_parts(original)) {
+    const size_t at = hidden.find(kHidden);
+    if (at == std::string_view::npos ||
+        label_at_end(hidden.substr(0, at)) != label_at_end({done, part.begin()}))
+      return std::nullopt;
+    out.append(hidden.substr(0, at)).append(part);
+    hidden.remove_prefix(at + kHidden.size());
+    done = part.end();
+  }
+  return hidden.contains(kHidden) ? std::nullopt : std::optional(out.append(hidden));
 }
 
 bool looks_secret(std::string_view key) {
-  const std::string name = lower_case(key);
-  for (const std::string_view end : {"password", "secret", "secret.access.key", "token", "jaas.config",
-                                     "user.info", "keystore.key", "api.key"}) {
+  std::string name = lower_case(key);
+  std::ranges::replace_if(name, [](char c) { return c == '-' || c == '_'; }, '.');
+  for (const std::string_view end :
+       {"password", "passphrase", "secret", "secret.key", "secret.access.key", "token", "jaas.config",
+        "user.info", "keystore.key", "private.key", "api.key", "apikey", "authorization", "credential",
+        "confluent.license"}) {
     if (name.ends_with(end)) return true;
   }
   return false;

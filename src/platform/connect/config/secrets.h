@@ -1,6 +1,7 @@
 // Removes the secrets of a connector from text that leaves the worker: logs, statuses and errors.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,6 +17,11 @@ inline constexpr std::string_view kHidden = "[hidden]";
 /// `value` without the passwords that Secrets::add_embedded() finds. Only their places change, so an equal user name
 /// stays and does not give the password away.
 std::string without_embedded_secrets(std::string_view value);
+/// The reverse, for a value that may have been edited around its placeholders. Nothing unless it has one for each
+/// password of `original`, with the same text directly before it.
+std::optional<std::string> with_embedded_secrets(std::string_view hidden, std::string_view original);
+/// Whether `value` is only a reference to a provider: `${file:PATH:KEY}`.
+bool is_reference(std::string_view value);
 
 class Secrets {
  public:

@@ -35,8 +35,7 @@ Error from_registry(const Error& error, std::string_view what, bool reading) {
   if (error.code == ErrorCode::closed || error.code == ErrorCode::timed_out ||
       error.code == ErrorCode::io_error || error.code == ErrorCode::corrupt)
     return unavailable("the schema registry is not available: " + message);
-  const bool unknown_id =
-      reading && error.code == ErrorCode::not_found && error.message.starts_with("Schema ");
+  const bool unknown_id = reading && error.code == ErrorCode::not_found;
   const bool bad_schema = error.code == ErrorCode::policy_violation || error.code == ErrorCode::parse_error;
   return Error(unknown_id || bad_schema ? ErrorCode::invalid_record : ErrorCode::invalid_config,
                std::move(message));

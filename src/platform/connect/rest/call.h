@@ -27,6 +27,10 @@ struct Call {
   Result<StoredConnector> known_connector() const;
   /// Error: invalid_argument, if the settings have a problem.
   Result<ConnectorConfig> valid_config(const StoredConnector& stored) const;
+  /// Whether the caller has asked for secrets. make_routes() lets only those do so who may change connectors.
+  bool shows_secrets() const { return request.flag("secrets"); }
+  /// Gives `settings` the stored secrets of the connector that they name. Errors: those of restore_secrets().
+  Status restore_secrets(Properties& settings) const;
   /// Error: invalid_argument.
   Result<serde::Json> body() const;
 };

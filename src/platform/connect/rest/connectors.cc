@@ -1,9 +1,10 @@
 // /connectors, without the offsets.
 #include "base/strings/text.h"
 #include "millrace/version.h"
-#include "platform/connect/config/catalog.h"
 #include "platform/connect/config/connector_file.h"
 #include "platform/connect/rest/call.h"
+#include "platform/connect/rest/hidden_settings.h"
+#include "platform/connect/store/skip_counts.h"
 #include "platform/connect/task/pipeline.h"
 
 namespace millrace::connect {
@@ -18,37 +19,17 @@ serde::Json json_of_id(const std::string& name, int32_t task) {
 }
 
 /// The settings as the REST interface shows them.
-serde::Json shown_settings(Worker& worker, const std::string& name, const StoredConnector& connector) {
-  if (!worker.parts().config.hides_secrets) return *connector.properties;
-  const ConnectorPlugin* plugin = worker.plan_of(name, connector).plugin;
-  Properties shown = *connector.properties;
-  for (auto& [key, value] : shown) {
-    const service::Option* row = plugin == nullptr ? nullptr : row_of(plugin->info.options, key);
-    const bool is_secret = looks_secret(key) || (row != nullptr && row->secret);
-    value = is_secret ? std::string(kHidden) : without_embedded_secrets(value);
-  }
-  return shown;
+serde::Json shown_settings(const Call& call, const std::string& name, const StoredConnector& connector) {
+  if (call.shows_secrets()) return *connector.properties;
+  return hidden_settings(call.worker.plan_of(name, connector), *connector.properties);
 }
 
-/// Refuses settings that were copied from a response or from the console: they would replace the real secrets.
-Status check_nothing_hidden(const Properties& properties) {
-  for (const auto& [key, value] : properties) {
-    if (value.contains(kHidden))
-      return Error(
-          ErrorCode::invalid_argument,
-          fmt::format(
-              "{} has {} in place of its secret. Send the secret, or change the other settings with PATCH.",
-              key, kHidden));
-  }
-  return {};
-}
-
-serde::Json connector_info(Worker& worker, const std::string& name, const StoredConnector& connector) {
-  const ConnectorPlan plan = worker.plan_of(name, connector);
+serde::Json connector_info(const Call& call, const std::string& name, const StoredConnector& connector) {
+  const ConnectorPlan plan = call.worker.plan_of(name, connector);
   serde::Json tasks = serde::Json::array();
   for (int32_t task = 0; task < plan.tasks_in(connector); ++task) tasks.push_back(json_of_id(name, task));
   return {{"name", name},
-          {"config", shown_settings(worker, name, connector)},
+          {"config", shown_settings(call, name, connector)},
           {"tasks", tasks},
           {"type", connector_type(plan)}};
 }
@@ -62,6 +43,7 @@ serde::Json json_of_status(const TaskId& id, const TaskStatus& status) {
   out["version"] = kVersion;
   if (!status.activity.empty()) out["activity"] = status.activity;
   if (status.waiting) out["waiting"] = true;
+  if (status.skipped > 0) out["skipped"] = status.skipped;
   if (status.lag) out["lag"] = *status.lag;
   return out;
 }
@@ -74,6 +56,7 @@ serde::Json status_document(const std::string& name, const ConnectorPlan& plan, 
   for (const auto& [id, status] : statuses) {
     if (id.task == TaskId::kConnector) out["connector"] = json_of_status(id, status);
     if (id.task != TaskId::kConnector) out["tasks"].push_back(json_of_status(id, status));
+    if (status.skipped > 0) out["dead_letter_topic"] = plan.dead_letter_topic;
   }
   return out;
 }
@@ -103,8 +86,8 @@ Status check_task_limit(const Call& call, const Connectors& connectors, const Co
 }
 
 /// `base` is the version that the settings replace: -1 for none, or nothing for any.
-Answer store_connector(const Call& call, const ConnectorDefinition& definition, std::optional<int64_t> base) {
-  TRY(check_nothing_hidden(definition.properties));
+Answer store_connector(const Call& call, ConnectorDefinition definition, std::optional<int64_t> base) {
+  TRY(call.restore_secrets(definition.properties));
   ConnectorConfig config = ConnectorConfig::read(call.config(), definition.properties, false);
   (void)try_plugins(call.worker.parts(), config, true);  // a system that is unreachable is waited for
   check_beside_others(call, config);
@@ -135,8 +118,7 @@ Answer store_connector(const Call& call, const ConnectorDefinition& definition, 
   if (!after->contains(name) || *after->at(name).properties != definition.properties)
     return Error(ErrorCode::already_exists,
                  fmt::format("Connector {} was changed through another worker", name));
-  http::Response response =
-      json_response(connector_info(call.worker, name, after->at(name)), is_new ? 201 : 200);
+  http::Response response = json_response(connector_info(call, name, after->at(name)), is_new ? 201 : 200);
   if (is_new)
     response.headers.emplace_back("location",
                                   call.request.base_url() + "/connectors/" + http::percent_encode(name));
@@ -150,6 +132,10 @@ Result<ConnectorDefinition> changed_by_body(const Call& call, Properties propert
   if (properties.try_emplace("name", call.name()).first->second != call.name())
     return Error(ErrorCode::invalid_argument, "The name in the settings differs from the name in the path.");
   return ConnectorDefinition{std::move(properties)};
+}
+
+SkipCounts skip_counts_of(const Call& call) {
+  return {call.worker.parts().offsets, call.name()};
 }
 
 Answer set_target(const Call& call, TargetState target, int status) {
@@ -170,7 +156,7 @@ Answer list_connectors(const Call& call) {
     for (const auto& [key, part] : call.request.query_params) {
       if (key != "expand") continue;
       if (!out.contains(name)) out[name] = serde::Json::object();
-      if (part == "info") out[name][part] = connector_info(call.worker, name, connector);
+      if (part == "info") out[name][part] = connector_info(call, name, connector);
       if (part == "status") out[name][part] = status_document(call.worker, name, connector);
       if (part == "verification") {
         out[name][part] = call.worker.verifications().report(name);
@@ -200,18 +186,20 @@ Answer patch_connector_config(const Call& call) {
 
 Answer get_connector(const Call& call) {
   TRY_ASSIGN(const StoredConnector connector, call.connector());
-  return json_response(connector_info(call.worker, call.name(), connector));
+  return json_response(connector_info(call, call.name(), connector));
 }
 
 Answer get_connector_config(const Call& call) {
   TRY_ASSIGN(const StoredConnector connector, call.connector());
-  return json_response(shown_settings(call.worker, call.name(), connector));
+  return json_response(shown_settings(call, call.name(), connector));
 }
 
 Answer delete_connector(const Call& call) {
   const std::lock_guard one_at_a_time(call.worker.change_mutex());
-  TRY(call.connector());
+  TRY_ASSIGN(const StoredConnector connector, call.connector());
+  const int32_t task_count = call.worker.plan_of(call.name(), connector).task_count;
   TRY(call.configs().remove(call.name()));
+  TRY(skip_counts_of(call).forget(0, task_count));
   // A repair must not outlive its connector, and a later one of this name must not show its result.
   TRY(call.worker.verifications().remove(call.name()));
   return http::Response{204};
@@ -231,7 +219,7 @@ Answer get_task_status(const Call& call) {
 
 Answer get_tasks(const Call& call) {
   TRY_ASSIGN(const StoredConnector connector, call.connector());
-  const serde::Json settings = shown_settings(call.worker, call.name(), connector);
+  const serde::Json settings = shown_settings(call, call.name(), connector);
   serde::Json out = serde::Json::array();
   for (int32_t task = 0; task < call.worker.plan_of(call.name(), connector).tasks_in(connector); ++task)
     out.push_back({{"id", json_of_id(call.name(), task)}, {"config", settings}});
@@ -243,6 +231,8 @@ Answer restart_connector(const Call& call) {
   const RestartRequest request{call.name(), call.request.flag("includeTasks"),
                                call.request.flag("onlyFailed")};
   Statuses statuses = call.worker.status_of(request.connector, connector);
+  if (request.include_tasks && !request.only_failed)
+    TRY(skip_counts_of(call).forget(0, call.worker.plan_of(request.connector, connector).task_count));
   TRY(call.configs().put_restart(request));
   if (!request.include_tasks && !request.only_failed) return http::Response{204};
   for (auto& [id, status] : statuses) {
@@ -257,6 +247,7 @@ Answer restart_connector(const Call& call) {
 Answer restart_task(const Call& call) {
   TRY_ASSIGN(const StoredConnector connector, call.connector());
   TRY_ASSIGN(const int32_t task, task_in_path(call, connector));
+  TRY(skip_counts_of(call).forget(task, task + 1));
   TRY(call.configs().put_restart({.connector = call.name(), .task = task}));
   return http::Response{204};
 }

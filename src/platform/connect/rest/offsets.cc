@@ -120,6 +120,9 @@ Status alter_source_offsets(const Call& call, const OffsetAccess& access, const 
   for (const auto& [partition, offset] : offsets) {
     TRY_ASSIGN(const std::string canonical, canonical_partition(serde::dump_json(partition)));
     if (canonical == kRefusalPartition) continue;
+    if (canonical.contains(kHidden) || serde::dump_json(offset).contains(kHidden))
+      return bad_offsets(
+          "A part of an offset is hidden. Read the offsets with secrets=true, or with --secrets.");
     changes[canonical] = offset.is_null() ? std::nullopt : std::optional(serde::dump_json(offset));
     const auto& check = access.config.connector.plugin->check_offset;
     const Status usable = check && !offset.is_null() ? check({canonical, *changes[canonical]}) : Status();
@@ -157,9 +160,15 @@ Answer get_offsets(const Call& call) {
   } else {
     TRY_ASSIGN(const SourceOffsets offsets,
                call.worker.parts().offsets_of(access.config, *access.session).read());
-    const auto json_of = [](const std::string& text) {
-      Result<serde::Json> json = serde::parse_json(text);
-      return json.ok() ? std::move(*json) : serde::Json(text);
+    const auto json_of = [&](const std::string& text) {
+      Result<serde::Json> parsed = serde::parse_json(text);
+      serde::Json json = parsed.ok() ? std::move(*parsed) : serde::Json(text);
+      // The link to the next page of an HTTP source can have a key.
+      for (serde::Json& member : json) {
+        if (member.is_string() && !call.shows_secrets())
+          member = without_embedded_secrets(member.get<std::string>());
+      }
+      return json;
     };
     for (const auto& [partition, offset] : offsets)
       list.push_back({{"partition", json_of(partition)}, {"offset", json_of(offset)}});

@@ -70,7 +70,9 @@ serde::Json checked_option(const std::string& key, const service::Option* option
   std::string value(option == nullptr ? "" : option->default_value);
   for (const auto& [name, text] : given) {
     if (is_meant(name))
-      value = option != nullptr && option->secret ? std::string(kHidden) : config.secrets.remove_from(text);
+      value = option != nullptr && option->secret
+                  ? std::string(kHidden)
+                  : config.secrets.remove_from(without_embedded_secrets(text));
   }
   serde::Json errors = serde::Json::array();
   for (const service::OptionProblem& problem : config.problems) {
@@ -138,7 +140,9 @@ Answer validate_config(const Call& call) {
   if (!included.ok() || *included != *plugin)
     return Error(ErrorCode::invalid_argument, "connector.class differs from the class in the path.");
 
-  ConnectorConfig config = ConnectorConfig::read(call.config(), given, false);
+  Properties complete = given;
+  TRY(call.restore_secrets(complete));
+  ConnectorConfig config = ConnectorConfig::read(call.config(), complete, false);
   if (const Status reached = try_plugins(call.worker.parts(), config, true); !reached.ok())
     config.add_problem("", reached.error());
   check_beside_others(call, config);

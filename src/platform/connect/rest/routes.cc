@@ -2,6 +2,7 @@
 #include "base/strings/text.h"
 #include "millrace/version.h"
 #include "platform/connect/rest/call.h"
+#include "platform/connect/rest/hidden_settings.h"
 
 namespace millrace::connect {
 namespace {
@@ -66,11 +67,11 @@ struct Endpoint {
 // clang-format off
 constexpr Endpoint kEndpoints[] = {
     {"GET", "/", "The version of the worker, and its cluster", describe_worker},
-    {"GET", "/connectors", "List the connectors", list_connectors, "expand"},
+    {"GET", "/connectors", "List the connectors", list_connectors, "expand,secrets"},
     {"POST", "/connectors", "Create a connector", create_connector},
-    {"GET", "/connectors/{connector}", "Describe a connector", get_connector},
+    {"GET", "/connectors/{connector}", "Describe a connector", get_connector, "secrets"},
     {"DELETE", "/connectors/{connector}", "Delete a connector; its offsets stay", delete_connector},
-    {"GET", "/connectors/{connector}/config", "The settings of a connector", get_connector_config},
+    {"GET", "/connectors/{connector}/config", "The settings of a connector", get_connector_config, "secrets"},
     {"PUT", "/connectors/{connector}/config", "Create a connector, or replace its settings", put_connector_config},
     {"PATCH", "/connectors/{connector}/config", "Change some settings; null removes one", patch_connector_config},
     {"GET", "/connectors/{connector}/status", "The state of a connector and its tasks", get_connector_status},
@@ -78,12 +79,12 @@ constexpr Endpoint kEndpoints[] = {
     {"PUT", "/connectors/{connector}/pause", "Pause the tasks", pause_connector},
     {"PUT", "/connectors/{connector}/resume", "Resume a paused or stopped connector", resume_connector},
     {"PUT", "/connectors/{connector}/stop", "End the tasks, so that offsets can be changed", stop_connector},
-    {"GET", "/connectors/{connector}/tasks", "List the tasks", get_tasks},
+    {"GET", "/connectors/{connector}/tasks", "List the tasks", get_tasks, "secrets"},
     {"GET", "/connectors/{connector}/tasks/{task}/status", "The state of a task", get_task_status},
     {"POST", "/connectors/{connector}/tasks/{task}/restart", "Restart a task", restart_task},
     {"GET", "/connectors/{connector}/topics", "The topics that a connector has used", get_active_topics},
     {"PUT", "/connectors/{connector}/topics/reset", "Forget those topics", reset_active_topics},
-    {"GET", "/connectors/{connector}/offsets", "The offsets of a connector", get_offsets},
+    {"GET", "/connectors/{connector}/offsets", "The offsets of a connector", get_offsets, "secrets"},
     {"PATCH", "/connectors/{connector}/offsets", "Change offsets of a stopped connector", alter_offsets},
     {"DELETE", "/connectors/{connector}/offsets", "Delete all offsets of a stopped connector", reset_offsets},
     {"POST", "/connectors/{connector}/verification", "Begin to compare the connector's tables and topics", start_verification},
@@ -130,6 +131,16 @@ Result<StoredConnector> Call::known_connector() const {
   return known && known->contains(name()) ? known->at(name()) : connector();
 }
 
+Status Call::restore_secrets(Properties& settings) const {
+  if (std::ranges::none_of(settings, [](const auto& setting) { return setting.second.contains(kHidden); }))
+    return {};
+  TRY_ASSIGN(const auto connectors, configs().current());
+  const auto found = settings.contains("name") ? connectors->find(settings.at("name")) : connectors->end();
+  if (found == connectors->end()) return connect::restore_secrets({}, {}, settings);
+  return connect::restore_secrets(worker.plan_of(found->first, found->second), *found->second.properties,
+                                  settings);
+}
+
 Result<serde::Json> Call::body() const {
   Result<serde::Json> json = serde::parse_json(request.body, {.bytes_max = 1 << 20});
   if (json.ok()) return json;
@@ -147,7 +158,7 @@ std::vector<http::Route> make_routes(const Serve& serve) {
         http::Route{std::string(endpoint.method), std::string(endpoint.path), std::string(endpoint.summary)});
     for (const std::string_view name : split_list(endpoint.query)) route.query.emplace_back(name);
     route.blocking = [serve, &endpoint](const http::Request& request) {
-      Answer answer = serve(request, endpoint.method != "GET", endpoint.answer);
+      Answer answer = serve(request, endpoint.method != "GET" || request.flag("secrets"), endpoint.answer);
       if (answer.ok()) return std::move(*answer);
       const Error& error = answer.error();
       const int status = http_status_of(error);

@@ -63,7 +63,8 @@ bool StatusStore::apply(std::string_view key, std::optional<std::string_view> va
                       text("trace"),
                       text("activity"),
                       serde::integer_member(*json, "lag"),
-                      serde::boolean_member(*json, "waiting") == true};
+                      serde::boolean_member(*json, "waiting") == true,
+                      serde::integer_member(*json, "skipped").value_or(0)};
   }
   return true;
 }
@@ -96,6 +97,7 @@ Journal::Entry StatusStore::entry(const TaskId& id, const std::optional<TaskStat
                     {"version", kVersion}};
   if (!status->activity.empty()) value["activity"] = status->activity;
   if (status->waiting) value["waiting"] = true;
+  if (status->skipped > 0) value["skipped"] = status->skipped;
   if (status->lag) value["lag"] = *status->lag;
   return {std::move(key), serde::dump_json(value)};
 }

@@ -1,7 +1,7 @@
 // What the workers report about their tasks, as Kafka's workers keep it in their topic for statuses:
 //
 //   status-connector-NAME               {"state", "trace", "worker_id", "generation", "version"}
-//   status-task-NAME-N                  the same; we add "activity", "lag" and "waiting"
+//   status-task-NAME-N                  the same; we add "activity", "lag", "waiting" and "skipped"
 //   status-topic-TOPIC:connector-NAME   {"topic": {"name", "connector", "task", "discoverTimestamp"}} (KIP-558)
 #pragma once
 
@@ -30,6 +30,7 @@ struct TaskStatus {
   std::string activity{};
   std::optional<int64_t> lag{};  ///< records
   bool waiting = false;          ///< for a system that is unreachable; `activity` says which
+  int64_t skipped = 0;           ///< dead letters, since a user last restarted the task
   bool operator==(const TaskStatus&) const = default;
 };
 

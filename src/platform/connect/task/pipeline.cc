@@ -39,8 +39,12 @@ Result<bool> Pipeline::transform(Record& record, serde::Arena& arena) {
     Result<bool> kept = step.transform->apply(record, arena);
     record.origin = origin;  // a transform may replace the whole record
     if (kept.ok() && *kept) continue;
-    stage_ = {"TRANSFORMATION", &step.config->transform.plugin->info};
-    return kept;
+    if (kept.ok()) return false;
+    const auto hides = [](const Step& later) { return later.transform->hides(); };
+    stage_ = {"TRANSFORMATION", &step.config->transform.plugin->info,
+              std::any_of(&step, &std::as_const(steps_).back() + 1, hides)};
+    if (kept.code() != ErrorCode::invalid_config) return kept;
+    return Error(kept.code(), step.config->transform.prefix + kept.error().message);
   }
   return true;
 }
@@ -139,17 +143,22 @@ Result<bool> Pipeline::write(Record& record, serde::Arena& arena, client::Record
 }
 
 Status Pipeline::tolerate(Stage stage, const Error& why, std::string_view which, record::OptionalBytes key,
-                          record::OptionalBytes value) {
+                          record::OptionalBytes value, bool always) {
   // The error of a registry that refuses the login is not the record's fault, and would skip them all.
   if (why.code != ErrorCode::invalid_record) return why;
   const std::string text =
       fmt::format("{} failed in {}{}{}: {}", which, stage.name, stage.plugin == nullptr ? "" : " ",
                   stage.plugin == nullptr ? "" : simple_name(stage.plugin->class_name), why.message);
-  if (!tolerant_)
+  if (!tolerant_ && !always)
     return Error(ErrorCode::invalid_record,
-                 fmt::format("{}. To continue without such records set errors.tolerance=all{}", text,
-                             context_.config().is_sink() ? " and errors.deadletterqueue.topic.name" : ""));
-  ++context_.signals().skipped;
+                 text + ". To continue, and keep such records as dead letters, set errors.tolerance=all");
+  // A sink's dead letter has only the bytes that are in a topic already.
+  if (stage.precedes_hiding && !context_.config().is_sink())
+    return Error(
+        ErrorCode::invalid_record,
+        text +
+            ". Its dead letter would have data that a transform was to hide. Correct the record or the "
+            "transform, or put the transforms that hide data first");
   uint64_t others = 0;
   if (!logs_all_ && !logged_.admit(context_.mono_ms(), others)) return {};
   constexpr size_t kShownBytesMax = 1024;

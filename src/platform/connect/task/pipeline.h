@@ -10,6 +10,7 @@ namespace millrace::connect {
 struct Stage {
   std::string_view name;
   const PluginInfo* plugin = nullptr;  ///< null for the default header converter and the producer
+  bool precedes_hiding = false;        ///< the record still has data that a transform was to hide
 };
 
 class Pipeline {
@@ -36,10 +37,11 @@ class Pipeline {
   /// What the transforms do with a tombstone for `topic`. Those that route by content leave the topic as it is.
   Route route(std::string_view topic);
 
-  /// Succeeds if errors.tolerance lets the task go on without a record, and then counts and logs it. Otherwise
-  /// returns the error that ends the run. `which` names the record; `key` and `value` are logged on request.
+  /// Succeeds if the task may go on without a record, and then logs it; the caller adds it to the DeadLetters.
+  /// Otherwise returns the error that ends the run. `which` names the record; `key` and `value` are logged on request.
+  /// `always`: whatever errors.tolerance says.
   Status tolerate(Stage stage, const Error& why, std::string_view which, record::OptionalBytes key = {},
-                  record::OptionalBytes value = {});
+                  record::OptionalBytes value = {}, bool always = false);
 
  private:
   struct Step {

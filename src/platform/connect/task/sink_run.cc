@@ -9,7 +9,7 @@
 #include "client/admin/records.h"
 #include "platform/blocking/consumer.h"
 #include "platform/connect/store/sink_checkpoints.h"
-#include "platform/connect/task/log_writer.h"
+#include "platform/connect/task/dead_letters.h"
 #include "platform/connect/task/run.h"
 #include "record/batch_iterator.h"
 
@@ -40,13 +40,15 @@ class SinkRun final : public Run {
         session_(session),
         group_(config_.consumer_group()),
         records_max_(static_cast<size_t>(config_.client_options().number("max.poll.records"))),
-        dead_letter_topic_(trim(config_.kind_options().text("errors.deadletterqueue.topic.name"))),
+        dead_letters_(context, session),
         accepts_loss_(config_.kind_options().text("behavior.on.missing.records") == "warn"),
         checkpoints_(context.worker().offsets, config_.name, group_) {
-    context_.on_reject = [this](const Record& record, Error why) {
+    const auto reject = [this](bool always, const Record& record, Error why) {
       why.code = ErrorCode::invalid_record;
-      return skip({"TASK_PUT", &config_.connector.plugin->info}, why, record.origin);
+      return skip({"TASK_PUT", &config_.connector.plugin->info}, why, record.origin, always);
     };
+    context_.on_reject = std::bind_front(reject, false);
+    context_.on_skip = std::bind_front(reject, true);
     context_.on_commit_note = std::bind_front(&SinkRun::commit_note, this);
     context_.on_match_record = std::bind_front(&SinkRun::match_record, this);
     context_.on_await_dead_letters = std::bind_front(&SinkRun::await_dead_letters, this);
@@ -228,11 +230,29 @@ class SinkRun final : public Run {
                                                 consumer_options_of(options).read_committed));
       start->offset = ends[where];
     }
+    if (!start->offset) TRY(check_beginning(where));
     TRY(consumer_->seek(where, start->offset.value_or(client::kEarliest)));
     if (start->offset) stored_[where] = *start->offset;
     if (start->is_committed) committed_[where] = *start->offset;
     context_.notes[where] = std::move(start->note);
     return {};
+  }
+
+  /// A row that has not changed for a while has its only record at the beginning of the topic.
+  Status check_beginning(const client::TopicPartition& where) {
+    const auto& keeps_rows = config_.connector.plugin->keeps_rows_by_key;
+    if (accepts_loss_ || !keeps_rows || !keeps_rows(config_.connector.options())) return {};
+    TRY_ASSIGN(const int64_t log_start, client::log_offset(session_, where, client::kEarliest));
+    if (log_start == 0) return {};
+    return Error(
+        ErrorCode::offset_out_of_range,
+        fmt::format(
+            "offsets 0 to {0} of {1} were deleted, so the copy would lack the rows that have not changed "
+            "since. Give the topic cleanup.policy=compact and let its source send all rows again, for "
+            "example with a new snapshot. Then, or if the remaining records are enough, run `millrace "
+            "connect stop {2}`, set the offsets with `millrace connect offsets {2} --alter FILE`, and resume "
+            "it. With behavior.on.missing.records=warn the sink accepts all missing records",
+            log_start - 1, to_string(where), config_.name));
   }
 
   /// Unless `all` is set, only for partitions whose checkpoint would mislead a later task.
@@ -466,56 +486,36 @@ class SinkRun final : public Run {
     return {};
   }
 
-  /// Writes a dead letter or a report. The numbers are for a topic that does not exist yet.
-  Status write_beside(int32_t partitions, int16_t replicas, const client::RecordView& record) {
-    new_topic_ = {std::string(record.topic), partitions, replicas};
+  /// For a dead letter or a report. `topic` is created if it is missing.
+  LogWriter& side_writer(const client::NewTopic& topic) {
+    new_topic_ = topic;
     if (!side_writer_)
       side_writer_ =
           std::make_unique<LogWriter>(context_, session_, [this](const std::string&) { return new_topic_; });
     has_side_records_ = true;
-    return side_writer_->add(record);
+    return *side_writer_;
   }
 
   Status report(const SinkContext::Report& report) {
     if (std::ranges::count(topics_, report.topic) > 0)
       return Error(ErrorCode::invalid_config,
                    fmt::format("the connector reads {}, to which it writes its reports", report.topic));
-    return write_beside(report.partitions, report.replication_factor,
-                        {report.topic, std::nullopt, report.key, report.value, report.headers});
+    return side_writer({std::string(report.topic), report.partitions, report.replication_factor})
+        .add({report.topic, std::nullopt, report.key, report.value, report.headers});
   }
 
-  Status skip(Stage stage, const Error& why, Origin origin) {
+  Status skip(Stage stage, const Error& why, Origin origin, bool always = false) {
     const client::FetchedRecord& fetched = *origin.fetched;
     TRY(pipeline_.tolerate(
         stage, why, fmt::format("the record at offset {} of {}", fetched.offset, to_string(*origin.where)),
-        fetched.key, fetched.value));
-    if (dead_letter_topic_.empty()) return {};
-    const service::Options options = config_.kind_options();
-    const std::string message = config_.secrets.remove_from(why.message);
-    const std::pair<std::string_view, std::string> described[] = {
-        {"__connect.errors.topic", origin.where->topic},
-        {"__connect.errors.partition", std::to_string(origin.where->partition)},
-        {"__connect.errors.offset", std::to_string(fetched.offset)},
-        {"__connect.errors.connector.name", config_.name},
-        {"__connect.errors.task.id", std::to_string(context_.task())},
-        {"__connect.errors.stage", std::string(stage.name)},
-        {"__connect.errors.class.name", stage.plugin == nullptr ? "" : stage.plugin->class_name},
-        {"__connect.errors.exception.class.name", "org.apache.kafka.connect.errors.DataException"},
-        {"__connect.errors.exception.message", message},
-        {"__connect.errors.exception.stacktrace", message}};
-    std::vector<record::Header> headers(fetched.headers.begin(), fetched.headers.end());
-    if (options.flag("errors.deadletterqueue.context.headers.enable")) {
-      for (const auto& [name, text] : described) headers.push_back({as_bytes(name), as_bytes(text)});
-    }
-    const auto replicas =
-        static_cast<int16_t>(options.number("errors.deadletterqueue.topic.replication.factor"));
-    const Status added = write_beside(
-        1, replicas,
-        {dead_letter_topic_, std::nullopt, fetched.key, fetched.value, headers, fetched.timestamp_ms});
-    if (added.code() != ErrorCode::invalid_record) return added;
-    return Error(ErrorCode::invalid_config,
-                 fmt::format("the dead letter topic cannot take offset {} of {}: {}", fetched.offset,
-                             to_string(*origin.where), added.error().message));
+        fetched.key, fetched.value, always));
+    const std::vector<record::Header> headers(fetched.headers.begin(), fetched.headers.end());
+    const client::RecordView view{origin.where->topic, std::nullopt, fetched.key,
+                                  fetched.value,       headers,      fetched.timestamp_ms};
+    return dead_letters_.add(
+        side_writer(dead_letters_.topic()), view,
+        {{"partition", std::to_string(origin.where->partition)}, {"offset", std::to_string(fetched.offset)}},
+        stage, why);
   }
 
   /// Forgets all that the target has not stored, so that it is read again.
@@ -645,7 +645,7 @@ class SinkRun final : public Run {
   blocking::Session& session_;
   const std::string group_;
   const size_t records_max_;
-  const std::string dead_letter_topic_;
+  DeadLetters dead_letters_;
   const bool accepts_loss_;
   SinkCheckpoints checkpoints_;
 
@@ -688,9 +688,10 @@ Result<std::vector<std::string>> topics_of_sink(const WorkerConfig& worker, cons
   if (names.empty()) {
     const RE2 pattern(std::string(trim(options.text("topics.regex"))), RE2::Quiet);
     TRY_ASSIGN(const client::ClusterView view, session.metadata(std::nullopt));
-    // The topic for configs has the passwords of all connectors.
+    // The topic for configs has the passwords of all connectors. Two sinks could pass a dead letter back and forth.
     for (const auto& [name, topic] : view.topics()) {
-      if (!topic.internal && name != worker.config_topic.name && RE2::FullMatch(name, pattern))
+      if (!topic.internal && name != worker.config_topic.name && !name.starts_with(kDeadLetterPrefix) &&
+          RE2::FullMatch(name, pattern))
         topics.insert(name);
     }
   }

@@ -5,6 +5,7 @@
 
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/producer.h"
+#include "platform/connect/task/dead_letters.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
 #include "platform/serde/json/document.h"
@@ -28,9 +29,11 @@ class SourceRun final : public Run {
         transactional_(config_.is_transactional(worker_.config)),
         boundary_(config_.kind_options().text("transaction.boundary")),
         offsets_(worker_.offsets_of(config_, session)),
+        dead_letters_(context, session),
         writer_(
             context, session,
             [this](const std::string& topic) {
+              if (topic == dead_letters_.topic().name) return std::optional(dead_letters_.topic());
               return worker_.config.creates_topics ? std::optional(config_.topic_rules.topic(topic))
                                                    : std::nullopt;
             },
@@ -161,6 +164,7 @@ class SourceRun final : public Run {
     batch_.arena.reset();
     batch_.records.clear();
     batch_.offsets.clear();
+    batch_.losses.clear();
     batch_.ends_transaction = true;
     batch_.wants_confirmation = false;
     batch_.lag = batch_.delay_ms = batch_.unread_bytes = batch_.retained_bytes = std::nullopt;
@@ -183,8 +187,8 @@ class SourceRun final : public Run {
       TRY_ASSIGN(const std::string partition, canonical_partition(position.partition));
       changes[partition] = std::move(position.offset);
     }
-    in_transaction_ = in_transaction_ || !batch_.records.empty() || !changes.empty();
-    if (!batch_.records.empty() || !changes.empty()) {
+    if (!batch_.records.empty() || !changes.empty() || !batch_.losses.empty()) {
+      in_transaction_ = true;
       TRY_ASSIGN(const uint64_t round, writer_.send());
       ASSERT(sent_.empty() || sent_.back().first < round);
       sent_.emplace_back(round, std::move(changes));
@@ -233,11 +237,27 @@ class SourceRun final : public Run {
       if (added.code() == ErrorCode::invalid_record &&
           task_->hand_back(index, config_.secrets.remove_from(added.error().message)))
         continue;
-      TRY(pipeline_.tolerate(kept.ok() ? Stage{"KAFKA_PRODUCE"} : pipeline_.stage(), added.error(),
-                             fmt::format("a record for topic {}", record.topic), view.key, view.value));
+      const Stage stage = kept.ok() ? Stage{"KAFKA_PRODUCE"} : pipeline_.stage();
+      TRY(pipeline_.tolerate(stage, added.error(), fmt::format("a record for topic {}", record.topic),
+                             view.key, view.value));
+      TRY(kept.ok() ? dead_letters_.add(writer_, view, origin_of_batch(), stage, added.error())
+                    : dead_letters_.add(writer_, record, origin_of_batch(), stage, added.error()));
+    }
+    for (const std::string& loss : batch_.losses) {
+      context_.trace().warn("{}", loss);
+      TRY(dead_letters_.add(writer_, Record(), origin_of_batch(),
+                            {"TASK_POLL", &config_.connector.plugin->info},
+                            Error(ErrorCode::invalid_record, loss)));
     }
     context_.signals().records += written;
     return {};
+  }
+
+  /// A record has no offset of its own, so its dead letter gets the one that follows its batch.
+  DeadLetters::Facts origin_of_batch() const {
+    if (batch_.offsets.empty()) return {};
+    return {{"source.partition", without_embedded_secrets(batch_.offsets.back().partition)},
+            {"source.offset", without_embedded_secrets(batch_.offsets.back().offset)}};
   }
 
   Status store_at_once(std::span<const SourceOffset> positions) {
@@ -350,6 +370,7 @@ class SourceRun final : public Run {
   const std::string boundary_;
   int64_t interval_ms_ = worker_.config.flush_interval_ms;
   ConnectorOffsets offsets_;
+  DeadLetters dead_letters_;
   LogWriter writer_;
   std::optional<blocking::Consumer> consumer_;  // for read_topic()
   std::unique_ptr<SourceTask> task_;

@@ -46,6 +46,7 @@ TaskStatus TaskSignals::status() const {
   constexpr std::chrono::seconds kBlocked(30);
   const std::lock_guard lock(mutex_);
   TaskStatus out = status_;
+  out.skipped = static_cast<int64_t>(skipped + skipped_before);
   if (out.state != State::running) return out;
   out.waiting = waiting || retrying || lacks_brokers || lacks_input;
   if (!out.waiting && step_began_ && std::chrono::steady_clock::now() - *step_began_ > kBlocked) {

@@ -50,8 +50,9 @@ class TaskSignals {
   /// Those that were used since the last call.
   std::set<std::string, std::less<>> take_topics();
 
-  std::atomic<uint64_t> records{0};  ///< written to the log, or given to the sink
-  std::atomic<uint64_t> skipped{0};  ///< by errors.tolerance
+  std::atomic<uint64_t> records{0};         ///< written to the log, or given to the sink
+  std::atomic<uint64_t> skipped{0};         ///< sent to the dead letter topic
+  std::atomic<uint64_t> skipped_before{0};  ///< by earlier tasks with this number; see SkipCounts
   std::atomic<uint64_t> missed{0};   ///< offsets that were deleted from a topic before the sink had read them
   std::atomic<bool> waiting{false};  ///< for a system that is unreachable
   std::atomic<bool> retrying{false};       ///< the same within one step; see Context::wait_to_retry()
@@ -103,6 +104,9 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
     return on_read_topic(topic, offset);
   }
   Status reject(const Record& record, Error why) override { return on_reject(record, std::move(why)); }
+  Status skip(const Record& record, Error why) override {
+    return (on_skip ? on_skip : on_reject)(record, std::move(why));
+  }
   Status report(const Report& report) override { return on_report(report); }
   void request_commit() override { commit_requested = true; }
   Status commit_note(const client::TopicPartition& where, int64_t offset, std::string note) override {
@@ -126,7 +130,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::function<Status(std::span<const SourceOffset>)> on_store;
   std::function<Result<std::vector<Message>>(const std::string&, int64_t)> on_read_topic;
   std::function<Status(const Report&)> on_report;
-  std::function<Status(const Record&, Error)> on_reject;
+  std::function<Status(const Record&, Error)> on_reject, on_skip;
   std::function<Status(const client::TopicPartition&, int64_t, std::string)> on_commit_note;
   std::function<Result<RecordMatch>(const client::TopicPartition&, int64_t, std::optional<Fingerprint>)>
       on_match_record;

@@ -2,6 +2,7 @@
 
 #include "base/strings/json_string.h"
 #include "platform/blocking/without_exceptions.h"
+#include "platform/connect/store/skip_counts.h"
 #include "platform/connect/task/run.h"
 
 namespace millrace::connect {
@@ -102,6 +103,7 @@ Status TaskThread::run_once(const ConnectorConfig& config, blocking::Session& se
     stepped = run->step();
     signals_.end_step();
     signals_.retrying = false;
+    keep_skip_count(config.name);
     if (stepped.ok()) {
       const bool has_lasted = context.mono_ms() - tried_ms >= kRecoveredMs;
       if (has_lasted) pause_ms_ = 0;
@@ -118,6 +120,15 @@ Status TaskThread::run_once(const ConnectorConfig& config, blocking::Session& se
   }
   run->finish();
   return stepped;
+}
+
+void TaskThread::keep_skip_count(const std::string& connector) {
+  SkipCounts counts(worker_.offsets, connector);
+  if (stored_skips_ == 0) signals_.skipped_before = counts.find(task_);
+  const uint64_t skipped = signals_.skipped;
+  // After a failure, the next step tries again.
+  if (skipped != stored_skips_ && counts.store(task_, signals_.skipped_before + skipped).ok())
+    stored_skips_ = skipped;
 }
 
 void TaskThread::wait_after(const ConnectorConfig& config, const Error& error) {

@@ -29,6 +29,8 @@ class TaskThread {
   Status work();
   /// Until the task must stop, an error does not pass in the same run, or its schemas are full.
   Status run_once(const ConnectorConfig& config, blocking::Session& session);
+  /// Reads the count of earlier tasks until this one has added to it.
+  void keep_skip_count(const std::string& connector);
   void wait_after(const ConnectorConfig& config, const Error& error);
 
   const WorkerParts& worker_;
@@ -37,7 +39,8 @@ class TaskThread {
   const bool trusted_;
   const std::function<void()> changed_;
   TaskSignals signals_;
-  int64_t pause_ms_ = 0;  // before the last attempt; on the task's thread
+  uint64_t stored_skips_ = 0;  // of signals_.skipped
+  int64_t pause_ms_ = 0;       // before the last attempt; on the task's thread
   std::atomic<bool> ended_{false};
   std::mutex mutex_;  // guards the next two
   std::unique_ptr<blocking::Session> session_;

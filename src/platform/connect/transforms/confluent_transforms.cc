@@ -16,6 +16,8 @@ constexpr service::Option kDropPartOptions[] = {
      .doc = "The schema is removed, kept, required to be optional, or made optional."}};
 
 class DropPart final : public PartTransform {
+  bool hides() const override { return true; }
+
   Status configure(const service::Options& options) override {
     behavior_ = options.text("schema.behavior");
     return {};

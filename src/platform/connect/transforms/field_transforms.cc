@@ -5,6 +5,7 @@
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "platform/connect/transforms/part_transform.h"
+#include "platform/connect/transforms/required_names.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/hash_map_order.h"
 #include "platform/serde/scalar_text.h"
@@ -150,12 +151,17 @@ constexpr Option kReplaceOptions[] = {
     {.name = "exclude", .older_name = "blacklist", .doc = "The fields to remove, separated by commas."},
     {.name = "include", .older_name = "whitelist", .doc = "If set, only these fields are kept."},
     {.name = "renames", .doc = "`OLD:NEW`, separated by commas."},
+    kOptionalNames,
     kReplaceNull};
 
 class ReplaceField final : public PartTransform {
+  bool hides() const override { return !excluded_.empty() || !included_.empty(); }
+
   Status configure(const service::Options& options) override {
     excluded_ = options.list("exclude");
     included_ = options.list("include");
+    required_ = {options, "exclude"};
+    required_by_schema_ = {options, "include"};
     TRY_ASSIGN(renames_, pairs_of(options, "renames"));
     std::ranges::reverse(renames_);  // the last one for a name counts
     return {};
@@ -171,8 +177,11 @@ class ReplaceField final : public PartTransform {
     return found == renames_.end() ? name : found->second;
   }
 
-  Result<Selection> plan(const Schema& schema) const {
+  Result<Selection> plan(const Schema& schema, std::string_view topic) const {
     TRY_ASSIGN(const Schema* type, struct_of(schema));
+    const auto has = [type](std::string_view name) { return type->find(name).has_value(); };
+    TRY(required_.check(topic, has));
+    TRY(required_by_schema_.check(topic, has));
     Schema out = basics_of(*type);
     Selection selection;
     for (size_t i = 0; i < type->fields.size(); ++i) {
@@ -184,14 +193,17 @@ class ReplaceField final : public PartTransform {
     return selection;
   }
 
-  Status change(Datum& datum, Record&, Arena& arena) override {
+  Status change(Datum& datum, Record& record, Arena& arena) override {
     if (datum.value.is_null()) return {};
     if (datum.schema != nullptr) {
-      TRY_ASSIGN(const Selection* selection, plans_.find(datum.schema, [&] { return plan(*datum.schema); }));
+      TRY_ASSIGN(const Selection* selection,
+                 plans_.find(datum.schema, [&] { return plan(*datum.schema, record.topic); }));
       datum = {selection->schema, select(datum, selection->indexes, arena)};
       return {};
     }
     TRY(require_map(datum.value));
+    TRY(required_.check(record.topic,
+                        [&](std::string_view name) { return datum.value.find(name) != nullptr; }));
     const std::span<const Value> items = datum.value.items();
     MapEditor map(items.size() / 2, arena);
     for (size_t i = 0; i < items.size(); i += 2) {
@@ -208,6 +220,9 @@ class ReplaceField final : public PartTransform {
   }
 
   std::vector<std::string> excluded_, included_;
+  RequiredNames required_;
+  RequiredNames
+      required_by_schema_;  // a misspelt name would drop a column; without a schema, fields come and go
   Parameters renames_;
   Plans<Selection> plans_;
 };
@@ -216,12 +231,16 @@ constexpr Option kMaskOptions[] = {
     {.name = "fields", .required = true, .doc = "The fields to hide, separated by commas."},
     {.name = "replacement",
      .doc = "The new value of strings and numbers. Without it they become empty or 0, as do other types."},
+    kOptionalNames,
     kReplaceNull};
 
 class MaskField final : public PartTransform {
+  bool hides() const override { return true; }
+
   Status configure(const service::Options& options) override {
     names_ = options.list("fields");
     if (names_.empty()) return wrong_setting("fields", "names no field");
+    required_ = {options, "fields"};
     if (options.is_set("replacement")) replacement_ = trim(options.text("replacement"));
     if (replacement_ == "") return wrong_setting("replacement", "must not be empty");
     return {};
@@ -250,9 +269,11 @@ class MaskField final : public PartTransform {
                       serde::kind_name(kind));
   }
 
-  Result<Selection> plan(const Schema& schema) const {
+  Result<Selection> plan(const Schema& schema, std::string_view topic) const {
     Selection selection;
     TRY_ASSIGN(selection.schema, struct_of(schema));
+    TRY(required_.check(topic,
+                        [&](std::string_view name) { return selection.schema->find(name).has_value(); }));
     for (size_t i = 0; i < selection.schema->fields.size(); ++i) {
       if (std::ranges::contains(names_, selection.schema->fields[i].name)) selection.indexes.push_back(i);
     }
@@ -267,19 +288,15 @@ class MaskField final : public PartTransform {
       field = schemas().optional(schemas().add(std::move(type)), is_optional(*field));
     }
     selection.schema = schemas().optional(schemas().add(std::move(result)), is_optional(schema));
-    // No error, since one connector often has tables with and without the field.
-    for (const std::string& name : names_) {
-      if (!required(schema).find(name))
-        context().trace().warn("MaskField: records of the schema '{}' have no field '{}' to mask",
-                               bounded_text(required(schema).name), name);
-    }
     return selection;
   }
 
-  Status change(Datum& datum, Record&, Arena& arena) override {
+  Status change(Datum& datum, Record& record, Arena& arena) override {
     if (datum.value.is_null()) return {};
     if (datum.schema == nullptr) {
       TRY_ASSIGN(MapEditor map, MapEditor::copy(datum.value, names_.size(), arena));
+      TRY(required_.check(record.topic,
+                          [&](std::string_view name) { return datum.value.find(name) != nullptr; }));
       for (const std::string& name : names_) {
         const Result<Value> value = masked(nullptr, map.get(name), arena);
         if (!value) return serde::in_field(name, value.error());
@@ -288,7 +305,8 @@ class MaskField final : public PartTransform {
       datum.value = map.value();
       return {};
     }
-    TRY_ASSIGN(const Selection* selection, plans_.find(datum.schema, [&] { return plan(*datum.schema); }));
+    TRY_ASSIGN(const Selection* selection,
+               plans_.find(datum.schema, [&] { return plan(*datum.schema, record.topic); }));
     const std::span<Value> fields = fields_of(datum, arena);
     for (const size_t i : selection->indexes) {
       const serde::Field& field = required(*selection->schema).fields[i];
@@ -301,6 +319,7 @@ class MaskField final : public PartTransform {
   }
 
   std::vector<std::string> names_;
+  RequiredNames required_;
   std::optional<std::string> replacement_;
   Plans<Selection> plans_;
 };
@@ -419,7 +438,9 @@ class ValueToKey final : public PartTransform {
     MapEditor key(map_names_.size(), arena);
     for (const std::string& name : map_names_) {
       const Value* value = datum.value.find(name);
-      key.append(Value::string(name), value != nullptr ? *value : Value());
+      // All such records would get the same key.
+      if (value == nullptr) return bad_record("the object has no field '{}' for the key", name);
+      key.append(Value::string(name), *value);
     }
     record.key = {nullptr, key.value()};
     return {};

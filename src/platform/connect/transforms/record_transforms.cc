@@ -6,6 +6,7 @@
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/connect/transforms/renaming.h"
+#include "platform/connect/transforms/required_names.h"
 #include "platform/serde/time/iso_time.h"
 
 namespace millrace::connect::transforms {
@@ -234,16 +235,23 @@ class InsertHeader final : public Transform {
 };
 
 constexpr service::Option kDropHeadersOptions[] = {
-    {.name = "headers", .required = true, .doc = "The names of the headers to remove, separated by commas."}};
+    {.name = "headers", .required = true, .doc = "The names of the headers to remove, separated by commas."},
+    kOptionalNames};
 
 class DropHeaders final : public Transform {
  public:
   Status configure(const service::Options& options, Context&) {
     names_ = options.list("headers");
+    required_ = {options, "headers"};
     return {};
   }
+  bool hides() const override { return true; }
 
   Result<bool> apply(Record& record, Arena& arena) override {
+    if (record.headers.empty()) return true;
+    TRY(required_.check(record.topic, [&](std::string_view name) {
+      return std::ranges::contains(record.headers, name, &Header::name);
+    }));
     const std::span<Header> kept = new_headers(arena, record.headers.size());
     const auto is_kept = [&](const Header& header) { return !std::ranges::contains(names_, header.name); };
     record.headers = {kept.begin(), std::ranges::copy_if(record.headers, kept.begin(), is_kept).out};
@@ -252,6 +260,7 @@ class DropHeaders final : public Transform {
 
  private:
   std::vector<std::string> names_;
+  RequiredNames required_;
 };
 
 struct Filter final : Transform {

@@ -99,6 +99,7 @@ class HoistField final : public PartTransform {
 
   Status change(Datum& datum, Record&, Arena& arena) override {
     if (datum.schema == nullptr) {
+      if (datum.value.is_null()) return {};  // a tombstone must still delete
       datum.value = arena.map({Value::string(name_), datum.value});
       return {};
     }

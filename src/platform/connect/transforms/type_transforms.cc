@@ -4,6 +4,7 @@
 
 #include "base/floor_division.h"
 #include "base/strings/text.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connect/converters/value_text.h"
 #include "platform/connect/transforms/part_transform.h"
 #include "platform/serde/decimal.h"
@@ -126,24 +127,15 @@ std::optional<double> parse_real(std::string_view text, Type type) {
   return *end == 0 ? std::optional(sign * number) : std::nullopt;
 }
 
-/// As Java's casts: the fraction is cut off, a real stops at the limits of int or long, and other numbers wrap.
-int64_t to_integer(Value number, Type type) {
-  int64_t whole = 0;
-  if (number.kind() == Kind::integer) {
-    whole = number.as_integer();
-  } else if (number.kind() == Kind::decimal) {
+/// The fraction is cut off, as in Java. Nothing if the rest does not fit an int64.
+std::optional<int64_t> whole_part(Value number) {
+  if (number.kind() == Kind::integer) return number.as_integer();
+  if (number.kind() == Kind::decimal) {
     const std::string text = serde::decimal_to_text(number);
-    uint64_t bits = 0;
-    for (size_t i = text[0] == '-' ? 1 : 0; i < text.size() && text[i] != '.'; ++i)
-      bits = bits * 10 + static_cast<uint64_t>(text[i] - '0');
-    whole = static_cast<int64_t>(text[0] == '-' ? 0 - bits : bits);
-  } else if (const double real = number.as_real(); !std::isnan(real)) {
-    whole = real >= 0x1p63 ? INT64_MAX : real <= -0x1p63 ? INT64_MIN : static_cast<int64_t>(real);
-    if (type != Type::int64) whole = std::clamp<int64_t>(whole, INT32_MIN, INT32_MAX);
+    return parse_integer(std::string_view(text).substr(0, text.find('.')));
   }
-  if (type == Type::int8) return static_cast<int8_t>(whole);
-  if (type == Type::int16) return static_cast<int16_t>(whole);
-  return type == Type::int32 ? static_cast<int32_t>(whole) : whole;
+  const double real = number.as_real();
+  return real >= -0x1p63 && real < 0x1p63 ? std::optional(static_cast<int64_t>(real)) : std::nullopt;
 }
 
 double to_real(Value number, Type type) {
@@ -182,8 +174,16 @@ class Cast final : public TypeTransform {
     return targets_.empty() ? wrong_setting("spec", "names no type") : Status();
   }
 
+  static Error unfit(const Schema& to) {
+    return bad_record("the value would change in a cast to {}", serde::type_name(to.type));
+  }
+
   Result<Value> from_text(std::string_view text, const Schema& to) const {
-    if (to.type == Type::boolean) return Value::boolean(lower_case(text) == "true");
+    if (to.type == Type::boolean) {
+      const std::string word = lower_case(text);
+      if (word != "true" && word != "false") return unfit(to);
+      return Value::boolean(word == "true");
+    }
     if (to.kind() == Kind::real) {
       if (const std::optional<double> real = parse_real(text, to.type)) return Value::real(*real);
     } else if (const auto number =
@@ -213,8 +213,9 @@ class Cast final : public TypeTransform {
     } else if (to.kind() == Kind::real) {
       value = Value::real(to_real(value, to.type));
     } else {
-      value = to.type == Type::boolean ? Value::boolean(to_integer(value, Type::int64) != 0)
-                                       : Value::integer(to_integer(value, to.type));
+      const std::optional<int64_t> whole = whole_part(value);
+      if (!whole || (to.type != Type::boolean && !serde::in_range(to.type, *whole))) return unfit(to);
+      value = to.type == Type::boolean ? Value::boolean(*whole != 0) : Value::integer(*whole);
     }
     if (from != nullptr || to.type != Type::float32) return value;
     // Without a schema all reals are doubles. This one is written with the digits of the float.
@@ -278,7 +279,7 @@ class TimestampConverter final : public TypeTransform {
     if (value.kind() == Kind::integer) {
       if (from != nullptr && from->logical != Logical::none)
         return value.as_integer() * (from->logical == Logical::date ? kMsPerDay : 1);
-      if (const std::optional<TimeType> time = time_type_of(from))
+      if (const std::optional<TimeType> time = from != nullptr ? field_time_type(*from) : std::nullopt)
         return in_unit(value.as_integer(), 1'000'000'000 / time->per_second, kMsNs);
       if (from == nullptr || from->type == Type::int64) return in_unit(value.as_integer(), unit_ns_, kMsNs);
     }

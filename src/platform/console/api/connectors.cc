@@ -53,12 +53,15 @@ Json summary_of(const Json& status, const Json& settings, const Json& report) {
                      {"worker", member(task, "worker_id")},
                      {"activity", member(task, "activity")},
                      {"lag", member(task, "lag")},
+                     {"skipped", member(task, "skipped")},
                      {"trace", member(task, "trace")}});
   return {{"type", member(status, "type")},
           {"class", member(settings, "connector.class")},
           {"state", member(member(status, "connector"), "state")},
           {"trace", member(member(status, "connector"), "trace")},
-          {"dead_letters", member(settings, "errors.deadletterqueue.topic.name")},
+          {"dead_letters", status.contains("dead_letter_topic")
+                               ? member(status, "dead_letter_topic")
+                               : member(settings, "errors.deadletterqueue.topic.name")},
           {"group", member(settings, "consumer.override.group.id")},
           {"verification", verification_of(report)},
           {"tasks", std::move(tasks)}};
@@ -132,7 +135,8 @@ bool redirects(const Json& stored, const Json& settings) {
   return false;
 }
 
-/// The body's settings. Where the browser sends back what it was shown, the stored value is kept.
+/// The body's settings. Where the browser sends back what it was shown, it gets what the worker
+/// shows. The worker then replaces its own placeholders.
 Result<Json> submitted_settings(const Call& call) {
   TRY(call.visitor->check_administrator(kConnectorRefusal));
   TRY_ASSIGN(const std::string path, connector_path(call));

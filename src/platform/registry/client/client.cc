@@ -18,10 +18,15 @@
 namespace millrace::registry {
 namespace {
 
-Error error_of_response(const http::Response& response) {
+Error error_of_response(const http::Response& response, std::string_view path) {
+  constexpr int64_t kSchemaNotFound = 40403;
   const int status = response.status;
   ErrorCode code = ErrorCode::invalid_argument;
   if (status == 404) code = ErrorCode::not_found;
+  // A wrong URL gets the status 404, too, and must not look like an unknown schema.
+  if (status == 404 && (path.starts_with("/schemas/ids/") || path.starts_with("/schemas/guids/")) &&
+      serde::integer_member(object_of(response.body), "error_code") != kSchemaNotFound)
+    code = ErrorCode::invalid_argument;
   if (status == 409) code = ErrorCode::policy_violation;
   if (status == 401 || status == 403) code = ErrorCode::permission_denied;
   if (status == 408 || status == 429 || status >= 500) code = ErrorCode::io_error;
@@ -218,7 +223,7 @@ Result<serde::Json> Client::send(std::string_view method, std::string_view path,
                      "the schema registry's answer is not JSON: " + answer.error().message);
       return answer;
     }
-    Error error = response.ok() ? error_of_response(*response) : response.error();
+    Error error = response.ok() ? error_of_response(*response, path) : response.error();
     const bool unknown_outcome = error.code == ErrorCode::io_error || error.code == ErrorCode::timed_out;
     if (!unknown_outcome && error.code != ErrorCode::closed) return error;
     url_index_ = ++index;

@@ -98,7 +98,15 @@ export interface Connector {
     different: number | null;
     error: string | null;
   } | null;
-  tasks: { id: number; state: string; worker: string; activity: string | null; lag: number | null; trace: string | null }[];
+  tasks: {
+    id: number;
+    state: string;
+    worker: string;
+    activity: string | null;
+    lag: number | null;
+    skipped: number | null;
+    trace: string | null;
+  }[];
 }
 
 /** The worst state of a connector and its tasks. It has a `reason` if it needs attention. */
@@ -110,6 +118,12 @@ export function healthOf(c: Connector): { state: string; reason?: string } {
   if (waiting) return { state: "waiting", reason: waiting.activity ?? "waiting for a worker" };
   if (c.verification?.state === "DIFFERENT")
     return { state: "differs", reason: `The last verification found ${count(c.verification.different)} keys that differ.` };
+  const skipped = sum(c.tasks.map((task) => task.skipped));
+  if (skipped)
+    return {
+      state: "skipping",
+      reason: `Skipped records: ${count(skipped)}. They are in ${c.dead_letters}. Restarting the connector clears this count.`,
+    };
   if (c.verification?.state === "FAILED")
     return { state: "unverified", reason: `The last verification has failed: ${c.verification.error}` };
   return { state: (c.state ?? "starting").toLowerCase() };

@@ -420,7 +420,7 @@ export function ConnectorPage({ name }: { name: string }) {
                   .map((trace) => (
                     <Trace text={trace!} />
                   ))}
-                {healthOf(c).state === "waiting" && <Notice tone="warn">{healthOf(c).reason}</Notice>}
+                {["waiting", "skipping"].includes(healthOf(c).state) && <Notice tone="warn">{healthOf(c).reason}</Notice>}
                 {c.verification?.state === "DIFFERENT" && (
                   <Notice tone="bad">
                     The tables and the topics differ. <code>millrace connect verify --last</code> lists the keys, and{" "}
@@ -443,6 +443,7 @@ export function ConnectorPage({ name }: { name: string }) {
                     { title: "Task", width: 80, cell: (t) => t.id },
                     { title: "State", width: 110, cell: (t) => <State is={t.state} /> },
                     { title: "Lag", width: 100, number: true, cell: (t) => count(t.lag) },
+                    { title: "Skipped", width: 100, number: true, cell: (t) => count(t.skipped) },
                     { title: "Activity", minor: true, cell: (t) => t.activity },
                     { title: "Worker", minor: true, width: 220, mono: true, cell: (t) => t.worker },
                   ]}

@@ -116,7 +116,9 @@ export function Overview() {
   for (const c of connectors.data ?? []) {
     const { state, reason } = healthOf(c);
     if (!reason) continue;
-    const what = { failed: "has failed", waiting: "is waiting", differs: "has wrong data" }[state] ?? "could not be verified";
+    const what =
+      { failed: "has failed", waiting: "is waiting", differs: "has wrong data", skipping: "has skipped records" }[state] ??
+      "could not be verified";
     const lag = lagOf(c) ? `, with a lag of ${count(lagOf(c))}` : "";
     problems.push([state, `Connector ${c.name} ${what}${lag}`, reason, link("connectors", c.name)]);
     if (state === "failed" || state === "waiting") explained.add(c.group ?? `connect-${c.name}`);

@@ -109,7 +109,7 @@ export const Facts = ({ of }: { of: Record<string, Children> }) => (
 );
 
 const tones = {
-  bad: /^(failed|error|offline|fenced|dead|unavailable|full|deny|hanging|incompatible|unresponsive|differs)$/,
+  bad: /^(failed|error|offline|fenced|dead|unavailable|full|deny|hanging|incompatible|unresponsive|differs|skipping)$/,
   warn: /^(under-replicated|waiting|growing|unverified|silent|unassigned|restarting|isolated|.*rebalanc.*|no member|not polling|slow|throttled|hot partition|open transaction)$/,
   good: /^(running|alive|stable|ok|leader|allow|compatible|keeping up|catching up|following)$/,
 };
