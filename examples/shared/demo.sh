@@ -23,16 +23,17 @@ readonly patience=300 # seconds for one step
 
 # The connector files have the default addresses. These options put the chosen ones in their place.
 opensearch=$DEMO_OPENSEARCH_HOST:$DEMO_OPENSEARCH_PORT
-postgres_url=jdbc:postgresql://$DEMO_POSTGRES_HOST:$DEMO_POSTGRES_PORT/demo
+# The demos' databases have no TLS, and in containers they are not on loopback.
+postgres_url="jdbc:postgresql://$DEMO_POSTGRES_HOST:$DEMO_POSTGRES_PORT/demo?sslmode=disable"
 at_opensearch=(--set "connection.url=http://$opensearch")
 neo4j=$DEMO_NEO4J_HOST:$DEMO_NEO4J_PORT
 at_neo4j=()
 [ "$neo4j" = 127.0.0.1:7474 ] || at_neo4j=(--set "neo4j.server.uri=http://$neo4j")
 at_minio=(--set "store.url=http://$DEMO_MINIO_HOST:$DEMO_MINIO_PORT")
-at_mariadb=(--set "connection.url=jdbc:mysql://$DEMO_MARIADB_HOST:$DEMO_MARIADB_PORT/demo")
-at_mariadb_log=(--set "database.hostname=$DEMO_MARIADB_HOST" --set "database.port=$DEMO_MARIADB_PORT")
+at_mariadb=(--set "connection.url=jdbc:mysql://$DEMO_MARIADB_HOST:$DEMO_MARIADB_PORT/demo?sslmode=disable")
+at_mariadb_log=(--set "database.hostname=$DEMO_MARIADB_HOST" --set "database.port=$DEMO_MARIADB_PORT" --set database.ssl.mode=disabled)
 at_postgres=(--set "connection.url=$postgres_url")
-at_postgres_log=(--set "database.hostname=$DEMO_POSTGRES_HOST" --set "database.port=$DEMO_POSTGRES_PORT")
+at_postgres_log=(--set "database.hostname=$DEMO_POSTGRES_HOST" --set "database.port=$DEMO_POSTGRES_PORT" --set database.sslmode=disable)
 
 work=         # the folder of the servers' data and logs
 started=()    # "PID SIGNAL NAME" of each server, the last one first

@@ -2,14 +2,12 @@
 
 namespace millrace::connectors {
 
-Status reject_or_skip(connect::SinkContext& context, const connect::Record& record, const Error& why,
-                      Skipping skipping) {
-  Status rejected = context.reject(record, why);
-  if (skipping == Skipping::never || rejected.code() != ErrorCode::invalid_record) return rejected;
-  if (skipping == Skipping::logged)
-    context.trace().warn("skipped offset {} of {}: {}", record.origin.fetched->offset,
-                         to_string(*record.origin.where), why.message);
-  return {};
+Error unwanted_tombstone(std::string_view or_else) {
+  return Error(
+      ErrorCode::invalid_record,
+      fmt::format("the record is a tombstone, and the sink cannot delete its row. To leave deletions out, "
+                  "add the transform TombstoneHandler with behavior=ignore{}",
+                  or_else));
 }
 
 Status BatchSink::put(std::span<const connect::Record> records) {
@@ -71,7 +69,7 @@ Status BatchSink::deliver(std::span<const Item> batch) {
 }
 
 Status BatchSink::reject(const connect::Record& record, const Error& why) {
-  Status status = reject_or_skip(context_, record, why, skipping_);
+  Status status = skips_ ? context_.skip(record, why) : context_.reject(record, why);
   ++rejected_;
   rejection_failed_ = !status;
   return status;

@@ -10,12 +10,8 @@
 
 namespace millrace::connectors {
 
-/// For the keys of other connectors that skip a record whatever errors.tolerance says.
-enum class Skipping : uint8_t { never, logged, counted };
-
-/// As SinkContext::reject(), which gets the record first, so that it reaches the dead letter topic if there is one.
-Status reject_or_skip(connect::SinkContext& context, const connect::Record& record, const Error& why,
-                      Skipping skipping);
+/// For a sink that cannot delete anything. `or_else` names further remedies.
+Error unwanted_tombstone(std::string_view or_else = "");
 
 class BatchSink : public connect::SinkTask {
  public:
@@ -28,10 +24,11 @@ class BatchSink : public connect::SinkTask {
     std::string text{};
   };
 
-  BatchSink(connect::SinkContext& context, int64_t batch_records, Skipping skipping = Skipping::never)
-      : context_(context), batch_records_(static_cast<size_t>(batch_records)), skipping_(skipping) {}
+  /// With `skips`, a rejected record becomes a dead letter whatever errors.tolerance says.
+  BatchSink(connect::SinkContext& context, int64_t batch_records, bool skips = false)
+      : context_(context), batch_records_(static_cast<size_t>(batch_records)), skips_(skips) {}
 
-  /// Fills in the target and the text. False leaves out a tombstone. The error invalid_record rejects the record.
+  /// Fills in the target and the text. False leaves out a tombstone, as the settings ask. The error invalid_record rejects the record.
   virtual Result<bool> encode(Item& item) = 0;
   /// Returns when the target has stored the batch. The error invalid_record means that one of its records is at fault.
   virtual Status send(std::span<const Item> batch) = 0;
@@ -52,7 +49,7 @@ class BatchSink : public connect::SinkTask {
   Status commit_progress();
 
   const size_t batch_records_;
-  const Skipping skipping_;
+  const bool skips_;
   const connect::Record* uncommitted_ = nullptr;  // the first such record of the running put()
   const connect::Record* undelivered_ = nullptr;
   int64_t committed_ms_ = 0;

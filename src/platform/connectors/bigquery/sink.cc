@@ -23,7 +23,7 @@ class Sink final : public BatchSink {
  private:
   Result<bool> encode(Item& item) override {
     const connect::Record& record = *item.record;
-    if (record.value.value.is_null()) return false;
+    if (record.value.value.is_null()) return unwanted_tombstone();
     TRY_ASSIGN(const std::string row, tables_.format().row_of(record, context_.wall_ms()));
     if (row.size() > kRowBytesMax)
       return Error(ErrorCode::invalid_record, "a row of BigQuery has at most 10 MB");

@@ -10,6 +10,7 @@
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/api/members.h"
 #include "platform/connect/converters/json_data.h"
+#include "platform/connectors/ambiguous_decimal.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
@@ -146,6 +147,7 @@ Status Encoder::put_content(const Column& column, Datum datum, std::string& out)
       break;
   }
   if (column.parts.empty() && column.dimensions == 0) {
+    if (column.type == TypeId::decimal || column.type == TypeId::varint) TRY(check_not_base64_decimal(datum));
     TRY_ASSIGN(const std::string text, text_of(datum));
     return put_from_text(column.type, text, out);
   }
@@ -200,6 +202,7 @@ Status Encoder::put_from_text(TypeId type, std::string_view text, std::string& o
 
 Status Encoder::put_time(TypeId type, Datum datum, std::string& out) {
   std::optional<int64_t> count, unit = unit_ns_of(datum.schema);
+  bool is_cut = false;
   if (datum.value.kind() == Kind::string && !parse_integer(datum.value.as_string())) {
     const std::string_view text = datum.value.as_string();
     unit = type == TypeId::time ? 1 : kMilliNanos;
@@ -208,19 +211,20 @@ Status Encoder::put_time(TypeId type, Datum datum, std::string& out) {
     } else if (const auto parsed = serde::parse_timestamp(text)) {
       count = (parsed->is_utc || type == TypeId::date ? parsed->time : times_.zone.to_utc(parsed->time))
                   .count(1000);
+      is_cut = parsed->time.nanos % kMilliNanos != 0;
     }
     if (!count) return bad_record("'{}' is not ISO 8601", bounded_text(text));
   } else {
     TRY_ASSIGN(const Value number, scalar(Type::int64, datum));
     count = number.as_integer();
     if (!unit) unit = times_.unit_ns;
-    if (!unit && type == TypeId::date)
-      return bad_record("{} could be days or milliseconds; set topic.TOPIC.codec.unit", *count);
+    if (!unit) return bad_record("the unit of the time {} is unknown; set topic.TOPIC.codec.unit", *count);
   }
-  TRY_ASSIGN(const int64_t number, in_unit(*count, unit.value_or(kMilliNanos),
-                                           type == TypeId::date   ? kDayNanos
-                                           : type == TypeId::time ? 1
-                                                                  : kMilliNanos));
+  const int64_t column_ns = type == TypeId::date ? kDayNanos : type == TypeId::time ? 1 : kMilliNanos;
+  if (!times_.truncates && (is_cut || (*unit < column_ns && *count % (column_ns / *unit) != 0)))
+    return bad_record(
+        "the column cannot hold all digits of the time; topic.TOPIC.codec.truncate=true drops them");
+  TRY_ASSIGN(const int64_t number, in_unit(*count, *unit, column_ns));
   if (type == TypeId::time ? number < 0 || number >= kDayNanos
                            : type == TypeId::date && !serde::in_range(Type::int32, number))
     return bad_record("the time {} is out of range", *count);

@@ -86,11 +86,12 @@ constexpr service::Option kTableOptions[] = {
      .type = OptionType::choice,
      .default_value = "MICROSECONDS",
      .allowed = kUnits},
-    {.name = "nullToUnset", .type = OptionType::flag, .default_value = "true"},
+    {.name = "nullToUnset", .type = OptionType::flag, .default_value = "false"},
     {.name = "deletesEnabled", .type = OptionType::flag, .default_value = "true"},
 };
 constexpr service::Option kCodecOptions[] = {
     {.name = "unit", .type = OptionType::choice, .allowed = kUnits},
+    {.name = "truncate", .type = OptionType::flag, .default_value = "false"},
     {.name = "timeZone", .default_value = "UTC"},
     {.name = "locale", .type = OptionType::choice, .allowed = "en_US"},
     {.name = "timestamp",
@@ -181,6 +182,7 @@ Result<TableSettings> table_of(std::string_view path, const service::Settings& a
   const std::string codec_prefix = fmt::format("topic.{}.codec.", table.topic);
   TRY_ASSIGN(const service::Options codec, options_behind(codec_prefix, kCodecOptions, all, codec_values));
   if (codec.is_set("unit")) table.times.unit_ns = kUnitNanos[index_in(kUnits, codec.text("unit"))];
+  table.times.truncates = codec.flag("truncate");
   const Result<serde::Zone> zone = serde::Zone::named(codec.text("timeZone"));
   if (!zone.ok()) return wrong_setting(codec_prefix + "timeZone", zone.error().message);
   table.times.zone = *zone;

@@ -21,6 +21,7 @@ struct Selector {
 struct TimeRules {
   std::optional<int64_t> unit_ns;  ///< of a number without a logical type
   serde::Zone zone;
+  bool truncates = false;  ///< a time may lose what its column cannot hold
 };
 
 /// topic.TOPIC.KEYSPACE.TABLE.*
@@ -35,7 +36,7 @@ struct TableSettings {
   int64_t ttl = -1;
   int64_t ttl_unit_ns = 0;
   int64_t write_time_unit_ns = 0;
-  bool null_to_unset = true;
+  bool null_to_unset = false;
   bool deletes = true;
   TimeRules times;
 };

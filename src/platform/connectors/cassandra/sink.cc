@@ -39,13 +39,14 @@ class Sink final : public connect::SinkTask {
         TRY(failed(record, made.error()));
         continue;
       }
+      if (std::erase_if(writes, [](const Write& write) { return write.statement == nullptr; }) > 0)
+        TRY(context_.skip(record,
+                          Error(ErrorCode::invalid_record,
+                                "the tombstone deletes nothing in a table with deletesEnabled=false")));
       for (const Write& write : writes) TRY(send(record, write));
     }
     while (is_waiting()) TRY(take_answer());
     for (const auto& [record, why] : std::exchange(refused_, {})) TRY(context_.reject(*record, why));
-    if (skipped_ > 0)
-      context_.set_activity(fmt::format(
-          "{} tombstones skipped: deleting needs deletesEnabled and a mapping of all columns", skipped_));
     return {};
   }
 
@@ -65,10 +66,6 @@ class Sink final : public connect::SinkTask {
   }
 
   Status send(const connect::Record& record, const Write& write) {
-    if (write.statement == nullptr) {
-      ++skipped_;
-      return {};
-    }
     while (free_streams_.empty() || (is_waiting() && target_.connection->queued_bytes() > kQueuedBytesMax))
       TRY(take_answer());
     const size_t stream = free_streams_.back();
@@ -103,7 +100,6 @@ class Sink final : public connect::SinkTask {
   std::vector<size_t> free_streams_;
   std::map<const connect::Record*, Error> refused_;  // in their order, and once even if several tables refuse
   int64_t time_us_ = 0;
-  size_t skipped_ = 0;
 };
 
 }  // namespace
@@ -134,7 +130,8 @@ connect::ConnectorPlugin sink_plugin() {
         TRY(open_target(options, context, 10'000));
         return {};
       },
-      .overwrites_without_fence = [](const service::Options&) { return true; }};
+      .overwrites_without_fence = [](const service::Options&) { return true; },
+      .keeps_rows_by_key = [](const service::Options&) { return true; }};
 }
 
 }  // namespace millrace::connectors::cassandra

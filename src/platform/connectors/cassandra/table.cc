@@ -96,7 +96,12 @@ Status Table::check_markers() const {
 }
 
 Result<Write> Table::write_of(const connect::Record& record) {
-  if (record.value.value.is_null() && !delete_) return Write();
+  if (record.value.value.is_null() && !delete_) {
+    if (!settings_.deletes) return Write();
+    return bad_record(
+        "the tombstone cannot delete a row of {}, because the mapping lacks a column or has now() in the key",
+        settings_.name);
+  }
   encoder_.reset();
   TRY(select_cells(record));
   Write write{.statement = is_deletion(record) ? &*delete_ : &insert_, .consistency = settings_.consistency};

@@ -7,7 +7,7 @@
 namespace millrace::connectors::cassandra {
 
 struct Write {
-  const Prepared* statement = nullptr;  ///< null for a tombstone that deletes nothing
+  const Prepared* statement = nullptr;  ///< null for a tombstone with deletesEnabled=false
   std::string values{};
   int64_t consistency = 0;
   std::optional<int64_t> time_us{};  ///< if the mapping has __timestamp

@@ -125,7 +125,8 @@ struct TableHistory {
 
 struct DatabaseClock {
   int64_t unix_ms = 0;
-  int64_t offset_seconds = 0;  ///< what the session adds to UTC
+  /// What the session adds to UTC. If the clocks go back within an hour, what it adds after that.
+  int64_t offset_seconds = 0;
 };
 
 /// Work of another session that may still commit rows.
@@ -178,8 +179,10 @@ class Connection {
   virtual Result<int64_t> start_time() { return 0; }
   virtual Result<DatabaseClock> clock() = 0;
   /// All that was open when the call began and is not yet visible when it returns, except the sessions of this
-  /// program that only read. Empty if the product does not tell. Error: also timed_out, for "ask again later".
-  virtual Result<std::vector<OpenTransaction>> open_transactions() { return std::vector<OpenTransaction>(); }
+  /// program that only read. Errors: also timed_out, for "ask again later", and permission_denied if they cannot be seen.
+  virtual Result<std::vector<OpenTransaction>> open_transactions() {
+    return Error(ErrorCode::permission_denied, "the driver does not list them");
+  }
 
   /// The library's own object, for mysql_packets.h. Null for other products.
   virtual void* handle() { return nullptr; }

@@ -9,6 +9,21 @@
 
 namespace millrace::connectors::database {
 
+TlsMode tls_mode_for(const Address& address, const Host& host) {
+  const std::string name = lower_case(host.name);
+  const bool is_loopback =
+      name == "localhost" || name == "::1" ||
+      (name.starts_with("127.") && name.find_first_not_of("0123456789.") == std::string::npos);
+  return address.tls == TlsMode::prefer && !is_loopback ? TlsMode::require : address.tls;
+}
+
+Status with_tls_hint(const Address& address, const Host& host, Status login) {
+  if (login.ok() || tls_mode_for(address, host) == address.tls) return login;
+  return Error(login.code(),
+               login.error().message +
+                   " (TLS is required beyond loopback; if the server has none, set the SSL mode to disable)");
+}
+
 Error error_of_state(std::string_view state, std::string_view message) {
   const auto is = [&](std::string_view prefixes) {
     return std::ranges::any_of(split_list(prefixes),

@@ -153,9 +153,8 @@ class Mysql final : public Connection {
                    return my_.real_connect_cont(&connected, connection_, events);
                  }));
     if (connected == nullptr) return last_error();
-    if (address.tls >= TlsMode::require && my_.get_ssl_cipher(connection_) == nullptr)
-      return Error(ErrorCode::permission_denied,
-                   "the settings require TLS, and the server does not offer it");
+    if (tls_mode_for(address, host) >= TlsMode::require && my_.get_ssl_cipher(connection_) == nullptr)
+      return Error(ErrorCode::permission_denied, "TLS is required, and the server does not offer it");
     detect_dead_peer(my_.get_socket(connection_));
     limit_blocking();
 
@@ -355,7 +354,8 @@ class Mysql final : public Connection {
   Result<DatabaseClock> clock() override {
     TRY_ASSIGN(const Rows rows,
                query("SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000, "
-                     "TIMESTAMPDIFF(SECOND, UTC_TIMESTAMP(), NOW())",
+                     "LEAST(TIMESTAMPDIFF(SECOND, UTC_TIMESTAMP(), NOW()), "
+                     "TIMESTAMPDIFF(SECOND, UTC_TIMESTAMP(), FROM_UNIXTIME(UNIX_TIMESTAMP() + 3600)) - 3600)",
                      2));
     if (rows.empty()) return last_error();
     return DatabaseClock{parse_integer(rows[0][0]).value_or(0), parse_integer(rows[0][1]).value_or(0)};
@@ -364,6 +364,8 @@ class Mysql final : public Connection {
   /// NOW() is the start of a statement, which may wait for a lock before its transaction has changed a row. So
   /// statements are listed, too, and first: one that ends in between is then found as a transaction.
   Result<std::vector<OpenTransaction>> open_transactions() override {
+    TRY_ASSIGN(const Rows replica, query("SELECT 1 FROM DUAL WHERE @@read_only", 1));
+    if (!replica.empty()) return Error(ErrorCode::permission_denied, "the server is a read-only replica");
     TRY_ASSIGN(const Rows statements, query(R"(
         SELECT id, TIMESTAMPDIFF(SECOND, '1970-01-01', UTC_TIMESTAMP()) - time - 1 FROM information_schema.processlist
         WHERE command IN ('Query', 'Execute', 'Bulk_execute') AND id <> CONNECTION_ID()
@@ -574,7 +576,7 @@ class Mysql final : public Connection {
 
 Opened open_mysql(const Address& address, const Host& host, const connect::Context& context) {
   auto connection = std::make_unique<Mysql>(address, context);
-  TRY(connection->log_in(address, host));
+  TRY(with_tls_hint(address, host, connection->log_in(address, host)));
   return Opened(std::move(connection));
 }
 

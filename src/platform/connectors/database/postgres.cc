@@ -109,7 +109,7 @@ class Postgres final : public ReplicationSession {
                      {"client_encoding", "UTF8"},
                      {"application_name", address.only_reads ? kReaderName : "millrace"},
                      {"gssencmode", "disable"},
-                     {"sslmode", kModes[static_cast<size_t>(address.tls)]},
+                     {"sslmode", kModes[static_cast<size_t>(tls_mode_for(address, host))]},
                      {"sslrootcert", address.ca_file.empty() && address.tls >= TlsMode::verify_ca
                                          ? kSystemAuthorities
                                          : or_none(address.ca_file)},
@@ -330,7 +330,9 @@ class Postgres final : public ReplicationSession {
   Result<DatabaseClock> clock() override {
     TRY_ASSIGN(
         const Rows rows,
-        query("SELECT floor(extract(epoch FROM now()) * 1000)::int8, extract(timezone FROM now())::int8", 2));
+        query("SELECT floor(extract(epoch FROM now()) * 1000)::int8, "
+              "least(extract(timezone FROM now()), extract(timezone FROM now() + interval '1 hour'))::int8",
+              2));
     if (rows.empty()) return lost();
     return DatabaseClock{parse_integer(rows[0][0]).value_or(0), parse_integer(rows[0][1]).value_or(0)};
   }
@@ -339,6 +341,8 @@ class Postgres final : public ReplicationSession {
   /// locks. The start of another user's transaction is shown only to members of pg_read_all_stats. Writing to a table
   /// and nextval() both take a RowExclusiveLock. Autovacuum has no user.
   Result<std::vector<OpenTransaction>> open_transactions() override {
+    TRY_ASSIGN(const Rows standby, query("SELECT 1 WHERE pg_is_in_recovery()", 1));
+    if (!standby.empty()) return Error(ErrorCode::permission_denied, "the server is a standby");
     TRY_ASSIGN(const Rows rows, query(fmt::format(R"(
         SELECT virtualtransaction, 'the transaction of process ' || pid,
           floor(extract(epoch FROM min(xact_start)) * 1000)::int8, bool_or(mode = 'RowExclusiveLock'), false
@@ -567,7 +571,7 @@ Result<std::unique_ptr<ReplicationSession>> ReplicationSession::connect_to(Addre
 
 Opened open_postgres(const Address& address, const Host& host, const connect::Context& context) {
   auto connection = std::make_unique<Postgres>(address, context);
-  TRY(connection->log_in(address, host));
+  TRY(with_tls_hint(address, host, connection->log_in(address, host)));
   return Opened(std::move(connection));
 }
 

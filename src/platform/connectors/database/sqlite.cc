@@ -16,6 +16,7 @@ struct Libsqlite {
   MILLRACE_IMPORT(sqlite3_, close_v2);
   MILLRACE_IMPORT(sqlite3_, db_config);
   MILLRACE_IMPORT(sqlite3_, limit);
+  MILLRACE_IMPORT(sqlite3_, file_control);
   MILLRACE_IMPORT(sqlite3_, set_authorizer);
   MILLRACE_IMPORT(sqlite3_, busy_handler);
   MILLRACE_IMPORT(sqlite3_, progress_handler);
@@ -189,6 +190,15 @@ class Sqlite final : public Connection {
 
   Result<DatabaseClock> clock() override { return DatabaseClock{context_.wall_ms(), 0}; }
 
+  /// There is one writer at a time, and its commit changes data_version. Numbers are committed in their order.
+  Result<std::vector<OpenTransaction>> open_transactions() override {
+    TRY_ASSIGN(const Rows version, query("PRAGMA data_version", 1));
+    TRY_ASSIGN(const bool is_open, has_writer());
+    if (!is_open) return std::vector<OpenTransaction>();
+    return std::vector<OpenTransaction>{
+        {.id = version.at(0)[0], .description = "the transaction of a writer", .writes = false}};
+  }
+
   std::string type_name(const Column& column, bool) const override {
     using enum SqlType;
     if (column.is_array) return "TEXT";
@@ -220,11 +230,30 @@ class Sqlite final : public Connection {
   }
 
  private:
+  /// Looks at the lock through SQLite's own descriptor: closing another one would release the locks of this process.
+  Result<bool> has_writer() {
+    TRY_ASSIGN(const Rows mode, query("PRAGMA journal_mode", 1));
+    sqlite3_file* file = nullptr;
+    if (lite_.file_control(database_, "main", SQLITE_FCNTL_FILE_POINTER, static_cast<void*>(&file)) !=
+        SQLITE_OK)
+      return last_error();
+    if (mode.at(0)[0] != "wal") {
+      int reserved = 0;
+      return file->pMethods->xCheckReservedLock(file, &reserved) != SQLITE_OK || reserved != 0;
+    }
+    constexpr int kWriteLock = 0;  // of the WAL's index
+    if (file->pMethods->xShmLock(file, kWriteLock, 1, SQLITE_SHM_LOCK | SQLITE_SHM_SHARED) != SQLITE_OK)
+      return true;
+    file->pMethods->xShmLock(file, kWriteLock, 1, SQLITE_SHM_UNLOCK | SQLITE_SHM_SHARED);
+    return false;
+  }
+
   /// VACUUM INTO attaches its file, too. Some pragmas name folders or change the whole process.
-  static int authorize(void*, int action, const char* name, const char*, const char*, const char*) {
+  static int authorize(void*, int action, const char* name, const char* value, const char*, const char*) {
     if (action != SQLITE_PRAGMA) return action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
     // Full-text tables use data_version and page_size.
     const std::string pragma = lower_case(name);
+    if (pragma == "journal_mode" && value == nullptr) return SQLITE_OK;
     return pragma == "table_xinfo" || pragma == "data_version" || pragma == "page_size" ? SQLITE_OK
                                                                                         : SQLITE_DENY;
   }

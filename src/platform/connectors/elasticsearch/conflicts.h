@@ -2,10 +2,12 @@
 //
 // A record that is sent again after a restart finds the version of a later record with its key. That is harmless, and
 // the later record follows. If it does not follow, the version is from another partition or from an earlier topic of
-// this name, and the server has refused a change that it never had.
+// this name, and the server has refused a change that it never had. So no offset is committed beyond an open conflict.
 #pragma once
 
+#include <algorithm>
 #include <map>
+#include <optional>
 
 #include "client/topic_partition.h"
 
@@ -13,32 +15,43 @@ namespace millrace::connectors::elasticsearch {
 
 class Conflicts {
  public:
-  /// The server has refused a record, because `document` has the higher `version`.
-  void add(const client::TopicPartition& where, const std::string& document, int64_t version) {
-    if (open_.size() >= kOpenMax) return;
-    open_[{where, document}] = version;
+  struct Conflict {
+    int64_t offset = 0;   ///< of the refused record
+    int64_t version = 0;  ///< the higher one that the document has
+  };
+  using Entry = std::pair<const std::string, Conflict>;  ///< by document
+
+  void add(const client::TopicPartition& where, const std::string& document, Conflict conflict) {
+    if (Documents& documents = open_[where]; documents.size() < kOpenMax)
+      documents.try_emplace(document, conflict);
   }
-  /// The server has accepted a record for it.
+  /// The server has accepted a record for `document`.
   void settle(const client::TopicPartition& where, const std::string& document) {
-    open_.erase({where, document});
+    const auto found = open_.find(where);
+    if (found != open_.end() && found->second.erase(document) > 0 && found->second.empty())
+      open_.erase(found);
   }
-  void forget(const client::TopicPartition& where) { take_missed(where, INT64_MAX); }
+  void forget(const client::TopicPartition& where) { open_.erase(where); }
   bool empty() const { return open_.empty(); }
 
-  /// Removes and returns the documents whose later record should have come up to `offset`.
-  std::vector<std::string> take_missed(const client::TopicPartition& where, int64_t offset) {
-    std::vector<std::string> missed;
-    for (auto entry = open_.lower_bound({where, ""}); entry != open_.end() && entry->first.first == where;) {
-      if (entry->second <= offset) missed.push_back(entry->first.second);
-      entry = entry->second <= offset ? open_.erase(entry) : std::next(entry);
-    }
-    return missed;
+  std::optional<int64_t> first_offset(const client::TopicPartition& where) const {
+    if (!open_.contains(where)) return std::nullopt;
+    return std::ranges::min_element(open_.at(where), {}, [](const Entry& e) { return e.second.offset; })
+        ->second.offset;
+  }
+  /// Those with the lowest and the highest version; null if the partition has none.
+  std::pair<const Entry*, const Entry*> extremes(const client::TopicPartition& where) const {
+    if (!open_.contains(where)) return {};
+    const auto [lowest, highest] =
+        std::ranges::minmax_element(open_.at(where), {}, [](const Entry& e) { return e.second.version; });
+    return {&*lowest, &*highest};
   }
 
  private:
-  static constexpr size_t kOpenMax = 20'000;
+  using Documents = std::map<std::string, Conflict>;
+  static constexpr size_t kOpenMax = 5'000;  // for each partition
 
-  std::map<std::pair<client::TopicPartition, std::string>, int64_t> open_;
+  std::map<client::TopicPartition, Documents> open_;
 };
 
 }  // namespace millrace::connectors::elasticsearch

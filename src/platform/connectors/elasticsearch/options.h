@@ -78,11 +78,11 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "FAIL",
      .allowed = "FAIL,WARN,IGNORE",
      .doc = "For a document that the server refuses for its content. With `FAIL`, `errors.tolerance` "
-            "decides. Otherwise it is skipped and counted in the status; `WARN` also logs it."},
+            "decides. Otherwise it goes to the dead letter topic."},
     {.name = "drop.invalid.message",
      .type = service::OptionType::flag,
      .default_value = "false",
-     .doc = "Whether a record that cannot become a document is skipped, logged and counted, whatever "
+     .doc = "Whether a record that cannot become a document goes to the dead letter topic, whatever "
             "`errors.tolerance` says."},
     {.name = "topic.to.external.resource.mapping",
      .older_name = "topic.index.map",

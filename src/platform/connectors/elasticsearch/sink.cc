@@ -10,7 +10,6 @@
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
-#include "platform/connectors/batch_sink.h"
 #include "platform/connectors/elasticsearch/conflicts.h"
 #include "platform/connectors/elasticsearch/elasticsearch.h"
 #include "platform/connectors/elasticsearch/indices.h"
@@ -24,9 +23,10 @@ using serde::Kind;
 
 constexpr size_t kIdBytesMax = 512;
 /// After this time without records, the later record of a conflict is not expected any more.
-constexpr int64_t kQuietMs = 5000;
+constexpr int64_t kQuietMs = 60'000;
 // Each item keeps its status, so that the positions stay those of the request.
-constexpr std::string_view kBulkPath = "/_bulk?filter_path=error,errors,items.*.status,items.*.error";
+constexpr std::string_view kBulkPath =
+    "/_bulk?filter_path=error,errors,items.*.status,items.*.error,items.*.failure_store";
 
 Error invalid(std::string message) {
   return {ErrorCode::invalid_record, std::move(message)};
@@ -89,8 +89,7 @@ class Sink final : public connect::SinkTask {
       Result<Action> action = action_for(record);
       if (action.code() == ErrorCode::invalid_record) {
         // The records before it are stored even if the task fails now.
-        Status skipped =
-            skip(record, action.error(), rules_.drop_invalid && !record.value.value.is_null(), true);
+        Status skipped = skip(record, action.error(), rules_.drop_invalid && !record.value.value.is_null());
         if (skipped) continue;
         TRY(send(std::move(batch)));
         return skipped;
@@ -104,9 +103,13 @@ class Sink final : public connect::SinkTask {
       bytes = 0;
     }
     TRY(send(std::move(batch)));
-    find_lost_changes(records);
+    TRY(find_lost_changes(records));
     report();
     return {};
+  }
+
+  std::optional<int64_t> first_pending(const client::TopicPartition& where) const override {
+    return conflicts_.first_offset(where);
   }
 
   void close(const client::Partitions& lost) override {
@@ -118,6 +121,7 @@ class Sink final : public connect::SinkTask {
 
  private:
   struct Progress {
+    int64_t version = 0;  // of the latest record
     int64_t offset = 0;
     int64_t wall_ms = 0;
   };
@@ -134,6 +138,8 @@ class Sink final : public connect::SinkTask {
                        std::ranges::count(rules_.topics_without_keys, record.topic) == 0;
     if (action.deletes && (!keyed || record.key.value.is_null())) {
       ++idle_tombstones_;
+      TRY(context_.skip(record,
+                        invalid("the tombstone deletes nothing, because no key is the id of a document")));
       return action;
     }
     TRY_ASSIGN(const std::string id, id_of(record, keyed));
@@ -232,7 +238,7 @@ class Sink final : public connect::SinkTask {
       for (const Action& action : actions) body += action.lines;
       TRY_ASSIGN(const http::Response response, cluster_->send("POST", kBulkPath, std::move(body)));
       if (response.status != 200) return divide(std::move(actions), Refusal::of(response));
-      if (response.body.starts_with("{\"errors\":false")) {
+      if (response.body.starts_with("{\"errors\":false") && !response.body.contains("failure_store")) {
         for (const Action& action : actions) accepted(action);
         return {};
       }
@@ -274,6 +280,10 @@ class Sink final : public connect::SinkTask {
         again.push_back(std::move(action));
       } else if (delayed.contains(action.document)) {
         again.push_back(std::move(action));  // it has overtaken an earlier change of its document
+      } else if (serde::text_member(item, "failure_store") == "used") {
+        TRY(skip(*action.record,
+                 invalid(action.document + " was not indexed; the server has put it into the failure store"),
+                 rules_.malformed != "FAIL"));
       } else if (outcome.status / 100 == 2 || (outcome.status == 404 && action.deletes)) {
         accepted(action);
       } else if (outcome.status == 409 && (action.has_version || indices_.are_data_streams())) {
@@ -297,44 +307,51 @@ class Sink final : public connect::SinkTask {
     const size_t at = reason.rfind(kBefore);
     if (!action.has_version || !rules_.version_header.empty() || at == std::string_view::npos) return;
     reason.remove_prefix(at + kBefore.size());
-    conflicts_.add(*action.record->origin.where, action.document,
-                   parse_integer(take_until(reason, ']')).value_or(0));
+    conflicts_.add(
+        *action.record->origin.where, action.document,
+        {action.record->origin.fetched->offset, parse_integer(take_until(reason, ']')).value_or(0)});
   }
 
   Status refused(const Action& action, const Refusal& refusal) {
     const Error error = refusal.to_error(action.document);
     if (!refusal.blames_record()) return error;
-    return skip(*action.record, invalid(error.message), rules_.malformed != "FAIL",
-                rules_.malformed == "WARN");
+    return skip(*action.record, invalid(error.message), rules_.malformed != "FAIL");
   }
 
-  Status skip(const Record& record, const Error& why, bool allowed, bool logged) {
-    TRY(reject_or_skip(context_, record, why,
-                       !allowed ? Skipping::never
-                       : logged ? Skipping::logged
-                                : Skipping::counted));
+  Status skip(const Record& record, const Error& why, bool always) {
+    TRY(always ? context_.skip(record, why) : context_.reject(record, why));
     ++skipped_;
     return {};
   }
 
-  void find_lost_changes(std::span<const Record> records) {
-    if (conflicts_.empty()) return;
+  Status find_lost_changes(std::span<const Record> records) {
+    if (conflicts_.empty()) return {};
     const int64_t now_ms = context_.wall_ms();
     for (const Record& record : records)
-      progress_[*record.origin.where] = {offset_version(record.origin), now_ms};
+      progress_[*record.origin.where] = {offset_version(record.origin), record.origin.fetched->offset,
+                                         now_ms};
     for (const auto& [where, progress] : progress_) {
-      const bool quiet = records.empty() && now_ms - progress.wall_ms >= kQuietMs;
-      const std::vector<std::string> missed =
-          conflicts_.take_missed(where, quiet ? INT64_MAX : progress.offset);
-      if (missed.empty()) continue;
-      lost_ += missed.size();
-      context_.trace().warn(
-          "the server has rejected changes of {} documents, such as {}, whose versions are not from {}. If "
-          "keys have "
-          "moved, or another connector wrote this index, set external.version.enabled=false and read the "
-          "topic again",
-          missed.size(), bounded_text(missed[0]), to_string(where));
+      const auto [lowest, highest] = conflicts_.extremes(where);
+      if (lowest == nullptr) continue;
+      if (lowest->second.version <= progress.version ||
+          (records.empty() && now_ms - progress.wall_ms >= kQuietMs))
+        return lost_change(where, *lowest);
+      if (progress.wall_ms != now_ms) continue;
+      const int64_t awaited = progress.offset + (highest->second.version - progress.version);
+      TRY_ASSIGN(const connect::RecordMatch match, context_.match_record(where, awaited, std::nullopt));
+      if (match == connect::RecordMatch::other) return lost_change(where, *highest);
     }
+    return {};
+  }
+
+  static Error lost_change(const client::TopicPartition& where, const Conflicts::Entry& conflict) {
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format("the server has rejected the change of {} at offset {} of {}, because the document's "
+                    "version is not from that partition. That happens after partitions were added, or if "
+                    "another connector wrote the index. Set external.version.enabled=false; the task then "
+                    "continues with that change",
+                    bounded_text(conflict.first), conflict.second.offset, to_string(where)));
   }
 
   void report() {
@@ -345,7 +362,6 @@ class Sink final : public connect::SinkTask {
     add(skipped_, "skipped as invalid");
     add(idle_tombstones_, "tombstones without an id");
     add(outdated_, "version conflicts");
-    add(lost_, "documents have missed a change, see external.version.enabled");
     context_.set_activity(words);
   }
 
@@ -360,7 +376,6 @@ class Sink final : public connect::SinkTask {
   size_t skipped_ = 0;
   size_t idle_tombstones_ = 0;
   size_t outdated_ = 0;
-  size_t lost_ = 0;
 };
 
 Status check(const service::Options& options, connect::Context& context) {
@@ -419,8 +434,15 @@ millrace::connect::ConnectorPlugin millrace::connectors::elasticsearch_sink() {
       .make_sink = elasticsearch::make_sink,
       .check = elasticsearch::check,
       .test_connection = elasticsearch::test_connection,
-      .overwrites_without_fence = [](const service::Options& options) {
-        const elasticsearch::Rules rules(options);
-        return !rules.versions && !rules.ignore_keys && !rules.server_ids;
-      }};
+      .overwrites_without_fence =
+          [](const service::Options& options) {
+            const elasticsearch::Rules rules(options);
+            return !rules.versions && !rules.ignore_keys && !rules.server_ids;
+          },
+      .keeps_rows_by_key =
+          [](const service::Options& options) {
+            const elasticsearch::Rules rules(options);
+            const Result<elasticsearch::Indices> indices = elasticsearch::Indices::of(options);
+            return !rules.ignore_keys && !rules.server_ids && indices.ok() && !indices->are_data_streams();
+          }};
 }

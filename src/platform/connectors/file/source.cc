@@ -1,19 +1,19 @@
-// Follows a file as `tail -F` does. The offset is Kafka's: {"filename": FILE} has {"position": BYTES}. We add "head", a
-// checksum of the file's first bytes, by which a task recognizes a file that was replaced before it started. A line ends
-// with LF, CR LF or CR; the last line waits for its end.
+// Follows a file through its rotations. The offset is Kafka's: {"filename": FILE} has {"position": BYTES}. We add "head",
+// a checksum of the file's first bytes, and "inode", by which a task finds a file that was rotated before it started. A
+// line ends with LF, CR LF or CR; the last line waits for its end.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <nlohmann/json.hpp>
 
-#include "base/binary/crc32c.h"
 #include "base/strings/json_string.h"
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
 #include "platform/connectors/file/file.h"
+#include "platform/connectors/file/rotation.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::connectors {
@@ -53,7 +53,8 @@ class FileSource final : public connect::SourceTask {
   Status seek_to_offset() {
     const std::optional<std::string> offset = context_.offset(partition_);
     TRY_ASSIGN(position_, offset ? position_in(*offset) : Result<int64_t>(0));
-    stored_head_ = serde::text_member(serde::parse_json_or_null(offset.value_or("{}")), "head");
+    const serde::Json json = serde::parse_json_or_null(offset.value_or("{}"));
+    trail_ = {position_, serde::text_member(json, "head"), serde::text_member(json, "inode")};
     return {};
   }
 
@@ -61,14 +62,18 @@ class FileSource final : public connect::SourceTask {
     const int64_t before = position_;
     take_lines(batch);
     if (batch.records.empty()) {
-      TRY_ASSIGN(const bool has_read, read_more());
+      TRY_ASSIGN(const bool has_read, read_more(batch));
       take_lines(batch);
+      if (std::exchange(is_padded_, false)) --position_;
       if (!has_read && batch.records.empty()) context_.sleep(kIdleMs);
     }
-    if (position_ != before)
-      batch.offsets.push_back(
-          {partition_, fmt::format(R"({{"position":{},"head":"{}"}})", position_, head(position_))});
     if (!file_) return {};
+    if (position_ != trail_.position || inode_ != trail_.inode) {
+      trail_ = {position_, head_of(std::string_view(start_).substr(0, static_cast<size_t>(position_))),
+                inode_};
+      batch.offsets.push_back({partition_, fmt::format(R"({{"position":{},"head":"{}","inode":"{}"}})",
+                                                       position_, trail_.head, inode_)});
+    }
     lines_ += batch.records.size();
     line_bytes_ += static_cast<uint64_t>(std::max<int64_t>(0, position_ - before));
     const int64_t left = std::max<int64_t>(0, size_ - position_);
@@ -87,18 +92,9 @@ class FileSource final : public connect::SourceTask {
 
  private:
   static constexpr int64_t kIdleMs = 100;
+  static constexpr int64_t kReopenSeconds = 5;
   static constexpr size_t kReadBytes = 256 << 10;
   static constexpr size_t kLineBytesMax = 64 << 20;
-
-  /// "BYTES-CHECKSUM" of the start of the file, of at most 1 KB.
-  std::string head(int64_t bytes_max) const {
-    std::array<uint8_t, 1024> bytes{};
-    const ssize_t got =
-        file_ ? ::pread(file_->get(), bytes.data(), std::min(bytes.size(), static_cast<size_t>(bytes_max)), 0)
-              : 0;
-    const ByteView start = ByteView(bytes).first(static_cast<size_t>(std::max<ssize_t>(got, 0)));
-    return fmt::format("{}-{:08x}", start.size(), crc32c(start));
-  }
 
   void take_lines(connect::SourceBatch& batch) {
     std::string_view rest = std::string_view(buffer_).substr(taken_);
@@ -122,8 +118,8 @@ class FileSource final : public connect::SourceTask {
   }
 
   /// False if there is nothing new.
-  Result<bool> read_more() {
-    if (!file_) TRY(open_file());
+  Result<bool> read_more(connect::SourceBatch& batch) {
+    if (!file_) TRY(find_file(batch));
     if (!file_) return false;
     buffer_.erase(0, std::exchange(taken_, 0));
     const size_t kept = buffer_.size();
@@ -140,32 +136,70 @@ class FileSource final : public connect::SourceTask {
     if (::fstat(file_->get(), &opened) != 0) return io::posix_error(errno, "stat", name_);
     size_ = opened.st_size;
     has_name_ = ::stat(path_.c_str(), &named) == 0;
-    const bool is_replaced = has_name_ && named.st_ino != opened.st_ino;
-    if (got > 0 || (size_ >= from && !(is_replaced && size_ == from))) return got > 0;
-    if (kept > 0 && buffer_.back() != '\n') {  // no end will come for the last line
-      buffer_ += '\n';
+    std::string start = start_of_file(file_->get());
+    const bool is_truncated = size_ < from || !start.starts_with(start_);
+    if (is_truncated) {  // its lines may be in a copy
+      buffer_.clear();
+      file_.reset();
       return true;
     }
-    context_.trace().warn("{} was truncated or replaced; reading it from the start", name_);
-    file_.reset();
+    start_ = std::move(start);
+    // The writer uses the old file until it is told of the new one.
+    const bool is_left =
+        named.st_size > 0 || std::abs(context_.wall_ms() / 1000 - opened.st_ctime) > kReopenSeconds;
+    const bool is_replaced = has_name_ && named.st_ino != opened.st_ino && is_left;
+    if (got > 0 || size_ > from || !is_replaced) return got > 0;
+    if (kept > 0) {  // no end will come for the last line
+      buffer_ += '\n';
+      is_padded_ = true;
+      return true;
+    }
     position_ = 0;
+    TRY(open_file(next_rotated(path_, opened)));
     return true;
   }
 
-  Status open_file() {
+  /// Opens the file that `trail_` describes, or else the one with the configured name.
+  Status find_file(connect::SourceBatch& batch) {
     TRY_ASSIGN(path_, context_.allowed_path(name_));
-    // A pipe would block in open(); pread() then refuses it.
-    const int fd = ::open(path_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0 && errno != ENOENT) return io::posix_error(errno, "open", path_);
-    context_.set_lacks_input(fd < 0);
-    if (fd < 0) context_.set_activity(fmt::format("waiting for {} to be created", path_));
-    if (fd < 0) return {};
-    file_.emplace(fd);
-    const std::string stored = std::exchange(stored_head_, "");
-    if (!stored.empty() && stored != head(parse_integer(stored.substr(0, stored.find('-')), 0).value_or(0))) {
-      context_.trace().warn("{} was replaced; reading it from the start", name_);
+    if (const std::string found = find_rotated(path_, trail_); !found.empty()) return open_file(found);
+    struct stat named{};
+    if (position_ > 0 && ::stat(path_.c_str(), &named) == 0) {
+      const bool was_emptied = trail_.inode.empty() || trail_.inode == std::to_string(named.st_ino);
+      const std::string loss = fmt::format(
+          "{} was truncated or replaced after byte {}, and its folder has no readable copy of the old file, "
+          "so later "
+          "lines of that file may be missing",
+          name_, position_);
+      // A running task has followed the file up to its last moment.
+      if (inode_.empty() && (!was_emptied || has_compressed_rotation(path_)))
+        return Error(
+            ErrorCode::not_found,
+            fmt::format(
+                "{0}. Put the uncompressed file beside the new one and restart the task. To do without "
+                "it, run `millrace connect stop {1}` and `millrace connect offsets {1} --reset --yes`, "
+                "and resume the connector",
+                loss, context_.connector()));
+      batch.losses.push_back(loss);
       position_ = 0;
     }
+    return open_file(path_);
+  }
+
+  Status open_file(const std::string& path) {
+    file_.reset();
+    // A pipe would block in open(); pread() then refuses it.
+    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 && errno != ENOENT) return io::posix_error(errno, "open", path);
+    context_.set_lacks_input(fd < 0);
+    if (fd < 0) context_.set_activity(fmt::format("waiting for {} to be created", path));
+    if (fd < 0) return {};
+    file_.emplace(fd);
+    struct stat opened{};
+    if (::fstat(fd, &opened) != 0) return io::posix_error(errno, "stat", path);
+    if (opened.st_size < position_) position_ = 0;  // an offset without a head cannot tell more
+    inode_ = std::to_string(opened.st_ino);
+    start_ = start_of_file(fd);
     return {};
   }
 
@@ -180,9 +214,12 @@ class FileSource final : public connect::SourceTask {
   std::optional<io::Descriptor> file_;
   bool has_name_ = true;  // there is a file at the path
   std::string buffer_;
-  size_t taken_ = 0;         // of the buffer
-  int64_t position_ = 0;     // in the file, of the first byte that is not taken
-  std::string stored_head_;  // until the file is opened
+  size_t taken_ = 0;        // of the buffer
+  int64_t position_ = 0;    // in the file, of the first byte that is not taken
+  bool is_padded_ = false;  // the buffer ends with a line feed that the file lacks
+  std::string start_;       // of the open file
+  std::string inode_;
+  FileTrail trail_;  // the latest offset
   // For the estimate of the lag.
   int64_t size_ = 0;
   uint64_t lines_ = 0;

@@ -77,7 +77,7 @@ class Attempt {
     written_.push_back(snapshot_.manifest_list);
     TRY(write_manifest_list(table_.storage(), snapshot_, sequence_, manifests_));
     return table_.update(table_.head_requirement(),
-                         updates(summary_of(metadata_, round.files, deletes), progress));
+                         updates(summary_of(metadata_, round.files, deletes), progress, round));
   }
 
  private:
@@ -116,13 +116,18 @@ class Attempt {
     return {};
   }
 
-  std::string updates(Properties summary, const Properties& progress) const {
+  std::string updates(Properties summary, const Properties& progress, const Round& round) const {
     const auto member = [](std::string_view name, std::optional<int64_t> number) {
       return number ? fmt::format(",\"{}\":{}", name, *number) : "";
     };
     const std::string& branch = table_.branch();
     Properties repeated;
     for (const auto& [key, value] : progress) summary[key] = repeated[branch_property(key, branch)] = value;
+    Offsets reached = metadata_.reached;
+    for (const Round::Span& span : round.spans)
+      reached[span.topic][span.partition] = std::max(reached[span.topic][span.partition], span.end);
+    repeated[branch_property(reached_key(table_.environment().context.connector()), branch)] =
+        print_offsets(reached);
     const Reference kept =
         metadata_.references.contains(branch) ? metadata_.references.at(branch) : Reference();
     return fmt::format(
@@ -152,7 +157,9 @@ Result<Properties> progress_after(const Table& table, const Round& round, std::s
   Offsets offsets = table.metadata().offsets, checksums = table.metadata().checksums;
   for (const Round::Span& span : round.spans) {
     checksums[span.topic][span.partition] = span.last.bits;
-    if (std::exchange(offsets[span.topic][span.partition], span.end) > span.first)
+    const int64_t before = std::exchange(offsets[span.topic][span.partition], span.end);
+    if (before < span.base) return connect::unavailable(fmt::format("{} was rolled back", table.name()));
+    if (before > span.first)
       return connect::unavailable(
           fmt::format("another task has stored some of the same records in {}", table.name()));
   }

@@ -9,6 +9,7 @@
 //   - A task that has lost its partitions and does not know it: it or its successor commits first, and the other drops
 //     its round and reads again. There is no gap, because the group's offsets never pass a record that is not stored.
 //   - Restored brokers give other records the table's offsets: a checksum of the last record shows that, and the task fails.
+//   - A rollback takes the table's offsets back, but not the group's: the task fails at its next record, and names the offset.
 //   - A lost answer, or a conflict with the repetition of the own request: the table has the snapshot's id.
 //
 // The rows to delete are looked for in the parent of each attempt, so they are right after any other writer's commit.
@@ -26,6 +27,7 @@ struct Round {
     int64_t first;
     int64_t end;
     connect::Fingerprint last{};  ///< of the record before `end`
+    int64_t base = 0;             ///< the table's offset when the round began
   };
 
   std::vector<Span> spans;

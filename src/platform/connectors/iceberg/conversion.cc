@@ -8,6 +8,7 @@
 #include "base/strings/text.h"
 #include "platform/connect/api/change_event.h"
 #include "platform/connect/api/members.h"
+#include "platform/connectors/ambiguous_decimal.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
 #include "platform/serde/scalar_text.h"
@@ -95,7 +96,12 @@ Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) cons
   }
   if (!numbers_are_ms_ && kind == Kind::integer && !meaning_.type && type >= Type::time &&
       type <= Type::timestamptz)
-    return Error(ErrorCode::invalid_record, connect::kUnknownTimeUnit);
+    return Error(
+        ErrorCode::invalid_record,
+        "this number has no time type, so it can be milliseconds or microseconds; write the topic with a "
+        "converter that keeps schemas. For plain rows, you can set "
+        "iceberg.tables.numbers-are-milliseconds=true");
+  if (type == Type::decimal) TRY(check_not_base64_decimal({source_, value}));
   if (meaning_.has_own_scale) value = variable_decimal_of(value);
   if (!value.is_null()) value = holds_times(*target_) ? time_of(value) : scalar_of(value, arena);
   if (!value.is_null()) return {};

@@ -20,7 +20,7 @@ struct ColumnRules {
   bool force_optional = false;
   bool null_is_default = false;
   /// For a time or timestamp column whose field has no time type. If it is false, such numbers are errors.
-  bool numbers_are_ms = true;
+  bool numbers_are_ms = false;
 };
 
 /// Changes `row`, which has no columns for a new table, as far as Iceberg allows, so that `datum` fits: adds fields

@@ -1,5 +1,6 @@
 #include "platform/connectors/iceberg/row_shaper.h"
 
+#include <fmt/ranges.h>
 #include "base/strings/text.h"
 #include "platform/serde/codec.h"
 
@@ -10,7 +11,7 @@ using connect::Datum;
 using serde::Kind;
 using serde::Value;
 
-constexpr size_t kReportedFieldsMax = 100;
+constexpr size_t kMissingFieldsMax = 100;
 constexpr int kEvolutionAttemptsMax = 5;
 /// A table keeps each schema that it has had. Well below the size of an answer that Catalog accepts.
 constexpr size_t kSchemasBytesMax = 24 << 20;
@@ -111,7 +112,7 @@ Status RowShaper::fill(Shape& shape, const Change& change) {
   source_ = is_schemaless_event ? &shape.schemaless_events : &shape.sources[change.row.schema];
   if (!source_->conversion) {
     ColumnRules rules = settings_.rules;
-    rules.numbers_are_ms = !is_schemaless_event;
+    rules.numbers_are_ms = rules.numbers_are_ms && !is_schemaless_event;
     source_->conversion.emplace(shape.row, change.row.schema, rules, source_->unknown);
   }
   unknown_ = source_->unknown;
@@ -130,13 +131,28 @@ Status RowShaper::fill(Shape& shape, const Change& change) {
 Result<const ShapedRow*> RowShaper::shape_row(const Change& change) {
   if (!shape_) TRY(create(change));
   if (!fill(*shape_, change) || !unknown_.empty() || !source_->is_compared) TRY(adapt(change));
+  TRY(check_key(change));
   learn_key_types(change, change.row);
   return &shaped_;
 }
 
+Status RowShaper::check_key(const Change& change) const {
+  const connect::Members fields(change.key);
+  const auto is_in_key = [&](const Field& column) { return id_part(change.key, column).has_value(); };
+  if (id_columns_.empty() || fields.size() <= id_columns_.size() ||
+      !std::ranges::all_of(id_columns_, is_in_key))
+    return {};
+  return Error(
+      ErrorCode::invalid_config,
+      fmt::format("the record's key has the fields {}, which is more than the id columns of {}, so different "
+                  "rows would replace each other. Name them all in iceberg.tables.default-id-columns, or "
+                  "remove the others from the key with the transform ReplaceField$Key",
+                  bounded_text(fmt::to_string(fmt::join(member_names(change.key), ", "))), table_.name()));
+}
+
 Status RowShaper::adapt(const Change& change) {
   const auto is_news = [this](std::string_view name) {
-    return left_out_.size() < kReportedFieldsMax && !left_out_.contains(name);
+    return missing_.size() < kMissingFieldsMax && !missing_.contains(name);
   };
   if (settings_.evolves) {
     TRY(evolve(change));
@@ -146,16 +162,17 @@ Status RowShaper::adapt(const Change& change) {
   }
   const Status filled = fill(*shape_, change);
   for (const std::string_view name : unknown_) {
-    if (!is_news(name)) continue;
-    left_out_.emplace(name);
-    table_.environment().context.trace().warn(
-        "the field {} is left out, because {} has no column for it{}", bounded_text(name), table_.name(),
-        settings_.evolves ? " and it has no type yet"
-                          : "; add one, or set iceberg.tables.evolve-schema-enabled=true");
+    if (is_news(name)) missing_.emplace(name);
   }
-  source_->unknown.clear();
   source_->is_compared = true;
-  return filled;
+  // Without a schema, what the table has not taken has only nulls and empty collections, and so no type yet.
+  if (!filled || unknown_.empty() || (settings_.evolves && change.row.schema == nullptr)) return filled;
+  return Error(
+      ErrorCode::invalid_record,
+      fmt::format(
+          "{} has no column for the field {}. Add one, remove the field with the transform ReplaceField{}",
+          table_.name(), bounded_text(unknown_.front()),
+          settings_.evolves ? "" : ", or set iceberg.tables.evolve-schema-enabled=true"));
 }
 
 Status RowShaper::try_schema(const Field& row, const PartitionSpec& spec, const Change& change) {
@@ -234,6 +251,7 @@ void RowShaper::learn_key_types(const Change& change, Datum row) {
 }
 
 Result<std::string> RowShaper::deleted_key(const Change& change) {
+  TRY(check_key(change));
   if (!change.before.value.is_null()) {
     learn_key_types(change, change.before);
     if (Result<std::string> key = key_of(change.before)) return key;

@@ -16,7 +16,7 @@ namespace millrace::connectors::iceberg {
 /// A schema and a partition spec of a table, ready for rows.
 struct Shape {
   struct Source {
-    Conversion::Names unknown{};  ///< fields without a column that have not been reported
+    Conversion::Names unknown{};  ///< fields without a column
     std::optional<Conversion> conversion{};
     bool is_compared = false;  ///< the table has been evolved for this schema
   };
@@ -63,6 +63,8 @@ class RowShaper {
   /// change whose key `datum` is.
   Result<std::string> key_of(connect::Datum datum, const Change* keyed);
   std::optional<connect::Datum> id_part(connect::Datum datum, const Field& column) const;
+  /// Error: invalid_config, if the source's key has been widened.
+  Status check_key(const Change& change) const;
   void learn_key_types(const Change& change, connect::Datum row);
   Result<std::shared_ptr<Shape>> make_shape(Field row, PartitionSpec spec, const Change& change) const;
   Result<std::vector<size_t>> id_positions(const Field& row, const Change& change) const;
@@ -78,7 +80,7 @@ class RowShaper {
   std::shared_ptr<Shape> shape_;
   std::vector<Field> id_columns_;
   connect::KeyTypes key_types_;
-  std::set<std::string, std::less<>> left_out_;  // fields for which there was a warning
+  std::set<std::string, std::less<>> missing_;  // fields whose columns were looked for in the catalog
   // Of the latest fill().
   Shape::Source* source_ = nullptr;
   Conversion::Names unknown_;

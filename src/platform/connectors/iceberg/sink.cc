@@ -3,6 +3,7 @@
 // A commit happens only before the records of a put() are looked at. The dead letters of all earlier records are then
 // stored, so a task that skips those records after a kill loses none.
 #include "base/strings/text.h"
+#include "platform/connectors/batch_sink.h"
 #include "platform/connectors/iceberg/iceberg.h"
 #include "platform/connectors/iceberg/options.h"
 #include "platform/connectors/iceberg/router.h"
@@ -39,9 +40,8 @@ class Sink final : public connect::SinkTask {
     TRY(keep_budget());
     int64_t pending = 0;
     for (const auto& [name, table] : tables_) pending += table.pending_records();
-    context_.set_activity(fmt::format("{} {} for the next commit{}", pending,
-                                      pending == 1 ? "record waits" : "records wait",
-                                      unrouted_ > 0 ? fmt::format("; {} matched no table", unrouted_) : ""));
+    context_.set_activity(
+        fmt::format("{} {} for the next commit", pending, pending == 1 ? "record waits" : "records wait"));
     return {};
   }
 
@@ -73,7 +73,8 @@ class Sink final : public connect::SinkTask {
 
  private:
   Status write(const connect::Record& record, int64_t now_ms) {
-    if (record.value.value.is_null() && !settings_.upserts) return {};
+    if (record.value.value.is_null() && !settings_.upserts)
+      return unwanted_tombstone(", or set iceberg.tables.upsert-mode-enabled=true");
     TRY_ASSIGN(const Change change, change_of(record, settings_));
     const std::span<const std::string_view> names = router_.tables_of(record, change);
     Status refusal;
@@ -84,12 +85,8 @@ class Sink final : public connect::SinkTask {
         refusal = std::move(written);
       }
     }
-    if (names.empty() && unrouted_++ == 0)
-      context_.trace().warn(
-          "the record at offset {} of {} matches no table and is skipped; the task's status counts such "
-          "records",
-          record.origin.fetched->offset, to_string(*record.origin.where));
-    return refusal;
+    if (!names.empty()) return refusal;
+    return context_.skip(record, Error(ErrorCode::invalid_record, "the record matches no table"));
   }
 
   Result<TableWriter*> writer_of(std::string_view wanted) {
@@ -144,7 +141,6 @@ class Sink final : public connect::SinkTask {
   Router router_{settings_};
   service::Budget::Lease lease_;
   bool must_commit_ = false;
-  int64_t unrouted_ = 0;
   Status failure_;  // for the next put()
 };
 
@@ -200,6 +196,11 @@ millrace::connect::ConnectorPlugin millrace::connectors::iceberg_sink() {
         return {};
       },
       .test_connection = iceberg::test_connection,
+      .keeps_rows_by_key =
+          [](const service::Options& options) {
+            return options.flag("iceberg.tables.upsert-mode-enabled") ||
+                   !options.text("iceberg.tables.cdc-field").empty();
+          },
       .make_sink_verifier = [](const service::Options& options, connect::SinkContext& context)
           -> Result<std::unique_ptr<connect::SinkVerifier>> {
         TRY_ASSIGN(iceberg::Settings settings, iceberg::Settings::of(options, context));

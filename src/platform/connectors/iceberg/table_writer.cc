@@ -25,6 +25,8 @@ Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
   if (const auto found = spans_.find(where); found != spans_.end()) return &found->second;
   Round::Span span{fmt::format("{}/{}", where.topic, origin.history->id.to_string()), where.partition, -1, 0};
   if (table_.exists()) span.end = entry_of(table_.metadata().offsets, span).value_or(0);
+  span.base = span.end;
+  if (table_.exists()) TRY(check_rollback(origin, span));
   if (span.end > origin.fetched->offset) {
     std::optional<connect::Fingerprint> last;
     if (const std::optional<int64_t> bits = entry_of(table_.metadata().checksums, span)) last = {*bits};
@@ -42,6 +44,21 @@ Result<Round::Span*> TableWriter::span_of(const connect::Origin& origin) {
               table_.name(), to_string(where), span.end - 1));
   }
   return &spans_.emplace(where, std::move(span)).first->second;
+}
+
+Status TableWriter::check_rollback(const connect::Origin& origin, const Round::Span& span) const {
+  const int64_t reached = entry_of(table_.metadata().reached, span).value_or(0);
+  const bool is_repair = origin.history == &connect::kUnknownHistory;
+  if (reached <= span.end || origin.fetched->offset < reached || is_repair ||
+      context_.note(*origin.where) == connect::kChosenByUserNote)
+    return {};
+  return Error(
+      ErrorCode::offset_out_of_range,
+      fmt::format(
+          "{0} was rolled back, and has lost the records of {1} from offset {2} to {3}. To store them "
+          "again, set the offset to {2}; to do without them, set it to {4}. {5}",
+          table_.name(), to_string(*origin.where), span.end, reached - 1, origin.fetched->offset,
+          connect::how_to_set_offsets(context_.connector())));
 }
 
 Status TableWriter::write(const connect::Origin& origin, const Change& change, int64_t now_ms) {
@@ -157,6 +174,9 @@ Status TableWriter::commit() {
   TRY(iceberg::commit(table_, round_, finder_ ? &*finder_ : nullptr));
   context_.trace().info("committed {} records in {} files to {}", records_, round_.files.size(),
                         table_.name());
+  for (const auto& [where, span] : spans_) {
+    if (span.first >= 0) context_.set_note(where, "");  // the user's offset does not excuse a later rollback
+  }
   context_.request_commit();
   if (finder_) finder_->forget_matches();
   round_ = {};

@@ -37,6 +37,7 @@ class TableWriter {
   };
 
   Result<Round::Span*> span_of(const connect::Origin& origin);
+  Status check_rollback(const connect::Origin& origin, const Round::Span& span) const;
   Status apply(const Change& change);
   Result<RowPlace> add(const ShapedRow& row);
   void replace(const std::string& key, std::optional<RowPlace> place);

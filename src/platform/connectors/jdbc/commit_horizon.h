@@ -22,6 +22,12 @@ class CommitHorizon {
   /// `open` was listed after `now_ms` was read. Returns the transactions that have just passed the limit.
   std::vector<std::string> observe(int64_t now_ms, std::span<const database::OpenTransaction> open);
 
+  /// Instead of observe(), if the transactions cannot be seen.
+  void assume(int64_t time_ms) {
+    time_ms_ = time_ms;
+    holder_.clear();
+  }
+
   /// Is `now_ms` only if nothing is open.
   int64_t time_ms() const { return time_ms_; }
   /// The transaction that holds the horizon back, and for how long; empty if there is none.

@@ -2,7 +2,7 @@
 // numbers can pass the offset again before the next poll. Only the other content under the same numbers shows that. Pure.
 //
 // An update also changes the content, but it rarely changes every value that distinguishes a row from its neighbours.
-// That is not certain, so the result is a warning and never a failure.
+// If it does, the task stops as it would after a refill, and the user decides.
 #pragma once
 
 #include <array>

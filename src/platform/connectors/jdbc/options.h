@@ -52,10 +52,10 @@ inline constexpr Option kSourceOptions[] = {
    .older_name = "timestamp.initial.ms",
    .doc = "If set, a table without an offset is read after this Unix time in milliseconds; -1 is now."},
   {.name = "timestamp.delay.interval.ms", .type = OptionType::number, .default_value = "0",
-   .doc = "A row is read only when its time is this old. For times from another clock than the database's, and for SQLite and ODBC."},
+   .doc = "A row is read only when its time is this old. For times from another clock than the database's."},
   {.name = "transaction.wait.max.ms", .type = OptionType::number, .default_value = "-1", .min = -1,
    .doc = "How long an open transaction may hold back later rows. After that, its own rows can be missed. -1 is unlimited; "
-          "with 0, transactions are not looked at."},
+          "with 0, transactions are not looked at. If they cannot be seen, each is assumed to take this long."},
   {.name = "validate.non.null", .type = OptionType::flag, .default_value = "true",
    .doc = "Refuses a table whose incrementing column, or all of whose timestamp columns, allow NULL. Such rows are never read."},
   {.name = "poll.interval.ms", .type = OptionType::number, .default_value = "5000", .min = 1, .doc = "The pause between two polls of the tables."},
@@ -65,9 +65,10 @@ inline constexpr Option kSourceOptions[] = {
    .doc = "`precision_only` reads NUMERIC and DECIMAL columns of up to 18 digits without a fraction as integers. `best_fit` also "
           "reads those with a fraction as FLOAT64, and `best_fit_eager_double` all that are left. The others are Decimals."},
   {.name = "numeric.precision.mapping", .type = OptionType::flag, .default_value = "false", .doc = "The older form of `numeric.mapping=precision_only`."},
-  {.name = "timestamp.granularity", .type = OptionType::choice, .default_value = "connect_logical",
-   .allowed = "connect_logical,micros_long,micros_string,micros_iso_datetime_string,nanos_long,nanos_string,nanos_iso_datetime_string",
-   .doc = "The form of timestamps. Connect's Timestamp has only milliseconds."},
+  {.name = "timestamp.granularity", .type = OptionType::choice, .default_value = "exact",
+   .allowed = "exact,connect_logical,micros_long,micros_string,micros_iso_datetime_string,nanos_long,nanos_string,nanos_iso_datetime_string",
+   .doc = "The form of timestamps. `exact` gives [each column a type](../guides/connect/jdbc.md#times) that keeps its digits. "
+          "`connect_logical` cuts them to milliseconds."},
 };
 
 /// Under both names of the sink.

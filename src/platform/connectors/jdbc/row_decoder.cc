@@ -2,6 +2,7 @@
 
 #include "base/strings/text.h"
 #include "base/strings/utf8.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connectors/database/infinity.h"
 #include "platform/serde/decimal.h"
 
@@ -40,6 +41,10 @@ std::optional<serde::ParsedTime> time_in_cell(std::string_view text, bool with_d
   return serde::ParsedTime{serde::Time::of(*ms, 1000), true};
 }
 
+bool has_microseconds(serde::Time time) {
+  return time.nanos % 1'000'000 != 0;
+}
+
 bool has_date(const database::Column& column) {
   return column.type == SqlType::date || column.type == SqlType::timestamp;
 }
@@ -52,8 +57,8 @@ bool is_zero_date(const database::Column& column, std::string_view text) {
 }  // namespace
 
 RowDecoder::RowDecoder(const std::string& name, std::vector<database::Column> columns,
-                       const SourceSettings& settings, connect::Schemas& schemas)
-    : columns_(std::move(columns)), settings_(&settings) {
+                       const SourceSettings& settings, bool exact_times, connect::Schemas& schemas)
+    : exact_times_(exact_times), columns_(std::move(columns)), settings_(&settings) {
   serde::Schema record{.type = Type::record, .name = name};
   for (database::Column& column : columns_) {
     // The Java connector leaves out the types that it does not know, so only optional fields keep its schemas compatible.
@@ -66,16 +71,48 @@ RowDecoder::RowDecoder(const std::string& name, std::vector<database::Column> co
   schema_ = schemas.add(std::move(record));
 }
 
+/// Whether the column is declared with more digits than Connect's own types have. SQLite declares nothing.
+bool RowDecoder::is_fine(const database::Column& column) const {
+  return exact_times_ && column.type >= SqlType::time && column.type <= SqlType::zoned_timestamp &&
+         column.scale > 3 && !column.has_affinity;
+}
+
+std::optional<Value> RowDecoder::fine_time_of(const database::Column& column, std::string_view text,
+                                              serde::Arena& arena) const {
+  const bool is_zoned = column.type == SqlType::zoned_timestamp;
+  if (text.ends_with("infinity")) {
+    if (is_zoned) return arena.string(text);
+    return Value::integer(text.starts_with('-') ? database::kMinusInfinityMs : database::kInfinityMs);
+  }
+  const std::optional<serde::ParsedTime> parsed = time_in_cell(text, column.type != SqlType::time);
+  if (!parsed) return std::nullopt;
+  if (!is_zoned)
+    return integer_or_nothing(parsed->time.count(column.scale > 6 ? serde::kSecondNanos : 1'000'000));
+  std::string iso;
+  serde::append_timestamp(parsed->is_utc ? parsed->time : settings_->login.zone.to_utc(parsed->time), "Z",
+                          iso);
+  std::ranges::replace(iso, ' ', 'T');
+  return arena.string(iso);
+}
+
 const serde::Schema* RowDecoder::schema_of(const database::Column& column, connect::Schemas& schemas) const {
   constexpr Type kNumbers[] = {Type::boolean, Type::int8,    Type::int16,  Type::int32,
                                Type::int64,   Type::float32, Type::float64};
   if (column.type <= SqlType::float64) return schemas.primitive(kNumbers[static_cast<size_t>(column.type)]);
   if (column.type == SqlType::binary) return schemas.primitive(Type::bytes);
   if (column.type == SqlType::date) return schemas.date();
+  if (is_fine(column)) {
+    const bool is_zoned = column.type == SqlType::zoned_timestamp;
+    const std::string name = is_zoned
+                                 ? std::string(connect::kDebeziumZonedTimestampName)
+                                 : fmt::format("io.debezium.time.{}{}", column.scale > 6 ? "Nano" : "Micro",
+                                               column.type == SqlType::time ? "Time" : "Timestamp");
+    return schemas.add({.type = is_zoned ? Type::string : Type::int64, .name = name});
+  }
   if (column.type == SqlType::time) return schemas.time();
   if (column.type == SqlType::timestamp || column.type == SqlType::zoned_timestamp) {
     const std::string& form = settings_->timestamp_granularity;
-    if (form == "connect_logical") return schemas.timestamp();
+    if (form == "connect_logical" || form == "exact") return schemas.timestamp();
     return schemas.primitive(form.ends_with("long") ? Type::int64 : Type::string);
   }
   if (column.type != SqlType::decimal) return schemas.primitive(Type::string);
@@ -110,7 +147,9 @@ Result<connect::Datum> RowDecoder::decode(std::span<const database::Cell> row, s
               "query or a view that casts it{}",
               column.name, types_[i]->name.empty() ? type_name(types_[i]->type) : types_[i]->name,
               is_zero_date(column, *row[i]) ? ", or add zeroDateTimeBehavior=CONVERT_TO_NULL to the URL"
-                                            : ""));
+              : column.type >= SqlType::time && column.type <= SqlType::zoned_timestamp
+                  ? ". For digits beyond milliseconds, see timestamp.granularity"
+                  : ""));
     }
   }
   return connect::Datum{schema_, Value::record(fields)};
@@ -118,12 +157,13 @@ Result<connect::Datum> RowDecoder::decode(std::span<const database::Cell> row, s
 
 std::optional<Value> RowDecoder::value_of(const database::Column& column, const serde::Schema& schema,
                                           std::string_view text, serde::Arena& arena) const {
+  if (is_fine(column)) return fine_time_of(column, text, arena);
   if (column.type == SqlType::timestamp || column.type == SqlType::zoned_timestamp)
     return timestamp_of(schema, text, arena);
   if (column.type == SqlType::date || column.type == SqlType::time) {
     if (text.ends_with("infinity")) return Value::integer(text.starts_with('-') ? INT32_MIN : INT32_MAX);
     const std::optional<serde::ParsedTime> parsed = time_in_cell(text, column.type == SqlType::date);
-    if (!parsed) return std::nullopt;
+    if (!parsed || (exact_times_ && has_microseconds(parsed->time))) return std::nullopt;
     const int64_t number =
         column.type == SqlType::date ? parsed->time.days() : parsed->time.count(1000).value_or(INT64_MAX);
     return in_range(Type::int32, number) ? std::optional(Value::integer(number)) : std::nullopt;
@@ -161,7 +201,7 @@ std::optional<Value> RowDecoder::timestamp_of(const serde::Schema& schema, std::
   if (is_logical && text.ends_with("infinity"))
     return Value::integer(text.starts_with('-') ? database::kMinusInfinityMs : database::kInfinityMs);
   const std::optional<serde::ParsedTime> parsed = time_in_cell(text, true);
-  if (!parsed) return std::nullopt;
+  if (!parsed || (exact_times_ && has_microseconds(parsed->time))) return std::nullopt;
   const serde::Zone& zone = settings_->login.zone;
   const serde::Time utc = parsed->is_utc ? parsed->time : zone.to_utc(parsed->time);
   if (is_logical) return integer_or_nothing(utc.count(1000));

@@ -7,9 +7,9 @@ namespace millrace::connectors::jdbc {
 
 class RowDecoder {
  public:
-  /// `name` is that of the struct. `settings` must outlive the decoder.
+  /// `name` is that of the struct. `settings` must outlive the decoder. `exact_times`: no digit of a time is cut.
   RowDecoder(const std::string& name, std::vector<database::Column> columns, const SourceSettings& settings,
-             connect::Schemas& schemas);
+             bool exact_times, connect::Schemas& schemas);
 
   /// Reads the first cells. The result does not refer to them. Error: invalid_record, with the column.
   Result<connect::Datum> decode(std::span<const database::Cell> row, serde::Arena& arena) const;
@@ -21,6 +21,11 @@ class RowDecoder {
   std::optional<serde::Value> timestamp_of(const serde::Schema& schema, std::string_view text,
                                            serde::Arena& arena) const;
 
+  bool is_fine(const database::Column& column) const;
+  std::optional<serde::Value> fine_time_of(const database::Column& column, std::string_view text,
+                                           serde::Arena& arena) const;
+
+  bool exact_times_;
   std::vector<database::Column> columns_;
   const SourceSettings* settings_;
   const serde::Schema* schema_ = nullptr;

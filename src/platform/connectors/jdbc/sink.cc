@@ -219,6 +219,11 @@ connect::ConnectorPlugin sink_plugin(connect::PluginInfo info, bool is_debezium)
             return options.text("offsets.table") == kNoOffsetsTable &&
                    options.text("insert.mode").starts_with("up");
           },
+      .keeps_rows_by_key =
+          [is_debezium](const service::Options& options) {
+            return options.text("insert.mode") == "upsert" &&
+                   options.text(is_debezium ? "primary.key.mode" : "pk.mode") != "kafka";
+          },
       .make_sink_verifier = [=](const service::Options& options, connect::SinkContext& context)
           -> Result<std::unique_ptr<connect::SinkVerifier>> {
         TRY_ASSIGN(SinkSettings settings, SinkSettings::read(options, is_debezium, context));

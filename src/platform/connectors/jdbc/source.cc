@@ -17,6 +17,7 @@ constexpr int64_t kSecondLookMs = 250;
 /// A horizon that is older than this is shown in the status.
 constexpr int64_t kNotableHoldMs = 3000;
 constexpr int64_t kLongHoldMs = 30'000;  // from then on the task counts as waiting
+constexpr int64_t kUnseenGapMs = 15'000;
 
 int64_t steady_ms() {
   return io::PosixClock().mono_ns() / 1'000'000;
@@ -65,6 +66,7 @@ class JdbcSourceTask final : public connect::SourceTask {
       const TableReader& reader = *due_.front();  // read_first() may remove it
       TRY(about(reader, read_first(batch)));
       if (due_.empty()) end_round();
+      if (due_.empty()) TRY(check_gaps());
     }
     if (settings_.by_number && !settings_.by_time) {
       batch.lag = 0;
@@ -115,7 +117,7 @@ class JdbcSourceTask final : public connect::SourceTask {
   Status begin_round() {
     if (steady_ms() >= next_search_ms_) TRY(find_tables());
     for (auto& [name, reader] : readers_) {
-      context_.set_activity("querying " + reader.title() + replaced_);
+      context_.set_activity("querying " + reader.title());
       TRY(about(reader, reader.check_history()));
       TRY(about(reader, reader.mark()));
       due_.push_back(&reader);
@@ -129,20 +131,16 @@ class JdbcSourceTask final : public connect::SourceTask {
   }
 
   Status observe_horizon() {
-    TRY_ASSIGN(clock_, connection_->clock());
+    TRY(read_clock());
     Result<std::vector<database::OpenTransaction>> open = std::vector<database::OpenTransaction>();
     if (settings_.transaction_wait_ms_max != 0) open = connection_->open_transactions();
-    const bool was_unguarded = warning_.starts_with("; rows");
     warning_.clear();
     if (open.code() == ErrorCode::timed_out) {
       warning_ = "; waiting because " + open.error().message;
       return {};
     }
-    if (open.code() == ErrorCode::permission_denied) {
-      warning_ = "; rows that commit late can be missed: " + open.error().message;
-      if (!was_unguarded) context_.trace().warn("{}", warning_.substr(2));
-      open = std::vector<database::OpenTransaction>();
-    }
+    if (open.code() == ErrorCode::permission_denied) return assume_horizon(open.error().message);
+    unseen_.clear();
     TRY(open);
     for (const std::string& transaction : horizon_.observe(clock_.unix_ms, *open))
       context_.trace().warn("{} is older than transaction.wait.max.ms; rows that it commits can be missed",
@@ -150,10 +148,50 @@ class JdbcSourceTask final : public connect::SourceTask {
     return {};
   }
 
+  /// A transaction that was open when the clocks went forward has rows with the earlier offset from UTC.
+  Status read_clock() {
+    TRY_ASSIGN(const database::DatabaseClock now, connection_->clock());
+    const bool has_advanced = clock_.unix_ms != 0 && now.offset_seconds > clock_.offset_seconds;
+    if (!has_advanced || advanced_ms_ == 0) advanced_ms_ = has_advanced ? now.unix_ms : 0;
+    const bool keeps_offset = has_advanced && horizon_.time_ms() < advanced_ms_;
+    clock_ = {now.unix_ms, keeps_offset ? clock_.offset_seconds : now.offset_seconds};
+    return {};
+  }
+
+  /// The open transactions cannot be seen. Unless the settings say how long one takes, only numbers without a gap are
+  /// known to be complete.
+  Status assume_horizon(const std::string& why) {
+    const bool has_limit =
+        settings_.transaction_wait_ms_max > 0 || (settings_.by_time && settings_.delay_ms > 0);
+    unseen_ = has_limit ? "" : why;
+    if (!has_limit && settings_.by_time) return unseen_transactions();
+    horizon_.assume(has_limit ? clock_.unix_ms - std::max<int64_t>(settings_.transaction_wait_ms_max, 0)
+                              : CommitHorizon::kUnknownMs);
+    return {};
+  }
+
+  Error unseen_transactions() const {
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format(
+            "rows that commit late would be missed, because the open transactions cannot be seen: {}. "
+            "Correct that, or set transaction.wait.max.ms to the duration of the longest transaction",
+            unseen_));
+  }
+
+  /// A gap that an open transaction has left is soon filled. One that stays may be of a rollback, but nothing proves it.
+  Status check_gaps() {
+    for (const auto& [name, reader] : readers_) {
+      if (!unseen_.empty() && clock_.unix_ms - reader.held_since_ms().value_or(clock_.unix_ms) > kUnseenGapMs)
+        return about(reader, unseen_transactions());
+    }
+    return {};
+  }
+
   Status read_first(connect::SourceBatch& batch) {
     TableReader& reader = *due_.front();
     if (!is_reading_) {
-      context_.set_activity("reading " + reader.title() + replaced_);
+      context_.set_activity("reading " + reader.title());
       TRY(check_last_rows(reader, batch));
       TRY_ASSIGN(is_reading_, reader.start(clock_, horizon_.time_ms(), context_.schemas()));
     }
@@ -169,16 +207,10 @@ class JdbcSourceTask final : public connect::SourceTask {
     if (!server_start_) {
       TRY_ASSIGN(server_start_, connection_->start_time());
     }
-    const std::string before = reader.warning();
-    TRY(reader.check_last_rows(*server_start_, batch));
-    if (const std::string warning = reader.warning(); warning != before) context_.trace().warn("{}", warning);
-    return {};
+    return reader.check_last_rows(*server_start_, batch);
   }
 
   void end_round() {
-    const auto warned = std::ranges::find_if(
-        readers_, [](const auto& entry) { return entry.second.position().replaced_up_to.has_value(); });
-    replaced_ = warned == readers_.end() ? "" : "; " + warned->second.warning();
     const bool is_held =
         settings_.by_time
             ? horizon_.time_ms() < clock_.unix_ms - kNotableHoldMs
@@ -192,7 +224,7 @@ class JdbcSourceTask final : public connect::SourceTask {
     if (has_holder) state = "held back by " + horizon_.holder();
     const bool is_held_long = has_holder && horizon_.time_ms() < clock_.unix_ms - kLongHoldMs;
     context_.set_lacks_input(lacks_tables_ || is_held_long);
-    context_.set_activity(state + missing_ + warning_ + replaced_);
+    context_.set_activity(state + missing_ + warning_);
   }
 
   const SourceSettings settings_;
@@ -210,7 +242,9 @@ class JdbcSourceTask final : public connect::SourceTask {
   bool is_second_look_ = false;
   bool was_held_ = false;  // by an old transaction
   bool lacks_tables_ = false;
-  std::string missing_, warning_, replaced_;  // the end of the activity
+  std::string missing_, warning_;  // the end of the activity
+  std::string unseen_;             // why the open transactions are unknown, if nothing makes up for that
+  int64_t advanced_ms_ = 0;        // when a higher offset from UTC was first seen
 };
 
 Result<std::unique_ptr<connect::SourceTask>> make_source(const service::Options& options,

@@ -123,6 +123,7 @@ Result<SourceSettings> SourceSettings::read(const service::Options& options,
       !options.is_set("numeric.mapping") && options.flag("numeric.precision.mapping");
   s.numeric_mapping = is_older_mapping ? "precision_only" : options.text("numeric.mapping");
   s.timestamp_granularity = options.text("timestamp.granularity");
+  s.has_granularity = options.is_set("timestamp.granularity");
   TRY(check_query(s));
   return s;
 }

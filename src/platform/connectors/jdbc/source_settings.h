@@ -45,6 +45,7 @@ struct SourceSettings {
   bool validate_non_null = true;
   int64_t delay_ms = 0, transaction_wait_ms_max = -1, poll_interval_ms = 0, table_poll_interval_ms = 0;
   std::string numeric_mapping{}, timestamp_granularity{};
+  bool has_granularity = false;  ///< the user has set it
 };
 
 }  // namespace millrace::connectors::jdbc

@@ -29,7 +29,7 @@ Result<Position> Position::parse(std::string_view json) {
     return member.value().is_number_integer() &&
            (member.key() == "incrementing" || member.key() == "timestamp" ||
             member.key() == "timestamp_nanos" || member.key() == "server_start" ||
-            member.key() == "replaced_up_to");
+            member.key() == "replaced_up_to" || member.key() == "exact_times");
   };
   bool is_valid = object.ok() && object->is_object();
   if (is_valid) {
@@ -38,14 +38,15 @@ Result<Position> Position::parse(std::string_view json) {
   if (!is_valid)
     return Error(
         ErrorCode::invalid_config,
-        "an offset may have only the integers incrementing, timestamp, timestamp_nanos, server_start and "
-        "replaced_up_to, and the texts table_id and last_rows");
+        "an offset may have only the integers incrementing, timestamp, timestamp_nanos, server_start, "
+        "exact_times and replaced_up_to, and the texts table_id and last_rows");
   Position position{
       .number = serde::integer_member(*object, "incrementing"),
       .table_id = serde::text_member(*object, "table_id"),
       .last_rows = LastRows::parse(serde::text_member(*object, "last_rows")),
       .server_start = std::max<int64_t>(0, serde::integer_member(*object, "server_start").value_or(0)),
-      .replaced_up_to = serde::integer_member(*object, "replaced_up_to")};
+      .replaced_up_to = serde::integer_member(*object, "replaced_up_to"),
+      .exact_times = serde::integer_member(*object, "exact_times") == 1};
   // They are left over if a user has moved the offset.
   if (position.last_rows.newest() != position.number) position.last_rows = {};
   if (const std::optional<int64_t> ms = serde::integer_member(*object, "timestamp")) {
@@ -69,7 +70,7 @@ std::string Position::json() const {
     members += fmt::format(R"(,"last_rows":"{}")", last_rows.text());
     if (server_start != 0) members += fmt::format(R"(,"server_start":{})", server_start);
   }
-  if (number && replaced_up_to) members += fmt::format(R"(,"replaced_up_to":{})", *replaced_up_to);
+  if (!members.empty() && exact_times) members += R"(,"exact_times":1)";
   return "{" + members + "}";
 }
 
@@ -160,6 +161,7 @@ Result<std::string> TableReader::find_time_expression(std::span<const database::
 }
 
 Status TableReader::restore(const connect::SourceContext& context) {
+  position_.exact_times = settings_.timestamp_granularity == "exact";
   if (!settings_.by_number && !settings_.by_time) return {};
   std::optional<std::string> stored = context.offset(partition_);
   if (!table_.name.empty()) {
@@ -169,6 +171,8 @@ Status TableReader::restore(const connect::SourceContext& context) {
     if (!stored) stored = context.offset(fmt::format(R"({{"table":{}}})", json_quoted(table_.name)));
   }
   TRY_ASSIGN(position_, Position::parse(stored.value_or("{}")));
+  position_.exact_times = settings_.timestamp_granularity == "exact" &&
+                          (position_.exact_times || !stored || settings_.has_granularity);
   if (!position_.number) position_.number = settings_.initial_number;
   if (!position_.time && settings_.initial_ms.value_or(-1) >= 0)
     position_.time = serde::Time::of(*settings_.initial_ms, 1000);
@@ -218,6 +222,16 @@ Status TableReader::check_last_rows(int64_t server_start, connect::SourceBatch& 
       position_.server_start != 0 && std::abs(server_start - position_.server_start) > 1;
   if (has_restarted || position_.server_start == 0) position_.server_start = server_start;
   LastRows& earlier = position_.last_rows;
+  const auto replaced = [](int64_t number) {
+    return Error(
+        ErrorCode::offset_out_of_range,
+        fmt::format(
+            "other rows now have the numbers that were read last, as after a refill or a restore, so "
+            "rows up to number {} may be missing from the topic. Reset the offsets to read all rows "
+            "again. If those rows were only updated, remove last_rows and replaced_up_to from the offset",
+            number));
+  };
+  if (position_.replaced_up_to) return replaced(*position_.replaced_up_to);
   if (settings_.by_time || !earlier.newest()) return {};
   TRY(connection_.start(
       fmt::format("SELECT q.*, {0} AS millrace_number FROM {1} WHERE {0} >= {2} AND {0} <= {3} ORDER BY {0}",
@@ -230,21 +244,10 @@ Status TableReader::check_last_rows(int64_t server_start, connect::SourceBatch& 
     const std::span<const database::Cell> row = connection_.row();
     if (const auto number = parse_integer(row.back().value_or(""))) present.add(*number, hasher.hash(row));
   }
-  if (earlier.are_replaced_by(present, has_restarted)) position_.replaced_up_to = position_.number;
+  if (earlier.are_replaced_by(present, has_restarted)) return replaced(*earlier.newest());
   earlier.update(present);
   add_offset(batch);
   return {};
-}
-
-std::string TableReader::warning() const {
-  if (!position_.replaced_up_to) return "";
-  return fmt::format(
-      "rows of {} up to number {} may be missing from the topic, because other rows now have the numbers "
-      "that were "
-      "read last, as after a refill or a restore. Reset the offsets to read all rows again, or run `millrace "
-      "connect "
-      "verify --repair` and remove replaced_up_to from the offset",
-      title(), *position_.replaced_up_to);
 }
 
 Result<std::vector<std::string>> TableReader::key_columns() {
@@ -298,7 +301,13 @@ std::string TableReader::number_condition(int64_t now_ms, int64_t horizon_ms) {
 
 serde::Time TableReader::column_time(int64_t unix_ms, const database::DatabaseClock& clock) const {
   const serde::Time utc = serde::Time::of(unix_ms, 1000);
-  if (has_own_zone_) return settings_.login.zone.to_local(utc);
+  // If the clocks go back within an hour, new rows will get the times of that hour once more.
+  if (has_own_zone_) {
+    constexpr int64_t kHourSeconds = 3600;
+    const serde::Zone& zone = settings_.login.zone;
+    const serde::Time later = zone.to_local({utc.seconds + kHourSeconds, utc.nanos});
+    return std::min(zone.to_local(utc), serde::Time{later.seconds - kHourSeconds, later.nanos});
+  }
   return {utc.seconds + (is_zoned_ ? 0 : clock.offset_seconds), utc.nanos};
 }
 
@@ -324,29 +333,55 @@ std::string TableReader::time_condition(const database::DatabaseClock& clock, in
                      settings_.by_number ? ", " + number_column_ : "");
 }
 
+Result<std::string> TableReader::select_floats(std::span<const database::Column> described) {
+  floats_.clear();
+  if (settings_.login.address.product != database::Product::mysql) return std::string();
+  if (table_.name.empty()) {
+    const Result<database::Rows> probed =
+        connection_.query(fmt::format("SELECT * FROM {} LIMIT 0", source_), 0);
+    if (!probed.ok() && connect::is_transient(probed.error())) return probed.error();
+    if (probed.ok()) described = connection_.columns();  // otherwise the statement can only run by itself
+  }
+  std::string sql;
+  for (const database::Column& column : described) {
+    if (column.type != database::SqlType::float32) continue;
+    floats_.push_back(column.name);
+    sql += fmt::format(", q.{} + 0e0", connection_.quoted(column.name));
+  }
+  return sql;
+}
+
 Result<bool> TableReader::start(const database::DatabaseClock& clock, int64_t horizon_ms,
                                 connect::Schemas& schemas) {
-  std::string sql = table_.name.empty() ? settings_.query : "SELECT * FROM " + source_;
+  std::string condition;
   if (settings_.by_number || settings_.by_time) {
-    const std::string condition =
+    condition =
         settings_.by_time ? time_condition(clock, horizon_ms) : number_condition(clock.unix_ms, horizon_ms);
     if (condition.empty()) return false;
-    // The position follows the columns of the record.
-    sql = fmt::format("SELECT q.*{}{} FROM {} WHERE {}",
-                      settings_.by_number ? ", " + number_column_ + " AS millrace_number" : "",
-                      settings_.by_time ? ", " + time_expression_ + " AS millrace_time" : "", source_,
-                      condition);
+    condition.insert(0, " WHERE ");
   }
   std::vector<database::Column> described;
   if (!table_.name.empty()) {
     TRY_ASSIGN(described, connection_.describe(table_));
   }
+  // The position is last, after the columns of the record.
+  TRY_ASSIGN(std::string more, select_floats(described));
+  if (settings_.by_number) more += ", " + number_column_ + " AS millrace_number";
+  if (settings_.by_time) more += ", " + time_expression_ + " AS millrace_time";
+  const std::string sql = !more.empty() ? fmt::format("SELECT q.*{} FROM {}{}", more, source_, condition)
+                          : table_.name.empty() ? settings_.query
+                                                : "SELECT * FROM " + source_;
   TRY(connection_.start(sql + "\n" + settings_.query_suffix));
   std::vector<database::Column> columns = connection_.columns();
-  hasher_ = RowHasher(columns, number_name_);
-  const size_t added = size_t{settings_.by_number} + size_t{settings_.by_time};
+  const size_t added = floats_.size() + size_t{settings_.by_number} + size_t{settings_.by_time};
   if (columns.size() <= added) return connect::wrong_setting("query", "the statement returns no columns");
-  columns.resize(columns.size() - added);
+  first_double_ = columns.size() - added;
+  hasher_ = RowHasher(std::span(columns).first(std::min(first_double_ + 1, columns.size())), number_name_);
+  columns.resize(first_double_);
+  float_indexes_.clear();
+  for (const std::string& name : floats_)
+    float_indexes_.push_back(
+        static_cast<size_t>(std::ranges::find(columns, name, &database::Column::name) - columns.begin()));
   std::set<std::string_view> names;
   for (database::Column& column : columns) {
     if (!names.insert(column.name).second)
@@ -355,7 +390,7 @@ Result<bool> TableReader::start(const database::DatabaseClock& clock, int64_t ho
     if (const database::Column* declared = find_column(described, column.name))
       column.nullable = declared->nullable;
   }
-  decoder_.emplace(table_.name, std::move(columns), settings_, schemas);
+  decoder_.emplace(table_.name, std::move(columns), settings_, position_.exact_times, schemas);
   return true;
 }
 
@@ -365,7 +400,11 @@ Result<bool> TableReader::read(connect::SourceBatch& batch) {
     TRY_ASSIGN(has_row, connection_.next());
     if (!has_row) break;
     const std::span<const database::Cell> row = connection_.row();
-    TRY_ASSIGN(const connect::Datum value, decoder_->decode(row, batch.arena));
+    if (!float_indexes_.empty()) cells_.assign(row.begin(), row.end());
+    for (size_t next = first_double_; const size_t index : float_indexes_) cells_[index] = row[next++];
+    TRY_ASSIGN(const connect::Datum value,
+               decoder_->decode(float_indexes_.empty() ? row : std::span<const database::Cell>(cells_),
+                                batch.arena));
     TRY(advance(row));
     if (settings_.by_number && !settings_.by_time)
       position_.last_rows.add(*position_.number, hasher_.hash(row));

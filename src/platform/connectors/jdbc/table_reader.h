@@ -16,8 +16,10 @@ struct Position {
   std::string table_id{};  ///< TableHistory::identity
   LastRows last_rows{};
   int64_t server_start = 0;  ///< Connection::start_time(), when `last_rows` were last seen
-  /// Rows up to this number may have been replaced. It stays until the user removes it.
+  /// An offset may have it: rows up to this number were replaced. No task continues until the user removes it.
   std::optional<int64_t> replaced_up_to{};
+  /// False if the topic began with times in milliseconds. Its readers would not notice another unit.
+  bool exact_times = false;
 
   /// Error: invalid_config.
   static Result<Position> parse(std::string_view json);
@@ -37,10 +39,8 @@ class TableReader {
   /// Error: offset_out_of_range if the position belongs to another table of this name, or new rows get numbers below it.
   Status check_history();
   /// In the incrementing mode, compares the rows that were read last with those that have their numbers now. Call it
-  /// directly before start(). `server_start` is Connection::start_time().
+  /// directly before start(). `server_start` is Connection::start_time(). Error: offset_out_of_range if they differ.
   Status check_last_rows(int64_t server_start, connect::SourceBatch& batch);
-  /// Empty unless check_last_rows() has found other rows, also in an earlier task.
-  std::string warning() const;
 
   /// In the incrementing mode, notes the highest number that is visible.
   Status mark();
@@ -59,6 +59,9 @@ class TableReader {
   int64_t lag() const { return std::max<int64_t>(lag_, 0); }
   /// Whether the last start() left out visible rows, because numbers below theirs may still be committed.
   bool is_held() const { return pending_.has_value(); }
+  std::optional<int64_t> held_since_ms() const {
+    return pending_ ? std::optional(pending_->time_ms) : std::nullopt;
+  }
 
  private:
   /// All numbers up to `number` had been taken at `time_ms`.
@@ -75,6 +78,8 @@ class TableReader {
   std::string number_condition(int64_t now_ms, int64_t horizon_ms);
   std::string time_condition(const database::DatabaseClock& clock, int64_t horizon_ms);
   serde::Time column_time(int64_t unix_ms, const database::DatabaseClock& clock) const;
+  /// MySQL prints a FLOAT with six digits, so each is selected once more, as a DOUBLE. Sets `floats_`.
+  Result<std::string> select_floats(std::span<const database::Column> described);
   Status advance(std::span<const database::Cell> row);
   /// Does nothing if the position has not changed.
   void add_offset(connect::SourceBatch& batch);
@@ -104,6 +109,10 @@ class TableReader {
   int64_t lag_ = 0;
   std::optional<RowDecoder> decoder_;
   RowHasher hasher_;
+  std::vector<std::string> floats_;    // the names of the columns that are selected twice
+  std::vector<size_t> float_indexes_;  // their places in a row
+  size_t first_double_ = 0;            // the place of their second values
+  std::vector<database::Cell> cells_;
 };
 
 }  // namespace millrace::connectors::jdbc

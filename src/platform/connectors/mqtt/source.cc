@@ -42,8 +42,8 @@ class Source final : public connect::SourceTask {
     TRY_ASSIGN(serde::Json before, serde::parse_json(context_.offset(partition).value_or("{}")));
     if (!client_->has_resumed() && !before.empty()) {
       if (!is_clean)
-        context_.trace().warn("MQTT server {} no longer has the session {}: messages may be missing",
-                              client_->server(), id);
+        losses_ = {fmt::format("MQTT server {} no longer has the session {}: messages may be missing",
+                               client_->server(), id)};
       before.clear();
       TRY(context_.store({{{partition, ""}}}));
     }
@@ -70,6 +70,7 @@ class Source final : public connect::SourceTask {
   }
 
   Status poll(connect::SourceBatch& batch) override {
+    batch.losses = std::exchange(losses_, {});
     if (unanswered_.empty()) deadline_.renew();
     if (client_->messages.empty()) {  // the first ones can come with the login
       TRY(client_->write());
@@ -119,6 +120,7 @@ class Source final : public connect::SourceTask {
   std::unique_ptr<Client> client_;
   std::map<int, std::string> unanswered_;  // the filter of each request
   std::vector<connect::SourceOffset> unstored_;
+  std::vector<std::string> losses_;
 };
 
 Status check_source(const service::Options& options, connect::Context& context) {

@@ -85,8 +85,10 @@ class Sink final : public BatchSink {
     if (found == templates_.end())
       return connect::wrong_setting("neo4j.cypher.topic." + item.target, "this topic needs a template");
     if (found->second.parts.empty()) {
+      if (record.value.value.is_null())
+        return unwanted_tombstone(", or handle them in a template of neo4j.cypher.topic.TOPIC");
       TRY(append_typed(record.value, item.text));
-      return !record.value.value.is_null();
+      return true;
     }
     for (const std::string_view part : found->second.parts) {
       item.text.append(item.text.empty() ? kMapStart : ",").append(json_quoted(part)) += ':';
@@ -165,5 +167,11 @@ millrace::connect::ConnectorPlugin millrace::connectors::neo4j_sink() {
           .make_sink = neo4j::make_sink,
           .check = neo4j::check,
           .test_connection = neo4j::test_connection,
-          .overwrites_without_fence = [](const service::Options&) { return true; }};
+          .overwrites_without_fence = [](const service::Options&) { return true; },
+          .keeps_rows_by_key =
+              [](const service::Options& options) {
+                return std::ranges::any_of(options.settings().values(), [](const auto& setting) {
+                  return setting.first.contains(".cypher.") && upper_case(setting.second).contains("MERGE");
+                });
+              }};
 }

@@ -10,6 +10,7 @@
 #include "base/strings/json_string.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
+#include "platform/connectors/spooldir/completion.h"
 #include "platform/connectors/spooldir/folders.h"
 #include "platform/connectors/spooldir/options.h"
 #include "platform/connectors/spooldir/row_parser.h"
@@ -42,6 +43,7 @@ class Source final : public connect::SourceTask {
         batch_rows_(static_cast<size_t>(options.number("batch.size"))),
         idle_ms_(options.number("empty.poll.wait.ms")),
         halts_(options.flag("halt.on.error")),
+        trusts_age_(options.is_set("file.minimum.age.ms")),
         has_file_time_(options.text("timestamp.mode") == "FILE_TIME") {}
 
   Status start(const service::Options& options) {
@@ -67,6 +69,9 @@ class Source final : public connect::SourceTask {
       batch.offsets.push_back(
           {partition_of(file_.name), fmt::format(R"({{"offset":{},"position":{},"line":{},"file":"{}"}})",
                                                  at_.records, at_.position, at_.line, identity_of(file_))});
+    if (!outcome_.ok() && !halts_)
+      batch.losses.push_back(fmt::format(
+          "{}. The file is moved to error.path; the topic has its first {} rows", broken_row(), at_.records));
     batch.wants_confirmation = !outcome_.ok() || at_.position == file_.size;
     return {};
   }
@@ -80,16 +85,12 @@ class Source final : public connect::SourceTask {
       return forget();
     }
     if (!outcome_.ok()) {
-      const std::string why =
-          fmt::format("{}, line {}: {}", folders_.path_of(file_.name), at_.line, outcome_.error().message);
       if (halts_)
         return Error(ErrorCode::invalid_record,
                      fmt::format("{}. The topic has the {} rows before it; remove them if you correct the "
                                  "file. Then restart the task. With halt.on.error=false and error.path, such "
                                  "a file is moved and its later rows are not read",
-                                 why, at_.records));
-      context_.trace().error("{}. The file is moved to error.path; the topic has its first {} rows", why,
-                             at_.records);
+                                 broken_row(), at_.records));
       ++broken_;
     } else if (folders_.keeps_files()) {
       return {};
@@ -102,6 +103,11 @@ class Source final : public connect::SourceTask {
   static constexpr size_t kReadBytes = 256 << 10;
   static constexpr int64_t kBatchBytes = 1 << 20;
   static constexpr size_t kRowBytesMax = 16 << 20;
+  static constexpr int64_t kSettlingPauseMs = 100;
+
+  std::string broken_row() const {
+    return fmt::format("{}, line {}: {}", folders_.path_of(file_.name), at_.line, outcome_.error().message);
+  }
 
   Status forget() { return context_.store({{{partition_of(file_.name), ""}}}); }
 
@@ -128,12 +134,17 @@ class Source final : public connect::SourceTask {
   }
 
   Status open_next() {
+    if (waiting_.empty() && !std::exchange(has_opened_, true)) pause_ms_ = idle_ms_;
     if (waiting_.empty() && pause_ms_ <= 0) {
+      unfinished_.clear();
       TRY_ASSIGN(waiting_, folders_.list(std::bind_front(&Source::is_wanted, this), misnamed_));
       if (waiting_.empty()) pause_ms_ = idle_ms_;
+      has_opened_ = waiting_.empty();
     }
     if (waiting_.empty()) {
-      describe("waiting for files in " + folders_.input());
+      describe(unfinished_.empty()
+                   ? "waiting for files in " + folders_.input()
+                   : fmt::format("waiting until {} is complete", folders_.path_of(unfinished_)));
       context_.sleep(std::min<int64_t>(pause_ms_, 1000));
       pause_ms_ -= 1000;
       return {};
@@ -145,6 +156,17 @@ class Source final : public connect::SourceTask {
     TRY_ASSIGN(const std::string path, context_.allowed_path(folders_.path_of(file_.name)));
     input_.emplace(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
     if (input_->get() < 0) return connect::unavailable(io::posix_error(errno, "open", path).message);
+    const Completion completion = completion_of(input_->get(), context_.wall_ms(), trusts_age_);
+    TRY_ASSIGN(const std::optional<File> checked, folders_.find(file_.name));
+    if (completion != Completion::complete || checked != file_) {
+      input_.reset();
+      unfinished_ = file_.name;
+      if (completion != Completion::settling) return {};
+      waiting_.push_back(file_);  // it keeps its turn
+      context_.sleep(kSettlingPauseMs);
+      return {};
+    }
+    has_opened_ = true;
     at_ = {};
     unread_ = {};
     resume_ = stored_progress(file_).value_or(Progress());
@@ -224,6 +246,7 @@ class Source final : public connect::SourceTask {
   const size_t batch_rows_;
   const int64_t idle_ms_;
   const bool halts_;
+  const bool trusts_age_;
   const bool has_file_time_;
   const serde::Schema* const string_ = context_.schemas().primitive(serde::Type::string);
   const serde::Schema* const number_ = context_.schemas().primitive(serde::Type::int64);
@@ -232,6 +255,8 @@ class Source final : public connect::SourceTask {
   int64_t pause_ms_ = 0;
   size_t broken_ = 0;
   size_t misnamed_ = 0;
+  bool has_opened_ = true;  // a file of the latest list
+  std::string unfinished_;  // the name of such a file of that list
   // The current file.
   File file_;
   std::optional<io::Descriptor> input_;
@@ -252,8 +277,7 @@ struct Variant {
 /// In the order of Format.
 constexpr Variant kVariants[] = {{"Csv", "each row of CSV as a struct", kCsvOptions,
                                   "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
-                                  "done\ninput.file.pattern=.*[.]csv\ncsv.first.row.as.header=true\ncsv.rfc."
-                                  "4180.parser.enabled=true\nschema.generation.enabled=true\n"},
+                                  "done\ninput.file.pattern=.*[.]csv\ncsv.first.row.as.header=true\nschema.generation.enabled=true\n"},
                                  {"Json", "each JSON object as a struct", kJsonOptions,
                                   "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
                                   "done\ninput.file.pattern=.*[.]json\nschema.generation.enabled=true\n"},

@@ -37,11 +37,13 @@ class DatagramReceiver final : public Receiver {
     }
   }
 
-  std::string state() const override {
+  std::string state() const override { return fmt::format("{} datagrams dropped by the kernel", dropped()); }
+
+  uint32_t dropped() const override {
     uint32_t counters[SK_MEMINFO_VARS] = {};
     socklen_t size = sizeof(counters);
-    if (::getsockopt(socket_.get(), SOL_SOCKET, SO_MEMINFO, counters, &size) != 0) return "UDP";
-    return fmt::format("{} datagrams dropped by the kernel", counters[SK_MEMINFO_DROPS]);
+    if (::getsockopt(socket_.get(), SOL_SOCKET, SO_MEMINFO, counters, &size) != 0) return 0;
+    return counters[SK_MEMINFO_DROPS];
   }
 
  private:

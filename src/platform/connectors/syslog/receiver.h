@@ -30,6 +30,8 @@ class Receiver {
   virtual void receive(serde::Arena& arena, std::vector<Received>& out) = 0;
   /// For the status of the task.
   virtual std::string state() const = 0;
+  /// The datagrams that the kernel has dropped so far.
+  virtual uint32_t dropped() const { return 0; }
 };
 
 }  // namespace millrace::connectors::syslog

@@ -150,6 +150,10 @@ class Source final : public connect::SourceTask {
     for (const Received& message : received_) add(message, now_ms, batch);
     if (batch.records.empty() || std::abs(now_ms - described_ms_) >= 1000) {
       described_ms_ = now_ms;
+      if (const uint32_t dropped = receiver_->dropped(); dropped != dropped_)
+        batch.losses.push_back(
+            fmt::format("the kernel has dropped {} datagrams; raise net.core.rmem_max, or use TCP",
+                        dropped - std::exchange(dropped_, dropped)));
       context_.set_activity(fmt::format("listening on {}; {}; {} messages truncated",
                                         io::to_string(config_.receiver.address), receiver_->state(),
                                         truncated_));
@@ -210,6 +214,7 @@ class Source final : public connect::SourceTask {
   std::vector<Received> received_;
   std::map<std::string, std::string, std::less<>> names_;
   int64_t names_ms_ = 0;
+  uint32_t dropped_ = 0;
   int64_t described_ms_ = 0;
   uint64_t truncated_ = 0;
 };

@@ -191,7 +191,7 @@ inline constexpr service::Option kSinkOptions[] = {
      .doc = "What separates the expressions, and the replacements."},
     {.name = "behavior.on.null.values",
      .type = service::OptionType::choice,
-     .default_value = "ignore",
+     .default_value = "fail",
      .allowed = "ignore,log,delete,fail",
      .doc = "For tombstones. `delete` sends DELETE to the URL, followed by `/KEY` unless it has the key."},
     {.name = "reject.on.status.codes",
@@ -201,8 +201,8 @@ inline constexpr service::Option kSinkOptions[] = {
      .type = service::OptionType::choice,
      .default_value = "fail",
      .allowed = "fail,log,ignore",
-     .doc = "For such a record. With `fail`, `errors.tolerance` decides. Otherwise it is skipped and counted "
-            "in the status."},
+     .doc = "For such a record. With `fail`, `errors.tolerance` decides. Otherwise it goes to the dead "
+            "letter topic."},
     {.name = "reporter.result.topic.name",
      .doc = "Gets the response for each record that the server has accepted. The name can have "
             "`${connector}`. With `reporter.bootstrap.servers` the default is `${connector}-success`."},

@@ -2,7 +2,9 @@
 //
 // Each page is a new query for the rows after the last (SystemModstamp, Id). Salesforce's own cursors expire, so they
 // cannot be offsets. A row gets its stamp before its transaction commits, so only rows of a certain age are read.
+// For those that commit even later, a second cursor sweeps the last hour before the position from time to time.
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "platform/connectors/formats/record_json.h"
 #include "platform/connectors/web/call_settings.h"
@@ -48,6 +50,7 @@ const serde::Schema* schema_of_field(std::string_view type, connect::Schemas& sc
 struct RowPosition {
   int64_t stamp_ms = 0;
   std::string id{};  // empty before the first row with this stamp
+  auto operator<=>(const RowPosition&) const = default;
 
   static Result<RowPosition> parse(std::string_view text) {
     TRY_ASSIGN(const serde::Json json, serde::parse_json(text));
@@ -70,22 +73,31 @@ class ObjectRows final : public Feed {
         needs_tls_(origin_of(options.text("salesforce.instance")).starts_with("https")),
         delay_ms_(options.number("salesforce.delay.ms")),
         page_rows_(options.number("batch.max.rows")),
-        position_{since_ms} {}
+        position_{since_ms},
+        settled_ms_(since_ms) {}
 
   Status seek(std::string_view offset) override {
     TRY_ASSIGN(position_, RowPosition::parse(offset));
+    settled_ms_ = serde::parse_iso_time(serde::text_member(serde::parse_json_or_null(offset), "settled"))
+                      .value_or(position_.stamp_ms + 1);
     return {};
   }
 
   std::string offset() const override {
-    return fmt::format(R"({{"time":"{}","id":"{}"}})", soql_time(position_.stamp_ms), position_.id);
+    return fmt::format(R"({{"time":"{}","id":"{}","settled":"{}"}})", soql_time(position_.stamp_ms),
+                       position_.id, soql_time(std::min(settled_ms_, position_.stamp_ms + 1)));
   }
 
   Result<bool> read(HttpCaller& caller, connect::SourceBatch& batch) override {
     // Stamps are whole seconds. A description that is younger than all rows of the query has all their fields.
     const int64_t before_ms = (context_.wall_ms() - delay_ms_) / 1000 * 1000;
     if (row_ == nullptr || described_ms_ < before_ms) TRY(describe(caller));
-    TRY_ASSIGN(body_, get(caller, "/queryAll?q=" + http::percent_encode(query(before_ms))));
+    // What is old enough when it is first read needs no sweep.
+    if (settled_ms_ > position_.stamp_ms || position_.id.empty())
+      settled_ms_ = std::max(settled_ms_, before_ms - kLateCommitMsMax);
+    RowPosition& cursor = sweep_ ? *sweep_ : position_;
+    const int64_t end_ms = sweep_ ? position_.stamp_ms + 1000 : before_ms;
+    TRY_ASSIGN(body_, get(caller, "/queryAll?q=" + http::percent_encode(query(cursor, end_ms))));
     TRY_ASSIGN(const serde::Value page, decoder_->decode(as_bytes(body_), batch.arena));
     for (const serde::Value records = page[1]; const serde::Value value : records.items()) {
       const connect::Datum row{row_, value};
@@ -95,20 +107,41 @@ class ObjectRows final : public Feed {
           !is_soql_word(id.value.as_string()))
         return Error(ErrorCode::parse_error,
                      fmt::format("a row of {} has no valid Id or {}", object_, stamp_));
-      position_ = {stamp.as_integer(), std::string(id.value.as_string())};
+      cursor = {stamp.as_integer(), std::string(id.value.as_string())};
+      if (cursor > position_ || (sweep_ && sent_.contains(cursor))) continue;
+      if (cursor.stamp_ms >= settled_ms_ && sent_.size() < kSentMax) sent_.insert(cursor);
       batch.records.push_back({.topic = topic_, .key = id, .value = row});
     }
-    const bool has_more = !page[0].as_boolean() || std::ssize(batch.records) >= limit_;
+    const auto count = std::ssize(page[1].items());
+    const bool has_more = count > 0 && (!page[0].as_boolean() || count >= limit_);
     context_.set_activity(
         fmt::format("{} is read up to {}", object_, soql_time(has_more ? position_.stamp_ms : before_ms)));
-    return has_more && !batch.records.empty();
+    return has_more || turn_cursors(before_ms);
   }
 
  private:
-  std::string query(int64_t before_ms) const {
-    const std::string from = soql_time(position_.stamp_ms);
+  static constexpr int64_t kLateCommitMsMax = 3'600'000;
+  static constexpr size_t kSentMax = 200'000;  // a sweep repeats the others
+
+  /// After a cursor has reached its end. True if a sweep begins.
+  bool turn_cursors(int64_t before_ms) {
+    if (sweep_) {
+      sweep_.reset();
+      settled_ms_ = std::max(settled_ms_, swept_ms_ - kLateCommitMsMax);
+      sent_.erase(sent_.begin(), sent_.lower_bound({settled_ms_}));
+      return false;
+    }
+    if (settled_ms_ > position_.stamp_ms || position_.id.empty() || before_ms - swept_ms_ < delay_ms_)
+      return false;
+    sweep_ = RowPosition{settled_ms_};
+    swept_ms_ = before_ms;
+    return true;
+  }
+
+  std::string query(const RowPosition& cursor, int64_t before_ms) const {
+    const std::string from = soql_time(cursor.stamp_ms);
     const std::string after_id =
-        position_.id.empty() ? "" : fmt::format(" AND ({} > {} OR Id > '{}')", stamp_, from, position_.id);
+        cursor.id.empty() ? "" : fmt::format(" AND ({} > {} OR Id > '{}')", stamp_, from, cursor.id);
     return fmt::format("SELECT {0} FROM {1} WHERE {2} >= {3} AND {2} < {4}{5} ORDER BY {2}, Id LIMIT {6}",
                        columns_, object_, stamp_, from, soql_time(before_ms), after_id, limit_);
   }
@@ -170,7 +203,11 @@ class ObjectRows final : public Feed {
   const bool needs_tls_;
   const int64_t delay_ms_, page_rows_;
   RowPosition position_;
-  std::string body_;  // the records of the latest page refer to it
+  int64_t settled_ms_;                // no row with an earlier stamp can still appear
+  std::optional<RowPosition> sweep_;  // while one is running
+  int64_t swept_ms_ = 0;              // the end of the rows that could be read when the latest sweep began
+  std::set<RowPosition> sent_;        // by this task, from `settled_ms_` on
+  std::string body_;                  // the records of the latest page refer to it
   // From the description.
   int64_t described_ms_ = 0;
   const serde::Schema* row_ = nullptr;

@@ -37,8 +37,8 @@ inline constexpr service::Option kSalesforceOptions[] = {
     {.name = "salesforce.delay.ms",
      .type = service::OptionType::number,
      .default_value = "300000",
-     .doc =
-         "The age at which a change is read. A change is missed if its transaction commits later than that."},
+     .doc = "The age at which a change is read. At this interval, the source also looks for changes that "
+            "were committed later."},
     {.name = "http.proxy", .doc = "An HTTP proxy for all requests: `HOST:PORT`."},
     {.name = "http.proxy.user", .doc = "For a basic login at that proxy."},
     {.name = "http.proxy.password", .secret = true, .doc = "The password of that user."},

@@ -103,8 +103,8 @@ struct SinkSettings {
 
 class HttpSink final : public BatchSink {
  public:
-  HttpSink(SinkSettings settings, int64_t batch_records, Skipping skipping, connect::SinkContext& context)
-      : BatchSink(context, batch_records, skipping),
+  HttpSink(SinkSettings settings, int64_t batch_records, bool skips, connect::SinkContext& context)
+      : BatchSink(context, batch_records, skips),
         settings_(std::move(settings)),
         caller_(settings_.call, context) {}
 
@@ -176,12 +176,8 @@ class HttpSink final : public BatchSink {
 Result<std::unique_ptr<connect::SinkTask>> make_sink(const service::Options& options,
                                                      connect::SinkContext& context) {
   TRY_ASSIGN(SinkSettings settings, SinkSettings::of(options, context));
-  const std::string behavior = options.text("behavior.on.error");
-  const Skipping skipping = behavior == "fail"  ? Skipping::never
-                            : behavior == "log" ? Skipping::logged
-                                                : Skipping::counted;
-  return {
-      std::make_unique<HttpSink>(std::move(settings), options.number("batch.max.size"), skipping, context)};
+  const bool skips = options.text("behavior.on.error") != "fail";
+  return {std::make_unique<HttpSink>(std::move(settings), options.number("batch.max.size"), skips, context)};
 }
 
 Status check_sink(const service::Options& options, connect::Context& context) {
@@ -219,5 +215,8 @@ millrace::connect::ConnectorPlugin millrace::connectors::http_sink() {
                       "value.converter.schemas.enable=false\n"},
       .make_sink = web::make_sink,
       .check = web::check_sink,
-      .test_connection = web::test_sink};
+      .test_connection = web::test_sink,
+      .keeps_rows_by_key = [](const service::Options& options) {
+        return options.text("behavior.on.null.values") == "delete";
+      }};
 }

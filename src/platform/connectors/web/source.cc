@@ -3,6 +3,9 @@
 // The last page names no successor, so it is read again at each poll while it grows. The position has the number and a
 // digest of the records that were taken from it. If the page still begins with those, only the rest is new; otherwise all
 // of it is written again.
+//
+// With counted offsets, each page is followed by a request for the record before it. If that is no longer the last one
+// that was passed, the records have moved, and the source looks for its place.
 #include <nlohmann/json.hpp>
 
 #include "base/strings/text.h"
@@ -10,6 +13,7 @@
 #include "platform/connectors/web/json_value.h"
 #include "platform/connectors/web/options.h"
 #include "platform/connectors/web/poller.h"
+#include "platform/connectors/web/recent_records.h"
 #include "platform/connectors/web/template.h"
 #include "platform/connectors/web/web.h"
 #include "platform/serde/decimal.h"
@@ -101,15 +105,17 @@ class Pages final : public Feed {
           "http.offset.mode",
           fmt::format("with {} the request {} have ${{offset}}", mode_, sends_offset_ ? "cannot" : "must"));
     for (const char* key : {"url", "http.request.parameters", "http.request.body", "topic.name.pattern"}) {
-      if (const auto text = filled(options.text(key), Place::text); !text)
+      if (const auto text = filled(options.text(key), Place::text, position_.offset); !text)
         return connect::wrong_setting(key, text.error().message);
     }
-    TRY_ASSIGN(topic_, filled(options.text("topic.name.pattern"), Place::text));
+    TRY_ASSIGN(topic_, filled(options.text("topic.name.pattern"), Place::text, position_.offset));
+    first_number_ = number().value_or(0);
     return {};
   }
 
   Status seek(std::string_view offset) override {
     TRY_ASSIGN(position_, PagePosition::parse(offset));
+    recent_ = RecentRecords(serde::text_member(serde::parse_json_or_null(offset), "recent"));
     if (!position_.mode.empty() && position_.mode != offset_mode())
       return Error(ErrorCode::invalid_argument,
                    fmt::format("the stored offset is for {}, and could skip records with {}; set or reset "
@@ -126,21 +132,14 @@ class Pages final : public Feed {
     if (!held_offset_.empty()) return held_offset_;
     const std::string taken =
         fmt::format(R"(,"taken":{},"digest":{})", position_.taken, json_quoted(position_.digest));
-    return fmt::format(R"({{"offset":{},"mode":"{}"{}}})", json_quoted(position_.offset), offset_mode(),
-                       position_.taken > 0 ? taken : "");
+    return fmt::format(R"({{"offset":{},"mode":"{}"{}{}}})", json_quoted(position_.offset), offset_mode(),
+                       position_.taken > 0 ? taken : "",
+                       recent_.empty() ? "" : R"(,"recent":)" + json_quoted(recent_.text()));
   }
 
   Result<bool> read(HttpCaller& caller, connect::SourceBatch& batch) override {
-    http::ClientRequest request{.method = method_};
-    TRY_ASSIGN(request.url, page_url());
-    TRY_ASSIGN(request.body, filled(body_, Place::json_string));
-    TRY_ASSIGN(const http::Response response, caller.send(request));
-    if (response.status / 100 != 2)
-      return status_error(response.status, origin_of(url_) + ": " + status_text(response));
-    const Result<Value> page = response.body.empty() ? Value() : parse_value(response.body, batch.arena);
-    if (!page)
-      return Error(ErrorCode::parse_error, "the response cannot be read as JSON: " + page.error().message);
-    const Value data = value_at(*page, data_pointer_);
+    TRY_ASSIGN(const Page page, fetch(caller, position_.offset, batch.arena));
+    const Value data = value_at(page.content, data_pointer_);
     // Some servers report a failure with the status 200. Counted as a record, it would skip one.
     has_found_array_ = has_found_array_ || data.kind() == serde::Kind::array;
     if (counts() && sends_offset_ && has_found_array_ && data.kind() != serde::Kind::array) {
@@ -154,7 +153,11 @@ class Pages final : public Feed {
         data.is_null()      ? fmt::format("the last response had nothing at '{}'", data_pointer_)
         : page_records_ > 0 ? fmt::format("the last page had {} of {} records", records.size(), page_records_)
                             : fmt::format("the last page had {} records", records.size()));
-    TRY_ASSIGN(std::string next, next_offset(request.url, response, *page, records));
+    TRY_ASSIGN(std::string next, next_offset(page.url, page.response, page.content, records));
+    if (counts() && sends_offset_ && has_found_array_ && number() > first_number_) {
+      TRY_ASSIGN(const bool is_in_place, check_place(caller));
+      if (!is_in_place) return false;
+    }
     TRY(add_new(records, batch));
     // With a wrong pointer all pages seem empty. They must be read again when it has been corrected.
     has_found_data_ = has_found_data_ || !data.is_null();
@@ -168,10 +171,82 @@ class Pages final : public Feed {
       return false;
     }
     position_ = {std::move(next)};
+    for (const Value record : records.last(counts() ? std::min(records.size(), RecentRecords::kCountMax) : 0))
+      recent_.add(RecentRecords::mark_of(record, key_pointer_));
     return !repeats && (sends_offset_ || follows_links());
   }
 
  private:
+  struct Page {
+    std::string url;
+    http::Response response;
+    Value content;
+  };
+
+  Result<Page> fetch(HttpCaller& caller, const std::string& offset, serde::Arena& arena) const {
+    http::ClientRequest request{.method = method_};
+    TRY_ASSIGN(request.url, page_url(offset));
+    TRY_ASSIGN(request.body, filled(body_, Place::json_string, offset));
+    TRY_ASSIGN(http::Response response, caller.send(request));
+    if (response.status / 100 != 2)
+      return status_error(response.status, origin_of(url_) + ": " + status_text(response));
+    const Result<Value> content = response.body.empty() ? Value() : parse_value(response.body, arena);
+    if (!content)
+      return Error(ErrorCode::parse_error, "the response cannot be read as JSON: " + content.error().message);
+    return Page{std::move(request.url), std::move(response), *content};
+  }
+
+  /// True if the records before the position are where they were. Otherwise it goes back to the last one that it knows.
+  Result<bool> check_place(HttpCaller& caller) {
+    constexpr int kProbesMax = 100;
+    const bool by_page = page_records_ > 0;
+    int64_t at = *number() - 1;
+    for (int probe = 0; probe < kProbesMax; ++probe) {
+      serde::Arena arena;
+      TRY_ASSIGN(const Page page, fetch(caller, std::to_string(at), arena));
+      const Value data = value_at(page.content, data_pointer_);
+      if (data.kind() != serde::Kind::array && !data.is_null())
+        return connect::unavailable("a response had no array");
+      const std::span<const Value> records = data.is_null() ? std::span<const Value>() : data.items();
+      std::vector<std::string> marks;
+      for (const Value record : records) marks.push_back(RecentRecords::mark_of(record, key_pointer_));
+      const size_t before = by_page ? static_cast<size_t>(page_records_) : 1;  // so many precede the position
+      if (recent_.empty()) {  // a user has set the offset, or the source has just gone back
+        if (marks.size() >= before) recent_.add(marks[before - 1]);
+        return true;
+      }
+      if (probe == 0 && marks.size() >= before && recent_.ends_with(marks[before - 1])) return true;
+      size_t known = marks.size();
+      while (known > 0 && !recent_.contains(marks[known - 1])) --known;
+      if (known > 0) {
+        TRY(go_to(at, records.first(known)));
+        return false;
+      }
+      if (at == first_number_) break;
+      const int64_t step =
+          by_page ? 1 : std::max(std::ssize(marks), static_cast<ptrdiff_t>(RecentRecords::kCountMax / 2));
+      at = std::max(first_number_, at - step);
+    }
+    return Error(
+        ErrorCode::offset_out_of_range,
+        "the server no longer has the last records that were read, so the offset could skip others. If "
+        "records change, name their id in http.key.json.pointer. Reset the offsets to read all records "
+        "again");
+  }
+
+  /// `known` are the first records of the page at the offset `at`, which have all been written.
+  Status go_to(int64_t at, std::span<const Value> known) {
+    recent_ = RecentRecords();
+    if (page_records_ > 0) {
+      TRY_ASSIGN(std::string digest, digest_of(known));
+      position_ = {std::to_string(at), known.size(), std::move(digest)};
+      return {};
+    }
+    position_ = {std::to_string(at + std::ssize(known))};
+    for (const Value record : known) recent_.add(RecentRecords::mark_of(record, key_pointer_));
+    return {};
+  }
+
   bool counts() const { return mode_ == "SIMPLE_INCREMENTING" || mode_ == "PAGE_NUMBER"; }
   /// What an offset means.
   std::string offset_mode() const {
@@ -180,21 +255,21 @@ class Pages final : public Feed {
   bool follows_links() const { return !counts() && !sends_offset_; }
   std::optional<int64_t> number() const { return parse_integer(position_.offset, 0, INT64_MAX - INT32_MAX); }
 
-  Result<std::string> filled(std::string_view text, Place place) const {
-    return expand(text, place, [this](std::string_view name) -> Result<std::string> {
-      if (name == "offset") return position_.offset;
+  Result<std::string> filled(std::string_view text, Place place, const std::string& offset) const {
+    return expand(text, place, [&](std::string_view name) -> Result<std::string> {
+      if (name == "offset") return offset;
       if (name == "entityName" && !entity_.empty()) return entity_;
       return Error(ErrorCode::invalid_config,
                    "the variables are ${offset} and, with entity.names, ${entityName}");
     });
   }
 
-  Result<std::string> page_url() const {
-    if (follows_links() && !position_.offset.empty()) return resolved(url_, position_.offset);
-    TRY_ASSIGN(std::string url, filled(url_, Place::url));
+  Result<std::string> page_url(const std::string& offset) const {
+    if (follows_links() && !offset.empty()) return resolved(url_, offset);
+    TRY_ASSIGN(std::string url, filled(url_, Place::url, offset));
     for (std::string_view parameter : parameters_) {
       const std::string_view name = take_until(parameter, '=');
-      TRY_ASSIGN(const std::string value, filled(parameter, Place::text));
+      TRY_ASSIGN(const std::string value, filled(parameter, Place::text, offset));
       if (value.empty() && !parameter.empty()) continue;
       url += fmt::format("{}{}={}", !url.contains('?') ? '?' : '&', http::percent_encode(name),
                          http::percent_encode(value));
@@ -265,6 +340,8 @@ class Pages final : public Feed {
   const bool as_text_, sends_offset_;
   std::string topic_;
   PagePosition position_;
+  int64_t first_number_ = 0;  // of counted offsets
+  RecentRecords recent_;
   std::string last_digest_;
   bool has_found_array_ = false;
   bool has_found_data_ = false;

@@ -66,9 +66,19 @@ Status parse_history(const Json& json, const std::string& branch, std::string_vi
                                   properties, branch_property(checksums_key(connector), of_branch), "{}")));
     return {};
   };
-  for (const Snapshot* snapshot : out.ancestors(out.head)) {
+  const std::string latest = text_of(out.properties, branch_property(offsets_key(connector), branch), "{}");
+  TRY_ASSIGN(out.reached,
+             parse_offsets(text_of(out.properties, branch_property(reached_key(connector), branch), latest)));
+  const std::vector<const Snapshot*> line = out.ancestors(out.head);
+  for (const Snapshot* snapshot : line) {
     const Properties summary = properties_of(*sources[snapshot->id], "summary");
     if (summary.contains(offsets_key(connector))) return read(summary, "main");
+  }
+  // The connector's latest snapshot has left the branch's line by a rollback to a time before its first one.
+  for (const auto& [id, source] : sources) {
+    if (text_of(properties_of(*source, "summary"), offsets_key(connector)) != latest) continue;
+    const std::vector<const Snapshot*> own = out.ancestors(id);
+    if (std::ranges::find_first_of(own, line) != own.end()) return {};
   }
   return read(out.properties, branch);
 }

@@ -35,6 +35,10 @@ inline std::string offsets_key(std::string_view connector) {
 inline std::string checksums_key(std::string_view connector) {
   return "millrace.checksums." + std::string(connector);
 }
+/// The property, for branch_property(), that has Metadata::reached.
+inline std::string reached_key(std::string_view connector) {
+  return "millrace.reached." + std::string(connector);
+}
 /// The table's property that repeats the member `key` of the branch's summaries.
 inline std::string branch_property(const std::string& key, const std::string& branch) {
   return key + (branch == "main" ? "" : "@" + branch);
@@ -73,6 +77,8 @@ struct Metadata {
   Offsets offsets;
   /// In the same form, the connect::Fingerprint of the record before each of those offsets.
   Offsets checksums;
+  /// The highest offsets that the branch has ever had. A rollback leaves them.
+  Offsets reached;
 
   /// Error: corrupt, also for another format than 2.
   static Result<Metadata> parse(const serde::Json& json, const std::string& branch,
