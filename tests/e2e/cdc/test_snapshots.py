@@ -353,7 +353,7 @@ def test_a_misspelt_column_and_a_shared_slot_are_reported(captured):
     captured.start(**{"column.exclude.list": "{g}.{t}a.ntoe"})
     captured.wait(lambda: captured.run("UPDATE {t}a SET n = n + 1") or "a.ntoe to mask" in str(captured.worker.tasks("c")))
     if captured.server.product == "postgresql":
-        config = {**captured.worker.expect((200,), "GET", "/connectors/c/config"), "name": "refused"}
+        config = {**captured.worker.expect((200,), "GET", "/connectors/c/config?secrets=true"), "name": "refused"}
         assert "slot.name: connector c has the same" in captured.worker.refusal(config)
 
 

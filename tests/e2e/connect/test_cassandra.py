@@ -112,8 +112,8 @@ def test_nulls_deletes_expiry_and_a_query(server, sink):
     keeps, clears, adds = Table(server, a="int", b="int"), Table(server, a="int", b="int"), Table(server, seen="set<int>")
     query = f"UPDATE {adds.name} SET seen = seen + :more WHERE id = :id"
     sink.create(
-        keeps.settings(ttl=2, ttlTimeUnit="DAYS"),
-        clears.settings(nullToUnset="false"),
+        keeps.settings(ttl=2, ttlTimeUnit="DAYS", nullToUnset="true"),
+        clears.settings(),
         adds.settings(query=query, mapping="id=key, more=header.h", deletesEnabled="false"),
         {"value.converter": "StringConverter"},
     )
@@ -125,7 +125,7 @@ def test_nulls_deletes_expiry_and_a_query(server, sink):
     assert keeps.rows() == [("w", 2, 1), ("x", 1, 1)] and all(86_400 < ttl <= 172_800 for (ttl,) in keeps.rows("ttl(a)"))
     assert clears.rows() == [("w", 2, None), ("x", None, 1)], "an omitted field changes nothing"
     assert [list(seen) for _, seen in adds.rows()] == [[1, 2], [1, 2], [1], [1, 2]]
-    sink.await_activity("1 tombstones skipped")
+    assert sink.dead_offsets(sink.OWN_DEAD_LETTERS) == [6]
 
 
 @pytest.mark.parametrize("more", ["", ", __timestamp=header.at"])
@@ -171,6 +171,14 @@ def test_only_a_record_at_fault_is_a_dead_letter(server, sink):
     assert sink.dead_offsets() == list(range(11))
 
 
+def test_nothing_is_guessed_and_no_deletion_is_left_out(server, sink):
+    table = Table(server, at="timestamp", price="decimal", other="int")
+    sink.produce([{"at": 1_700_000_000}, {"price": "1234"}, None, {"price": "12.5"}], keys="abcd")
+    sink.create(table.settings(mapping="id=key, at=value.at, price=value.price"), sink.DEAD_LETTERS)
+    sink.await_committed(4)
+    assert sink.dead_offsets() == [0, 1, 2] and table.rows("id") == [("d",)]
+
+
 def test_kills_of_worker_and_server(server, sink):
     table, dice, expected = Table(server, n="int"), random.Random(1), {}
     sink.create(table.settings())
@@ -192,7 +200,9 @@ def test_kills_of_worker_and_server(server, sink):
 
 def test_avro_names_the_unit_of_its_times(server, sink):
     table = Table(server, at="timestamp", clock="time")
-    sink.create(table.settings(), sink.produce_avro(MICROS, [MICROS_VALUE], keys=["k"]))
+    sink.create(table.settings(), avro := sink.produce_avro(MICROS, [MICROS_VALUE], keys=["k"]))
+    assert "cannot hold all digits" in sink.await_failure()
+    sink.create(table.settings(), avro, {"topic.t.codec.truncate": "true"})
     sink.await_committed(1)
     assert [list(row) for row in table.rows("toUnixTimestamp(at), cast(clock AS text)")] == [
         [1_700_000_000_123, "22:13:20.123456000"]

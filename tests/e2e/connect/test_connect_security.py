@@ -41,33 +41,10 @@ def test_callers_need_rights_on_the_topic_for_configs(broker, folder):
         config = {"connector.class": "FileStreamSource", "file": "in.txt", "topic": "t", **STRINGS}
         assert [who.put("/connectors/in/config", config)[0] for who in (worker.http, ann, eve, bob)] == [401, 403, 403, 201]
         assert [who.get("/connectors/in/config")[0] for who in (worker.http, ann, eve, bob)] == [401, 200, 403, 200]
+        assert [who.get("/connectors/in/config?secrets=true")[0] for who in (ann, eve, bob)] == [403, 403, 200]
         assert "needs WRITE on topic connect-configs" in ann.delete("/connectors/in")[1]["message"]
         assert_becomes(lambda: len(ann.offsets("in")), 1, "the task has the worker's login")
 
         bob.create("as-eve", {**config, "producer.override.sasl.jaas.config": jaas("eve")})
         failed = bob.await_task("as-eve", "FAILED", "topic t")
         assert "-password" not in str(failed) + worker.log()
-
-
-@pytest.mark.roles("connect")
-@pytest.mark.parametrize("settings", [["connect.rest.hide.secrets=true"]], ids=["on"])
-def test_responses_can_hide_secrets(node):
-    worker, hidden = Connect(node.worker.url), "[hidden]"
-    given, shown = {"name": "c", "connector.class": "JdbcSource", "connection.user": "ab"}, {}
-    for key, value, expected in [
-        (
-            "connection.url",
-            "jdbc:mysql://127.0.0.1:1/ab?password=ab&user=ab",
-            f"jdbc:mysql://127.0.0.1:1/ab?password={hidden}&user=ab",
-        ),
-        ("connection.password", "ab", hidden),
-        ("query.masked", "SELECT 1", hidden),
-        ("topic.prefix", "t", "t"),
-        ("value.converter", "AvroConverter", "AvroConverter"),
-        ("value.converter.schema.registry.url", "http://ab:a@b@127.0.0.1:1", f"http://ab:{hidden}@127.0.0.1:1"),
-    ]:
-        given[key], shown[key] = value, expected
-    assert worker.put("/connectors/c/config", given)[1]["config"] == given | shown
-    assert worker.get("/connectors/c/config")[1] == given | shown
-    status, answer = worker.put("/connectors/c/config", given | shown)
-    assert status == 400 and "connection.password" in answer["message"], "what was read cannot overwrite the secrets"

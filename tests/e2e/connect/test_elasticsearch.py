@@ -64,16 +64,14 @@ def test_no_delete_is_lost_and_a_repetition_changes_nothing(sink, server, index,
         sink.await_committed(7, group)
         await_documents(server, index, expected)
     sink.await_activity("3 version conflicts" if method == "insert" else "7 records written")
-    assert "missed" not in sink.connect.tasks("sink")[0]["activity"]
 
 
-def test_a_change_that_loses_against_a_foreign_version_is_reported(sink, server, index):
+def test_a_change_that_loses_against_a_foreign_version_stops_the_task(sink, server, index):
     server.call("PUT", f"/{index}/_doc/a?version=2&version_type=external", {"old": True})
     sink.produce([None, {"n": 1}, {"n": 2}], keys="abb")
     sink.create(server.settings, DELETES)
-    sink.await_activity("1 documents have missed a change")
-    assert f"such as {index}/a" in sink.log()
-    sink.create(server.settings, DELETES, {"external.version.enabled": "false", "consumer.override.group.id": "again"})
+    assert f"rejected the change of {index}/a at offset 0" in sink.await_failure()
+    sink.create(server.settings, DELETES, {"external.version.enabled": "false"})
     await_documents(server, index, {"b": {"n": 2}})
 
 

@@ -101,7 +101,9 @@ def on(*names, slow=()):
 
 def source(db, **settings):
     """Underscores in the keywords stand for dots."""
-    return {**SOURCE, **db.access, **{key.replace("_", "."): value for key, value in settings.items()}}
+    # Through ODBC the source cannot see transactions, and the tests that use it have none open.
+    blind = {"transaction.wait.max.ms": "0"} if db.access["connection.url"].startswith("jdbc:odbc:") else {}
+    return {**SOURCE, **db.access, **blind, **{key.replace("_", "."): value for key, value in settings.items()}}
 
 
 def sink(db, **settings):
@@ -212,6 +214,7 @@ def test_types_both_ways(platform, db):
     platform.worker.create(
         "in",
         source(db, mode="incrementing", incrementing_column_name="id", table_whitelist="a,created", validate_non_null="false")
+        | {"timestamp.granularity": "connect_logical"}
         | SCHEMAS,
     )
     records = await_values(platform, "in", "a", 2)
@@ -364,17 +367,6 @@ def test_many_sources_do_not_keep_the_list_of_transactions_stale_for_each_other(
     db.run("INSERT INTO t VALUES (1, NOW())")
     for name in names:
         await_ids(platform, name, f"{name}t", [1])
-
-
-@on(slow=["mariadb"])
-def test_a_user_who_cannot_see_transactions_is_warned(platform, db):
-    create_orders(db)
-    db.run("CREATE OR REPLACE USER reader; GRANT SELECT ON demo.* TO reader; INSERT INTO orders (n, at) VALUES (1, '2020-01-01')")
-    platform.worker.create(
-        "in", source(db, mode="timestamp", timestamp_column_name="AT", connection_user="reader", connection_password="")
-    )
-    await_ids(platform, "in", "orders", [1])
-    platform.worker.await_task("in", says="rows that commit late can be missed: the database user lacks the privilege PROCESS")
 
 
 @on(slow=[*ALL, "odbc-mariadb", *DIALECTS, "mysql"])
@@ -580,14 +572,14 @@ def test_a_number_without_a_schema_keeps_its_digits(platform, db):
 @on("sqlite")
 def test_transforms_take_a_long_number_without_a_schema_for_a_double(platform, db):
     db.run("CREATE TABLE t (whole int, huge bigint, masked real)")
-    rows = ['{"whole": 30000000000.099998, "huge": 9.9999999999999992e22, "masked": 19.989999999999998}']
-    rows += ['{"whole": 1.2345678901234567e18, "huge": 9223372036854775808.0, "masked": 1.2345678901234567e18}']
+    rows = ['{"whole": 30000.099999999998, "huge": 9007199254740993.5, "masked": 19.989999999999998}']
+    rows += ['{"whole": 3.00001234567890123e4, "huge": 9007199254740993.0, "masked": 1.2345678901234567e18}']
     produce(platform.bootstrap, "t", rows)
     steps = {"transforms": "c,m", "transforms.c.type": "Cast$Value", "transforms.c.spec": "whole:int32,huge:int64"}
     steps |= {"transforms.m.type": "MaskField$Value", "transforms.m.fields": "masked", "transforms.m.replacement": "1.5"}
     platform.worker.create("out", sink(db, topics="t") | steps)
     platform.worker.await_committed("out", 2)
-    assert db.rows("SELECT * FROM t") == [("2147483647", str(2**63 - 1), "1.5")] * 2
+    assert db.rows("SELECT * FROM t") == [("30000", "9007199254740993", "1.5")] * 2
 
 
 @on("postgres")

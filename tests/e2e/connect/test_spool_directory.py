@@ -56,6 +56,25 @@ def test_csv_files_are_read_and_moved(sink, folder):
     source.wait(lambda: sink.connect.offsets("source") == [])
 
 
+def test_a_file_is_read_when_its_writer_has_closed_it(sink, folder):
+    source = spool(sink, "LineDelimited").start()
+    with (folder / "input/a.txt").open("w") as file:
+        print(*range(1, 501), 50, sep="\n", end="", file=file, flush=True)
+        drop(folder, "b.txt", "0")
+        await_files(source, folder / "finished", "b.txt")
+        source.await_activity("a.txt is complete")
+        print(1, *range(502, 1001), sep="\n", file=file)
+    await_files(source, folder / "finished", "a.txt", "b.txt")
+    assert source.values() == list(range(1001))
+
+
+def test_a_backslash_is_an_ordinary_character(sink, folder):
+    source = spool(sink, "Csv")
+    assert "csv.rfc.4180.parser.enabled" not in source.config
+    drop(folder, "a.csv", "share,folder\n" + r'"\\server\share","C:\"')
+    assert source.start().values(1) == [{"share": r"\\server\share", "folder": "C:\\"}]
+
+
 @pytest.mark.parametrize("kind", ["Csv", "Json"])
 def test_declared_types(sink, folder, kind):
     schema = struct(
@@ -76,7 +95,7 @@ def test_declared_types(sink, folder, kind):
         "parser.timestamp.timezone": "Europe/Berlin",
         "file.charset": "ISO-8859-1",
     }
-    dialect = {"csv.separator.char": 59, "csv.skip.lines": 1, "csv.rfc.4180.parser.enabled": "false"}
+    dialect = {"csv.separator.char": 59, "csv.skip.lines": 1, "csv.escape.char": 92}
     source = spool(sink, kind, own, dialect if kind == "Csv" else {}).start()
     drop(
         folder,
@@ -129,7 +148,7 @@ def test_broken_files(sink, folder):
     source.config["halt.on.error"] = "false"
     source.start("6 files moved to error.path")
     await_files(source, folder / "error", *rows)
-    assert source.values() == [{"n": 5}] * 6
+    assert source.values() == [{"n": 5}] * 6 and sink.connect.tasks("source")[0]["skipped"] == 6
     for key, value in [
         ("input.path", "/etc"),
         ("finished.path", f"{folder}/input/"),

@@ -159,11 +159,7 @@ def test_a_bad_record_stops_its_task_or_goes_to_the_dead_letter_topic(platform, 
     assert (restarted["connector"]["state"], restarted["tasks"][0]["state"]) == ("RUNNING", "RESTARTING")
     assert_becomes(lambda: platform.log().count("task out-0 has failed"), 2, "the task runs again")
 
-    tolerant = {
-        "errors.tolerance": "all",
-        "errors.deadletterqueue.topic.name": "dead",
-        "errors.deadletterqueue.context.headers.enable": True,
-    }
+    tolerant = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead"}
     connect.expect((200,), "PATCH", "/connectors/out/config", tolerant)
     connect.await_committed("out", 3)
     assert lines_of(out) == ["{a=1}", "{a=3}"]
@@ -178,12 +174,14 @@ def test_a_wrong_converter_and_a_misspelt_mask_are_named(platform):
     produce(platform.bootstrap, "avro", [b"\0\0\0\0\x01\x02a"])
     platform.worker.create("avro", sink("out.txt", "avro", **PLAIN_JSON))
     card = {"schema": {"type": "struct", "fields": [{"field": "card", "type": "string"}]}, "payload": {"card": "1"}}
-    produce(platform.bootstrap, "cards", [json.dumps(card), b"text"])
+    produce(platform.bootstrap, "cards", [json.dumps(card)])
+    produce(platform.bootstrap, "text", [b"text"])
+    platform.worker.create("text", sink("out.txt", "text", **{"value.converter": "JsonConverter"}))
     mask = {"value.converter": "JsonConverter", "transforms": "m", "transforms.m.type": "MaskField$Value"}
     platform.worker.create("cards", sink("out.txt", "cards", **mask, **{"transforms.m.fields": "crad"}))
     platform.worker.await_task("avro", "FAILED", "needs AvroConverter")
-    platform.worker.await_task("cards", "FAILED", "plain text needs StringConverter")
-    assert "no field 'crad' to mask" in platform.log()
+    platform.worker.await_task("text", "FAILED", "plain text needs StringConverter")
+    platform.worker.await_task("cards", "FAILED", "has no 'crad'")
 
 
 def test_a_registry_that_is_away_skips_no_record(platform, folder):

@@ -370,9 +370,8 @@ def test_secrets_of_connectors_stay_on_the_server(site):
         assert site.search(topic, text="in-a-key")[0] == site.search(topic, where="ROWVALUE LIKE '%in-the-url%'")[0] == []
     assert "secrets of connectors" in site.lines("sql", {"text": "PRINT 'connect-configs' FROM BEGINNING;"})[-1]["error"]
     site.api("POST", "topics/connect-configs/replay", {"to": "a-mirror"}, 403)
-    assert site.node.worker.put("/connectors/c/config", shown["config"])[0] == 400
     site.api("PUT", "connectors/c", {"config": {**shown["config"], "topics": "other"}})
-    assert site.node.worker.get("/connectors/c/config")[1] == {**config, "name": "c", "topics": "other"}
+    assert site.node.worker.get("/connectors/c/config?secrets=true")[1] == {**config, "name": "c", "topics": "other"}
     moved = shown["config"]["connection.url"].replace(":1/", ":2/")
     for url in (moved, "jdbc:postgresql://127.0.0.1:2/db"):
         site.api("PUT", "connectors/c", {"config": {**shown["config"], "connection.url": url}}, 400)

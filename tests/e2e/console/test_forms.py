@@ -331,7 +331,7 @@ def test_dead_letters(tab, dev, name):
     dead, own = name + "-dead", [("trace", b"\x80"), ("trace", None)]
     letters = [{"key": f"k{n}", "value": f"bad {n} {'odd' if n % 2 else ''}", "headers": own, "partition": 2} for n in range(6)]
     fill(dev, name, letters, partitions=3)
-    errors = {"tolerance": "all", "deadletterqueue.topic.name": dead, "deadletterqueue.context.headers.enable": "true"}
+    errors = {"tolerance": "all", "deadletterqueue.topic.name": dead}
     sink = {"connector.class": "FileStreamSink", "file": name, "topics": name, **PLAIN_JSON}
     dev.worker.create(name, sink | {f"errors.{key}": value for key, value in errors.items()})
     assert_becomes(lambda: len(consume(dev.servers, dead)), 6, "the dead letters", 60)

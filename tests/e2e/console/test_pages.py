@@ -152,8 +152,7 @@ def test_a_schema_is_checked_before_it_is_registered(tab):
 def test_a_connector_and_its_dead_letters(tab, dev):
     dev.console.api("POST", "topics/lines", {})
     produce(dev.servers, "lines", [MARKUP])
-    further = "file=lines.txt\nvalue.converter=JsonConverter\nerrors.tolerance=all\nerrors.deadletterqueue.topic.name=dead\n"
-    further += "errors.deadletterqueue.context.headers.enable=true"
+    further = "file=lines.txt\nvalue.converter=JsonConverter\nerrors.tolerance=all\nerrors.deadletterqueue.topic.name=dead"
     kind = "org.apache.kafka.connect.file.FileStreamSinkConnector"
     tab.go("/connectors")
     values = {"Name": "to-file", "Kind": kind, "topics": "lines", "Further settings": further}

@@ -1,4 +1,4 @@
-"""S4-10: A JDBC source with the password in its URL; with rest.hide.secrets no response and no log has it"""
+"""S4-10: A JDBC source with the password in its URL; no response and no log has it"""
 
 import pytest
 
@@ -8,7 +8,6 @@ from lib.targets.databases import PASSWORD, USER, Mariadb
 
 
 @pytest.mark.databases
-@pytest.mark.settings("connect.rest.hide.secrets=true")
 def test_password_in_url(node, folder):
     worker = Connect(node.worker.url)
     with Mariadb(folder) as database:

@@ -11,7 +11,7 @@ from lib.pipelines import binlog_capture
 from lib.pipelines.connect import PLAIN_JSON, consume
 
 pytestmark = [pytest.mark.databases, pytest.mark.parametrize("server", ["postgres", "mariadb"], indirect=True)]
-WARNING = "may be missing from the topic"
+REFUSAL = "may be missing from the topic"
 
 
 class Source:
@@ -28,10 +28,10 @@ class Source:
         self.catch_up()
 
     def catch_up(self):
-        """Returns the task's activity after it has read the newest row."""
+        """Waits until the task has read the newest row, and asserts that it has not failed."""
         ((newest,),) = self.db.rows("SELECT MAX(id) FROM t")
         self.worker.wait("in", lambda: [e["offset"]["incrementing"] for e in self.worker.offsets("in")] == [int(newest)])
-        return self.worker.await_task("in", says="waiting for the next poll")["activity"]
+        self.worker.await_task("in", says="waiting for the next poll")
 
     @contextlib.contextmanager
     def stopped(self):
@@ -57,13 +57,10 @@ def test_a_table_that_is_refilled_past_the_offset(platform, db, emptying):
         db.run(emptying)
         db.run("ALTER SEQUENCE t_id_seq RESTART" if db.product == "postgresql" else "ALTER TABLE t AUTO_INCREMENT = 1")
         source.add("new", 8)
-    assert f"up to number 6 {WARNING}" in source.catch_up()
-    with source.stopped():
-        source.add("later", 1)
-    assert WARNING in source.catch_up()
+    source.worker.await_task("in", "FAILED", f"up to number 6 {REFUSAL}")
     with source.stopped():
         source.worker.expect((200,), "DELETE", source.worker.path("in", "/offsets"))
-    assert WARNING not in source.catch_up()
+    source.catch_up()
     assert {"new 0", "new 7"} <= {json.loads(message.value())["item"] for message in consume(platform.bootstrap, "t")}
 
 
@@ -77,10 +74,10 @@ def test_a_restore_that_loses_one_row(platform, own_db):
     with source.stopped():
         with own_db.restored() if is_postgres else contextlib.nullcontext(binlog_capture.restore(own_db)):
             source.add("new", 3)
-    assert f"up to number 7 {WARNING}" in source.catch_up()
+    source.worker.await_task("in", "FAILED", f"up to number 7 {REFUSAL}")
 
 
-def test_updates_and_deletes_give_no_warning(platform, own_db):
+def test_updates_and_deletes_do_not_stop_the_source(platform, own_db):
     source = Source(platform, own_db)
     source.add("old", 6)
     source.start()
@@ -96,14 +93,14 @@ def test_updates_and_deletes_give_no_warning(platform, own_db):
             if "sent" in change:
                 own_db.restart()
             source.add(change[:6], 1)
-        assert WARNING not in source.catch_up(), change
+        source.catch_up()
 
 
-def test_a_renamed_column_gives_no_warning(platform, own_db):
+def test_a_renamed_column_does_not_stop_the_source(platform, own_db):
     source = Source(platform, own_db)
     source.add("old", 6)
     source.start()
     with source.stopped():
         own_db.run("ALTER TABLE t RENAME COLUMN item TO article; ALTER TABLE t RENAME COLUMN state TO status")
         own_db.run("INSERT INTO t (article) VALUES ('new')")
-    assert WARNING not in source.catch_up()
+    source.catch_up()

@@ -83,8 +83,24 @@ def test_an_operation_field_a_rollback_and_a_new_partitioning(sink, table):
     table.set_reference("main", first)
     spec = {"spec-id": 1, "fields": [{"name": "op", "transform": "identity", "source-id": 2, "field-id": 1000}]}
     table.update({"action": "add-spec", "spec": spec}, {"action": "set-default-spec", "spec-id": -1})
+    sink.set_offset(5)  # the deletions stay undone
     apply(sink, [{"id": "a", "op": "U"}])
     assert [row["op"] for row in table.rows()] == ["U", "I", "I"]
+
+
+def test_a_widened_key_merges_no_rows(sink, table):
+    keyed = {
+        "iceberg.tables.upsert-mode-enabled": "true",
+        "key.converter": "JsonConverter",
+        "key.converter.schemas.enable": "false",
+    }
+    sink.create(table.settings, keyed)
+    apply(sink, [{"id": 1, "line": 1}], ['{"id": 1}'])
+    sink.produce([{"id": 1, "line": 2}], ['{"id": 1, "line": 2}'])
+    assert "more than the id columns" in sink.await_failure() and table.rows() == [{"id": 1, "line": 1}]
+    sink.create(table.settings, keyed, {"iceberg.tables.default-id-columns": "id,line"})
+    sink.await_committed(2)
+    assert sorted(row["line"] for row in table.rows()) == [1, 2]
 
 
 def test_an_id_column_that_changes_its_type(sink, table):

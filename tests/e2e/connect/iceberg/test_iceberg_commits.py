@@ -134,6 +134,20 @@ def test_a_rollback_takes_the_offsets_back(sink, table):
     assert table.ids() == [0, 1, 2, 3]
 
 
+@pytest.mark.parametrize("is_running", [False, True])
+def test_a_sink_does_not_pass_the_records_that_a_rollback_has_removed(sink, table, is_running):
+    sink.create(table.settings)
+    commit_each(sink, 0, 2)
+    if not is_running:
+        sink.connect.set_state("sink", "stop")
+    table.set_reference("main", table.snapshots()[0]["snapshot-id"])
+    sink.connect.set_state("sink", "resume")
+    sink.produce(rows(2, 3))
+    assert "set the offset to 1" in sink.await_failure() and table.ids() == [0]
+    sink.set_offset(1)
+    assert_becomes(table.ids, [0, 1, 2], "the rows", 30)
+
+
 def test_a_commit_that_the_catalog_loses_fails_the_task(sink, table):
     sink.create(table.settings)
     commit_each(sink, 0, 2)

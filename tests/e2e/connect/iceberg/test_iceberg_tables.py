@@ -131,7 +131,7 @@ def test_json_without_a_schema_adds_columns_but_a_refused_record_adds_none(sink,
     sink.create(table.settings, sink.DEAD_LETTERS)
     sink.await_committed(6)
     assert table.rows() == [first | {"a": {"x": 1, "y": None}}, last]
-    assert sink.dead_offsets() == [0, 2, 3]
+    assert sink.dead_offsets() == [0, 2, 3, 4]
 
 
 @pytest.mark.parametrize("key, words", [("partition-by", "Correct partition-by"), ("id-columns", "the id column di")])
@@ -156,12 +156,13 @@ def test_values_are_converted_for_an_existing_table_and_never_rounded(sink, tabl
     uuid = "f79c3e09-677c-4bbd-a479-3f349cb785e7"
     good = {"ID": "1", "seen": "1970-01-01T01:00:00.000002+01:00", "due": "1970-01-03", "price": -1.5, "u": uuid, "doc": {"a": 1}}
     bad = [{"id": 2**31}, {"price": 0.001}, {"price": 1000}, {"seen": 1_700_000_000_000_000}, {"u": "x"}, {"due": "soon"}]
-    sink.produce([*bad, good | {"other": 1}])
+    bad += [good | {"other": 1}, {"seen": 1_700_000_000}, {"price": "0012"}]  # no column, no unit, and perhaps Base64
+    sink.produce([*bad, good])
     rules = {"iceberg.tables.evolve-schema-enabled": "false", "iceberg.tables.schema-case-insensitive": "true"}
     sink.create(table.settings, sink.DEAD_LETTERS, rules)
-    sink.await_committed(7)
+    sink.await_committed(10)
     assert table.rows(("price", "=", "-1.50")) == [{"id": 1, "seen": 2, "due": 2, "price": "-1.50", "u": uuid, "doc": '{"a":1}'}]
-    assert sink.dead_offsets() == list(range(6)) and "the field other is left out" in sink.log()
+    assert sink.dead_offsets() == list(range(9)) and "has no column for the field other" in sink.log()
 
 
 def test_doubles_that_are_printed_with_17_digits_get_a_column_of_doubles(sink, table):
@@ -219,11 +220,11 @@ def test_routes_by_expressions(sink, table):
     sink.create(table.settings, routes, {"iceberg.tables": f"{table.name},{other.name}", "iceberg.tables.route-field": "to.kind"})
     sink.await_committed(3)
     assert (table.ids(), other.ids()) == ([0, 1], [1])
-    sink.await_activity("1 matched no table")
+    assert sink.dead_offsets(sink.OWN_DEAD_LETTERS) == [2]
 
 
 def test_a_record_names_its_table(sink, table):
-    table.create({"id": "long"})
+    table.create({"id": "long", "to": "string"})
     sink.produce([{"id": n, "to": name} for n, name in enumerate(["shop.a/b", "shop.absent", table.name.upper()])])
     dynamic = {"iceberg.tables": "", "iceberg.tables.dynamic-enabled": "true", "iceberg.tables.route-field": "to"}
     sink.create(table.settings, dynamic, sink.DEAD_LETTERS, {"iceberg.tables.auto-create-enabled": "false"})

@@ -60,7 +60,7 @@ def test_a_table_is_created_with_all_types(sink, emulator, shop, web, folder):
     sink.produce([None, enveloped(struct(*fields), {each["field"]: value for each, value in zip(fields, values)})], ["j", "k"])
     own = {"sanitizeTopics": "true", "sanitizeFieldNames": "true", "kafkaKeyFieldName": "k"}
     own |= {"timestampPartitionFieldName": "made", "clusteringPartitionFieldNames": "paid"}
-    sink.create(shop, WITH_SCHEMAS, own, {"endpoint": emulator.start().url})
+    sink.create(shop, WITH_SCHEMAS, own, sink.NO_TOMBSTONES, {"endpoint": emulator.start().url})
     sink.connect.await_committed("sink", 2)
     table = emulator.call("GET", "/datasets/shop/tables/all_types")
     assert [column["type"] for column in table["schema"]["fields"]] == [*types, "STRING"]
@@ -136,6 +136,8 @@ def test_the_origin_of_a_row(sink, web, shop):
     script(web)
     sink.produce([None, enveloped(struct(field("id", "int32")), {"id": 7})])
     sink.create(shop, WITH_SCHEMAS, {"kafkaDataFieldName": "origin"})
+    assert "the record is a tombstone" in sink.await_failure()
+    sink.create(shop, WITH_SCHEMAS, sink.NO_TOMBSTONES, {"kafkaDataFieldName": "origin"})
     sink.await_committed(2)
     [(_, column)] = [request.json()["schema"]["fields"] for request in web.requests if request.method == "PATCH"]
     origin = inserts(web)[0][0]["json"][column["name"]]

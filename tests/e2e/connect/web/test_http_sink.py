@@ -63,7 +63,6 @@ def test_text_with_replacements(sink, web):
     assert [request.body for request in web.requests] == [r"<\0=a$1;\0=b$2>", "<k=c$3>"]
 
 
-@pytest.mark.settings("rest.hide.secrets=true")
 def test_slack(sink, web):
     sink.produce([{"who": {"name": '<!channel> & "Zoë"'}, "stars": 1}])
     sink.create(HTTP, {"slack.webhook.url": web.url + "/services/private", "slack.text": "<!here> ${who.name}: ${stars}"})
@@ -88,6 +87,7 @@ def test_what_was_accepted_before_a_failure_is_not_sent_again(sink, web):
     assert [r.json() for r in web.requests if r.json() != 3] == [0, 1, 2, 4, 5]
     sink.create(at(web), {"behavior.on.error": "log", "retry.on.status.codes": "400-"})
     sink.await_committed(8)
+    assert sink.dead_offsets(sink.OWN_DEAD_LETTERS) == [5]
 
 
 @pytest.mark.parametrize("status", [307, 401, 404])
@@ -219,3 +219,9 @@ def test_harmless_keys_are_accepted_with_a_warning(sink, web):
     sink.create(settings)
     assert_becomes(lambda: f'these keys have no effect: "{", ".join(harmless)}' in sink.log(), True, "the warning")
     assert "consumer.auto.offset.reset" in sink.refusal(settings, {"name": "refused", "consumer.auto.offset.reset": "latest"})
+
+
+def test_a_tombstone_is_not_left_out_unasked(sink, web):
+    sink.produce([1, None, 2], keys="aaa")
+    sink.create(at(web))
+    assert "behavior.on.null.values" in sink.await_failure() and sink.committed() == 1

@@ -65,6 +65,25 @@ def test_each_record_comes_once_while_the_last_page_grows(source, web, polled, i
     assert [int(message.key()) for message in source.messages("orders")] == list(range(13))
 
 
+@pytest.mark.parametrize("mode", ["the example", "page numbers"])
+@pytest.mark.parametrize("deleted", [slice(0, 1), slice(0, 4), slice(4, 7)], ids=["one", "a page", "the last ones"])
+def test_a_deletion_on_the_server_hides_no_record(source, polled, items, mode, deleted):
+    source.create(polled, MODES[mode])
+    source.await_values("orders", items)
+    source.connect.set_state("source", "stop")
+    items[:] = [item for item in items if item not in items[deleted]] + [{"id": n} for n in range(7, 13)]
+    source.connect.set_state("source", "resume")
+    source.connect.wait("source", lambda: {"id": 12} in source.values("orders"))
+    assert {value["id"] for value in source.values("orders")} == set(range(13))
+
+
+def test_a_source_that_cannot_find_its_place_stops(source, polled, items):
+    source.create(polled)
+    source.await_values("orders", items)
+    items[:] = [{"id": n} for n in range(100, 110)]
+    source.await_task("no longer has the last records", "FAILED")
+
+
 def test_a_last_page_that_has_changed_is_written_again(source, polled, items):
     source.create(polled, MODES["cursors"])
     source.await_values("orders", before := list(items))

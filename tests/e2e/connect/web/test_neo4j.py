@@ -31,14 +31,14 @@ def graph(sink, server):
 def test_the_older_keys_and_a_bolt_address(sink, server, graph):
     sink.produce([{"account": "a'1", "at": {"lat": 53.5}}, None, {"account": "a2", "at": {"lat": 53.5}}])
     del graph["neo4j.uri"]
-    old = {"connector.class": "streams.kafka.connect.sink.Neo4jSinkConnector", "neo4j.batch.size": 2}
+    old = {"connector.class": "streams.kafka.connect.sink.Neo4jSinkConnector", "neo4j.batch.size": 2, **sink.DEAD_LETTERS}
     old["neo4j.server.uri"] = f"http://127.0.0.1:{free_ports(1)[0]},bolt://{server.host}:7687"
     sink.create(
         graph, old, {OLD: "MERGE (a:Account {id: event.account}) MERGE (m:Atm {lat: event.at.lat}) MERGE (a)-[:USED]->(m)"}
     )
     sink.await_committed(3)
     assert server.rows("MATCH (a)-->(m) RETURN a.id, m.lat ORDER BY a.id") == [["a'1", 53.5], ["a2", 53.5]]
-    sink.await_activity("1 tombstones left out")
+    assert sink.dead_offsets() == [1], "this kind of template cannot delete"
 
 
 def test_types_and_variables(sink, server, graph):

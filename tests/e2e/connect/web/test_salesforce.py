@@ -93,6 +93,16 @@ def test_new_fields_their_types_and_more_than_a_url_holds(source, org, leads):
     assert [row[name] for name in ("Born", "Staff", "Sum", "Other")] == [-2, 7, 1.5, "3"]
 
 
+def test_a_change_that_commits_after_the_delay_arrives(source, org, leads):
+    org.save(1, time.time() - 400)
+    source.create(leads)
+    assert_becomes(lambda: numbers(source), [1], "the first row")
+    source.connect.wait("source", lambda: source.connect.offsets("source"))
+    org.save(2, time.time() - 900)
+    source.restart()  # or the next sweep would take five minutes
+    assert_becomes(lambda: set(numbers(source)), {1, 2}, "the late row")
+
+
 def test_logins(source, web, leads, folder):
     leads["salesforce.username"], key = "me@example.com", Identity(folder, "app", rsa=True).key
     password = {"salesforce.grant.type": "PASSWORD", "salesforce.password": "open", "salesforce.password.token": "sesame"}

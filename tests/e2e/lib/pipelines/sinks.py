@@ -22,8 +22,9 @@ class Sink:
         "errors.tolerance": "all",
         "errors.deadletterqueue.topic.name": "dead",
         "errors.deadletterqueue.topic.replication.factor": 1,
-        "errors.deadletterqueue.context.headers.enable": "true",
     }
+    OWN_DEAD_LETTERS = "connect-dead-letters-sink"  # the topic, unless one is named
+    NO_TOMBSTONES = {"transforms": "t", "transforms.t.type": "TombstoneHandler", "transforms.t.behavior": "ignore"}
     # What the broker needs: the partitions of a killed task move soon, and a record can be too large for a server.
     BROKER_SETTINGS = ["group.min.session.timeout.ms=1000", "group.initial.rebalance.delay.ms=0", "message.max.bytes=4000000"]
 
@@ -114,6 +115,15 @@ class Sink:
         with self.broker.connect() as c:
             return max(0, c.committed_offset(group, self.topic, partition)[1])
 
+    def set_offset(self, offset):
+        """Of partition 0."""
+        self.connect.set_state("sink", "stop")
+        position = {"partition": {"kafka_topic": self.topic, "kafka_partition": 0}, "offset": {"kafka_offset": offset}}
+        assert_becomes(
+            lambda: self.connect.call("PATCH", "/connectors/sink/offsets", {"offsets": [position]})[0], 200, "it is set"
+        )
+        self.connect.set_state("sink", "resume")
+
     def create_topic(self, topic, partitions=1):
         if topic not in self.topics:
             self.topics.add(topic)
@@ -142,8 +152,8 @@ class Sink:
         self.produce([b"\0" + answer["id"].to_bytes(4) + avro_bytes(schema, value) for value in values], keys, topic=topic)
         return {"value.converter": "AvroConverter", "value.converter.schema.registry.url": self.registry.http.url}
 
-    def dead_offsets(self):
-        return sorted(int(dict(message.headers())["__connect.errors.offset"]) for message in consume(self.bootstrap, "dead"))
+    def dead_offsets(self, topic="dead"):
+        return sorted(int(dict(message.headers())["__connect.errors.offset"]) for message in consume(self.bootstrap, topic))
 
 
 def lines_of(content):
