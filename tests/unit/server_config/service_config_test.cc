@@ -48,14 +48,20 @@ TEST_CASE("only a variable that names the listener opens a way to a worker witho
     inputs.service = implied_service(inputs);
     return load_config(inputs)->services.at(role).contains("allow.unauthenticated");
   };
-  CHECK_FALSE(is_open("connect", {{"CONNECT_BOOTSTRAP_SERVERS", "b:1"}, {"CONNECT_REST_ADVERTISED_HOST_NAME", "c"}}));
-  CHECK(is_open("connect", {{"CONNECT_BOOTSTRAP_SERVERS", "b:1"}, {"CONNECT_LISTENERS", "http://0.0.0.0:8083"}}));
+  CHECK_FALSE(
+      is_open("connect", {{"CONNECT_BOOTSTRAP_SERVERS", "b:1"}, {"CONNECT_REST_ADVERTISED_HOST_NAME", "c"}}));
+  CHECK(is_open("connect",
+                {{"CONNECT_BOOTSTRAP_SERVERS", "b:1"}, {"CONNECT_LISTENERS", "http://0.0.0.0:8083"}}));
   CHECK(is_open("sql", {{"KSQL_BOOTSTRAP_SERVERS", "b:1"}, {"KSQL_HOST_NAME", "s"}}));
-  CHECK_FALSE(is_open("sql", {{"KSQL_BOOTSTRAP_SERVERS", "b:1"}, {"KSQL_HOST_NAME", "s"}, {"KSQL_KSQL_CONNECT_URL", "http://c"}}));
-  CHECK_FALSE(is_open("connect", {{"KSQL_BOOTSTRAP_SERVERS", "b:1"}, {"KSQL_CONNECT_BOOTSTRAP_SERVERS", "b:1"},
+  CHECK_FALSE(is_open(
+      "sql",
+      {{"KSQL_BOOTSTRAP_SERVERS", "b:1"}, {"KSQL_HOST_NAME", "s"}, {"KSQL_KSQL_CONNECT_URL", "http://c"}}));
+  CHECK_FALSE(is_open("connect", {{"KSQL_BOOTSTRAP_SERVERS", "b:1"},
+                                  {"KSQL_CONNECT_BOOTSTRAP_SERVERS", "b:1"},
                                   {"KSQL_CONNECT_REST_ADVERTISED_HOST_NAME", "c"}}));
   CHECK(is_open("console", {{"CONTROL_CENTER_BOOTSTRAP_SERVERS", "b:1"}}));
-  CHECK_FALSE(is_open("console", {{"CONTROL_CENTER_BOOTSTRAP_SERVERS", "b:1"}, {"CONTROL_CENTER_CONNECT_CLUSTER", "c:1"}}));
+  CHECK_FALSE(is_open(
+      "console", {{"CONTROL_CENTER_BOOTSTRAP_SERVERS", "b:1"}, {"CONTROL_CENTER_CONNECT_CLUSTER", "c:1"}}));
 }
 
 TEST_CASE("the image runs a service only if no broker is configured") {

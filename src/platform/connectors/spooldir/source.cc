@@ -275,18 +275,19 @@ struct Variant {
 };
 
 /// In the order of Format.
-constexpr Variant kVariants[] = {{"Csv", "each row of CSV as a struct", kCsvOptions,
-                                  "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
-                                  "done\ninput.file.pattern=.*[.]csv\ncsv.first.row.as.header=true\nschema.generation.enabled=true\n"},
-                                 {"Json", "each JSON object as a struct", kJsonOptions,
-                                  "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
-                                  "done\ninput.file.pattern=.*[.]json\nschema.generation.enabled=true\n"},
-                                 {"SchemaLessJson", "each JSON value as a string", kTextOptions,
-                                  "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
-                                  "done\ninput.file.pattern=.*[.]json\nvalue.converter=StringConverter\n"},
-                                 {"LineDelimited", "each line as a string", kTextOptions,
-                                  "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
-                                  "done\ninput.file.pattern=.*[.]txt\nvalue.converter=StringConverter\n"}};
+constexpr Variant kVariants[] = {
+    {"Csv", "each row of CSV as a struct", kCsvOptions,
+     "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
+     "done\ninput.file.pattern=.*[.]csv\ncsv.first.row.as.header=true\nschema.generation.enabled=true\n"},
+    {"Json", "each JSON object as a struct", kJsonOptions,
+     "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
+     "done\ninput.file.pattern=.*[.]json\nschema.generation.enabled=true\n"},
+    {"SchemaLessJson", "each JSON value as a string", kTextOptions,
+     "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
+     "done\ninput.file.pattern=.*[.]json\nvalue.converter=StringConverter\n"},
+    {"LineDelimited", "each line as a string", kTextOptions,
+     "topic=orders\ninput.path=/srv/in\nfinished.path=/srv/"
+     "done\ninput.file.pattern=.*[.]txt\nvalue.converter=StringConverter\n"}};
 
 }  // namespace
 
