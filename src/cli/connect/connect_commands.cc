@@ -310,7 +310,7 @@ class ConnectTool {
     if (state == "EQUAL") return {};
     if (state == "FAILED")
       return Error(ErrorCode::io_error, "the verification has failed: " + text_member(report, "error"));
-    if (state != "DIFFERENT") return Error(ErrorCode::io_error, "no key could be checked");
+    if (state != "DIFFERENT") return Error(ErrorCode::io_error, "not everything could be compared");
     return Error(
         ErrorCode::io_error,
         serde::boolean_member(report, "repair") == true

@@ -90,6 +90,18 @@ ChangeEvent::Operation ChangeEvent::operation_named(std::string_view letter) {
   }
 }
 
+std::string_view header_text(const Record& record, std::string_view name) {
+  const auto found = std::ranges::find(record.headers, name, &Header::name);
+  if (found == record.headers.end()) return "";
+  if (found->datum.value.kind() == serde::Kind::string) return found->datum.value.as_string();
+  if (record.origin.fetched == nullptr) return "";
+  // The default converter of headers takes some texts for numbers, booleans or dates.
+  for (const record::Header& header : record.origin.fetched->headers) {
+    if (as_text(header.key) == name && header.value) return as_text(*header.value);
+  }
+  return "";
+}
+
 KeyTypes::Field KeyTypes::restore(const client::TopicPartition& where, const Member& field, Datum row,
                                   bool is_delete) {
   constexpr size_t kKnownMax = 100'000;

@@ -30,6 +30,26 @@ struct ChangeEvent {
   Datum before, after, source;  ///< each can be null
 };
 
+// The headers of the records with which a source deletes keys (table_topics.h).
+
+/// On a truncation: a tombstone for each of its rows follows, so a sink need not apply it.
+inline constexpr std::string_view kTombstonesFollowHeader = "__millrace.tombstones.follow";
+/// On a tombstone without a delete event: kRemovedByTruncate, or "snapshot".
+inline constexpr std::string_view kRemovedByHeader = "__millrace.removed.by";
+inline constexpr std::string_view kRemovedByTruncate = "truncate";
+/// On such a tombstone, followed by "db", "schema" or "table": these fields of an event's `source`.
+inline constexpr std::string_view kSourceHeaderPrefix = "__millrace.source.";
+/// Debezium's header with the connector's topic.prefix.
+inline constexpr std::string_view kServerHeader = "__debezium.context.connectorLogicalName";
+/// ByLogicalTableRouter adds this field to a key, with the record's former topic.
+inline constexpr std::string_view kPhysicalTableField = "__dbz__physicalTableIdentifier";
+
+/// The text of a header; empty if the record does not have it.
+std::string_view header_text(const Record& record, std::string_view name);
+inline bool tombstones_follow(const Record& truncation) {
+  return !header_text(truncation, kTombstonesFollowHeader).empty();
+}
+
 /// Gives the fields of keys the types that they have in the rows. A key lacks them, and so the unit of a time, if its
 /// converter writes no schemas, or if it keeps an old Protobuf schema (decision 152). It lives no longer than the task's
 /// Schemas.

@@ -17,6 +17,11 @@ struct SourceOffset {
 /// look as if they were valid, for example once the log of a restored database has grown past them.
 inline constexpr std::string_view kRefusalPartition = R"({"millrace":"refusal"})";
 
+/// Offsets whose partition has this member say how records are formed. A SourceVerifier gets these, and no others.
+inline constexpr std::string_view kFormatMember = R"("subject":"format")";
+
+class TableTopics;
+
 struct SourceBatch {
   serde::Arena arena;  ///< for the records; they may also refer to the task's memory until its next call
   std::vector<Record> records;
@@ -58,6 +63,8 @@ class SourceContext : public virtual Context {
   /// The next committed records of partition 0 of a topic, without waiting for any; none if there is no such topic.
   /// For commands to the task. All calls name the same topic, and only the first `offset` counts. Errors: the brokers'.
   virtual Result<std::vector<Message>> read_topic(const std::string& topic, int64_t offset) = 0;
+  /// For a source that copies tables (table_topics.h). Null unless a task runs.
+  virtual TableTopics* table_topics() { return nullptr; }
 };
 
 class SourceTask {
@@ -96,6 +103,8 @@ class SinkContext : public virtual Context {
   virtual Status report(const Report& report) = 0;
   /// Commits the offsets of all that is stored, without waiting for offset.flush.interval.ms, after the running call.
   virtual void request_commit() = 0;
+  /// Asks the brokers. Errors: theirs.
+  virtual Result<size_t> partition_count(const std::string& /*topic*/) { return size_t{1}; }
 
   // For exactly once: a task writes down what it is about to do with the records from an offset on.
 

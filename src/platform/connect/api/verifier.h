@@ -2,6 +2,7 @@
 // A verifier runs on a thread of its own, beside the connector's tasks, and must not disturb them.
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "base/binary/crc32c.h"
@@ -48,8 +49,17 @@ class Verifier {
   /// Visits the rows that a record writes or deletes. Error: invalid_record if the connector would reject it.
   virtual Status describe(const Record& record, const VisitRow& visit) = 0;
 
-  /// Sentences about what cannot be compared.
+  /// For a part that cannot be compared, so that the copy must not be called equal.
+  void leave_out(std::string note) {
+    notes.insert(std::move(note));
+    is_incomplete = true;
+  }
+
+  /// Sentences for the report.
   std::set<std::string> notes;
+  bool is_incomplete = false;
+  /// By table. Equal checksums of these columns prove equal values, but different ones prove nothing.
+  std::map<std::string, std::set<std::string>> respelt_columns;
 };
 
 /// describe() gets records as a consumer of the topic reads them.

@@ -8,6 +8,7 @@
 #include "platform/connect/task/dead_letters.h"
 #include "platform/connect/task/log_writer.h"
 #include "platform/connect/task/run.h"
+#include "platform/connect/task/table_topic_keeper.h"
 #include "platform/serde/json/document.h"
 
 namespace millrace::connect {
@@ -34,10 +35,13 @@ class SourceRun final : public Run {
             context, session,
             [this](const std::string& topic) {
               if (topic == dead_letters_.topic().name) return std::optional(dead_letters_.topic());
-              return worker_.config.creates_topics ? std::optional(config_.topic_rules.topic(topic))
-                                                   : std::nullopt;
+              return worker_.config.creates_topics
+                         ? std::optional(tables_.completed(config_.topic_rules.topic(topic)))
+                         : std::nullopt;
             },
-            transactional_ ? transactional_id_of(worker_.config.group, config_.name, context.task()) : "") {
+            transactional_ ? transactional_id_of(worker_.config.group, config_.name, context.task()) : ""),
+        tables_({context, pipeline, session, writer_, [this] { return settle(); }}) {
+    context_.tables = &tables_;
     context_.on_store = std::bind_front(&SourceRun::store_at_once, this);
     context_.on_read_topic = std::bind_front(&SourceRun::read_topic, this);
     const service::Options options = config_.kind_options();
@@ -260,6 +264,14 @@ class SourceRun final : public Run {
             {"source.offset", without_embedded_secrets(batch_.offsets.back().offset)}};
   }
 
+  /// See SourceOutput::settle. The task is in a call, so it hears of the stored offsets at the next commit.
+  Status settle() {
+    if (!transactional_ || (in_transaction_ && !committable_)) return writer_.flush();
+    collect(UINT64_MAX);
+    if (store_failure_.ok()) store_failure_ = commit_with(unstored_);
+    return store_failure_;
+  }
+
   Status store_at_once(std::span<const SourceOffset> positions) {
     ConnectorOffsets::Changes changes;
     for (const SourceOffset& position : positions) {
@@ -372,6 +384,7 @@ class SourceRun final : public Run {
   ConnectorOffsets offsets_;
   DeadLetters dead_letters_;
   LogWriter writer_;
+  TableTopicKeeper tables_;
   std::optional<blocking::Consumer> consumer_;  // for read_topic()
   std::unique_ptr<SourceTask> task_;
   SourceBatch batch_;

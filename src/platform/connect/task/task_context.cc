@@ -30,6 +30,13 @@ Result<std::unique_ptr<blocking::Session>> WorkerParts::connect_as(const Connect
   return blocking::Session::open(brokers, kCallTimeoutMs);
 }
 
+Result<size_t> TaskContext::partition_count(const std::string& topic) {
+  TRY_ASSIGN(const auto session, WorkerParts::connect_as(config_, "connector-adminclient-" + config_.name));
+  TRY_ASSIGN(const client::ClusterView view, session->metadata(std::vector{topic}));
+  if (view.topic(topic) == nullptr) return unavailable("cannot find topic " + topic);
+  return view.topic(topic)->partitions.size();
+}
+
 void TaskSignals::set_stopping() {
   const std::lock_guard lock(mutex_);
   stopping_ = true;

@@ -103,6 +103,8 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   Result<std::vector<Message>> read_topic(const std::string& topic, int64_t offset) override {
     return on_read_topic(topic, offset);
   }
+  TableTopics* table_topics() override { return tables; }
+  Result<size_t> partition_count(const std::string& topic) override;
   Status reject(const Record& record, Error why) override { return on_reject(record, std::move(why)); }
   Status skip(const Record& record, Error why) override {
     return (on_skip ? on_skip : on_reject)(record, std::move(why));
@@ -126,6 +128,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
 
   // For the run that owns the plug-ins.
   SourceOffsets offsets;
+  TableTopics* tables = nullptr;
   std::map<client::TopicPartition, std::string> notes;
   std::function<Status(std::span<const SourceOffset>)> on_store;
   std::function<Result<std::vector<Message>>(const std::string&, int64_t)> on_read_topic;

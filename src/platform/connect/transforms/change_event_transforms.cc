@@ -1,5 +1,6 @@
 // Debezium's ExtractNewRecordState and ByLogicalTableRouter.
 #include "base/strings/text.h"
+#include "platform/connect/api/change_event.h"
 #include "platform/connect/api/names.h"
 #include "platform/connect/transforms/change_event.h"
 #include "platform/connect/transforms/renaming.h"
@@ -12,10 +13,10 @@ constexpr service::Option kNewStateOptions[] = {
   {.name = "delete.tombstone.handling.mode", .type = service::OptionType::choice, .default_value = "tombstone",
    .allowed = "tombstone,delete-to-tombstone,drop,rewrite,rewrite-with-tombstone",
    .doc = "What a delete and its tombstone become: one tombstone (the first two), nothing, the old row with `__deleted`, or that and a tombstone."},
-  {.name = "delete.handling.mode", .type = service::OptionType::choice, .default_value = "drop", .allowed = "drop,rewrite,none",
-   .doc = "The older key for the delete alone; `none` makes it a tombstone. The older keys apply if one of them is set, and to `UnwrapFromEnvelope`."},
-  {.name = "drop.tombstones", .type = service::OptionType::flag, .default_value = "true", .doc = "The older key for the tombstone alone."},
-  {.name = "drop.deletes", .type = service::OptionType::flag, .default_value = "true", .doc = "The oldest: `false` is `delete.handling.mode=none`."},
+  {.name = "delete.handling.mode", .type = service::OptionType::choice, .allowed = "drop,rewrite,none",
+   .doc = "The older key for the delete alone. `none` makes it a tombstone, which is the default unless `drop.tombstones=false`."},
+  {.name = "drop.tombstones", .type = service::OptionType::flag, .default_value = "true", .doc = "The older key for the tombstone that follows a delete."},
+  {.name = "drop.deletes", .type = service::OptionType::flag, .default_value = "false", .doc = "The oldest: `true` is `delete.handling.mode=drop`."},
   {.name = "add.fields", .doc = "Fields of the event to add to the row, separated by commas: `op`, `table`, `source.ts_ms`, `op:name`."},
   {.name = "add.fields.prefix", .default_value = "__", .doc = "Precedes their names."},
   {.name = "add.source.fields", .doc = "The older key for fields of `source`."},
@@ -30,7 +31,7 @@ constexpr service::Option kLogicalTableOptions[] = {
   {.name = "topic.replacement", .required = true, .doc = "That topic, with `$1` for a group. The schemas are named after it."},
   {.name = "key.enforce.uniqueness", .type = service::OptionType::flag, .default_value = "true",
    .doc = "Adds a field to the key, so that equal keys of different tables stay different."},
-  {.name = "key.field.name", .default_value = "__dbz__physicalTableIdentifier", .doc = "The name of that field. Its value is the old topic."},
+  {.name = "key.field.name", .default_value = kPhysicalTableField, .doc = "The name of that field. Its value is the old topic."},
   {.name = "key.field.regex", .doc = "If the old topic matches, the value is `key.field.replacement` instead."},
   {.name = "key.field.replacement", .doc = "With `$1` for a group."},
   {.name = "schema.name.adjustment.mode", .type = service::OptionType::choice, .default_value = "none", .allowed = "none,avro,avro_unicode",
@@ -62,13 +63,18 @@ struct EventField {
 
 class ExtractNewRecordState final : public Transform {
  public:
-  Status configure(const service::Options& options, Context& context, bool has_old_name) {
+  Status configure(const service::Options& options, Context& context) {
     context_ = &context;
     const std::string mode = options.text("delete.tombstone.handling.mode");
     const bool is_old = !options.is_set("delete.tombstone.handling.mode") &&
-                        (has_old_name || options.is_set("delete.handling.mode") ||
-                         options.is_set("drop.tombstones") || options.is_set("drop.deletes"));
-    const std::string old_mode = options.flag("drop.deletes") ? options.text("delete.handling.mode") : "none";
+                        (options.is_set("delete.handling.mode") || options.is_set("drop.tombstones") ||
+                         options.is_set("drop.deletes"));
+    std::string old_mode = options.text("delete.handling.mode");
+    if (old_mode.empty()) {
+      const bool drops =
+          options.is_set("drop.deletes") ? options.flag("drop.deletes") : !options.flag("drop.tombstones");
+      old_mode = drops ? "drop" : "none";
+    }
     rewrites_ = (is_old ? old_mode : mode).starts_with("rewrite");
     drops_deletes_ = (is_old ? old_mode : mode) == "drop";
     drops_tombstones_ = is_old ? options.flag("drop.tombstones") : mode != "rewrite-with-tombstone";
@@ -89,16 +95,22 @@ class ExtractNewRecordState final : public Transform {
 
   Result<bool> apply(Record& record, Arena& arena) override {
     const Value event = record.value.value;
-    if (event.is_null()) return !drops_tombstones_ && add_tombstone_headers(record, arena);
+    if (event.is_null()) return keeps_tombstone(record) && add_tombstone_headers(record, arena);
+    deleted_.reset();
     TRY_ASSIGN(const Plan* const plan,
                plans_.find(record.value.schema, [&] { return make_plan(record.value.schema); }));
     if (!plan->envelope) return true;
     const std::string_view operation = plan->envelope->operation(event);
     const bool is_delete = operation == "d";
-    if (operation == "t" && !std::exchange(has_warned_, true))
-      context_->trace().warn("ExtractNewRecordState drops each TRUNCATE, such as this one in topic {}",
-                             record.topic);
+    if (operation == "t" && !tombstones_follow(record) && !(drops_deletes_ && drops_tombstones_))
+      return bad_record(
+          "the table was truncated, and its rows have no tombstones, so a copy would keep them. To accept "
+          "that, add t to skipped.operations of the source, or drop the event with a Filter");
     if (operation == "t" || (is_delete && drops_deletes_)) return false;
+    if (is_delete && drops_tombstones_) {
+      deleted_arena_.reset();
+      deleted_ = {deleted_arena_.string(record.topic).as_string(), deleted_arena_.clone(record.key.value)};
+    }
 
     const std::span<Header> headers = more_headers(record, headers_.size(), arena);
     for (size_t i = 0; i < headers.size(); ++i)
@@ -179,6 +191,15 @@ class ExtractNewRecordState final : public Transform {
     return Value::record(values);
   }
 
+  /// Only the tombstone of a delete that has just passed says nothing new. Others come alone: after TRUNCATE, from a
+  /// repair, or because compaction has removed the delete.
+  bool keeps_tombstone(const Record& record) {
+    if (!drops_tombstones_) return true;
+    const auto deleted = std::exchange(deleted_, std::nullopt);
+    return !drops_deletes_ &&
+           !(deleted && deleted->first == record.topic && deleted->second == record.key.value);
+  }
+
   /// A tombstone has no envelope; only its operation is known.
   bool add_tombstone_headers(Record& record, Arena& arena) const {
     for (const EventField& header : headers_) {
@@ -193,7 +214,9 @@ class ExtractNewRecordState final : public Transform {
   bool drops_deletes_ = false;
   bool drops_tombstones_ = false;
   bool replaces_null_ = false;
-  bool has_warned_ = false;
+  std::optional<std::pair<std::string_view, Value>>
+      deleted_;  // the topic and the key, if the last record was a delete
+  Arena deleted_arena_;
   std::string topic_field_;
   std::vector<EventField> fields_;
   std::vector<EventField> headers_;
@@ -283,16 +306,10 @@ void add_change_event_transforms(Plugins& plugins) {
     plugins.transforms.push_back(
         {{.class_name = has_old_name ? "io.debezium.transforms.UnwrapFromEnvelope"
                                      : "io.debezium.transforms.ExtractNewRecordState",
-          .summary = has_old_name
-                         ? "`ExtractNewRecordState` under its name before 2019. By default it drops deletes."
-                         : "Replaces a change event by the row after the change.",
+          .summary = has_old_name ? "`ExtractNewRecordState` under its name before 2019."
+                                  : "Replaces a change event by the row after the change.",
           .options = kNewStateOptions},
-         [has_old_name](const service::Options& options,
-                        Context& context) -> Result<std::unique_ptr<Transform>> {
-           auto made = std::make_unique<ExtractNewRecordState>();
-           TRY(made->configure(options, context, has_old_name));
-           return {std::move(made)};
-         }});
+         make_configured<ExtractNewRecordState>});
   }
   plugins.transforms.push_back({{.class_name = "io.debezium.transforms.ByLogicalTableRouter",
                                  .other_names = {"io.debezium.transforms.ToLogicalTopicRouter"},

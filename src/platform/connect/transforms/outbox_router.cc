@@ -212,7 +212,14 @@ class OutboxRouter final : public Transform {
       return bad_record("the column {} of the outbox has no timestamp without a zone, and no milliseconds",
                         timestamp_);
     const std::optional<TimeType> type = field_time_type(*time.schema);
-    return type ? type->to_ms(time.value.as_integer()) : time.value.as_integer();
+    const int64_t number = time.value.as_integer();
+    if (type) return type->to_ms(number);
+    // No other unit gives a time of an event in this range, which has the years from 1973 to 5138.
+    if (number < 100'000'000'000 || number >= 100'000'000'000'000)
+      return bad_record(
+          "the column {} of the outbox has a number that is not in milliseconds; use a timestamp",
+          timestamp_);
+    return number;
   }
 
   /// Without a schema for a tombstone.

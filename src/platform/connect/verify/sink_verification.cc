@@ -45,8 +45,8 @@ class SinkVerifyRun final : public VerifyRun {
     };
     TRY(verifier_->scan(add));
     TRY(add_remaining_records(comparison, settled));
-    result_.notes.merge(verifier_->notes);
-    return {};
+    take_notes(*verifier_);
+    return note_expired_topics(comparison);
   }
 
   /// False if the task would not get the record.

@@ -93,6 +93,9 @@ class SourceVerifyRun final : public VerifyRun {
   using VisitScanned = std::function<Status(const client::RecordView&, const ComparableRow&)>;
 
   Status compare(Comparison& comparison) override {
+    ConnectorOffsets offsets = context_.worker().offsets_of(config_, session_);
+    TRY_ASSIGN(context_.offsets, offsets.read());
+    std::erase_if(context_.offsets, [](const auto& offset) { return !offset.first.contains(kFormatMember); });
     // The scan tells which topics matter, but their ends must be known before it begins.
     TRY_ASSIGN(const TopicOffsets settled, bounds_of(std::nullopt, client::kLatest));
     std::set<std::string, std::less<>> topics;
@@ -112,7 +115,6 @@ class SourceVerifyRun final : public VerifyRun {
     comparison.require_all_columns();
     topics_.assign(topics.begin(), topics.end());
 
-    ConnectorOffsets offsets = context_.worker().offsets_of(config_, session_);
     TaskContext stored(context_.worker(), config_, 0, context_.signals());
     const auto find_obstacle = [&]() -> Result<std::string> {
       TRY_ASSIGN(stored.offsets, offsets.read());
@@ -127,7 +129,7 @@ class SourceVerifyRun final : public VerifyRun {
     }
     next_.clear();
     TRY(add_remaining_records(comparison, settled));
-    result_.notes.merge(verifier_->notes);
+    take_notes(*verifier_);
     return {};
   }
 

@@ -35,6 +35,7 @@ struct VerifyResult {
   std::vector<Difference> differences{};  ///< the first kListedMax of them
   int64_t repaired = 0;                   ///< keys that were sent again
   std::set<std::string> notes{};
+  bool is_incomplete = false;  ///< a note says what could not be compared
 };
 
 /// Error: invalid_argument, with the reason why this connector cannot be verified.

@@ -18,7 +18,7 @@ VerifyRun::VerifyRun(const WorkerParts& worker, const ConnectorConfig& config, b
       context_(worker, config, 0, signals),
       pipeline_(context_, [this](const std::string&, const Error& error) { failure_ = error; }),
       report_(report) {
-  // A verifier gets no stored offsets, and what it stores is forgotten.
+  // What a verifier stores is forgotten.
   context_.on_store = [](std::span<const SourceOffset>) { return Status(); };
   context_.on_reject = [this](const Record&, const Error& why) {
     result_.notes.insert(result_.notes.size() < 20 ? "A repair was rejected: " + why.message : "");
@@ -92,59 +92,20 @@ Status VerifyRun::await(const std::function<Result<std::string>()>& obstacle) {
 
 Result<TopicOffsets> VerifyRun::bounds_of(const std::optional<std::vector<std::string>>& topics,
                                           int64_t which, bool with_open_transactions) {
-  TopicOffsets bounds;
-  if (topics && topics->empty()) return bounds;
-  TRY_ASSIGN(const client::ClusterView view, session_.metadata(topics));
-  for (const auto& [name, topic] : view.topics()) {
-    if (topic.internal || (topics && std::ranges::count(*topics, name) == 0)) continue;
-    for (const client::PartitionInfo& partition : topic.partitions) bounds[{name, partition.id}] = which;
-  }
-  TRY_ASSIGN(const client::PartitionOffsets found,
-             client::offsets_at(session_, bounds, reads_committed_ && !with_open_transactions));
-  for (const auto& [where, at] : found) {
-    if (at.error != ErrorCode::none && topics)
-      return Error(at.error, "cannot read the offsets of " + to_string(where));
-    bounds[where] = at.error == ErrorCode::none ? at.offset : 0;
-  }
-  return bounds;
+  return topic_bounds(session_, topics, which, reads_committed_ && !with_open_transactions);
 }
 
 Status VerifyRun::read(TopicOffsets& next, const TopicOffsets& ends, const VisitRecord& visit) {
-  constexpr size_t kPollRecords = 1024;
-  constexpr int64_t kPollMs = 200;
-  TopicOffsets open;
   int64_t total = 0;
-  for (const auto& [where, end] : ends) {
-    if (next[where] >= end) continue;
-    open[where] = next[where];
-    total += end - next[where];
-  }
-  if (open.empty()) return {};
+  for (const auto& [where, end] : ends) total += std::max<int64_t>(0, end - next[where]);
+  if (total == 0) return {};
   begin("reading the topics", total);
-  blocking::Consumer consumer(session_, {.fetch_wait_ms = 50,
-                                         .fetch_bytes_max = 2 << 20,
-                                         .buffered_bytes_max = 4 << 20,
-                                         .read_committed = reads_committed_,
-                                         .start = client::StartAt::beginning});
-  consumer.assign(open);
-  while (!open.empty()) {
-    TRY_ASSIGN(const std::vector<client::FetchedBatch> batches, consumer.poll(kPollMs, kPollRecords));
-    for (const client::FetchedBatch& batch : batches) {
-      const int64_t end = ends.at(batch.where);
-      for (const client::FetchedRecord& record : batch.records) {
-        if (record.offset >= end) break;
-        TRY(visit(batch.where, record));
-        TRY(advance(1));
-      }
-    }
-    TRY(advance(0));
-    for (const auto& [where, position] : consumer.positions()) {
-      if (position < ends.at(where) || open.erase(where) == 0) continue;
-      next[where] = ends.at(where);
-      consumer.pause({where});
-    }
-  }
-  return {};
+  const auto visit_and_count = [&](const client::TopicPartition& where,
+                                   const client::FetchedRecord& record) -> Status {
+    TRY(visit(where, record));
+    return advance(1);
+  };
+  return read_topics(session_, next, ends, reads_committed_, visit_and_count, [this] { return advance(0); });
 }
 
 Status VerifyRun::add_records(Comparison& comparison, const TopicOffsets& ends, const TopicOffsets& settled) {
@@ -176,9 +137,16 @@ Status VerifyRun::add_remaining_records(Comparison& comparison, const TopicOffse
     TRY_ASSIGN(const TopicOffsets ends, bounds_of(topics_, client::kLatest));
     TRY(add_records(comparison, ends, settled));
   }
+  return {};
+}
+
+Status VerifyRun::note_expired_topics(Comparison& comparison) {
   TRY_ASSIGN(const TopicOffsets starts, bounds_of(topics_, client::kEarliest));
   for (const auto& [where, start] : starts) {
     if (start == 0) continue;
+    result_.is_incomplete = true;
+    result_.notes.insert(fmt::format(
+        "Retention has deleted the first records of {}, so the copy may lack their rows.", where.topic));
     comparison.set_expired(where.topic);
     for (const std::string& table : tables_of_topics_[where.topic]) comparison.set_expired(table);
   }
@@ -224,10 +192,17 @@ Status VerifyRun::spare_changed_keys(std::map<TableAndKey, uint32_t> written) {
 
 Status VerifyRun::unless_invalid(const Status& status) {
   if (status.code() != ErrorCode::invalid_record) return status;
+  result_.is_incomplete = true;
   if (!std::exchange(has_invalid_records_, true))
     result_.notes.insert("Records that cannot be converted were left out; the first: " +
                          status.error().message);
   return {};
+}
+
+void VerifyRun::take_notes(Verifier& verifier) {
+  result_.notes.merge(verifier.notes);
+  result_.is_incomplete = result_.is_incomplete || verifier.is_incomplete;
+  respelt_columns_ = std::move(verifier.respelt_columns);
 }
 
 Status VerifyRun::collect_differences(Comparison& comparison) {
@@ -236,7 +211,18 @@ Status VerifyRun::collect_differences(Comparison& comparison) {
   result_.differences.clear();
   to_repair_.clear();
   size_t bytes = 0;
+  int64_t undecided = 0;
   const auto keep = [&](Difference difference) {
+    const std::set<std::string>& respelt = respelt_columns_[difference.table];
+    const auto is_respelt = [&](const std::string& column) { return respelt.contains(column); };
+    if (difference.kind == Difference::Kind::values && std::ranges::all_of(difference.columns, is_respelt)) {
+      ++undecided;
+      result_.is_incomplete = true;
+      result_.notes.insert(
+          fmt::format("Some values in the column {} of {} could not be compared, because of its type.",
+                      difference.columns.front(), difference.table));
+      return Status();
+    }
     if (result_.differences.size() < VerifyResult::kListedMax) result_.differences.push_back(difference);
     if (!options_.repair || !can_repair(difference) || bytes >= kRepairBytesMax) return Status();
     bytes += kDifferenceBytes + 2 * difference.key.size();
@@ -247,6 +233,7 @@ Status VerifyRun::collect_differences(Comparison& comparison) {
     return Status();
   };
   TRY_ASSIGN(result_.counts, comparison.finish(keep, [this] { return advance(0); }));
+  result_.counts.different -= undecided;
   is_cut_short_ = bytes >= kRepairBytesMax;
   std::ranges::sort(result_.differences, {}, [](const Difference& d) {
     return std::tuple(std::string_view(d.table), d.key.size(), std::string_view(d.key));

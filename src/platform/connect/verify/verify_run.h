@@ -1,13 +1,12 @@
 // The steps that the verifications of sources and of sinks share. verification.h describes the method.
 #pragma once
 
-#include "platform/blocking/consumer.h"
 #include "platform/connect/task/pipeline.h"
+#include "platform/connect/task/topic_reading.h"
 #include "platform/connect/verify/verification.h"
 
 namespace millrace::connect {
 
-using TopicOffsets = blocking::Consumer::Offsets;
 using TableAndKey = std::pair<std::string, std::string>;
 
 /// Of the records that a repair writes at once.
@@ -23,8 +22,6 @@ class VerifyRun {
   Result<VerifyResult> run();
 
  protected:
-  using VisitRecord = std::function<Status(const client::TopicPartition&, const client::FetchedRecord&)>;
-
   virtual Status compare(Comparison& comparison) = 0;
   /// Sends the keys of `to_repair_` again.
   virtual Status repair() = 0;
@@ -65,6 +62,9 @@ class VerifyRun {
   Status spare_changed_keys(std::map<TableAndKey, uint32_t> written = {});
 
   Status unless_invalid(const Status& status);
+  void take_notes(Verifier& verifier);
+  /// For a sink: its topics are the original, so nothing is known of the rows that they have lost.
+  Status note_expired_topics(Comparison& comparison);
 
   const ConnectorConfig& config_;
   blocking::Session& session_;
@@ -88,6 +88,7 @@ class VerifyRun {
   std::map<std::string, std::set<std::string, std::less<>>> tables_of_topics_;
   /// Keys whose repair was written after a newer change. Further changes are no excuse if they differ.
   std::set<TableAndKey> overtaken_;
+  std::map<std::string, std::set<std::string>> respelt_columns_;  // see Verifier
   int64_t began_ms_ = 0;
   int64_t reported_ms_ = 0;
   bool is_cut_short_ = false;

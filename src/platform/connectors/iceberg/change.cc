@@ -41,6 +41,9 @@ Result<Change> change_of(const connect::Record& record, const Settings& settings
     change.row = {};
     return change;
   }
+  // The event has the key of one of the rows, and the others have tombstones.
+  if (operation == Operation::truncate && connect::tombstones_follow(record) && !record.key.value.is_null())
+    return change;
   if (operation == Operation::truncate)
     return Error(
         ErrorCode::invalid_record,

@@ -1,6 +1,7 @@
 #include "platform/connectors/iceberg/router.h"
 
 #include "base/strings/text.h"
+#include "platform/connect/api/change_event.h"
 
 namespace millrace::connectors::iceberg {
 
@@ -10,6 +11,9 @@ std::span<const std::string_view> Router::tables_of(const connect::Record& recor
     for (const connect::Datum part : {record.value, change.row, change.before, change.key}) {
       if (choice.empty()) choice = text_at(part, settings_.route_field);
     }
+    // The tombstones of a truncation have the source in their headers.
+    if (std::string_view field = settings_.route_field; choice.empty() && take_prefix(field, "source."))
+      choice = connect::header_text(record, fmt::format("{}{}", connect::kSourceHeaderPrefix, field));
   }
   const std::string_view subject = settings_.tables.empty() ? std::string_view(choice) : record.topic;
   if (subject_ != subject) {

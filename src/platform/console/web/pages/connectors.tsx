@@ -35,7 +35,7 @@ const verificationText = (v: NonNullable<Connector["verification"]>) =>
     RUNNING: "is running",
     EQUAL: `${v.equal} keys are equal, and none differs`,
     DIFFERENT: `${v.different} keys differ`,
-    INCONCLUSIVE: "no key could be checked",
+    INCONCLUSIVE: "not everything could be compared",
     FAILED: `has failed: ${v.error}`,
   })[v.state] + ` (${new Date(v.time_ms).toLocaleString()})`;
 const topicLinks = (names: string[]) =>

@@ -1,0 +1,59 @@
+// The topics of a source that each hold the rows of a table. The worker keeps every row in them, and deletes keys for
+// a source that knows that rows are gone but not which ones, as after TRUNCATE.
+//
+// A tombstone for each key is the only form of deletion that compaction, several partitions, transforms and all
+// consumers agree on. The keys come from the topic itself, so they have passed the transforms and the converter.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "platform/connect/api/connector.h"
+
+namespace millrace::connect {
+
+struct TableTopic {
+  std::string topic;  ///< before any transform
+  /// As in the field `source` of the table's change events. `schema` is empty if the product has none.
+  std::string server, database, schema, table;
+  size_t key_fields = 0;
+  bool is_key_unique = false;
+};
+
+/// Errors: those of the brokers.
+class TableTopics {
+ public:
+  struct Facts {
+    bool is_table = false;          ///< false if the transforms make messages of the rows, as for an outbox
+    bool takes_tombstones = false;  ///< the records have a key, and no transform drops tombstones
+    bool gets_every_row = false;    ///< no transform filters the records
+    bool lacks_rows = false;        ///< retention had deleted records before this call turned it off
+  };
+  struct Removal {
+    const TableTopic& table;
+    /// A result of ends(): the keys that have got a record since then stay. Without it, the table was truncated.
+    std::optional<std::string> kept_from{};
+    /// Precedes the tombstones, if no consumer can take it for more than it means.
+    std::optional<Record> truncation{};
+    std::span<const Header> headers{};     ///< of the source's other records
+    std::function<Status()> keep_alive{};  ///< is called about once a second, or more often
+  };
+
+  virtual ~TableTopics() = default;
+
+  /// Call it before the table's first record, and when its key changes. Cheap if nothing has changed.
+  virtual Result<Facts> declare(const TableTopic& table) = 0;
+
+  /// By TableTopic::topic, for the declared tables whose topics exist: a text that a recreated topic does not have.
+  virtual Result<std::map<std::string, std::string>> identities() = 0;
+
+  // These two come after all earlier batches, and before any record of the current one.
+
+  /// Where the topic ends now, as a text for an offset. Empty if it has no records.
+  virtual Result<std::string> ends(const TableTopic& table) = 0;
+  /// Reads the whole topic, and returns the number of tombstones that it has written. Nothing if several tables share
+  /// the topic and a record does not show its table.
+  virtual Result<std::optional<int64_t>> remove_keys(const Removal& removal) = 0;
+};
+
+}  // namespace millrace::connect

@@ -1,0 +1,155 @@
+#include "platform/connect/task/table_topic_keeper.h"
+
+#include "base/strings/text.h"
+#include "client/admin/configs.h"
+#include "client/offsets.h"
+
+namespace millrace::connect {
+namespace {
+
+using TopicSettings = std::map<std::string, std::string>;
+
+constexpr int64_t kHistoryMs = int64_t{7} * 86'400'000;
+/// A hundred years. A consumer that was stopped for longer than tombstones are kept would miss deletes without noticing.
+constexpr const char* kTombstoneRetentionMs = "3153600000000";
+
+TopicSettings table_settings(bool is_compacted, int64_t history_ms = kHistoryMs) {
+  if (!is_compacted) return {{"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
+  return {{"cleanup.policy", "compact"},
+          {"min.compaction.lag.ms", std::to_string(history_ms)},
+          {"delete.retention.ms", kTombstoneRetentionMs}};
+}
+
+bool chooses_cleanup(const TopicSettings& settings) {
+  return settings.contains("cleanup.policy") || settings.contains("retention.ms") ||
+         settings.contains("retention.bytes");
+}
+
+}  // namespace
+
+client::NewTopic TableTopicKeeper::completed(client::NewTopic topic) const {
+  const auto target = targets_.find(topic.name);
+  if (target == targets_.end()) return topic;
+  const auto policy = topic.configs.find("cleanup.policy");
+  const bool asks_for_compaction = policy != topic.configs.end() && policy->second == "compact";
+  if (chooses_cleanup(topic.configs) && !asks_for_compaction) return topic;
+  TopicSettings settings = table_settings(asks_for_compaction || target->second.keeping == Keeping::latest);
+  if (topic.configs.contains("max.compaction.lag.ms")) settings.erase("min.compaction.lag.ms");
+  topic.configs.merge(settings);
+  return topic;
+}
+
+bool TableTopicKeeper::has_transform(std::string_view name_part) const {
+  return std::ranges::any_of(output_.context.config().transforms, [&](const TransformStep& step) {
+    return step.transform.plugin->info.class_name.contains(name_part);
+  });
+}
+
+TableTopicKeeper::Keeping TableTopicKeeper::keeping_for(const TableTopic& table) const {
+  const auto may_merge_keys = [&](const TransformStep& step) {
+    const PluginInfo& info = step.transform.plugin->info;
+    if (info.class_name.ends_with(".ExtractField$Key")) return table.key_fields > 1;
+    return info.class_name.ends_with("Key") || !info.version.empty();  // nothing is known of a library's
+  };
+  return table.is_key_unique && std::ranges::none_of(output_.context.config().transforms, may_merge_keys)
+             ? Keeping::latest
+             : Keeping::everything;
+}
+
+Result<TableTopics::Facts> TableTopicKeeper::declare(const TableTopic& table) {
+  if (has_transform(".EventRouter")) return Facts();  // the records of an outbox are messages, not rows
+  if (const auto known = declared_.find(table.topic); known != declared_.end() &&
+                                                      known->second.key_fields == table.key_fields &&
+                                                      known->second.is_key_unique == table.is_key_unique)
+    return known->second.facts;
+  const Pipeline::Route route = output_.pipeline.route(table.topic);
+  Facts facts{.is_table = true,
+              .takes_tombstones = table.key_fields > 0 && route.keeps_tombstones,
+              .gets_every_row = !has_transform("Filter")};
+  Target& target = targets_[route.topic];
+  target.keeping = std::max(target.keeping, keeping_for(table));
+  target.sources.insert(table.topic);
+  const Result<bool> lacks_rows = adjust(route.topic, target.keeping);
+  if (lacks_rows.code() == ErrorCode::topic_authorization_failed) {
+    output_.context.trace().warn(
+        "retention may delete rows from topic {}, because the task's login lacks the right DescribeConfigs "
+        "or "
+        "AlterConfigs on it",
+        route.topic);
+  } else {
+    TRY(lacks_rows);
+  }
+  declared_[table.topic] = {table.key_fields, table.is_key_unique, facts};
+  facts.lacks_rows = lacks_rows.ok() && *lacks_rows;
+  return facts;
+}
+
+Result<bool> TableTopicKeeper::adjust(const std::string& topic, Keeping keeping) {
+  blocking::Session& session = output_.session;
+  TRY_ASSIGN(const bool is_missing, is_topic_missing(session, topic));
+  if (is_missing) return false;
+  TRY_ASSIGN(const auto described, client::describe_configs(session, {.topic = topic}));
+  TopicSettings own, all;
+  for (const auto& config : described.configs) {
+    all[config.name] = config.value.value_or("");
+    if (config.config_source == client::kSetOnTopic) own[config.name] = all[config.name];
+  }
+  const bool is_compacted = all["cleanup.policy"] == "compact";
+  const int64_t retention_ms = parse_integer(all["retention.ms"]).value_or(kHistoryMs);
+  if (is_compacted) {
+    // A table can lose its key. Only the compaction that this class has turned on is turned off again.
+    if (keeping == Keeping::latest || all["delete.retention.ms"] != kTombstoneRetentionMs) return false;
+  } else if (all["cleanup.policy"] != "delete" || own.contains("retention.ms") ||
+             own.contains("retention.bytes") ||
+             chooses_cleanup(output_.context.config().topic_rules.topic(topic).configs) ||
+             (retention_ms < 0 && all["retention.bytes"] == "-1")) {
+    return false;
+  }
+  // The history stays at least as long as before, and a policy that the user has set on the topic stays, too.
+  const bool compacts = keeping == Keeping::latest && retention_ms >= 0 && !own.contains("cleanup.policy");
+  TopicSettings wanted = table_settings(compacts, std::max(retention_ms, kHistoryMs));
+  if (own.contains("max.compaction.lag.ms")) wanted.erase("min.compaction.lag.ms");
+  const client::ConfigChanges changes(wanted.begin(), wanted.end());
+  TRY(client::change_configs(session, {.topic = topic}, changes));
+  output_.context.trace().info("has changed the settings of topic {}, so that it keeps every row", topic);
+  TRY_ASSIGN(const TopicOffsets starts, topic_bounds(session, std::vector{topic}, client::kEarliest, false));
+  return !is_compacted && std::ranges::any_of(starts, [](const auto& start) { return start.second > 0; });
+}
+
+Result<std::map<std::string, std::string>> TableTopicKeeper::identities() {
+  constexpr size_t kIdLetters = 8;
+  std::map<std::string, std::string> found;
+  std::vector<std::string> names;
+  for (const auto& [name, target] : targets_) names.push_back(name);
+  if (names.empty()) return found;
+  TRY_ASSIGN(const client::ClusterView view, output_.session.metadata(names));
+  for (const auto& [name, target] : targets_) {
+    const client::TopicInfo* topic = view.topic(name);
+    if (topic == nullptr) continue;
+    for (const std::string& source : target.sources)
+      found[source] = topic->id.to_string().substr(0, kIdLetters);
+  }
+  return found;
+}
+
+Result<std::string> TableTopicKeeper::ends(const TableTopic& table) {
+  TRY(output_.settle());
+  TRY_ASSIGN(const TopicOffsets found,
+             topic_bounds(output_.session, std::vector{output_.pipeline.route(table.topic).topic},
+                          client::kLatest, false));
+  if (std::ranges::all_of(found, [](const auto& end) { return end.second == 0; })) return std::string();
+  std::string text;
+  for (const auto& [where, end] : found) text += fmt::format("{}{}", text.empty() ? "" : ",", end);
+  return text;
+}
+
+Result<std::optional<int64_t>> TableTopicKeeper::remove_keys(const Removal& removal) {
+  const std::string topic = output_.pipeline.route(removal.table.topic).topic;
+  const bool is_shared = targets_.contains(topic) &&
+                         std::ranges::any_of(targets_.at(topic).sources, [&](const std::string& source) {
+                           return source != removal.table.topic;
+                         });
+  return remove_topic_keys(output_, removal, topic, is_shared);
+}
+
+}  // namespace millrace::connect

@@ -1,0 +1,46 @@
+// The worker's side of api/table_topics.h: the settings of the topics that hold tables.
+#pragma once
+
+#include "platform/connect/task/key_removal.h"
+
+namespace millrace::connect {
+
+class TableTopicKeeper final : public TableTopics {
+ public:
+  /// What `output` refers to must outlive the object.
+  explicit TableTopicKeeper(SourceOutput output) : output_(std::move(output)) {}
+
+  /// Adds the settings that keep every row, if the topic is that of a table and the user has chosen no limit.
+  client::NewTopic completed(client::NewTopic topic) const;
+
+  Result<Facts> declare(const TableTopic& table) override;
+  Result<std::map<std::string, std::string>> identities() override;
+  Result<std::string> ends(const TableTopic& table) override;
+  Result<std::optional<int64_t>> remove_keys(const Removal& removal) override;
+
+ private:
+  enum class Keeping : uint8_t {
+    latest,      ///< a key is one row, so its latest record is enough
+    everything,  ///< only all records together give the rows
+  };
+  struct Target {
+    Keeping keeping = Keeping::latest;
+    std::set<std::string> sources{};  // the topics that the transforms send here
+  };
+  struct Declaration {
+    size_t key_fields = 0;
+    bool is_key_unique = false;
+    Facts facts{};
+  };
+
+  bool has_transform(std::string_view name_part) const;
+  Keeping keeping_for(const TableTopic& table) const;
+  /// For a topic that may exist. Returns Facts::lacks_rows.
+  Result<bool> adjust(const std::string& topic, Keeping keeping);
+
+  const SourceOutput output_;
+  std::map<std::string, Declaration> declared_;  // by the topic before the transforms
+  std::map<std::string, Target> targets_;        // by the topic after them
+};
+
+}  // namespace millrace::connect
