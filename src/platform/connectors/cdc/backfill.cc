@@ -33,6 +33,14 @@ std::set<std::string> names_in(const Json& offset, std::string_view key) {
   return names;
 }
 
+std::map<std::string, std::string> texts_in(const Json& offset, std::string_view key) {
+  std::map<std::string, std::string> texts;
+  const Result<Json> object = serde::parse_json(serde::text_member(offset, key));
+  if (!object.ok() || !object->is_object()) return texts;
+  for (const auto& member : object->items()) texts[member.key()] = serde::text_member(*object, member.key());
+  return texts;
+}
+
 Error bad_signal(std::string message) {
   return Error(ErrorCode::invalid_argument, std::move(message));
 }
@@ -63,6 +71,8 @@ KnownTables KnownTables::load(const connect::SourceContext& context, const std::
     if (stored->contains("complete")) known.complete = names_in(*stored, "complete");
     known.missed = names_in(*stored, "missed");
     known.stale = names_in(*stored, "stale");
+    known.topic_ends = texts_in(*stored, "topic_ends");
+    known.topic_ids = texts_in(*stored, "topic_ids");
     known.gaps = std::min(serde::integer_member(*stored, "gaps").value_or(0), INT64_MAX / 2);
   }
   return known;
@@ -74,14 +84,17 @@ connect::SourceOffset KnownTables::to_offset() const {
   if (!missed.empty()) offset["missed"] = serde::dump_json(missed);
   if (!stale.empty()) offset["stale"] = serde::dump_json(stale);
   if (gaps != 0) offset["gaps"] = gaps;
+  if (!topic_ends.empty()) offset["topic_ends"] = serde::dump_json(topic_ends);
+  if (!topic_ids.empty()) offset["topic_ids"] = serde::dump_json(topic_ids);
   return {partition, serde::dump_json(offset)};
 }
 
 Backfill::Backfill(const service::Options& options, connect::SourceContext& context, ChangeLog& log,
-                   Recorder& recorder, const SnapshotScope& scope, KnownTables& known)
+                   Recorder& recorder, Survey& survey, const SnapshotScope& scope, KnownTables& known)
     : context_(context),
       log_(log),
       recorder_(recorder),
+      survey_(survey),
       scope_(scope),
       known_(known),
       chunk_rows_(options.number("incremental.snapshot.chunk.size")),
@@ -99,7 +112,7 @@ void Backfill::load(const Json& offset) {
   for (const Json& entry : list_in(offset, "snapshot_queue")) {
     std::optional<TableRead> read = TableRead::of_json(entry);
     if (!read || !recorder_.captures(read->name)) continue;
-    if (has_new_gap && known_.missed.contains(read->name.text())) read->cursor.clear();
+    if (has_new_gap && known_.missed.contains(read->name.text())) read->rewind();
     if (!read->is_signalled) read->filter = scope_.statement(read->name);
     queue_.push_back(std::move(*read));
   }
@@ -124,8 +137,11 @@ void Backfill::save(Json& offset) const {
 }
 
 void Backfill::rewind(const TableName& table) {
+  for (TableRead& read : queue_) {
+    if (read.name.text() == table.text()) read.rewind();
+  }
   if (queue_.empty() || queue_.front().name.text() != table.text()) return;
-  queue_.front().cursor.clear();
+  wants_topic_ends_ = false;
   chunk_.reset();
 }
 
@@ -297,8 +313,12 @@ Status Backfill::look_for_new_tables() {
 
   TRY_ASSIGN(std::vector<TableName> tables, log_.tables());
   TRY(recorder_.rules().check_topics(tables));
-  finds_no_table_ = tables.empty();
+  const std::optional<std::string> entry = recorder_.rules().unmatched_table_entry(tables);
+  missing_tables_ = tables.empty() ? "no table is captured"
+                    : entry        ? fmt::format("no captured table matches '{}'", *entry)
+                                   : "";
   std::set<std::string> complete, missed;
+  std::map<std::string, std::string> topic_ends;
   for (const TableName& table : tables) {
     const std::string name = table.text();
     const auto is_its = [&](const std::string& id) { return id == name || id.ends_with("." + name); };
@@ -308,7 +328,13 @@ Status Backfill::look_for_new_tables() {
     if (!is_missed && !(is_added && reads_new_tables_ && scope_.includes(table))) complete.insert(name);
     const bool is_due = !complete.contains(name) || (reads_all_again_ && scope_.includes(table));
     if (is_due && !is_queued(table)) candidates_.push_back(table);
+    const auto ends = known_.topic_ends.find(name);
+    if (ends == known_.topic_ends.end() || is_added || is_due) continue;
+    if (!is_queued(table)) queue_.push_back({.name = table, .topic_ends = ends->second, .is_read = true});
+    topic_ends.insert(*ends);
   }
+  known_.has_changed = known_.has_changed || topic_ends != known_.topic_ends;
+  known_.topic_ends = std::move(topic_ends);
   inherited_.clear();
   known_.has_changed = known_.has_changed || complete != known_.complete || missed != known_.missed;
   known_.complete = std::move(complete);
@@ -321,6 +347,26 @@ Status Backfill::look_for_new_tables() {
   return mark_end();
 }
 
+Status Backfill::begin_batch() {
+  if (std::exchange(wants_topic_ends_, false) && !queue_.empty()) {
+    TRY_ASSIGN(queue_.front().topic_ends, survey_.topic_ends(queue_.front().name));
+    queue_.front().has_lost_rows = false;
+  }
+  if (queue_.empty() || !queue_.front().is_read) return {};
+  TableRead& read = queue_.front();
+  TRY_ASSIGN(const std::optional<int64_t> removed, survey_.remove_stale_keys(read.name, *read.topic_ends));
+  if (removed > 0) {
+    // A copy can take a deleted key for one that exists: 'a' for 'A', or 1 for 1.0. So the rows are sent once more.
+    context_.trace().info("has deleted {} keys that {} no longer has", *removed, read.name.text());
+    read.rewind();
+    read.topic_ends.emplace();
+    return {};
+  }
+  if (!removed) read.topic_ends.reset();
+  finish_table();
+  return {};
+}
+
 Status Backfill::step() {
   emitted_.reset();
   if (blocking_) return unless_filter_is_wrong(continue_blocking());
@@ -330,11 +376,11 @@ Status Backfill::step() {
   if (chunk_ && log_.has_reached_mark()) {
     ASSERT(!queue_.empty());
     TRY(chunk_->emit(log_, recorder_, queue_.front()));
-    if (chunk_->ends_table()) finish_table();
+    if (chunk_->ends_table()) end_reading();
     emitted_ = std::move(chunk_);
     return {};
   }
-  if (!chunk_ && is_busy()) return unless_filter_is_wrong(read_chunk());
+  if (!chunk_ && is_busy() && !queue_.front().is_read) return unless_filter_is_wrong(read_chunk());
   if (!is_busy()) reader_.reset();
   return {};
 }
@@ -364,6 +410,10 @@ Status Backfill::read_chunk() {
   }
   read.adapt(*scan);
   estimated_rows_ = scan->estimated_rows;
+  // Only now has the stream passed all changes that precede the snapshot.
+  wants_topic_ends_ = !read.topic_ends && read.cursor.empty() && read.filter.empty() &&
+                      survey_.can_find_stale_keys(read.name);
+  if (wants_topic_ends_) return connection->commit();
   if (read.blocks || scan->cursor.empty() || scan->table->shape.key.empty()) {
     // With transaction.boundary=connector, nothing could be committed until the snapshot ends.
     if (recorder_.in_transaction()) return connection->commit();
@@ -383,11 +433,17 @@ Status Backfill::continue_blocking() {
   TRY(blocking_->fill());
   if (blocking_->is_done()) {
     blocking_.reset();
-    finish_table();
+    end_reading();
   } else {
     queue_.front() = blocking_->current();
   }
   return {};
+}
+
+void Backfill::end_reading() {
+  TableRead& read = queue_.front();
+  read.is_read = read.topic_ends && !read.topic_ends->empty();
+  if (!read.is_read) finish_table();
 }
 
 void Backfill::finish_table() {
@@ -399,7 +455,8 @@ void Backfill::finish_table() {
   if (!is_whole(read)) return;
   if (known_.complete) known_.complete->insert(read.name.text());
   known_.missed.erase(read.name.text());
-  if (read.is_signalled && !read.has_lost_rows) known_.stale.erase(read.name.text());
+  known_.topic_ends.erase(read.name.text());
+  if ((read.is_signalled || read.topic_ends) && !read.has_lost_rows) known_.stale.erase(read.name.text());
   known_.has_changed = true;
 }
 

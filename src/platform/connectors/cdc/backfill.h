@@ -1,9 +1,11 @@
 // The snapshots that run after the stream has begun: those that signals ask for, and those of new tables.
+// A snapshot of a whole table ends with a tombstone for each key of the topic that it has not found.
 #pragma once
 
 #include <set>
 
 #include "platform/connectors/cdc/chunk.h"
+#include "platform/connectors/cdc/survey.h"
 
 namespace millrace::connectors::cdc {
 
@@ -18,6 +20,10 @@ struct KnownTables {
   std::set<std::string> missed{};
   /// The tables whose topics may have rows that no longer exist. See Events::lost_rows().
   std::set<std::string> stale{};
+  /// TableRead::topic_ends for the first snapshot, of the topics that were not empty.
+  std::map<std::string, std::string> topic_ends{};
+  /// For Survey::find_replaced_topics().
+  std::map<std::string, std::string> topic_ids{};
   /// How often a table was missed. A key that was stored with a lower count may lie after a gap.
   int64_t gaps = 0;
   bool has_changed = false;
@@ -27,7 +33,7 @@ class Backfill {
  public:
   /// All references must outlive it, except `options`.
   Backfill(const service::Options& options, connect::SourceContext& context, ChangeLog& log,
-           Recorder& recorder, const SnapshotScope& scope, KnownTables& known);
+           Recorder& recorder, Survey& survey, const SnapshotScope& scope, KnownTables& known);
 
   /// Reads and writes its members of the connector's offset. Also takes over the tables that Debezium had not finished.
   void load(const serde::Json& offset);
@@ -41,12 +47,14 @@ class Backfill {
 
   /// See Recorder::Listener::on_change. Takes note of the rows of the signal table.
   void follow(const Table& table, const Change* change, bool is_recorded);
+  /// Call it once for each batch, while that is empty.
+  Status begin_batch();
   /// Call it once for each batch, after ChangeLog::read() or, while blocks(), instead of it.
   Status step();
   bool blocks() const { return blocking_.has_value(); }
   bool is_busy() const { return !queue_.empty() && !is_paused_; }
-  /// Whether the latest listing had no captured table.
-  bool finds_no_table() const { return finds_no_table_; }
+  /// For the status: what the lists name, and the latest listing did not have. Empty if nothing.
+  const std::string& missing_tables() const { return missing_tables_; }
   /// Empty if no table waits.
   std::string activity() const;
   std::optional<int64_t> rows_left() const;
@@ -70,12 +78,15 @@ class Backfill {
   Status unless_filter_is_wrong(Status read);
   Status read_chunk();
   Status continue_blocking();
+  /// The first table of the queue has been read.
+  void end_reading();
   void finish_table();
   bool is_queued(const TableName& table) const;
 
   connect::SourceContext& context_;
   ChangeLog& log_;
   Recorder& recorder_;
+  Survey& survey_;
   const SnapshotScope& scope_;
   KnownTables& known_;
   const int64_t chunk_rows_;
@@ -92,11 +103,12 @@ class Backfill {
   bool is_paused_ = false;
   bool reads_all_again_ = false;
   bool has_marked_ = false;
+  bool wants_topic_ends_ = false;    // for the first table of the queue
   std::set<std::string> inherited_;  // from Debezium's offset
   /// Were not known when the log's end was last marked. The log may yet say that it has created them.
   std::vector<TableName> candidates_;
   int64_t listed_ms_ = 0;
-  bool finds_no_table_ = false;
+  std::string missing_tables_;
 
   std::unique_ptr<database::Connection> reader_;
   std::unique_ptr<Chunk> chunk_;

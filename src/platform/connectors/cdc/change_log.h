@@ -39,6 +39,9 @@ class ChangeLog {
 
   virtual ~ChangeLog() = default;
 
+  /// The captured tables that exist now and are `wanted`. It locks no table, and works before the start, too.
+  virtual Result<std::vector<TableOutline>> outlines(const std::function<bool(const TableName&)>& wanted) = 0;
+
   // The start: one call of these two.
 
   /// Starts at the end of the log. Each of the `readers`, of which there can be none, is left in a transaction

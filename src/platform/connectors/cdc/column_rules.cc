@@ -90,10 +90,10 @@ Result<ColumnRules> ColumnRules::read(const service::Options& options) {
   return rules;
 }
 
-std::vector<std::string> ColumnRules::masked_names() const {
-  std::vector<std::string> names;
-  for (const auto& entry : masks_) std::ranges::move(entry.first.plain_names(), std::back_inserter(names));
-  return names;
+std::vector<NamePatterns> ColumnRules::masked_columns() const {
+  std::vector<NamePatterns> lists;
+  for (const auto& entry : masks_) lists.push_back(entry.first);
+  return lists;
 }
 
 Result<std::optional<ColumnMask>> ColumnRules::apply(const TableName& table, ColumnShape& column,
@@ -119,6 +119,11 @@ Result<std::optional<ColumnMask>> ColumnRules::apply(const TableName& table, Col
     } else if (is_text || schema.kind() == serde::Kind::bytes) {
       mask = candidate;
       parameters.emplace_back("truncateLength", std::to_string(mask->length));
+    } else if (columns.names_plainly(name)) {
+      return Error(ErrorCode::invalid_config,
+                   fmt::format("column {} is neither text nor binary and cannot be truncated; put it into "
+                               "column.exclude.list",
+                               name));
     }
   }
   if (typed_columns_.matches(name) || typed_types_.matches(table.text() + "." + column.type_name)) {

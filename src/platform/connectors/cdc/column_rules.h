@@ -29,8 +29,8 @@ class ColumnRules {
   /// should be masked and is no text.
   Result<std::optional<ColumnMask>> apply(const TableName& table, ColumnShape& column,
                                           const TypeModes& types) const;
-  /// NamePatterns::plain_names() of all masks.
-  std::vector<std::string> masked_names() const;
+  /// The list of each mask.
+  std::vector<NamePatterns> masked_columns() const;
 
  private:
   std::vector<std::pair<NamePatterns, ColumnMask>> masks_;  // those that hide come first

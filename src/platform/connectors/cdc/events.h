@@ -18,11 +18,26 @@ struct ColumnShape {
   std::optional<int32_t> scale{};
 };
 
+struct ColumnName {
+  std::string name;
+  uint64_t id = 0;  ///< stays when the column or its table is renamed; 0 if it is not known
+
+  bool operator==(const ColumnName&) const = default;
+};
+
+/// A table as the database has it now.
+struct TableOutline {
+  TableName name;
+  std::vector<ColumnName> columns{};
+  std::vector<std::string> key{};
+};
+
 /// A table as it is at one position of the log.
 struct TableShape {
   TableName name;
   std::vector<ColumnShape> columns;
-  std::vector<size_t> key;  ///< indexes into `columns`; empty if the table has none
+  std::vector<size_t> key;                ///< indexes into `columns`; empty if the table has none
+  std::vector<ColumnName> all_columns{};  ///< also those that are not captured
 };
 
 /// A shape with its topic and the schemas of its records (table.h).
@@ -84,7 +99,7 @@ class Events {
 
   /// `bytes` is the size of the change in the log.
   virtual Status change(const Change& change, const Source& source, size_t bytes) = 0;
-  /// If skipped.operations leaves the record out, this calls lost_rows().
+  /// If the table has a key, the batch is full afterwards, and no later change may be added to it.
   virtual Status truncate(const Table& table, const Source& source) = 0;
   /// The log has all rows that the table ever had, so it needs no snapshot.
   virtual void created(const TableName& table) = 0;
@@ -96,9 +111,14 @@ class Events {
   /// snapshot.mode and snapshot.include.collection.list say so.
   virtual Status joined(const TableName& table) = 0;
   /// Rows may have left the table without a logged delete, so its topic may still have them. This is stored at once.
-  /// The status reports it until a later signal has requested a snapshot of the table and that has finished.
-  /// It starts no snapshot.
+  /// The table is read again if the settings allow that, and the keys that it no longer has get tombstones. Until then,
+  /// the status reports it.
   virtual Status lost_rows(const TableName& table) = 0;
+  /// Like lost_rows(), for a cause that recurs, so the table is read only after a signal or a restart.
+  virtual Status keeps_losing_rows(const TableName& table) = 0;
+  /// DDL in the log gives a column or its table another name. Error: invalid_config, if that would reveal its values.
+  virtual Status renamed(const TableName& table, const std::string& column, const TableName& new_table,
+                         const std::string& new_column) = 0;
 
   // For records of other kinds: schema changes and PostgreSQL's messages.
   virtual const std::string& prefix() const = 0;

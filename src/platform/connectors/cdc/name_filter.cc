@@ -42,14 +42,24 @@ std::optional<size_t> NamePatterns::find(std::string_view name) const {
   return std::nullopt;
 }
 
-std::vector<std::string> NamePatterns::plain_names() const {
-  std::vector<std::string> names;
-  for (const auto& pattern : patterns_) {
-    std::string name = lower_case(pattern->pattern());
-    RE2::GlobalReplace(&name, R"(\\\.)", ".");
-    if (name.find_first_of(R"(\^$|?*+([{)") == std::string::npos) names.push_back(std::move(name));
-  }
-  return names;
+bool NamePatterns::names_plainly(std::string_view name) const {
+  return std::ranges::any_of(patterns_, [&](const auto& pattern) {
+    std::string plain = lower_case(pattern->pattern());
+    std::erase(plain, '\\');
+    return plain == lower_case(name);
+  });
+}
+
+std::vector<NamePatterns> NamePatterns::entries() const {
+  std::vector<NamePatterns> each(patterns_.size());
+  for (size_t i = 0; i < each.size(); ++i) each[i].patterns_ = {patterns_[i]};
+  return each;
+}
+
+std::string NamePatterns::text() const {
+  std::string list;
+  for (const auto& pattern : patterns_) list += (list.empty() ? "" : ",") + pattern->pattern();
+  return list;
 }
 
 Result<NameFilter> NameFilter::read(const service::Options& options, std::string_view noun) {

@@ -19,8 +19,11 @@ class NamePatterns {
   /// The index of the first expression that matches.
   std::optional<size_t> find(std::string_view name) const;
   bool matches(std::string_view name) const { return find(name).has_value(); }
-  /// The expressions that are plain names, in lower case and without backslashes.
-  std::vector<std::string> plain_names() const;
+  /// Whether an expression is just this name.
+  bool names_plainly(std::string_view name) const;
+  /// Each expression alone.
+  std::vector<NamePatterns> entries() const;
+  std::string text() const;
 
  private:
   std::vector<std::shared_ptr<const re2::RE2>> patterns_;

@@ -1,4 +1,5 @@
-// The keys that all connectors for change data capture have. Names and defaults are those of Debezium 3.7.
+// The keys that all connectors for change data capture have. The names are those of Debezium 3.7, and so are the
+// defaults, unless those lose changes.
 #pragma once
 
 #include "platform/connectors/joined_options.h"
@@ -14,13 +15,14 @@ inline constexpr Option kSharedOptions[] = {
   {.name = "database.user", .required = true, .doc = "The user. Validation prints the grants that it lacks."},
   {.name = "database.password", .secret = true, .doc = "The user's password."},
   {.name = "topic.prefix", .older_name = "database.server.name", .required = true,
-   .doc = "The first part of the topics' names. It also names the offsets, so a connector with a new prefix starts from scratch."},
+   .doc = "The first part of the topics' names. It also names the offsets, so it can change only after they are reset."},
   {.name = "topic.delimiter", .default_value = ".", .doc = "The separator between the parts of a topic's name."},
   {.name = "table.include.list", .older_name = "table.whitelist",
    .doc = "Regular expressions for the whole of `schema.table` (MySQL: `database.table`), in any case. By default all tables."},
   {.name = "table.exclude.list", .older_name = "table.blacklist", .doc = "The same for tables that are not captured."},
   {.name = "column.include.list", .older_name = "column.whitelist",
-   .doc = "Regular expressions for `schema.table.column`: the columns of `before` and `after`. The key keeps its columns."},
+   .doc = "Regular expressions for `schema.table.column`: the columns of the records, which must include those of the key. An entry "
+          "that matches no column stops the task, as it does in the other keys about columns."},
   {.name = "column.exclude.list", .older_name = "column.blacklist", .doc = "The same for columns that are left out."},
   {.name = "column.mask.with.*", .doc = "`column.mask.with.N.chars` lists text columns whose values become N asterisks."},
   {.name = "column.mask.hash.*",
@@ -42,9 +44,12 @@ inline constexpr Option kSharedOptions[] = {
    .doc = "The form of dates, times and timestamps without a zone. PostgreSQL's default is `adaptive`. `connect` has only milliseconds."},
   {.name = "binary.handling.mode", .type = OptionType::choice, .default_value = "bytes", .allowed = "bytes,base64,base64-url-safe,hex",
    .doc = "Binary columns as bytes, or as text."},
+  {.name = "event.converting.failure.handling.mode", .type = OptionType::choice, .default_value = "fail", .allowed = "fail,warn,skip",
+   .doc = "For a value that its field cannot hold, such as a zero date or a decimal that is NaN. Unless `fail`, the record gets "
+          "null or the nearest value instead."},
   {.name = "tombstones.on.delete", .type = OptionType::flag, .default_value = "true",
    .doc = "A record without a value follows each delete, so that compaction removes the key."},
-  {.name = "skipped.operations", .default_value = "t",
+  {.name = "skipped.operations", .default_value = "none",
    .doc = "Changes that give no record, separated by commas: `c`, `u`, `d`, `t` (truncate); or `none`."},
   {.name = "skip.messages.without.change", .type = OptionType::flag, .default_value = "false",
    .doc = "An update gives no record if no captured column has changed. PostgreSQL needs `REPLICA IDENTITY FULL` for this."},

@@ -2,6 +2,8 @@
 
 #include <random>
 
+#include "platform/connect/api/change_event.h"
+
 namespace millrace::connectors::cdc {
 namespace {
 
@@ -59,7 +61,7 @@ Recorder::Recorder(const service::Options& options, connect::Context& context, c
     return Datum{types_.plain(serde::Type::string).schema, Value::string(value)};
   };
   if (options.flag("extended.headers.enabled")) {
-    headers_ = {{"__debezium.context.connectorLogicalName", text(rules_.prefix())},
+    headers_ = {{connect::kServerHeader, text(rules_.prefix())},
                 {"__debezium.context.taskId", text("0")},
                 {"__debezium.context.connectorName", text(product.name)},
                 {"__debezium.context.runId", text(run_id_)}};
@@ -117,17 +119,13 @@ bool Recorder::is_full() const {
   // A converter makes several kilobytes of each record, so their number counts as much as their size.
   constexpr size_t kRecordsMax = 512;
   constexpr size_t kBytesMax = 1 << 20;
-  return batch_->records.size() >= kRecordsMax || batch_bytes_ >= kBytesMax ||
+  return batch_->records.size() >= kRecordsMax || batch_bytes_ >= kBytesMax || !truncations_.empty() ||
          (split_batches_ == kSplitBatchesMax && !transaction_.is_open);
 }
 
 Result<std::shared_ptr<const Table>> Recorder::prepare(TableShape shape) {
-  // No error, because the column may have been dropped, or be yet to come.
-  if (const std::optional<std::string> column = rules_.misspelt_column(shape); column && caveat_.empty()) {
-    caveat_ = fmt::format("there is no column {} to mask or exclude; is it misspelt?", *column);
-    context_.trace().warn("{}", caveat_);
-  }
   TRY_ASSIGN(Table table, rules_.prepare(std::move(shape), types_, source_schema_, block_schema_));
+  if (listener.on_prepared) TRY(listener.on_prepared(table));
   return std::make_shared<const Table>(std::move(table));
 }
 
@@ -260,9 +258,20 @@ Status Recorder::change(const Change& change, const Source& where, size_t bytes)
 
 Status Recorder::truncate(const Table& table, const Source& source) {
   listener.on_change(table, nullptr, !skips('t'));
-  if (skips('t')) return table.is_signal_table ? Status() : lost_rows(table.shape.name);
+  if (skips('t')) return {};
   add(table, "t", {}, {}, {}, source_value(source), count_event(table.name, source), headers_);
+  if (table.key_schema == nullptr || replaying_) return {};
+  connect::Record event = batch_->records.back();
+  batch_->records.pop_back();
+  event.topic = truncation_arena_.string(event.topic).as_string();
+  event.value.value = truncation_arena_.clone(event.value.value);
+  truncations_.push_back({table.shape.name, event});
   return {};
+}
+
+void Recorder::forget_truncations() {
+  truncations_.clear();
+  truncation_arena_.reset();
 }
 
 void Recorder::other(std::string_view topic, Datum key, Datum value, size_t bytes, bool has_headers) {

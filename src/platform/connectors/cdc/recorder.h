@@ -14,19 +14,30 @@ class Recorder final : public Events {
     std::function<void(const TableName&)> on_created;
     std::function<Status(const TableName&)> on_missed;
     std::function<Status(const TableName&)> on_joined;
-    std::function<Status(const TableName&)> on_lost_rows;
+    std::function<Status(const TableName&, bool recurs)> on_lost_rows;
+    /// Before the first record with a shape. May be empty.
+    std::function<Status(const Table&)> on_prepared;
+    std::function<Status(const TableName&, const std::string&, const TableName&, const std::string&)>
+        on_renamed;
+  };
+  /// Of a table with a key. The task has to delete the keys before it reads on.
+  struct Truncation {
+    TableName table;
+    std::optional<connect::Record> event{};  ///< nothing after a restart
   };
 
   /// `context` and `product` must outlive the result. Error: connect::wrong_setting().
   static Result<std::unique_ptr<Recorder>> make(const service::Options& options, connect::Context& context,
                                                 const Product& product);
 
-  const TableRules& rules() const { return rules_; }
+  TableRules& rules() { return rules_; }
+  bool skips(char operation) const { return skipped_.contains(operation); }
+  std::span<const connect::Header> headers() const { return headers_; }
   /// The following records go into this batch.
   void use(connect::SourceBatch& batch);
   bool in_transaction() const { return transaction_.is_open; }
-  /// For the status; empty if there is none.
-  const std::string& caveat() const { return caveat_; }
+  std::vector<Truncation>& truncations() { return truncations_; }
+  void forget_truncations();
   bool is_replaying() const { return replaying_; }
 
   /// A row of a snapshot; `source` is from source_value(). Returns the place of the record's source, which can be
@@ -52,7 +63,12 @@ class Recorder final : public Events {
   void created(const TableName& table) override { listener.on_created(table); }
   Status missed(const TableName& table) override { return listener.on_missed(table); }
   Status joined(const TableName& table) override { return listener.on_joined(table); }
-  Status lost_rows(const TableName& table) override { return listener.on_lost_rows(table); }
+  Status lost_rows(const TableName& table) override { return listener.on_lost_rows(table, false); }
+  Status keeps_losing_rows(const TableName& table) override { return listener.on_lost_rows(table, true); }
+  Status renamed(const TableName& table, const std::string& column, const TableName& new_table,
+                 const std::string& new_column) override {
+    return listener.on_renamed(table, column, new_table, new_column);
+  }
   const std::string& prefix() const override { return rules_.prefix(); }
   std::string topic(std::string_view last_part) const override { return rules_.topic({prefix(), last_part}); }
   std::string schema_name(std::string_view name) const override { return rules_.schema_name(name); }
@@ -77,7 +93,6 @@ class Recorder final : public Events {
   Recorder(const service::Options& options, connect::Context& context, const Product& product,
            TableRules rules);
   void make_schemas();
-  bool skips(char operation) const { return skipped_.contains(operation); }
   static Status check_required(const Table& table, Row row);
   Value key_of(const Table& table, Row row);
   Value image_of(const Table& table, Row row, std::span<const size_t> unavailable = {});
@@ -89,7 +104,7 @@ class Recorder final : public Events {
 
   connect::Context& context_;
   const Product& product_;
-  const TableRules rules_;
+  TableRules rules_;
   const TypeModes types_;
   const bool writes_tombstones_;
   const bool skips_unchanged_;
@@ -97,7 +112,6 @@ class Recorder final : public Events {
   const std::string transaction_topic_;  // empty if there is none
   std::string skipped_;                  // the letters of skipped.operations
   std::string run_id_;
-  std::string caveat_;
   std::vector<connect::Header> headers_;
 
   const Schema* source_schema_ = nullptr;
@@ -114,6 +128,8 @@ class Recorder final : public Events {
   int split_batches_ = 0;   // how many in a row have begun inside a transaction
   bool replaying_ = false;
   Transaction transaction_;
+  std::vector<Truncation> truncations_;
+  Arena truncation_arena_;
 };
 
 }  // namespace millrace::connectors::cdc

@@ -46,6 +46,8 @@ std::optional<TableRead> TableRead::of_json(const serde::Json& json) {
       read.cursor.push_back(cell.get<std::string>());
     }
   }
+  if (json.contains("topic_ends")) read.topic_ends = text("topic_ends");
+  read.is_read = read.topic_ends && serde::boolean_member(json, "read").value_or(false);
   return read.name.name.empty() ? std::nullopt : std::optional(read);
 }
 
@@ -60,8 +62,17 @@ serde::Json TableRead::to_json() const {
   if (blocks) json["blocks"] = true;
   if (is_signalled) json["signalled"] = true;
   if (has_lost_rows) json["lost_rows"] = true;
+  if (topic_ends) json["topic_ends"] = *topic_ends;
+  if (is_read) json["read"] = true;
   if (!cursor.empty()) json.update({{"order", order}, {"after", cursor}, {"rows", rows}});
   return json;
+}
+
+void TableRead::rewind() {
+  cursor.clear();
+  rows = 0;
+  topic_ends.reset();
+  is_read = false;
 }
 
 void TableRead::adapt(TableScan& scan) {

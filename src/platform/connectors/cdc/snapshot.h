@@ -32,6 +32,8 @@ struct TableRead {
   static std::optional<TableRead> of_json(const serde::Json& json);
   serde::Json to_json() const;
 
+  /// Starts again at the first row.
+  void rewind();
   /// Applies `filter`, and forgets `cursor` if the table now has another key, or sorts it differently.
   void adapt(TableScan& scan);
   /// Without LIMIT. `upper` is empty or the last key to read.
@@ -44,10 +46,13 @@ struct TableRead {
   std::string filter{};  ///< a condition of SQL, or a whole SELECT
   bool blocks = false;
   bool is_signalled = false;
-  bool has_lost_rows = false;         ///< since the signal, so the snapshot does not make a copy right
+  bool has_lost_rows = false;         ///< since it began, so the snapshot does not make a copy right
   std::string order{};                ///< TableScan::order and key_types when `cursor` was taken
   std::vector<std::string> cursor{};  ///< the last key that was emitted
   int64_t rows = 0;                   ///< emitted
+  /// Where the table's topic ended before the first row. The keys without a later record get tombstones at the end.
+  std::optional<std::string> topic_ends{};
+  bool is_read = false;  ///< only these tombstones are left
 };
 
 /// Decodes a row of TableRead::statement(), and adds its size to `bytes`.

@@ -27,8 +27,21 @@ Result<TableRules> TableRules::read(const service::Options& options, const Produ
   TRY_ASSIGN(rules.tables_, NameFilter::read(options, "table"));
   TRY_ASSIGN(rules.columns_, NameFilter::read(options, "column"));
   TRY_ASSIGN(rules.column_rules_, ColumnRules::read(options));
-  for (const auto& names : {rules.columns_.excluded.plain_names(), rules.column_rules_.masked_names()})
-    rules.unseen_columns_.insert(names.begin(), names.end());
+  const auto add_entries = [&](std::string_view setting, const NamePatterns& list,
+                               const NamePatterns& tables) {
+    for (NamePatterns& entry : list.entries())
+      rules.column_entries_.push_back({setting, std::move(entry), tables});
+  };
+  rules.hiding_ = rules.column_rules_.masked_columns();
+  for (const NamePatterns& list : rules.hiding_) add_entries("a setting that masks or truncates", list, {});
+  add_entries("column.exclude.list", rules.columns_.excluded, {});
+  add_entries("column.include.list", rules.columns_.included, {});
+  if (!rules.column_entries_.empty() && lower_case(options.settings().text("include.query")) == "true")
+    return connect::wrong_setting("include.query",
+                                  "a statement would show the values of the columns that other keys hide");
+  rules.hiding_.push_back(rules.columns_.excluded);
+  for (const NamePatterns& list : rules.hiding_) rules.hiding_settings_ += list.text() + ";";
+  rules.hiding_settings_ = fmt::format("{:08x}", crc32c(as_bytes(rules.hiding_settings_)));
 
   constexpr std::string_view kKey = "message.key.columns";
   const std::string own_keys = options.text(kKey);
@@ -38,6 +51,7 @@ Result<TableRules> TableRules::read(const service::Options& options, const Produ
     TRY_ASSIGN(NamePatterns names, NamePatterns::parse(kKey, columns));
     if (tables.empty() || names.empty())
       return connect::wrong_setting(kKey, "expected TABLE:column,column;TABLE:column");
+    add_entries(kKey, names, tables);
     rules.own_keys_.emplace_back(std::move(tables), std::move(names));
   }
   return rules;
@@ -66,17 +80,70 @@ std::optional<NamePatterns> TableRules::own_key(const TableName& table) const {
 }
 
 bool TableRules::captures_column(const TableName& table, std::string_view column) const {
-  unseen_columns_.erase(lower_case(fmt::format("{}.{}", table.text(), column)));
   const std::optional<NamePatterns> key = own_key(table);
-  return is_signal_table(table) || (key && key->matches(column)) ||
-         columns_.admits(fmt::format("{}.{}", table.text(), column));
+  return is_signal_table(table) || (key && key->matches(column)) || admits_column(table.text(), column);
 }
 
-std::optional<std::string> TableRules::misspelt_column(const TableShape& shape) const {
-  const std::string prefix = lower_case(shape.name.text()) + ".";
-  for (const ColumnShape& column : shape.columns) unseen_columns_.erase(prefix + lower_case(column.name));
-  const auto next = unseen_columns_.lower_bound(prefix);
-  return next != unseen_columns_.end() && next->starts_with(prefix) ? std::optional(*next) : std::nullopt;
+bool TableRules::admits_column(const std::string& table, std::string_view column) const {
+  const auto retired = retired_.find(table);
+  return columns_.admits(fmt::format("{}.{}", table, column)) &&
+         (retired == retired_.end() || !retired->second.contains(std::string(column)));
+}
+
+bool TableRules::hides(const TableName& table, std::string_view column) const {
+  const std::string name = fmt::format("{}.{}", table.text(), column);
+  return std::ranges::any_of(hiding_, [&](const NamePatterns& list) { return list.matches(name); });
+}
+
+Result<std::set<std::string>> TableRules::check_column_settings(std::span<const TableOutline> tables) const {
+  std::set<std::string> named;
+  for (const ColumnEntry& entry : column_entries_) {
+    bool has_match = false;
+    for (const TableOutline& table : tables) {
+      const std::string name = table.name.text();
+      const auto matches = [&](const ColumnName& column) {
+        return entry.columns.matches(entry.tables.empty() ? fmt::format("{}.{}", name, column.name)
+                                                          : column.name);
+      };
+      if ((!entry.tables.empty() && !entry.tables.matches(name)) ||
+          std::ranges::none_of(table.columns, matches))
+        continue;
+      has_match = true;
+      named.insert(name);
+    }
+    if (!has_match)
+      return Error(
+          ErrorCode::invalid_config,
+          fmt::format(
+              "the entry '{}{}' of {} matches no column of a captured table. An entry must match a whole "
+              "name, with the table's schema or database. Correct it, or remove it if the column is gone",
+              entry.tables.empty() ? "" : entry.tables.text() + ":", entry.columns.text(), entry.setting));
+  }
+  return named;
+}
+
+Status TableRules::check_key_is_public(const Table& table, const TableShape& shape) const {
+  for (const size_t i : table.key_columns) {
+    const std::string name = fmt::format("{}.{}", table.name, shape.columns[i].name);
+    const auto is_its_mask = [&](const auto& mask) { return table.value_columns[mask.first] == i; };
+    if (table.is_signal_table || (columns_.admits(name) && std::ranges::none_of(table.masks, is_its_mask)))
+      continue;
+    return Error(ErrorCode::invalid_config,
+                 fmt::format("column {} is hidden or not included, but the key of the records would show it. "
+                             "Choose another key with message.key.columns, or publish the column",
+                             name));
+  }
+  return {};
+}
+
+std::optional<std::string> TableRules::unmatched_table_entry(std::span<const TableName> tables) const {
+  std::set<std::string> names;
+  for (const TableName& table : tables) names.insert(table.text());
+  for (const NamePatterns& entry : tables_.included.entries()) {
+    const auto matches = [&](const std::string& name) { return entry.matches(name); };
+    if (!names.contains(entry.text()) && std::ranges::none_of(names, matches)) return entry.text();
+  }
+  return std::nullopt;
 }
 
 void TableRules::sort(std::vector<TableName>& tables) const {
@@ -156,7 +223,7 @@ Result<Table> TableRules::prepare(TableShape shape, const TypeModes& types, cons
   for (const size_t i : table.key_columns) key_fields.push_back(field_of(shape.columns[i]));
   for (size_t i = 0; i < shape.columns.size(); ++i) {
     ColumnShape column = shape.columns[i];
-    const bool is_value = columns_.admits(table.name + "." + column.name);
+    const bool is_value = admits_column(table.name, column.name);
     if (!is_value && std::ranges::count(table.key_columns, i) == 0) continue;
     if (!column.schema->nullable()) table.required_columns.push_back(i);
     if (!field_names.insert(field_of(column).name).second)
@@ -171,6 +238,8 @@ Result<Table> TableRules::prepare(TableShape shape, const TypeModes& types, cons
     table.value_columns.push_back(i);
     value_fields.push_back(field_of(column));
   }
+
+  TRY(check_key_is_public(table, shape));
 
   const auto structure = [&](std::string_view suffix, std::vector<serde::Field> fields, int32_t version = 0) {
     return types.structure(schema_name(fmt::format("{}.{}", table.topic, suffix)), std::move(fields),

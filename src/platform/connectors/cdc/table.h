@@ -33,6 +33,8 @@ class TableRules {
   bool captures(const TableName& name) const;
   bool captures_group(std::string_view name) const { return groups_.admits(name); }
   bool captures_column(const TableName& table, std::string_view column) const;
+  /// The first entry of table.include.list that matches none of `tables`.
+  std::optional<std::string> unmatched_table_entry(std::span<const TableName> tables) const;
   /// Debezium's order for snapshots: that of table.include.list, then by name.
   void sort(std::vector<TableName>& tables) const;
 
@@ -46,14 +48,35 @@ class TableRules {
   Status check_topics(std::span<const TableName> tables) const;
   /// Whether prepare() has given a table the topic of another one since check_topics(). That can also be a rename.
   bool has_contested_topic() const { return has_contested_topic_; }
-  /// A column of this table that a mask or column.exclude.list names, and that no shape or call of captures_column() has had.
-  std::optional<std::string> misspelt_column(const TableShape& shape) const;
-
- private:
-  bool is_signal_table(const TableName& name) const;
+  std::string topic_of(const TableName& table) const;
   /// Nothing if message.key.columns does not name the table.
   std::optional<NamePatterns> own_key(const TableName& table) const;
-  std::string topic_of(const TableName& table) const;
+
+  // For ColumnGuard.
+
+  bool has_column_settings() const { return !column_entries_.empty(); }
+  /// Error: invalid_config, if an entry of a setting about columns matches none of `tables`. Returns those that match.
+  Result<std::set<std::string>> check_column_settings(std::span<const TableOutline> tables) const;
+  /// Whether a setting excludes, masks or truncates the column.
+  bool hides(const TableName& table, std::string_view column) const;
+  /// Changes whenever the result of hides() can.
+  const std::string& hiding_settings() const { return hiding_settings_; }
+  /// These columns are excluded from now on, whatever the settings say.
+  void set_retired(const std::string& table, std::set<std::string> columns) {
+    retired_[table] = std::move(columns);
+  }
+
+ private:
+  /// One expression of a setting about columns.
+  struct ColumnEntry {
+    std::string_view setting;
+    NamePatterns columns;
+    NamePatterns tables{};  ///< if not empty, `columns` matches only the column's own name
+  };
+
+  bool is_signal_table(const TableName& name) const;
+  bool admits_column(const std::string& table, std::string_view column) const;
+  Status check_key_is_public(const Table& table, const TableShape& shape) const;
   /// The table that has had the topic of `table` so far, if that is another one.
   const TableName* claim_topic(const TableName& table) const;
 
@@ -68,7 +91,10 @@ class TableRules {
   NameFilter columns_;
   std::vector<std::pair<NamePatterns, NamePatterns>> own_keys_;  // tables, and their columns
   ColumnRules column_rules_;
-  mutable std::set<std::string> unseen_columns_;           // for misspelt_column()
+  std::vector<NamePatterns> hiding_;
+  std::string hiding_settings_;
+  std::vector<ColumnEntry> column_entries_;
+  std::map<std::string, std::set<std::string>> retired_;   // by table
   mutable std::map<std::string, TableName> topic_owners_;  // for claim_topic()
   mutable bool has_contested_topic_ = false;
 };

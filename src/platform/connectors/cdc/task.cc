@@ -3,6 +3,8 @@
 // The position of the log is stored before the first row is read. A snapshot that is interrupted goes on at its last key
 // and sees the tables as they are then. The stream still starts at the stored position, so it repeats changes that
 // such rows already show, and ends with the right state. No delete is lost, as it would be with a new position.
+//
+// A truncation ends its batch, and is stored with that batch's offset. The next batch begins with its tombstones.
 #include <fmt/ranges.h>
 
 #include <nlohmann/json.hpp>
@@ -10,6 +12,7 @@
 
 #include "base/strings/text.h"
 #include "platform/connectors/cdc/backfill.h"
+#include "platform/connectors/cdc/record_format.h"
 #include "platform/connectors/cdc/verifier.h"
 
 namespace millrace::connectors::cdc {
@@ -17,15 +20,20 @@ namespace {
 
 class CaptureTask final : public connect::SourceTask {
  public:
-  static Result<std::unique_ptr<connect::SourceTask>> make(const Product& product,
-                                                           const service::Options& options,
+  static Result<std::unique_ptr<connect::SourceTask>> make(const Product& product, service::OptionTable table,
+                                                           const service::Options& given,
                                                            connect::SourceContext& context) {
-    std::unique_ptr<CaptureTask> task(new CaptureTask(options, context));
+    RecordFormat format(table, given, context);
+    const service::Settings settings(format.values());
+    TRY_ASSIGN(const service::Options options, service::Options::read(table, settings));
+    std::unique_ptr<CaptureTask> task(new CaptureTask(product, options, std::move(format), context));
     TRY_ASSIGN(task->scope_, SnapshotScope::read(options));
     TRY_ASSIGN(task->recorder_, Recorder::make(options, context, product));
     task->listen();
     TRY_ASSIGN(task->log_, product.open(options, context, *task->recorder_));
-    task->backfill_.emplace(options, context, *task->log_, *task->recorder_, task->scope_, task->known_);
+    task->survey_.emplace(context, *task->log_, *task->recorder_);
+    task->backfill_.emplace(options, context, *task->log_, *task->recorder_, *task->survey_, task->scope_,
+                            task->known_);
     return std::unique_ptr<connect::SourceTask>(std::move(task));
   }
 
@@ -33,8 +41,7 @@ class CaptureTask final : public connect::SourceTask {
     recorder_->use(batch);
     const Status filled = fill(batch);
     if (filled.code() != ErrorCode::offset_out_of_range || mode_ != "when_needed") return filled;
-    context_.trace().warn("taking a new snapshot, which cannot show what was deleted meanwhile: {}",
-                          filled.error().message);
+    context_.trace().warn("taking a new snapshot: {}", filled.error().message);
     if (known_.complete) known_.stale.insert(known_.complete->begin(), known_.complete->end());
     known_.stale.insert(known_.missed.begin(), known_.missed.end());
     KnownTables stored = KnownTables::load(context_, recorder_->prefix());
@@ -55,8 +62,11 @@ class CaptureTask final : public connect::SourceTask {
   }
 
  private:
-  CaptureTask(const service::Options& options, connect::SourceContext& context)
-      : context_(context),
+  CaptureTask(const Product& product, const service::Options& options, RecordFormat format,
+              connect::SourceContext& context)
+      : product_(product),
+        format_(std::move(format)),
+        context_(context),
         mode_(options.text("snapshot.mode")),
         partition_(serde::dump_json({{"server", options.text("topic.prefix")}})),
         heartbeat_interval_ms_(options.number("heartbeat.interval.ms")),
@@ -74,7 +84,18 @@ class CaptureTask final : public connect::SourceTask {
         .on_missed = [this](const TableName& table) { return note_missed(table); },
         .on_joined =
             [this](const TableName& table) { return scope_.includes(table) ? note_missed(table) : Status(); },
-        .on_lost_rows = [this](const TableName& table) { return note_lost_rows(table); }};
+        .on_lost_rows = [this](const TableName& table, bool recurs) -> Status {
+          TRY(note_lost_rows(table));
+          return !recurs && can_mend(table) ? note_missed(table) : Status();
+        },
+        .on_prepared = [this](const Table& table) { return survey_->note(table); },
+        .on_renamed = [this](const auto&... names) { return survey_->guard().note_rename(names...); }};
+  }
+
+  /// Whether the settings let a snapshot make the table's topic right.
+  bool can_mend(const TableName& table) const {
+    return reads_new_tables_ && scope_.includes(table) && scope_.statement(table).empty() && survey_ &&
+           survey_->can_find_stale_keys(table);
   }
 
   Status note_lost_rows(const TableName& table) {
@@ -104,6 +125,7 @@ class CaptureTask final : public connect::SourceTask {
     for (KnownTables* known : {&stored, &known_}) {
       if (known->complete) known->complete->erase(table.text());
       known->missed.insert(table.text());
+      known->topic_ends.erase(table.text());
     }
     known_.has_changed = true;
     if (backfill_) backfill_->rewind(table);
@@ -128,6 +150,10 @@ class CaptureTask final : public connect::SourceTask {
     } else {
       TRY(stream());
     }
+    TRY(survey_->guard().review());
+    for (const TableName& table : survey_->take_expired()) {
+      if (!snapshot_ && can_mend(table)) TRY(note_missed(table));
+    }
     if (recorder_->rules().has_contested_topic()) {
       TRY_ASSIGN(const std::vector<TableName> tables, log_->tables());
       TRY(recorder_->rules().check_topics(tables));
@@ -136,12 +162,13 @@ class CaptureTask final : public connect::SourceTask {
     const int64_t now_ms = context_.wall_ms();
     const bool reports =
         std::abs(now_ms - reported_ms_) >= kReportMs || was_snapshot != snapshot_.has_value();
+    if (was_snapshot && !snapshot_) backlog_ms_ = 0;  // the snapshot has created topics
     // Without records, an offset is worth a write only now and then.
-    if (!batch.records.empty() || reports) add_offsets(batch);
+    if (!batch.records.empty() || reports || !recorder_->truncations().empty()) add_offsets(batch);
     batch.ends_transaction = !recorder_->in_transaction();
     if (std::abs(now_ms - backlog_ms_) >= kBacklogMs && (snapshot_ || mode_ != "initial_only")) {
       backlog_ms_ = now_ms;
-      if (snapshot_) TRY(snapshot_->give_way());
+      TRY(snapshot_ ? snapshot_->give_way() : refill_replaced_topics(false));
       TRY_ASSIGN(backlog_, log_->backlog());
       batch.delay_ms = backlog_.delay_ms;
       batch.unread_bytes = backlog_.unread_bytes;
@@ -161,8 +188,17 @@ class CaptureTask final : public connect::SourceTask {
     const std::optional<std::string> stored = context_.offset(partition_);
     TRY_ASSIGN(const serde::Json offset, serde::parse_json(stored.value_or("{}")));
     if (stored) TRY(log_->start_at(offset));
+    TRY_ASSIGN(const std::vector<TableName> captured, survey_->start());
+    if (!stored) TRY(recorder_->rules().check_topics(captured));
+    TRY(format_.confirm(context_, product_, recorder_->rules(), captured));
     if (stored && !is_in_first_snapshot(offset)) {
       backfill_->load(offset);
+      load_truncations(offset);
+      TRY(refill_replaced_topics(true));
+      for (const TableName& table : captured) {
+        const bool is_left = known_.stale.contains(table.text()) && !is_being_mended(table.text());
+        if (is_left && can_mend(table)) TRY(note_missed(table));
+      }
       if (mode_ == "always") backfill_->read_all_again();
       return {};
     }
@@ -176,6 +212,15 @@ class CaptureTask final : public connect::SourceTask {
     }
     if (!stored) {
       known_ = {.partition = known_.partition, .complete = std::set<std::string>(), .stale = known_.stale};
+      (void)survey_->take_expired();  // this snapshot fills their topics
+      for (const TableName& table : captured) {
+        if (mode_ == "initial_only" || !can_mend(table)) continue;
+        TRY_ASSIGN(std::string ends, survey_->topic_ends(table));
+        if (ends.empty())
+          known_.stale.erase(table.text());
+        else
+          known_.topic_ends[table.text()] = std::move(ends);
+      }
       TRY(context_.store({{known_.to_offset()}}));
       TRY(log_->start_at_end(readers));
       TRY(context_.store({{{partition_, serde::dump_json(snapshot_offset())}}}));
@@ -186,6 +231,27 @@ class CaptureTask final : public connect::SourceTask {
     if (!tables.empty())
       snapshot_.emplace(*log_, *recorder_, std::move(readers), std::move(tables), range_rows_);
     return {};
+  }
+
+  Status refill_replaced_topics(bool is_start) {
+    std::map<std::string, std::string> ids = known_.topic_ids;
+    TRY_ASSIGN(const std::vector<TableName> replaced, survey_->find_replaced_topics(ids, is_start));
+    for (const TableName& table : replaced) {
+      if (can_mend(table)) TRY(note_missed(table));
+    }
+    known_.has_changed = known_.has_changed || ids != known_.topic_ids;
+    known_.topic_ids = std::move(ids);
+    return {};
+  }
+
+  void load_truncations(const serde::Json& offset) {
+    const Result<serde::Json> tables = serde::parse_json(serde::text_member(offset, "truncated"));
+    if (!tables.ok() || !tables->is_array() || recorder_->skips('t')) return;
+    for (const serde::Json& entry : *tables) {
+      if (const std::optional<TableRead> table = TableRead::of_json(entry);
+          table && recorder_->captures(table->name))
+        recorder_->truncations().push_back({table->name});
+    }
   }
 
   /// The table at which `offset` was interrupted comes first.
@@ -226,7 +292,10 @@ class CaptureTask final : public connect::SourceTask {
   Status stream() {
     constexpr int64_t kIdleWaitMs = 200;
     constexpr int64_t kBusyWaitMs = 2;
+    TRY(survey_->carry_out_truncations());
+    TRY(backfill_->begin_batch());
     if (!backfill_->blocks()) TRY(log_->read(backfill_->is_busy() ? kBusyWaitMs : kIdleWaitMs));
+    if (!recorder_->truncations().empty()) return {};
     TRY(backfill_->step());
     if (heartbeat_interval_ms_ == 0 || std::abs(context_.wall_ms() - heartbeat_ms_) < heartbeat_interval_ms_)
       return {};
@@ -251,6 +320,10 @@ class CaptureTask final : public connect::SourceTask {
     serde::Json offset = snapshot_ ? snapshot_offset() : log_->offset(false);
     if (snapshot_) offset["snapshot_at"] = serde::dump_json(snapshot_at_);
     backfill_->save(offset);
+    serde::Json truncated;
+    for (const Recorder::Truncation& truncation : recorder_->truncations())
+      truncated.push_back(TableRead{.name = truncation.table}.to_json());
+    if (!truncated.empty()) offset["truncated"] = serde::dump_json(truncated);
     if (std::string text = serde::dump_json(offset); text != offset_) {
       offset_ = std::move(text);
       batch.offsets.push_back({partition_, offset_});
@@ -266,27 +339,37 @@ class CaptureTask final : public connect::SourceTask {
     if (backlog_.delay_ms >= 1000) words += fmt::format(", {} s behind", *backlog_.delay_ms / 1000);
     const std::string caveat = log_->caveat();
     if (!caveat.empty()) words += ", but " + caveat;
-    if (!recorder_->caveat().empty())
-      words += (caveat.empty() ? ", but " : "; ") + recorder_->caveat();
-    else if (caveat.empty() && backfill_->finds_no_table())
-      words +=
-          ", but no table is captured: check table.include.list (SCHEMA.TABLE) and the user's right SELECT";
+    if (caveat.empty() && !backfill_->missing_tables().empty())
+      words += fmt::format(", but {}: check table.include.list (SCHEMA.TABLE) and the user's right SELECT",
+                           backfill_->missing_tables());
     const std::string besides = backfill_->activity();
     if (!besides.empty()) words = backfill_->blocks() ? besides : words + "; " + besides;
-    return known_.stale.empty() ? words : words + "; " + stale_warning();
+    if (const int64_t lost = recorder_->types().losses().count; lost > 0)
+      words += fmt::format("; {} values were replaced, because their fields cannot hold them", lost);
+    return words + stale_warning();
+  }
+
+  bool is_being_mended(const std::string& table) const {
+    return known_.missed.contains(table) || known_.topic_ends.contains(table);
   }
 
   std::string stale_warning() const {
     constexpr size_t kNamedMax = 5;
-    const size_t count = known_.stale.size();
+    std::vector<std::string> stale;
+    std::ranges::copy_if(known_.stale, std::back_inserter(stale),
+                         [&](const std::string& table) { return !is_being_mended(table); });
+    const size_t count = stale.size();
+    if (count == 0) return "";
     return fmt::format(
-        "rows may have been removed from {}{} without a record, so the topic and its copies may still have "
-        "them: `millrace connect verify {} --repair` deletes them, and the signal execute-snapshot then "
-        "ends this warning",
-        fmt::join(known_.stale | std::views::take(kNamedMax), ", "),
+        "; rows may have been removed from {}{} without a record, so the topic and its copies may still have "
+        "them: the signal execute-snapshot ends this warning, and deletes them unless `millrace connect "
+        "verify {}` still finds them",
+        fmt::join(stale | std::views::take(kNamedMax), ", "),
         count > kNamedMax ? fmt::format(" and {} more tables", count - kNamedMax) : "", context_.connector());
   }
 
+  const Product& product_;
+  const RecordFormat format_;
   connect::SourceContext& context_;
   const std::string mode_;
   const std::string partition_;
@@ -299,6 +382,7 @@ class CaptureTask final : public connect::SourceTask {
   KnownTables known_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<ChangeLog> log_;
+  std::optional<Survey> survey_;
   std::optional<Backfill> backfill_;
   std::optional<Snapshot> snapshot_;
   std::unique_ptr<database::Connection> heartbeat_session_;
@@ -351,9 +435,9 @@ connect::ConnectorPlugin make_connector(connect::PluginInfo info, const Product&
   const service::OptionTable table = info.options;
   return {.info = std::move(info),
           .make_source =
-              [product = std::make_shared<Product>(product)](const service::Options& options,
-                                                             connect::SourceContext& context) {
-                return CaptureTask::make(*product, options, context);
+              [product = std::make_shared<Product>(product), table](const service::Options& options,
+                                                                    connect::SourceContext& context) {
+                return CaptureTask::make(*product, table, options, context);
               },
           .check = [product](const service::Options& options, connect::Context& context) -> Status {
             TRY(check_shared_options(options, context, product));

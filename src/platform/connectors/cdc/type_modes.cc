@@ -52,19 +52,41 @@ Value zoned_timestamp(int64_t unix_micros, int digits, Arena& arena) {
                 arena);
 }
 
+Status ValueForm::lose(std::string_view what, std::string_view remedy) const {
+  if (losses == nullptr) return {};
+  ++losses->count;
+  if (losses->are_tolerated) return {};
+  return Error(ErrorCode::invalid_record,
+               fmt::format("the field cannot hold {}. To continue, {}accept another value with "
+                           "event.converting.failure.handling.mode=warn",
+                           what, remedy));
+}
+
 Result<Value> ValueForm::convert(Value value, Arena& arena) const {
   using enum Conversion;
   const bool is_special = value.kind() == Kind::real;
   const int64_t count = value.kind() == Kind::integer ? value.as_integer() : 0;
   const bool is_infinite = count == kInfiniteMicros || count == kMinusInfiniteMicros;
+  if (is_special && (conversion == decimal_fixed || conversion == decimal_variable)) {
+    TRY(lose("a decimal that is NaN or infinite", "set decimal.handling.mode=string, or "));
+    return Value();
+  }
+  // The user has chosen these modes, so only a verification minds their rounding.
+  if (losses != nullptr && losses->counts_rounding && !is_special && !is_infinite) {
+    const bool has_millis =
+        conversion == time_millis || conversion == time_of_day_millis || conversion == timestamp_millis;
+    if (has_millis
+            ? count % 1000 != 0
+            : conversion == decimal_double && serde::real_loses_digits<double>(serde::decimal_to_text(value)))
+      ++losses->count;
+  }
   switch (conversion) {
     case none:
       return value;
     case decimal_fixed:
-      if (is_special) return Value();
       return value.scale() == schema->scale ? value : serde::fit_decimal(*schema, value, arena);
     case decimal_variable:
-      return is_special ? Value() : variable_scale(value, arena);
+      return variable_scale(value, arena);
     case decimal_double:
       return is_special ? value : Value::real(std::strtod(serde::decimal_to_text(value).c_str(), nullptr));
     case decimal_text:
@@ -110,6 +132,8 @@ Result<Value> ValueForm::convert(Value value, Arena& arena) const {
 TypeModes::TypeModes(const service::Options& options, connect::Schemas& schemas,
                      std::string_view default_time_mode)
     : schemas_(&schemas),
+      losses_(std::make_unique<Losses>(
+          Losses{.are_tolerated = options.text("event.converting.failure.handling.mode") != "fail"})),
       decimal_mode_(options.text("decimal.handling.mode")),
       time_mode_(options.is_set("time.precision.mode") ? options.text("time.precision.mode")
                                                        : std::string(default_time_mode)),
@@ -120,14 +144,14 @@ ValueForm TypeModes::named(Type type, std::string_view name, const connect::Para
   Schema schema{.type = type, .name = std::string(name)};
   connect::set_version(schema, version);
   connect::set_parameters(schema, parameters);
-  return {schemas_->add(std::move(schema))};
+  return form(schemas_->add(std::move(schema)));
 }
 
 ValueForm TypeModes::decimal(int32_t precision, int16_t scale) const {
   using enum ValueForm::Conversion;
-  if (decimal_mode_ == "double") return {plain(Type::float64).schema, decimal_double};
-  if (decimal_mode_ == "string") return {plain(Type::string).schema, decimal_text};
-  return {schemas_->decimal(scale, precision), decimal_fixed};
+  if (decimal_mode_ == "double") return form(plain(Type::float64).schema, decimal_double);
+  if (decimal_mode_ == "string") return form(plain(Type::string).schema, decimal_text);
+  return form(schemas_->decimal(scale, precision), decimal_fixed);
 }
 
 ValueForm TypeModes::variable_decimal() const {
@@ -135,43 +159,44 @@ ValueForm TypeModes::variable_decimal() const {
   Schema schema = *structure("io.debezium.data.VariableScaleDecimal",
                              {{"scale", plain(Type::int32).schema}, {"value", plain(Type::bytes).schema}}, 1);
   schema.doc = "Variable scaled decimal";
-  return {schemas_->add(std::move(schema)), ValueForm::Conversion::decimal_variable};
+  return form(schemas_->add(std::move(schema)), ValueForm::Conversion::decimal_variable);
 }
 
 ValueForm TypeModes::binary() const {
   using enum ValueForm::Conversion;
   if (binary_mode_ == "bytes") return plain(Type::bytes);
-  return {plain(Type::string).schema, binary_mode_ == "hex"      ? hex
-                                      : binary_mode_ == "base64" ? base64
-                                                                 : base64_url};
+  return form(plain(Type::string).schema, binary_mode_ == "hex"      ? hex
+                                          : binary_mode_ == "base64" ? base64
+                                                                     : base64_url);
 }
 
 ValueForm TypeModes::date() const {
-  if (time_mode_ == "connect") return {schemas_->date()};
+  if (time_mode_ == "connect") return form(schemas_->date());
   if (time_mode_ != "isostring") return named(Type::int32, "io.debezium.time.Date");
-  return {named(Type::string, "io.debezium.time.IsoDate").schema, ValueForm::Conversion::date_text};
+  return form(named(Type::string, "io.debezium.time.IsoDate").schema, ValueForm::Conversion::date_text);
 }
 
 ValueForm TypeModes::time(int digits) const {
   using enum ValueForm::Conversion;
-  if (time_mode_ == "connect") return {schemas_->time(), time_of_day_millis};
-  if (time_mode_ == "isostring") return {named(Type::string, "io.debezium.time.IsoTime").schema, time_text};
+  if (time_mode_ == "connect") return form(schemas_->time(), time_of_day_millis);
+  if (time_mode_ == "isostring")
+    return form(named(Type::string, "io.debezium.time.IsoTime").schema, time_text);
   if (time_mode_ == "nanoseconds")
-    return {named(Type::int64, "io.debezium.time.NanoTime").schema, time_nanos};
+    return form(named(Type::int64, "io.debezium.time.NanoTime").schema, time_nanos);
   if (time_mode_ == "adaptive" && digits <= 3)
-    return {named(Type::int32, "io.debezium.time.Time").schema, time_millis};
+    return form(named(Type::int32, "io.debezium.time.Time").schema, time_millis);
   return named(Type::int64, "io.debezium.time.MicroTime");
 }
 
 ValueForm TypeModes::timestamp(int digits) const {
   using enum ValueForm::Conversion;
-  if (time_mode_ == "connect") return {schemas_->timestamp(), timestamp_millis};
+  if (time_mode_ == "connect") return form(schemas_->timestamp(), timestamp_millis);
   if (time_mode_ == "isostring")
-    return {named(Type::string, "io.debezium.time.IsoTimestamp").schema, timestamp_text};
+    return form(named(Type::string, "io.debezium.time.IsoTimestamp").schema, timestamp_text);
   if (time_mode_ == "nanoseconds")
-    return {named(Type::int64, "io.debezium.time.NanoTimestamp").schema, timestamp_nanos};
+    return form(named(Type::int64, "io.debezium.time.NanoTimestamp").schema, timestamp_nanos);
   if (time_mode_ != "microseconds" && digits <= 3)
-    return {named(Type::int64, "io.debezium.time.Timestamp").schema, timestamp_millis};
+    return form(named(Type::int64, "io.debezium.time.Timestamp").schema, timestamp_millis);
   return named(Type::int64, "io.debezium.time.MicroTimestamp");
 }
 

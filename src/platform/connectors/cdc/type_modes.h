@@ -13,6 +13,13 @@ using serde::Value;
 /// The canonical values of a timestamp that is `infinity` or `-infinity`.
 inline constexpr int64_t kInfiniteMicros = INT64_MAX, kMinusInfiniteMicros = INT64_MIN;
 
+/// The values of one task that their fields could not hold.
+struct Losses {
+  bool are_tolerated = false;
+  bool counts_rounding = false;  ///< also where finding it is slow
+  int64_t count = 0;
+};
+
 struct ValueForm {
   enum class Conversion : uint8_t {
     none,
@@ -38,9 +45,13 @@ struct ValueForm {
     return conversion == Conversion::none || canonical.is_null() ? canonical : convert(canonical, arena);
   }
   Result<Value> convert(Value canonical, Arena& arena) const;
+  /// For a value that the field cannot hold, and that the caller replaces. Error: invalid_record, unless the settings
+  /// allow that. `remedy` is empty, or ends with "or ".
+  Status lose(std::string_view what, std::string_view remedy) const;
 
   const Schema* schema = nullptr;  ///< required, without a default
   Conversion conversion = Conversion::none;
+  Losses* losses = nullptr;  ///< null: they are tolerated
 };
 
 class TypeModes {
@@ -49,13 +60,14 @@ class TypeModes {
   TypeModes(const service::Options& options, connect::Schemas& schemas, std::string_view default_time_mode);
 
   connect::Schemas& schemas() const { return *schemas_; }
-  ValueForm plain(serde::Type type) const { return {schemas_->primitive(type)}; }
+  ValueForm plain(serde::Type type) const { return form(schemas_->primitive(type)); }
+  Losses& losses() const { return *losses_; }
   /// A schema with a name such as "io.debezium.data.Json". Its values need no conversion.
   ValueForm named(serde::Type type, std::string_view name, const connect::Parameters& parameters = {},
                   int32_t version = 1) const;
 
-  /// Canonical: Kind::decimal in this scale, or Kind::real for NaN and the infinities, which are null in the mode
-  /// `precise`. `precision` 0 is unknown.
+  /// Canonical: Kind::decimal in this scale, or Kind::real for NaN and the infinities, which the mode `precise`
+  /// loses. `precision` 0 is unknown.
   ValueForm decimal(int32_t precision, int16_t scale) const;
   /// The same, in any scale.
   ValueForm variable_decimal() const;
@@ -74,7 +86,12 @@ class TypeModes {
   const Schema* structure(std::string name, std::vector<serde::Field> fields, int32_t version = 0) const;
 
  private:
+  ValueForm form(const Schema* schema, ValueForm::Conversion conversion = ValueForm::Conversion::none) const {
+    return {schema, conversion, losses_.get()};
+  }
+
   connect::Schemas* schemas_;
+  std::unique_ptr<Losses> losses_;
   std::string decimal_mode_;
   std::string time_mode_;
   std::string binary_mode_;

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "platform/connectors/cdc/backfill.h"
+#include "platform/connectors/cdc/record_format.h"
 #include "platform/connectors/database/source_rows.h"
 #include "platform/connectors/placeholder.h"
 
@@ -24,10 +25,14 @@ class CaptureVerifier final : public connect::SourceVerifier {
     const auto nothing = [](const TableName&) { return Status(); };
     recorder_->listener.on_change = [](const Table&, const Change*, bool) {};
     recorder_->listener.on_created = [](const TableName&) {};
-    recorder_->listener.on_missed = recorder_->listener.on_joined = recorder_->listener.on_lost_rows =
-        nothing;
+    recorder_->listener.on_missed = recorder_->listener.on_joined = nothing;
+    recorder_->listener.on_lost_rows = [](const TableName&, bool) { return Status(); };
+    recorder_->types().losses() = {.are_tolerated = true, .counts_rounding = true};
     recorder_->use(first_batch_);
     TRY_ASSIGN(log_, product.open(options, context_, *recorder_));
+    // A repair writes records, so it must not reveal what the task would not.
+    TRY(survey_.emplace(context_, *log_, *recorder_).start());
+    recorder_->listener.on_prepared = [this](const Table& table) { return survey_->note(table); };
     std::vector<std::unique_ptr<database::Connection>> readers(1);
     TRY_ASSIGN(readers[0], log_->open_reader());
     TRY(log_->start_at_end(readers));
@@ -44,9 +49,9 @@ class CaptureVerifier final : public connect::SourceVerifier {
         topics_with_other_keys.insert(scan->table->topic);
       if (scan->table->is_signal_table) continue;
       if (scan->table->key_schema == nullptr) {
-        notes.insert(fmt::format("{} has no key, so it was not compared.", table.text()));
+        leave_out(fmt::format("{} has no key, so it was not compared.", table.text()));
       } else if (has_statement) {
-        notes.insert(
+        leave_out(
             fmt::format("{} has its own statement for snapshots, so it was not compared.", table.text()));
       } else {
         topics_.insert(scan->table->topic);
@@ -62,12 +67,18 @@ class CaptureVerifier final : public connect::SourceVerifier {
     constexpr int64_t kGiveWayMs = 3'000;
     recorder_->use(batch);
     TRY(snapshot_->fill());
+    TRY(survey_->guard().review());
     batch.lag = snapshot_->rows_left();
     if (std::abs(context_.wall_ms() - gave_way_ms_) >= kGiveWayMs) {
       gave_way_ms_ = context_.wall_ms();
       TRY(snapshot_->give_way());
     }
     if (!snapshot_->is_done()) return true;
+    if (const int64_t lost = recorder_->types().losses().count; lost > 0)
+      leave_out(fmt::format(
+          "The records cannot hold {} values of the tables exactly; see "
+          "event.converting.failure.handling.mode, time.precision.mode and decimal.handling.mode.",
+          lost));
     snapshot_.reset();  // ends the transaction, which may hold up DDL
     TRY_ASSIGN(const auto reader, log_->open_reader());
     TRY(log_->mark_end(*reader));
@@ -82,8 +93,10 @@ class CaptureVerifier final : public connect::SourceVerifier {
                serde::parse_json(stored.offset(serde::dump_json({{"server", prefix}})).value_or("{}")));
     if (offset.empty() || is_in_first_snapshot(offset))
       return std::string("its first snapshot has not ended");
-    if (offset.contains("snapshot_queue") || !KnownTables::load(stored, prefix).missed.empty())
+    const KnownTables known = KnownTables::load(stored, prefix);
+    if (offset.contains("snapshot_queue") || !known.missed.empty() || !known.topic_ends.empty())
       return std::string("a table waits for its snapshot");
+    if (offset.contains("truncated")) return std::string("it is deleting the keys of a truncated table");
     return std::string(log_->is_past_mark(offset) ? "" : "it has not read the database's log up to the scan");
   }
 
@@ -97,6 +110,7 @@ class CaptureVerifier final : public connect::SourceVerifier {
   connect::SourceBatch first_batch_;  // for what the log emits before the scan
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<ChangeLog> log_;
+  std::optional<Survey> survey_;
   std::optional<Snapshot> snapshot_;
   std::set<std::string> topics_;
   int64_t gave_way_ms_ = context_.wall_ms();
@@ -109,7 +123,7 @@ Result<std::unique_ptr<connect::SourceVerifier>> make_verifier(const Product& pr
                                                                const service::Options& options,
                                                                connect::SourceContext& context) {
   // With these settings no slot or publication is touched, and the server is not locked.
-  service::Settings::Values values = options.settings().values();
+  service::Settings::Values values = RecordFormat(table, options, context).values();
   values[kVerifiedSnapshotMode] = options.text("snapshot.mode");
   values["snapshot.mode"] = "initial_only";
   if (service::find_option(table, "snapshot.locking.mode") != nullptr)

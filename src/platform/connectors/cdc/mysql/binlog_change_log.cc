@@ -30,13 +30,20 @@ class BinlogChangeLog final : public ChangeLog {
         catalog_(std::move(catalog)),
         context_(server_->context()),
         events_(events),
-        settings_{.is_mariadb = server_->is_mariadb(),
-                  .keeps_queries = options.flag("include.query"),
-                  .kept_bytes_max = kKeptBytesMax,
-                  .captures =
-                      [this](std::string_view database, std::string_view table) {
-                        return catalog_->needs_rows({std::string(database), std::string(table)});
-                      }},
+        settings_{
+            .is_mariadb = server_->is_mariadb(),
+            .keeps_queries = options.flag("include.query"),
+            .kept_bytes_max = kKeptBytesMax,
+            .captures =
+                [this](std::string_view database, std::string_view table) {
+                  return catalog_->needs_rows({std::string(database), std::string(table)});
+                },
+            .name_weights =
+                [this](std::string_view name) {
+                  return server_->value(fmt::format(
+                      "SELECT HEX(WEIGHT_STRING(CONVERT(_utf8mb4 {} USING utf8) COLLATE utf8_general_ci))",
+                      hex_literal(name)));
+                }},
         sources_(std::move(sources)),
         filters_rows_(options.flag("gtid.source.filter.dml.events") &&
                       !(sources_.included.empty() && sources_.excluded.empty())),
@@ -111,6 +118,9 @@ class BinlogChangeLog final : public ChangeLog {
     // A reader can wait behind DDL that waits for another reader. The server sees no deadlock in that.
     TRY(reader->execute(fmt::format("SET SESSION lock_wait_timeout = {}", table_wait_seconds_)));
     return reader;
+  }
+  Result<std::vector<TableOutline>> outlines(const std::function<bool(const TableName&)>& wanted) override {
+    return catalog_->outlines(wanted);
   }
   Result<std::vector<TableName>> tables() override { return catalog_->tables(); }
   Result<std::unique_ptr<TableScan>> scan(database::Connection& reader, const TableName& table) override {

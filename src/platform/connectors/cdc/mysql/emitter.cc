@@ -246,7 +246,7 @@ Status Emitter::note_cascade(std::string_view change, const std::vector<Qualifie
   for (const QualifiedName& child : children) {
     if (std::ranges::contains(cascaded_, child)) continue;
     cascaded_.push_back(child);
-    TRY(events_.lost_rows({.catalog = child.database, .name = child.table}));
+    TRY(events_.keeps_losing_rows({.catalog = child.database, .name = child.table}));
   }
   return {};
 }

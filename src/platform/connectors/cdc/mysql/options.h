@@ -1,4 +1,4 @@
-// The keys of the connectors for MySQL and MariaDB. Names and defaults are those of Debezium 3.7.
+// The keys of the connectors for MySQL and MariaDB. The names are those of Debezium 3.7.
 #pragma once
 
 #include "platform/connectors/cdc/options.h"
@@ -34,10 +34,11 @@ inline constexpr Option kOwnOptions[] = {
   {.name = "schema.history.internal.store.only.captured.databases.ddl", .type = OptionType::flag, .default_value = "false",
    .doc = "That topic gets only the DDL of captured databases."},
   {.name = "include.query", .type = OptionType::flag, .default_value = "false",
-   .doc = "Puts the statement that made a change into `source.query`. It can show masked and excluded columns. MySQL needs "
+   .doc = "Puts the statement that made a change into `source.query`. It cannot be set together with keys that hide columns. MySQL needs "
           "`binlog_rows_query_log_events=ON`."},
-  {.name = "bigint.unsigned.handling.mode", .type = OptionType::choice, .default_value = "long", .allowed = "long,precise",
-   .doc = "`BIGINT UNSIGNED` as `int64`, in which numbers from 2^63 on are negative, or as Connect's `Decimal`."},
+  {.name = "bigint.unsigned.handling.mode", .type = OptionType::choice, .default_value = "precise", .allowed = "long,precise",
+   .doc = "`BIGINT UNSIGNED` as Connect's `Decimal`, or as `int64`, which has no number from 2^63 on. A connector that has offsets "
+          "keeps its mode, which is `long` after Debezium."},
   {.name = "enable.time.adjuster", .type = OptionType::choice, .default_value = "false", .allowed = "false",
    .doc = "The year 69 stays 69. Debezium's default turns it into 2069."},
   {.name = "table.ignore.builtin", .type = OptionType::choice, .default_value = "true", .allowed = "true",

@@ -25,6 +25,11 @@ char letter_of(const std::string& text) {
 
 }  // namespace
 
+void prefer_identity_index(std::vector<CatalogColumn>& columns) {
+  if (std::ranges::none_of(columns, &CatalogColumn::identity_rank)) return;
+  for (CatalogColumn& column : columns) column.primary_rank = column.identity_rank;
+}
+
 Result<Visibility> Visibility::of(database::Connection& session) {
   TRY_ASSIGN(const Rows rows, session.query("SELECT pg_current_snapshot()", 1));
   std::string_view text = rows.empty() ? std::string_view() : rows[0][0];  // "xmin:xmax:running,running"
@@ -147,15 +152,17 @@ Result<std::vector<CatalogColumn>> Catalog::columns(Oid table) {
       SELECT attname, atttypid, atttypmod, attnotnull, CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, 0) END, d.xmin,
         coalesce({1}, attgenerated = '' OR {2}), (SELECT place FROM keyed WHERE indisprimary AND number = attnum),
         (SELECT min(place) FROM keyed WHERE indisreplident AND number = attnum),
-        (SELECT indimmediate FROM keyed WHERE indisprimary AND number = attnum)
+        (SELECT indimmediate FROM keyed WHERE indisprimary AND number = attnum), attnum,
+        EXISTS (SELECT FROM keyed WHERE NOT indimmediate AND number = attnum)
       FROM pg_attribute LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
       WHERE attrelid = {0} AND attnum > 0 AND NOT attisdropped ORDER BY attnum)",
                                                           table, is_listed, is_published_stored),
-                                              10));
+                                              12));
   std::vector<CatalogColumn> described;
   for (const auto& r : rows)
     described.push_back({r[0], unsigned_of(r[1]), signed_of(r[2]), r[3] == "t", r[4], unsigned_of(r[5]),
-                         r[6] == "t", signed_of(r[7]), signed_of(r[8]), r[9] == "f"});
+                         r[6] == "t", signed_of(r[7]), signed_of(r[8]), r[9] == "f", signed_of(r[10]),
+                         r[11] == "t"});
   return described;
 }
 

@@ -28,7 +28,15 @@ struct CatalogColumn {
   int primary_rank = 0;        ///< its place in the primary key, from 1
   int identity_rank = 0;       ///< the same for the index of REPLICA IDENTITY USING INDEX
   bool is_deferrable = false;  ///< it is in a deferrable primary key, which is no replica identity
+  int number = 0;              ///< pg_attribute.attnum
+  bool is_in_deferrable_key = false;  ///< in any unique constraint that is deferrable
+
+  /// For ColumnName::id.
+  uint64_t id_in(Oid table) const { return uint64_t{table} << 16 | static_cast<uint16_t>(number); }
 };
+
+/// An index that is the replica identity replaces the primary key, because deletes have only its columns.
+void prefer_identity_index(std::vector<CatalogColumn>& columns);
 
 /// A table, a partition or a partitioned table.
 struct CatalogTable {

@@ -54,11 +54,27 @@ ColumnVersions::Change ColumnVersions::since(const ColumnVersions& earlier, bool
     const bool has_renamed_label = before != nullptr && !column.labels.starts_with(before->labels);
     // A constant default needs no rewrite. Without a key, a snapshot would only repeat the rows.
     if (column.is_filled && !key.empty() && !earlier_numbers.contains(column.number)) change = Change::values;
-    if (!(is_altered && is_rewritten) && !is_replaced && !has_renamed_label) continue;
+    // keep_dropped() has left no transaction with a name that had gone.
+    const bool is_renamed = !key.empty() && earlier_numbers.contains(column.number) &&
+                            (before == nullptr || before->altered_xid.empty());
+    if (!(is_altered && is_rewritten) && !is_replaced && !has_renamed_label && !is_renamed) continue;
     if (column.is_key || key.empty()) return Change::keys;
     change = Change::values;
   }
   return change;
+}
+
+std::vector<bool> ColumnVersions::key_flags(std::span<const std::string> hashes) const {
+  std::set<std::string> missing;
+  for (const auto& [name, column] : columns_) {
+    if (column.is_key) missing.insert(column.number);
+  }
+  std::vector<bool> flags;
+  for (const std::string& hash : hashes) {
+    const auto found = columns_.find(hash);
+    flags.push_back(found != columns_.end() && missing.erase(found->second.number) > 0);
+  }
+  return missing.empty() ? flags : std::vector<bool>();
 }
 
 void ColumnVersions::keep_dropped(const ColumnVersions& earlier) {

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
+#include <vector>
 
 namespace millrace::connectors::cdc::postgres {
 
@@ -25,6 +27,9 @@ class ColumnVersions {
   Change since(const ColumnVersions& earlier, bool is_rewritten) const;
   /// Remembers the names and the key that the table no longer has, because records still have them.
   void keep_dropped(const ColumnVersions& earlier);
+
+  /// For each of these hashes of names, whether it is or was that of a column of the key. Empty if they lack one.
+  std::vector<bool> key_flags(std::span<const std::string> hashes) const;
 
   bool operator==(const ColumnVersions&) const = default;
 

@@ -141,6 +141,7 @@ Result<bool> FollowedTables::compare(const TableName& name, const Followed& earl
       has_gap = true;
     } else if (found->second.file != leaf.file && !has_gap) {
       is_rewritten = true;
+      has_lost_leaf |= publication_.hides_truncation(oid);
       TRY_ASSIGN(has_gap, may_have_been_unlogged(oid));
     }
   }
@@ -208,6 +209,18 @@ void FollowedTables::forget_vanished(const std::set<std::string>& present,
 bool FollowedTables::is_behind(const TableName& name, Oid oid, Lsn commit) const {
   const auto found = tables_.find(name.text());
   return found != tables_.end() && found->second.oid == oid && found->second.since <= commit;
+}
+
+Result<std::vector<bool>> FollowedTables::key_flags(const TableName& name, const RelationMessage& relation) {
+  const auto found = tables_.find(name.text());
+  if (found == tables_.end() || relation.columns.empty()) return std::vector<bool>();
+  std::string selected;
+  for (const RelationMessage::Column& column : relation.columns)
+    selected += fmt::format("{}hashtext({}::name)", selected.empty() ? "" : ", ",
+                            database::postgres_literal(column.name));
+  TRY_ASSIGN(const std::vector<std::string> hashes,
+             catalog_.row("SELECT " + selected, relation.columns.size()));
+  return found->second.columns.key_flags(hashes);
 }
 
 Status FollowedTables::note_partition(Oid table, Oid partition, uint32_t xid) {

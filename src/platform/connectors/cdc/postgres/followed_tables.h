@@ -38,6 +38,9 @@ class FollowedTables {
   /// detached again before the next review.
   Status note_partition(Oid table, Oid partition, uint32_t xid);
 
+  /// ColumnVersions::key_flags() for the columns of `relation`, by the latest table that has had the name.
+  Result<std::vector<bool>> key_flags(const TableName& name, const RelationMessage& relation);
+
   /// A table must not be read before the stream is here: earlier changes may be those of the table that it has replaced.
   Lsn settled() const { return settled_; }
   /// Increases when review() finds a difference.

@@ -39,6 +39,22 @@ class WriteAheadLog final : public ChangeLog {
       environment_.context.trace().warn("cannot drop slot {}: {}", settings_.slot, dropped.error().message);
   }
 
+  Result<std::vector<TableOutline>> outlines(const std::function<bool(const TableName&)>& wanted) override {
+    TRY(publication_.load());
+    std::vector<TableOutline> found;
+    for (const auto& [oid, table] : publication_.tables()) {
+      if (publication_.topic_table(oid) != oid || !wanted(table.name)) continue;
+      TRY_ASSIGN(std::vector<CatalogColumn> columns, catalog_.columns(oid));
+      prefer_identity_index(columns);
+      TableOutline& outline = found.emplace_back(table.name);
+      for (const CatalogColumn& column : columns) {
+        outline.columns.push_back({column.name, column.id_in(oid)});
+        if (column.primary_rank != 0) outline.key.push_back(column.name);
+      }
+    }
+    return found;
+  }
+
   Status start_at_end(Readers readers) override {
     TRY(publication_.load());
     TRY(check_server(settings_, catalog_, publication_, true));

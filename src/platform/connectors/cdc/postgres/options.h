@@ -1,4 +1,4 @@
-// The keys of the PostgreSQL connector. Names and defaults are those of Debezium 3.7.
+// The keys of the PostgreSQL connector. The names are those of Debezium 3.7.
 #pragma once
 
 #include "platform/connectors/cdc/options.h"
@@ -53,14 +53,15 @@ inline constexpr Option kOwnOptions[] = {
   {.name = "snapshot.lock.timeout.ms", .type = OptionType::number, .default_value = "10000", .min = 1,
    .doc = "How long a statement waits for a table that another session has locked. The task then starts again."},
   {.name = "hstore.handling.mode", .type = OptionType::choice, .default_value = "json", .allowed = "json,map", .doc = "`hstore` as JSON text, or as a map."},
-  {.name = "interval.handling.mode", .type = OptionType::choice, .default_value = "numeric", .allowed = "numeric,string",
-   .doc = "`interval` as microseconds, with 30.4375 days in a month, or exactly, as in `P1Y2M3DT4H5M6.7S`."},
+  {.name = "interval.handling.mode", .type = OptionType::choice, .default_value = "string", .allowed = "numeric,string",
+   .doc = "`interval` as in `P1Y2M3DT4H5M6.7S`, or as microseconds, which cannot express months. A connector that has offsets keeps "
+          "its mode, which is `numeric` after Debezium."},
   {.name = "money.fraction.digits", .type = OptionType::number, .default_value = "2", .max = 18, .doc = "The scale of `money`."},
   {.name = "include.unknown.datatypes", .type = OptionType::flag, .default_value = "false",
    .doc = "For types without a schema of their own, such as composite ones. `true` gives the server's text as bytes, and `false` "
           "leaves the column out. If the key is not set at all, the text is given as a string."},
   {.name = "unavailable.value.placeholder", .default_value = kDefaultPlaceholder, .older_name = "toasted.value.placeholder",
-   .doc = "Stands for a large value that an update has not changed, and that the log does not repeat. `hex:` may precede bytes."},
+   .doc = "Stands for a large value that the log does not repeat, in a row that has been deleted since. `hex:` may precede bytes."},
   {.name = "message.prefix.include.list", .doc = "Regular expressions for the prefixes of `pg_logical_emit_message()` that give records. By default all."},
   {.name = "message.prefix.exclude.list", .doc = "The same for prefixes that give no record."},
 };

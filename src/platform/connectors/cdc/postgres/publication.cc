@@ -98,6 +98,33 @@ Oid Publication::oldest_member(Oid leaf) const {
   return oldest;
 }
 
+Oid Publication::published_as(Oid leaf) const {
+  Oid chosen = leaf;
+  if (!publication_ || !publication_->via_partition_root) return chosen;
+  for (const Oid oid : lineage(leaf)) {
+    if (publication_->has_all_tables || tables_.at(oid).is_named) chosen = oid;
+  }
+  return chosen;
+}
+
+Result<std::string> Publication::row_filter(database::Connection& reader, Oid table) const {
+  if (find(table) == nullptr) return std::string();
+  std::map<Oid, std::vector<Oid>> leaves_by_filter;  // 0: they have none
+  for (const Oid leaf : leaves(table)) {
+    const Oid member = published_as(leaf);
+    leaves_by_filter[tables_.at(member).has_row_filter ? member : 0].push_back(leaf);
+  }
+  std::vector<std::string> alternatives;
+  for (const auto& [member, its_leaves] : leaves_by_filter) {
+    TRY_ASSIGN(const std::string filter,
+               member != 0 ? catalog_.row_filter(reader, member) : Result<std::string>(""));
+    if (leaves_by_filter.size() == 1) return filter;
+    alternatives.push_back(fmt::format("tableoid IN ({}) AND ({})", fmt::join(its_leaves, ", "),
+                                       filter.empty() ? "true" : filter));
+  }
+  return fmt::format("{}", fmt::join(alternatives, " OR "));
+}
+
 bool Publication::is_routed_from_birth(Oid leaf) const {
   std::vector<Oid> attached = path(leaf);
   attached.pop_back();
@@ -113,6 +140,8 @@ std::string Publication::route(Oid leaf) const {
   std::vector<Oid> attached = path(leaf);
   attached.pop_back();
   for (const Oid oid : attached) text += fmt::format("/{}", tables_.at(oid).attached_xid);
+  if (const CatalogTable& member = tables_.at(published_as(leaf)); member.has_row_filter)
+    text += fmt::format("/f{}", member.member_row);
   return text;
 }
 

@@ -56,6 +56,10 @@ class Publication {
   /// Identifies the rows of the catalog that bring the changes of a captured table to its topic. If it is the same at two
   /// times, the server has published all changes in between. Never empty, and without commas or colons.
   std::string route(Oid leaf) const;
+  /// The condition for the rows of `table` that the stream has, or empty. Asks `reader`.
+  Result<std::string> row_filter(database::Connection& reader, Oid table) const;
+  /// Whether the server leaves a TRUNCATE of only this partition out of the stream.
+  bool hides_truncation(Oid leaf) const { return published_as(leaf) != leaf; }
   bool has_all_tables() const { return publication_ && publication_->has_all_tables; }
   bool exists() const { return publication_.has_value(); }
   bool has_captured_partitioned_table() const;
@@ -65,6 +69,8 @@ class Publication {
   std::vector<Oid> lineage(Oid table) const;
   /// The table or ancestor that the publication has named for the longest time. 0 if it names none.
   Oid oldest_member(Oid leaf) const;
+  /// The table whose name and row filter the server uses for the changes of `leaf`.
+  Oid published_as(Oid leaf) const;
   /// The lineage, as far as it decides the table's topic or publishes the table.
   std::vector<Oid> path(Oid leaf) const;
   /// The entry of replica.identity.autoset.values, if the table does not have that identity yet.

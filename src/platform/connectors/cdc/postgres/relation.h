@@ -1,6 +1,8 @@
 // A table of the stream: makes the images of a change from pgoutput's tuples.
 #pragma once
 
+#include <unordered_set>
+
 #include "platform/connectors/cdc/postgres/position.h"
 #include "platform/connectors/cdc/postgres/row_decoder.h"
 
@@ -23,13 +25,25 @@ class Relation {
   Oid topic_table() const { return topic_table_; }
 
  private:
+  using Cells = std::vector<std::optional<std::string>>;
+
   Relation(Environment& environment, const RelationMessage& message)
       : environment_(environment), decoder_(environment), oid_(message.oid), width_(message.columns.size()) {}
 
   Result<Row> decode_before(const Message& message, uint32_t xid);
   /// The text of a column after the change, also from the old tuple. Null for an unchanged value that neither has.
   const TupleCell* new_cell(const Message& message, size_t column) const;
-  Status read_again(const Message& message, uint32_t xid, std::span<Value> row);
+  /// The cells of `columns` in the row that has this `key` in `tuple` now; none if there is no such row. Nothing if the
+  /// table can no longer be read in this way, and will be read again as a whole.
+  Result<std::optional<Cells>> look_up(std::span<const size_t> columns, std::span<const size_t> key,
+                                       const std::function<const TupleCell*(size_t)>& tuple, uint32_t xid);
+  Status read_as_whole(uint32_t xid, const Error& why);
+  /// Adds the size of what it has read to `bytes`.
+  Status read_again(const Message& message, uint32_t xid, std::span<Value> row, size_t& bytes);
+  /// For a deferrable key: the row that has the key which the change gives up, if there is one.
+  Result<Row> other_holder(const Message& message, uint32_t xid, bool is_replay);
+  /// For an update or a delete whose old key is not in the log.
+  Status note_unknown_key(uint32_t xid);
 
   Environment& environment_;
   RowDecoder decoder_;
@@ -37,7 +51,14 @@ class Relation {
   Oid topic_table_ = 0;
   size_t width_;
   bool is_partitioned_ = false;
-  uint32_t missed_xid_ = 0;          // the latest transaction for which read_again() has requested a snapshot
+  bool has_deferrable_key_ = false;
+  bool logs_old_key_ = true;
+  bool has_full_identity_now_ = false;  // note_unknown_key() has found that
+  uint32_t missed_xid_ = 0;             // the latest transaction for which a snapshot was requested
+  uint32_t visible_xid_ = 0;            // the latest that other sessions are known to see
+  uint32_t writing_xid_ = 0;
+  std::unordered_set<size_t> written_keys_;  // hashes of the keys that this transaction has written
+  bool has_untracked_keys_ = false;
   std::vector<size_t> unavailable_;  // of the current change
 };
 

@@ -3,14 +3,10 @@
 #include <algorithm>
 #include <numeric>
 
+#include "platform/connectors/cdc/table.h"
+
 namespace millrace::connectors::cdc::postgres {
 namespace {
-
-/// An index that is the replica identity replaces the primary key, because deletes have only its columns.
-void prefer_identity_index(std::vector<CatalogColumn>& columns) {
-  if (std::ranges::none_of(columns, &CatalogColumn::identity_rank)) return;
-  for (CatalogColumn& column : columns) column.primary_rank = column.identity_rank;
-}
 
 auto key_size(const std::vector<CatalogColumn>& columns) {
   return std::ranges::count_if(columns, [](const CatalogColumn& column) { return column.primary_rank != 0; });
@@ -45,13 +41,34 @@ Status RowDecoder::prepare_stream(const RelationMessage& relation, const TableNa
     CatalogColumn& column =
         described.emplace_back(is_same ? *found : CatalogColumn{logged.name, logged.type, logged.modifier});
     column.primary_rank = found != today.end() ? found->primary_rank : 0;
+    all_columns_.push_back({logged.name, found != today.end() ? found->id_in(table) : 0});
     column.is_required |= is_flagged && logged.is_identity;
     is_todays_key &= !is_flagged || logged.is_identity == (column.primary_rank != 0);
+  }
+  // A renamed column keeps its place, and a new one comes last.
+  size_t place = 0;
+  for (const CatalogColumn& column : today) {
+    const bool is_logged =
+        std::ranges::contains(relation.columns, column.name, &RelationMessage::Column::name);
+    if (!is_logged && !column.is_streamed) {
+      all_columns_.push_back({column.name, column.id_in(table)});
+      continue;
+    }
+    has_renamed_column_ |= !is_logged && place < cells.size() && place_today(cells[place]) == today.end();
+    ++place;
   }
   // A key column that was added since is not in the log's relation.
   if (key_size(described) != key_size(today)) is_todays_key = false;
   for (size_t i = 0; !is_todays_key && i < cells.size(); ++i)
     described[i].primary_rank = is_flagged && relation.columns[cells[i]].is_identity ? 1 : 0;
+  // Neither the log nor the catalog has the key of a table that was dropped, or whose key was renamed.
+  if (relation.identity == 'f' && (today.empty() || !is_todays_key)) {
+    TRY_ASSIGN(const std::vector<bool> is_key, environment_.followed.key_flags(name, relation));
+    for (size_t i = 0; !is_key.empty() && i < cells.size(); ++i) {
+      described[i].primary_rank = is_key[cells[i]] ? 1 : 0;
+      described[i].is_required |= is_key[cells[i]];
+    }
+  }
   return prepare(std::move(described), cells);
 }
 
@@ -59,8 +76,10 @@ Status RowDecoder::prepare_scan(const TableName& name, Oid table) {
   name_ = name;
   TRY_ASSIGN(std::vector<CatalogColumn> described, environment_.catalog.columns(table));
   prefer_identity_index(described);
-  for (CatalogColumn& column : described)
+  for (CatalogColumn& column : described) {
     column.is_streamed |= environment_.settings.reads_unpublished_columns;
+    all_columns_.push_back({column.name, column.id_in(table)});
+  }
   for (const CatalogColumn& column : described) {
     if (column.is_streamed ||
         (column.primary_rank == 0 && !environment_.events.captures_column(name, column.name)))
@@ -76,7 +95,27 @@ Status RowDecoder::prepare_scan(const TableName& name, Oid table) {
                                        name.text(), column.name));
   }
   std::erase_if(described, [](const CatalogColumn& column) { return !column.is_streamed; });
-  return prepare(described, std::vector<size_t>(described.size()));
+  TRY(prepare(described, std::vector<size_t>(described.size())));
+  return environment_.settings.streams ? check_identity(table) : Status();
+}
+
+Status RowDecoder::check_identity(Oid table) const {
+  const Publication& publication = environment_.publication;
+  const std::string& skipped = environment_.settings.skipped_operations;
+  if (publication.find(table) == nullptr || (skipped.contains('u') && skipped.contains('d'))) return {};
+  for (const size_t i : this->table()->key_columns) {
+    if (std::ranges::contains(key_, i)) continue;
+    for (const Oid leaf : publication.leaves(table)) {
+      if (publication.find(leaf)->identity == 'f') continue;
+      return Error(
+          ErrorCode::invalid_config,
+          fmt::format("message.key.columns names {}.{}, but the log does not have its old values, so a "
+                      "delete would have no key. Run: ALTER TABLE {} REPLICA IDENTITY FULL;",
+                      name_.text(), columns_[i].name,
+                      environment_.catalog.session().quoted(publication.find(leaf)->name)));
+    }
+  }
+  return {};
 }
 
 Status RowDecoder::prepare(std::vector<CatalogColumn> described, const std::vector<size_t>& cells) {
@@ -99,13 +138,15 @@ Status RowDecoder::prepare(std::vector<CatalogColumn> described, const std::vect
       TRY_ASSIGN(type->labels, catalog.labels(type->enumeration));
     }
     if (source.primary_rank != 0) ranks.emplace(source.primary_rank, columns_.size());
-    Column column{.name = source.name,
-                  .cell = cells[i],
-                  .type = *type,
-                  .is_required = source.is_required && !type->schema(events.types())->nullable(),
-                  .default_value = type->default_of(source.default_expression, constants_),
-                  .default_xid = source.default_xid,
-                  .placeholder = type->placeholder(settings.placeholder, constants_)};
+    Column column{
+        .name = source.name,
+        .cell = cells[i],
+        .type = *type,
+        .is_required = source.is_required && !type->schema(events.types())->nullable(),
+        .default_value = type->default_of(source.default_expression, constants_),
+        .default_xid = source.default_xid,
+        .placeholder = type->placeholder(settings.placeholder, constants_),
+        .is_deferrable = source.primary_rank != 0 ? source.is_deferrable : source.is_in_deferrable_key};
     if (source.is_required)
       column.absent = column.default_value.is_null() ? type->zero(constants_) : column.default_value;
     if (source.default_expression.starts_with("nextval(") && column.type.name.starts_with("INT"))
@@ -120,7 +161,7 @@ Status RowDecoder::prepare(std::vector<CatalogColumn> described, const std::vect
 
 Status RowDecoder::publish_shape() {
   const TypeModes& modes = environment_.events.types();
-  TableShape shape{.name = name_, .columns = {}, .key = key_};
+  TableShape shape{.name = name_, .columns = {}, .key = key_, .all_columns = all_columns_};
   for (const Column& column : columns_)
     shape.columns.push_back(
         {column.name, modes.field(column.type.schema(modes), !column.is_required, column.default_value),

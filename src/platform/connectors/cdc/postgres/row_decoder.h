@@ -18,8 +18,9 @@ class RowDecoder {
     bool is_required = false;
     Value default_value{};
     uint32_t default_xid = 0;
-    Value absent{};       ///< for an image that does not have the column
-    Value placeholder{};  ///< null if the type has none
+    Value absent{};              ///< for an image that does not have the column
+    Value placeholder{};         ///< null if the type has none
+    bool is_deferrable = false;  ///< two rows can have the same key in it until their transaction ends
   };
 
   explicit RowDecoder(Environment& environment) : environment_(environment) {}
@@ -29,6 +30,11 @@ class RowDecoder {
   Status prepare_stream(const RelationMessage& relation, const TableName& name, Oid table);
   /// For rows of a snapshot that have columns(), in that order.
   Status prepare_scan(const TableName& name, Oid table);
+
+  /// Error: invalid_config, if the table's present replica identity lacks a column of the records' key.
+  Status check_identity(Oid table) const;
+  /// After prepare_stream(): whether a column has another name in the catalog than in the log.
+  bool has_renamed_column() const { return has_renamed_column_; }
 
   const TableName& name() const { return name_; }
   /// Decoding may replace it. Earlier ones live as long as the decoder.
@@ -52,6 +58,8 @@ class RowDecoder {
   TableName name_;
   std::vector<Column> columns_;
   std::vector<size_t> key_;
+  std::vector<ColumnName> all_columns_;
+  bool has_renamed_column_ = false;
   std::vector<std::shared_ptr<const Table>> tables_;
   Arena constants_;
 };

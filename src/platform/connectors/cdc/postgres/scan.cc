@@ -82,7 +82,7 @@ Result<std::unique_ptr<TableScan>> make_scan(Environment& environment, database:
 
   auto scan = std::make_unique<KeyScan>(environment);
   TRY(scan->prepare(environment.catalog, reader, name, oid));
-  TRY_ASSIGN(const std::string filter, environment.catalog.row_filter(reader, oid));
+  TRY_ASSIGN(const std::string filter, environment.publication.row_filter(reader, oid));
   scan->from = filter.empty() ? rows + " t" : fmt::format("(SELECT * FROM {} WHERE {}) t", rows, filter);
   scan->estimated_rows = parse_integer(facts[0][2]).value_or(0);
   return std::unique_ptr<TableScan>(std::move(scan));

@@ -174,10 +174,12 @@ std::optional<Interval> parse_interval(std::string_view text) {
 }
 
 /// A month has 30.4375 days. The infinities are the limits of 64 bits.
-Result<Value> interval_micros_of(std::string_view text) {
+Result<Value> interval_micros_of(std::string_view text, const ValueForm& form) {
   if (const int sign = infinity_sign(text)) return Value::integer(sign > 0 ? INT64_MAX : INT64_MIN);
   const auto parts = parse_interval(text);
   if (!parts) return malformed_text();
+  if (parts->years != 0 || parts->months != 0)
+    TRY(form.lose("an interval with months", "set interval.handling.mode=string, or "));
   int64_t micros = 0;
   if (__builtin_mul_overflow(parts->years * 12 + parts->months, 2'629'800, &micros) ||
       __builtin_add_overflow(micros, parts->days * kDaySeconds + parts->hours * 3600 + parts->minutes * 60,
@@ -286,7 +288,7 @@ Result<Value> canonical_of(const TextFormat& format, std::string_view text, Aren
       return zoned_timestamp(micros.as_integer(), format.digits.value_or(6), arena);
     }
     case Syntax::interval_micros:
-      return interval_micros_of(text);
+      return interval_micros_of(text, format.form);
     case Syntax::interval_text:
       return interval_text_of(text, arena);
     case Syntax::hstore_map:
@@ -308,6 +310,9 @@ Result<Value> scalar_of(const TextFormat& format, std::string_view text, Arena& 
 
 /// `{1,NULL}`, `{{"a b"},{c}}` or `[0:1]={1,2}`
 Result<Value> array_of(const TextFormat& format, std::string_view text, Arena& arena) {
+  if (text.starts_with('[') || text.starts_with("{{"))
+    TRY(format.form.lose("an array with several dimensions or with its own bounds",
+                         "exclude the column, or "));
   if (text.starts_with('[')) take_until(text, '=');
   if (!text.starts_with('{') || !text.ends_with('}')) return malformed_text();
   const std::span<Value> items =

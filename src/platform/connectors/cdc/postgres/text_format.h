@@ -51,7 +51,7 @@ struct TextFormat {
   char delimiter = ',';
 };
 
-/// The result does not refer to `text`. An array of several dimensions becomes one list, in the order of its text.
+/// The result does not refer to `text`. An array of several dimensions is a loss, and becomes one list.
 /// Error: invalid_record; the message does not repeat the value.
 Result<Value> decode_text(const TextFormat& format, std::string_view text, Arena& arena);
 

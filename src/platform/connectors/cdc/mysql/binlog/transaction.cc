@@ -1,6 +1,7 @@
 #include "platform/connectors/cdc/mysql/binlog/transaction.h"
 
 #include "base/binary/crc32c.h"
+#include "base/binary/short_bytes.h"
 #include "base/strings/text.h"
 
 namespace millrace::connectors::cdc::mysql {
@@ -178,10 +179,30 @@ Result<bool> TransactionParser::add_query(const Event& event) {
   return false;
 }
 
-Status TransactionParser::add_savepoint(std::string_view name, bool is_rollback) {
+Result<std::string> TransactionParser::savepoint_key(std::string_view quoted) {
   // The quotes depend on the session's settings.
-  std::string key = lower_case(name);
-  if (key.size() >= 2 && (key[0] == '`' || key[0] == '"')) key = key.substr(1, key.size() - 2);
+  const bool has_quotes = quoted.size() >= 2 && (quoted[0] == '`' || quoted[0] == '"');
+  std::string name;
+  for (size_t i = has_quotes ? 1 : 0; i < quoted.size() - (has_quotes ? 1 : 0); ++i) {
+    name += quoted[i];
+    if (has_quotes && quoted[i] == quoted[0]) ++i;  // it is doubled
+  }
+  if (is_ascii(name) || !settings_.name_weights) {
+    std::string weights;
+    for (const uint8_t letter : as_bytes(name))
+      weights += fmt::format("00{:02X}", letter >= 'a' && letter <= 'z' ? letter - 'a' + 'A' : letter);
+    return weights;
+  }
+  if (weights_.size() == kCachedNamesMax) weights_.clear();
+  if (!weights_.contains(name)) {
+    TRY_ASSIGN(std::string weights, settings_.name_weights(name));
+    weights_[name] = std::move(weights);
+  }
+  return weights_[name];
+}
+
+Status TransactionParser::add_savepoint(std::string_view name, bool is_rollback) {
+  TRY_ASSIGN(const std::string key, savepoint_key(name));
   if (savepoints_.size() + current_.undone.size() >= kSavepointsMax) {
     if (is_rollback && (current_.is_too_large || !current_.kept.empty()))
       return Error(ErrorCode::invalid_record,

@@ -58,6 +58,8 @@ class TransactionParser {
     size_t kept_bytes_max = 0;
     std::function<bool(std::string_view database, std::string_view table)>
         captures{};  ///< its results are cached
+    /// The weights of a name in the server's own collation, in hexadecimal. May be empty if no row is needed.
+    std::function<Result<std::string>(std::string_view name)> name_weights{};
   };
 
   explicit TransactionParser(Settings settings) : settings_(std::move(settings)) {}
@@ -76,6 +78,8 @@ class TransactionParser {
   void keep(const Event& event);
   void note_content(const Event& event, ByteView content);
   Result<bool> add_query(const Event& event);
+  /// The same for the names that the server takes as equal: it ignores case and accents.
+  Result<std::string> savepoint_key(std::string_view quoted);
   Status add_savepoint(std::string_view name, bool is_rollback);
   Status add_map(const Event& event);
   Status add_rows(const Event& event);
@@ -85,8 +89,9 @@ class TransactionParser {
   bool is_inside_ = false;
   uint64_t index_ = 0;
   std::vector<std::pair<uint64_t, bool>>
-      maps_;  // of the statement: the id, and whether the table is captured
-  std::map<std::string, uint64_t> savepoints_;
+      maps_;                                    // of the statement: the id, and whether the table is captured
+  std::map<std::string, uint64_t> savepoints_;  // by savepoint_key()
+  std::map<std::string, std::string> weights_;  // by name
   std::unordered_map<std::string, bool> captured_;  // by MapEvent::names
   std::string names_;
   Bytes query_buffer_;

@@ -114,6 +114,20 @@ class FollowingCatalog final : public Catalog {
         (deletes ? reach.by_delete : reach.by_update).front().text());
   }
 
+  Result<std::vector<TableOutline>> outlines(const std::function<bool(const TableName&)>& wanted) override {
+    TRY_ASSIGN(const std::vector<QualifiedName> present, server_->list());
+    std::vector<TableOutline> found;
+    for (const QualifiedName& name : present) {
+      if (!tables_.captures(name) || !wanted(table_name(name))) continue;
+      TRY_ASSIGN(const ServerDefinitions::Shown shown, server_->show_printed(name));
+      if (!shown.definition || shown.definition->is_sequence) continue;
+      found.push_back({.name = table_name(name), .key = shown.definition->key_columns()});
+      for (const ColumnDefinition& column : shown.definition->columns)
+        found.back().columns.push_back({column.name});
+    }
+    return found;
+  }
+
   /// Those at the stream's position, so a new table is not listed before its CREATE TABLE has been read.
   Result<std::vector<TableName>> tables() override {
     std::vector<TableName> names;
@@ -210,8 +224,9 @@ class FollowingCatalog final : public Catalog {
     const QualifiedName& name = running.statement.names[0];
     if (!tables_.captured().contains(name)) return {};
     // The record has no row, but its schema has the columns.
-    TRY_ASSIGN(const PreparedTable prepared,
-               prepare_table(table_name(name), tables_.known(name).value_or(TableDefinition()), modes_));
+    TRY(complete(running, name));
+    if (!tables_.known(name)) return events_.lost_rows(table_name(name));
+    TRY_ASSIGN(const PreparedTable prepared, prepare_table(table_name(name), *tables_.known(name), modes_));
     Arena& arena = events_.arena();
     truncated_.push_back(prepared.table);
     return events_.truncate(*prepared.table, running.source_of(arena.string(name.database).as_string(),
@@ -301,6 +316,10 @@ class FollowingCatalog final : public Catalog {
   Status rename(const QualifiedName& from, const QualifiedName& to) {
     if (from == to) return {};
     std::optional<TableDefinition> definition = tables_.prepare_rename(from, to);
+    if (definition && tables_.captured().contains(from) && tables_.captures(to)) {
+      for (const ColumnDefinition& column : definition->columns)
+        TRY(events_.renamed(table_name(from), column.name, table_name(to), column.name));
+    }
     vacate(from);
     tables_.set(to, std::move(definition));
     return note_arrival(to);
@@ -358,6 +377,9 @@ class FollowingCatalog final : public Catalog {
     }
     tables_.set(name, definition, tables_.captured().contains(name));
     tables_.rename_referenced_columns(name, statement.changes);
+    for (const auto& [from, to] : renamed_columns(statement.changes)) {
+      if (tables_.captures(name)) TRY(events_.renamed(table_name(name), from, table_name(name), to));
+    }
     TRY(rename(name, new_name));
     TRY(complete(running, new_name));
     // Records under the former key are not replaced by later ones.
@@ -388,7 +410,10 @@ class FollowingCatalog final : public Catalog {
     const bool is_in_doubt = tables_.was_compared_after(statement.names[0], running.logged.end) &&
                              can_hide_drift(old, statement.changes);
     const bool reuses_name = reuses_column_name(statement, old, *now);
-    if (!is_in_doubt && !reuses_name && !can_change_values(old, statement.changes, *now)) return {};
+    // Copies need the values under the new name.
+    const bool renames = now->key() != nullptr && !renamed_columns(statement.changes).empty();
+    if (!is_in_doubt && !reuses_name && !renames && !can_change_values(old, statement.changes, *now))
+      return {};
     // Without a key, a snapshot would repeat all rows instead of replacing them.
     if (now->key() == nullptr) return events_.lost_rows(table);
     // If unlogged DDL had already moved the key, earlier records have wrong keys.

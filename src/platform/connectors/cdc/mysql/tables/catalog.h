@@ -115,6 +115,7 @@ class Catalog {
   virtual std::string cascade_warning() = 0;
 
   // As in ChangeLog.
+  virtual Result<std::vector<TableOutline>> outlines(const std::function<bool(const TableName&)>& wanted) = 0;
   virtual Result<std::vector<TableName>> tables() = 0;
   virtual Result<std::unique_ptr<TableScan>> scan(database::Connection& reader, const TableName& table) = 0;
   virtual Status announce_snapshot(const SourceOf& source_of) = 0;

@@ -139,8 +139,15 @@ Result<Value> decimal_of_cell(std::string_view text, Arena& arena) {
 
 Result<Value> ColumnFormat::of_integer(uint64_t bits, Arena& arena) const {
   const auto number = static_cast<int64_t>(bits);
-  if (is_boolean) return Value::boolean(bits != 0);
-  if (form.schema->logical != serde::Logical::decimal) return Value::integer(number);
+  if (is_boolean) {
+    if (bits > 1) TRY(form.lose("a BOOLEAN that is neither 0 nor 1", ""));
+    return Value::boolean(bits != 0);
+  }
+  if (form.schema->logical != serde::Logical::decimal) {
+    if (is_unsigned && number < 0)
+      TRY(form.lose("a BIGINT UNSIGNED of 2^63 or more", "set bigint.unsigned.handling.mode=precise, or "));
+    return Value::integer(number);
+  }
   if (number >= 0) return Value::decimal(number, 0);
   const MutableByteView wide = arena.allocate(9);
   for (size_t i = wide.size(); i-- > 0; bits >>= 8) wide[i] = static_cast<uint8_t>(bits);
@@ -149,14 +156,18 @@ Result<Value> ColumnFormat::of_integer(uint64_t bits, Arena& arena) const {
 
 Result<Value> ColumnFormat::of_civil(CivilTime time, Arena& arena) const {
   const std::optional<int64_t> days = days_of(time);
-  if (!days) return is_nullable ? Value() : form.apply(Value::integer(0), arena);
+  if (!days) {
+    TRY(form.lose("a zero date, or a date that the calendar does not have", ""));
+    return is_nullable ? Value() : form.apply(Value::integer(0), arena);
+  }
   return form.apply(Value::integer(kind == ColumnKind::date ? *days : *days * kMicrosOfDay + time.micros),
                     arena);
 }
 
-Value ColumnFormat::of_timestamp(int64_t unix_micros, Arena& arena) const {
-  if (unix_micros == 0) return is_nullable ? Value() : Value::string("1970-01-01T00:00:00Z");
-  return zoned_timestamp(unix_micros, digits, arena);
+Result<Value> ColumnFormat::of_timestamp(int64_t unix_micros, Arena& arena) const {
+  if (unix_micros != 0) return zoned_timestamp(unix_micros, digits, arena);
+  TRY(form.lose("a zero date", ""));
+  return is_nullable ? Value() : Value::string("1970-01-01T00:00:00Z");
 }
 
 Result<Value> ColumnFormat::of_labels(uint64_t number, Arena& arena) const {

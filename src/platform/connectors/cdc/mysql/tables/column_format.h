@@ -28,14 +28,14 @@ struct ColumnFormat {
   Result<Value> of_decimal(Value number, Arena& arena) const { return form.apply(number, arena); }
   /// year: 0, or 1901 to 2155.
   static Value of_year(int64_t year) { return Value::integer(year); }
-  /// date and datetime. A date that the calendar does not have is null, or 1970-01-01 in a NOT NULL column.
+  /// date and datetime. A date that the calendar does not have is a loss. It is null, or 1970-01-01 in a NOT NULL column.
   Result<Value> of_civil(CivilTime time, Arena& arena) const;
   /// time.
   Result<Value> of_time(int64_t micros, Arena& arena) const {
     return form.apply(Value::integer(micros), arena);
   }
   /// timestamp. 0 is the zero date.
-  Value of_timestamp(int64_t unix_micros, Arena& arena) const;
+  Result<Value> of_timestamp(int64_t unix_micros, Arena& arena) const;
   /// enumeration: the index from 1, or 0 for the invalid value. set: a bit for each label.
   Result<Value> of_labels(uint64_t number, Arena& arena) const;
   /// text, binary, bit, geometry, vector, uuid, inet4 and inet6: the bytes as a row image has them, without their

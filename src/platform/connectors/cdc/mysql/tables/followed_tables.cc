@@ -275,7 +275,7 @@ void FollowedTables::change_references(const QualifiedName& parent,
   }
 }
 
-void FollowedTables::rename_referenced_columns(const QualifiedName& parent, const TableChanges& changes) {
+std::vector<std::pair<std::string, std::string>> renamed_columns(const TableChanges& changes) {
   std::vector<std::pair<std::string, std::string>> renamed;
   for (const ColumnClause& clause : changes.columns) {
     if (!clause.replaces.empty() && clause.replaces != clause.column.name)
@@ -284,6 +284,11 @@ void FollowedTables::rename_referenced_columns(const QualifiedName& parent, cons
   for (const ColumnEdit& edit : changes.edits) {
     if (edit.name) renamed.emplace_back(edit.column, *edit.name);
   }
+  return renamed;
+}
+
+void FollowedTables::rename_referenced_columns(const QualifiedName& parent, const TableChanges& changes) {
+  const auto renamed = renamed_columns(changes);
   if (renamed.empty()) return;
   change_references(parent, [&](ForeignKey& key) {
     for (std::string& column : key.parent_columns) {

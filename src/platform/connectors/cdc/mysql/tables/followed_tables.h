@@ -14,6 +14,9 @@ inline TableName table_name(const QualifiedName& name) {
   return {.catalog = name.database, .name = name.table};
 }
 
+/// The old and the new name of each.
+std::vector<std::pair<std::string, std::string>> renamed_columns(const TableChanges& changes);
+
 class FollowedTables {
  public:
   /// With `trusts_server`, the server's present definition settles a doubt. All references must outlive the object.

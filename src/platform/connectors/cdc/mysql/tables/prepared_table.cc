@@ -93,12 +93,14 @@ ValueForm form_of(const ColumnDefinition& column, const ColumnFormat& format, co
 }
 
 /// Null if the schema has none.
-Value schema_default(const ColumnDefinition& column, const ColumnFormat& format, Arena& arena) {
+Value schema_default(const ColumnDefinition& column, ColumnFormat format, Arena& arena) {
   using Kind = ColumnDefault::Kind;
+  format.form.losses = nullptr;  // no row needs to have the default
   const ColumnDefault& given = column.default_value;
   if (given.kind == Kind::none || given.kind == Kind::expression || format.kind == ColumnKind::uuid)
     return {};
-  if (given.kind == Kind::now && format.kind == ColumnKind::timestamp) return format.of_timestamp(0, arena);
+  if (given.kind == Kind::now && format.kind == ColumnKind::timestamp)
+    return format.of_timestamp(0, arena).value();
   if (given.kind == Kind::now && format.kind != ColumnKind::datetime) return {};
   if (!column.charset.empty()) return Value::string(given.value);
   const Result<Value> value = format.of_text(given.kind == Kind::now ? "1970-01-01" : given.value, arena);
@@ -148,6 +150,7 @@ Result<PreparedTable> prepare_table(const TableName& name, const TableDefinition
         .is_boolean = column.synonym.starts_with("bool"),
     });
     if (column.is_row_end) prepared.row_end = at;
+    shape.all_columns.push_back({column.name});
     if (!std::ranges::contains(key, at) && !modes.events.captures_column(name, column.name)) continue;
 
     format.index = shape.columns.size();

@@ -1,0 +1,55 @@
+// What the task must settle about a table before it writes the table's first record: that the settings about its columns
+// hold, and that its topic keeps every row.
+#pragma once
+
+#include "platform/connect/api/table_topics.h"
+#include "platform/connectors/cdc/column_guard.h"
+#include "platform/connectors/cdc/recorder.h"
+
+namespace millrace::connectors::cdc {
+
+class Survey {
+ public:
+  /// The arguments must outlive the object.
+  Survey(connect::SourceContext& context, ChangeLog& log, Recorder& recorder)
+      : context_(context), log_(log), recorder_(recorder), guard_(context, log, recorder.rules()) {}
+
+  /// Looks at all captured tables, and returns their names. Error: also invalid_config.
+  Result<std::vector<TableName>> start();
+  /// See Recorder::Listener::on_prepared.
+  Status note(const Table& table);
+  ColumnGuard& guard() { return guard_; }
+  /// The tables whose topics had lost records to retention, since the last call.
+  std::vector<TableName> take_expired() { return std::exchange(expired_, {}); }
+
+  /// The tables whose topics are not those of `known` any more, because they were deleted, or a transform has changed.
+  /// Updates `known`, which has an identity for each table whose topic has existed.
+  Result<std::vector<TableName>> find_replaced_topics(std::map<std::string, std::string>& known,
+                                                      bool is_start);
+
+  /// Whether a snapshot of the table shows which keys of its topic have no row.
+  bool can_find_stale_keys(const TableName& table) const;
+  // These three need an empty batch.
+  Result<std::string> topic_ends(const TableName& table);
+  /// Deletes the keys without a record since `ends`. The result is that of TableTopics::remove_keys().
+  Result<std::optional<int64_t>> remove_stale_keys(const TableName& table, const std::string& ends);
+  /// Deletes all keys of the Recorder's truncations.
+  Status carry_out_truncations();
+
+ private:
+  connect::TableTopic topic_of(const TableName& table) const;
+  Status declare(const TableName& table, std::span<const std::string> own_key,
+                 std::span<const std::string> key);
+  Result<std::optional<int64_t>> remove_keys(const TableName& table, std::optional<std::string> kept_from,
+                                             std::optional<connect::Record> truncation);
+
+  connect::SourceContext& context_;
+  ChangeLog& log_;
+  Recorder& recorder_;
+  ColumnGuard guard_;
+  std::map<std::string, connect::TableTopics::Facts> facts_;  // by table
+  std::map<std::string, TableName> names_;
+  std::vector<TableName> expired_;
+};
+
+}  // namespace millrace::connectors::cdc
