@@ -46,11 +46,8 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
     source = event->source;
     value = event->after;
   }
-  if (kind == Kind::remove && !settings.deletes && !settings.is_debezium)
-    return bad_record(
-        "the record is a delete or a tombstone: set delete.enabled=true, or filter such records out");
-  if ((kind == Kind::remove && !settings.deletes) || (kind == Kind::truncate && !settings.truncates))
-    kind = Kind::none;
+  skip = Skip::none;
+  if (kind == Kind::remove || kind == Kind::truncate) TRY(choose_removal(record, settings));
   if (kind == Kind::none) return {};
 
   TRY(connect::check_members_have_types(value));
@@ -65,18 +62,41 @@ Status Change::read(const connect::Record& record, const SinkSettings& settings)
   return kind == Kind::write ? add_values(record.topic, value, settings) : Status();
 }
 
+Status Change::choose_removal(const connect::Record& record, const SinkSettings& settings) {
+  using enum SinkSettings::Truncating;
+  const bool is_truncation =
+      kind == Kind::truncate ||
+      connect::header_text(record, connect::kRemovedByHeader) == connect::kRemovedByTruncate;
+  if (is_truncation && settings.truncating == never) {
+    skip = Skip::by_setting;
+  } else if (kind == Kind::truncate) {
+    if (settings.truncating == if_safe && connect::tombstones_follow(record)) skip = Skip::needless;
+  } else if (!settings.deletes) {
+    if (!settings.skips_deletes)
+      return bad_record(fmt::format(
+          "the record is a delete or a tombstone: set {}=record_key and delete.enabled=true, or {}",
+          settings.is_debezium ? "primary.key.mode" : "pk.mode",
+          settings.is_debezium ? "skip such records with delete.enabled=false" : "filter such records out"));
+    skip = Skip::by_setting;
+  }
+  if (skip != Skip::none) kind = Kind::none;
+  return {};
+}
+
 // Only a change event names its table. But a tombstone can come without its event, after compaction or from a repair.
 Status Change::find_table(const connect::Record& record, Datum source, const SinkSettings& settings) {
   constexpr size_t kKnownTopicsMax = 10'000;
   const bool is_tombstone = record.value.value.is_null();
   const auto known = tables_of_events_.find(record.topic);
-  if (is_tombstone && known != tables_of_events_.end()) {
+  if (is_tombstone && known != tables_of_events_.end() &&
+      connect::header_text(record, connect::kRemovedByHeader).empty()) {
     topic_.clear();
     table = known->second;
     if (table.empty()) kind = Kind::none;
+    if (table.empty()) skip = Skip::without_table;
     return {};
   }
-  TRY(name_table(record.topic, is_tombstone ? nullptr : &source, settings));
+  TRY(name_table(record, is_tombstone ? nullptr : &source, settings));
   if (!topic_.empty() || is_tombstone) return {};
   if (known != tables_of_events_.end()) {
     if (known->second != table) known->second.clear();
@@ -86,7 +106,8 @@ Status Change::find_table(const connect::Record& record, Datum source, const Sin
   return {};
 }
 
-Status Change::name_table(std::string_view topic, const Datum* source, const SinkSettings& settings) {
+Status Change::name_table(const connect::Record& record, const Datum* source, const SinkSettings& settings) {
+  const std::string_view topic = record.topic;
   const auto mapped = settings.tables_of_topics.find(topic);
   std::string_view format =
       mapped == settings.tables_of_topics.end() ? settings.table_format : mapped->second;
@@ -103,10 +124,16 @@ Status Change::name_table(std::string_view topic, const Datum* source, const Sin
       topic_.clear();
       const std::string_view name = take_until(format, '}');
       if (source != nullptr) TRY(connect::check_members_have_types(*source));
-      // Debezium's topics are named PREFIX.SCHEMA.TABLE.
-      std::string_view part = name == "table" ? topic : topic.substr(0, topic.rfind('.'));
-      part = source != nullptr ? connect::text_member_of(*source, name) : part.substr(part.rfind('.') + 1);
-      is_table_guessed = source == nullptr;
+      std::string_view part =
+          source != nullptr
+              ? connect::text_member_of(*source, name)
+              : connect::header_text(record, fmt::format("{}{}", connect::kSourceHeaderPrefix, name));
+      if (source == nullptr && part.empty()) {
+        // Debezium's topics are named PREFIX.SCHEMA.TABLE.
+        part = name == "table" ? topic : topic.substr(0, topic.rfind('.'));
+        part.remove_prefix(part.rfind('.') + 1);
+        is_table_guessed = true;
+      }
       if (part.empty())
         return bad_record(fmt::format("the name of the table needs source.{} of a change event", name));
       for (const char c : part) table += c == '.' ? '_' : c;  // a record does not choose the schema

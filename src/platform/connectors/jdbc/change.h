@@ -10,11 +10,14 @@ namespace millrace::connectors::jdbc {
 
 struct Change {
   enum class Kind : uint8_t { write, remove, truncate, none };
+  /// Why a removal has become Kind::none.
+  enum class Skip : uint8_t { none, needless, by_setting, without_table };
 
   /// Replaces the content, which then refers to `record` and `settings`. Error: invalid_record.
   Status read(const connect::Record& record, const SinkSettings& settings);
 
   Kind kind = Kind::none;
+  Skip skip = Skip::none;
   std::string table;                    ///< with dots between its parts
   std::vector<connect::Member> fields;  ///< the key first; no field of it is null
   size_t key_count = 0;
@@ -25,8 +28,10 @@ struct Change {
   bool is_table_guessed = false;  ///< from the name of a tombstone's topic
 
  private:
+  Status choose_removal(const connect::Record& record, const SinkSettings& settings);
   Status find_table(const connect::Record& record, connect::Datum source, const SinkSettings& settings);
-  Status name_table(std::string_view topic, const connect::Datum* source, const SinkSettings& settings);
+  Status name_table(const connect::Record& record, const connect::Datum* source,
+                    const SinkSettings& settings);
   Status add_key(const connect::Record& record, connect::Datum value, const SinkSettings& settings);
   void restore_key_types(const connect::Record& record, connect::Datum row, const SinkSettings& settings);
   Status add_values(std::string_view topic, connect::Datum value, const SinkSettings& settings);

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/strings/json_string.h"
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/document.h"
@@ -64,6 +65,75 @@ void append_sorted_json(const serde::Json& json, std::string& out) {
     for (const auto& [name, value] : members) append_sorted_json(*value, out += serde::dump_json(name));
     out += '}';
   }
+}
+
+/// PostgreSQL's literal, with each element in its comparable form and in quotes.
+std::string comparable_array(std::string_view literal, database::Column column, bool rounds_times,
+                             bool has_all_digits) {
+  column.is_array = false;
+  std::string out;
+  while (!literal.empty()) {
+    const size_t size = std::min(literal.find_first_of("{,}"), literal.size());
+    if (size == 0) {
+      out += literal.front();
+      literal.remove_prefix(1);
+      continue;
+    }
+    std::string element;
+    if (take_prefix(literal, "\"")) {
+      for (; !literal.empty() && !take_prefix(literal, "\""); literal.remove_prefix(1)) {
+        if (literal.size() > 1) take_prefix(literal, "\\");
+        element += literal.front();
+      }
+    } else {
+      element = literal.substr(0, size);
+      literal.remove_prefix(size);
+      if (element == "NULL") {
+        out += element;
+        continue;
+      }
+    }
+    append_json_string(comparable_text(element, column, rounds_times, has_all_digits), out);
+  }
+  return out;
+}
+
+/// Months, days and microseconds, of "P1Y2M3DT4H5M6.5S", "1 year 2 mons 3 days -04:05:06.5" or "7 microseconds".
+std::optional<std::string> comparable_interval(std::string_view text) {
+  __extension__ using Wide = __int128;
+  constexpr int64_t kSecond = 1'000'000;
+  Wide months = 0, days = 0;  // in millionths
+  Wide micros = 0;
+  const bool is_iso = take_prefix(text, "P");
+  for (bool in_time = false, is_negative = false; !(text = trim(text)).empty();) {
+    in_time = (is_iso && take_prefix(text, "T")) || in_time;
+    // The sign of a clock's hours also holds for its other parts.
+    if (is_iso || !in_time) is_negative = text.starts_with('-');
+    if (!take_prefix(text, "-")) take_prefix(text, "+");
+    std::string_view fraction = text.substr(0, text.find_first_not_of("0123456789."));
+    text = trim(text.substr(fraction.size()));
+    const auto whole = parse_integer<uint64_t>(take_until(fraction, '.'));
+    const auto part = parse_integer<uint64_t>((std::string(fraction) + "000000").substr(0, 6));
+    if (!whole || !part) return std::nullopt;
+    const Wide number = (Wide{*whole} * kSecond + *part) * (is_negative ? -1 : 1);
+    std::string_view unit = text.substr(0, is_iso || text.starts_with(':') ? 1 : text.find(' '));
+    text.remove_prefix(unit.size());
+    if (unit == ":") unit = std::exchange(in_time, true) ? "M" : "H";
+    if (unit == "Y" || unit.starts_with("year")) {
+      months += number * 12;
+    } else if ((unit == "M" && !in_time) || unit.starts_with("mon")) {
+      months += number;
+    } else if (unit == "D" || unit.starts_with("day")) {
+      days += number;
+    } else if (unit == "microseconds") {
+      micros += number / kSecond;
+    } else if (unit == "H" || unit == "M" || unit == "S" || unit.empty()) {
+      micros += number * (unit == "H" ? 3600 : unit == "M" ? 60 : 1);
+    } else {
+      return std::nullopt;
+    }
+  }
+  return fmt::format("{} mons {} days {} microseconds", months / kSecond, days / kSecond, micros);
 }
 
 bool decimal_loses_digits(std::string_view number, int scale) {
@@ -157,12 +227,13 @@ bool loses_precision(std::string_view given, const database::Column& column) {
 }
 
 bool is_comparable(const database::Column& column) {
-  return !column.is_array && column.type != database::SqlType::interval &&
-         column.type != database::SqlType::other && !column.rewrites_values;
+  return column.type != database::SqlType::other && !column.rewrites_values;
 }
 
-std::string comparable_text(std::string_view given, const database::Column& column, bool rounds_times) {
+std::string comparable_text(std::string_view given, const database::Column& column, bool rounds_times,
+                            bool has_all_digits) {
   using enum database::SqlType;
+  if (column.is_array) return comparable_array(given, column, rounds_times, has_all_digits);
   std::optional<std::string> out;
   switch (column.type) {
     case boolean:
@@ -176,10 +247,13 @@ std::string comparable_text(std::string_view given, const database::Column& colu
         out = comparable_decimal(given, 0);
       break;
     case float32:
-      out = comparable_real<float>(given, "{:.6g}");  // MySQL returns no more digits
+      out = comparable_real<float>(given, has_all_digits ? "{}" : "{:.6g}");
       break;
     case float64:
-      out = comparable_real<double>(given, "{:.15g}");  // nor does SQLite
+      out = comparable_real<double>(given, has_all_digits ? "{}" : "{:.15g}");
+      break;
+    case interval:
+      out = comparable_interval(given);
       break;
     case decimal:
       out = comparable_decimal(
@@ -203,6 +277,10 @@ std::string comparable_text(std::string_view given, const database::Column& colu
     case time:
       if (const auto parsed = serde::parse_time_of_day(given))
         serde::append_time_of_day(in_precision(*parsed, column.scale, rounds_times), out.emplace());
+      if (!out && given.contains('.')) {  // MySQL's TIME can be negative, or more than a day
+        given = given.substr(0, given.find_last_not_of('0') + 1);
+        if (given.ends_with('.')) given.remove_suffix(1);
+      }
       break;
     case timestamp:
     case zoned_timestamp:

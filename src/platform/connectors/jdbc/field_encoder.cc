@@ -28,6 +28,7 @@ constexpr NamedType kDebeziumTypes[] = {
     {"time.Date", SqlType::date},
     {"time.ZonedTimestamp", SqlType::zoned_timestamp},
     {"time.MicroDuration", SqlType::interval},
+    {"time.Interval", SqlType::interval},
     {"data.Json", SqlType::json},
     {"data.Uuid", SqlType::uuid},
     {"data.VariableScaleDecimal", SqlType::decimal},
@@ -89,6 +90,9 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
     for (const NamedType& known :
          take_prefix(logical, "io.debezium.") ? std::span(kDebeziumTypes) : std::span<const NamedType>()) {
       if (known.name != logical) continue;
+      // Other products keep an interval as a number of microseconds, and this one is a text.
+      if (logical == "time.Interval" && settings.login.address.product != database::Product::postgresql)
+        continue;
       column.type = known.type;
       column.scale = 30;  // for VariableScaleDecimal, where a column needs one
       result.per_second = 1'000'000;
@@ -98,23 +102,36 @@ FieldType FieldType::of(std::string_view name, const serde::Schema* schema, cons
   if (!is_temporal(column.type) && std::ranges::contains(settings.timestamp_fields, name)) {
     column.type = SqlType::timestamp;
     result.per_second = settings.timestamp_per_second;
+    result.is_listed = true;
   }
   if (is_temporal(column.type)) column.scale = result.per_second == 1000 ? 3 : 6;
   return result;
 }
 
 bool FieldType::guesses_unit(serde::Value value, const database::Column& target) const {
-  if (column.type != SqlType::other || !holds_times(target) || target.type == SqlType::date) return false;
-  return any_scalar(value, target, [](serde::Value item) { return item.kind() == serde::Kind::integer; });
+  if (holds_times(column) || !holds_times(target)) return false;
+  return any_scalar(value, target, [&](serde::Value item) {
+    if (item.kind() != serde::Kind::integer)
+      return item.kind() == serde::Kind::real || item.kind() == serde::Kind::decimal;
+    // Only days give a date in this range, which ends after the year 9999.
+    constexpr int64_t kDaysMax = 3'000'000;
+    const int64_t number = item.as_integer();
+    return target.type != SqlType::date || number < -kDaysMax || number > kDaysMax;
+  });
+}
+
+bool may_be_base64_decimal(serde::Value value, const database::Column& target) {
+  if (target.type < SqlType::float32 || target.type > SqlType::decimal) return false;
+  return any_scalar(value, target, [](serde::Value item) {
+    return item.kind() == serde::Kind::string && item.as_string().size() % 4 == 0 &&
+           item.as_string() != "Infinity" && security::from_base64(item.as_string()).has_value();
+  });
 }
 
 bool FieldEncoder::guesses_zone(serde::Value value, const database::Column& target) const {
   if (target.type != SqlType::timestamp) return false;
   const auto is_shifted = [this](serde::Time utc) { return zone_.to_local(utc).seconds != utc.seconds; };
   return any_scalar(value, target, [&](serde::Value item) {
-    if (item.kind() == serde::Kind::integer)
-      return connect::is_plausible_ms(item.as_integer()) &&
-             is_shifted(serde::Time::of(item.as_integer(), 1000));
     if (item.kind() != serde::Kind::string || !item.as_string().ends_with('Z')) return false;
     const std::optional<serde::ParsedTime> parsed = serde::parse_timestamp(item.as_string());
     return parsed && is_shifted(parsed->time);
@@ -207,7 +224,9 @@ Result<Parameter> FieldEncoder::scalar(connect::Datum datum, const FieldType& ty
 Result<Parameter> FieldEncoder::integer(int64_t number, const FieldType& type,
                                         const database::Column& column) {
   const SqlType given = type.column.type;
-  const SqlType meaning = is_temporal(given) ? given : column.type;
+  SqlType meaning = is_temporal(given) ? given : column.type;
+  // timestamp.fields.list also gives the unit of a time of day.
+  if (type.is_listed && column.type == SqlType::time) meaning = SqlType::time;
   if (!is_temporal(meaning) || (column.type >= SqlType::int8 && column.type <= SqlType::decimal)) {
     const fmt::format_int digits(number);
     text_.append(digits.data(), digits.size());
@@ -233,9 +252,9 @@ Result<Parameter> FieldEncoder::integer(int64_t number, const FieldType& type,
     serde::append_time_of_day(serde::Time::of(std::abs(number), type.per_second), text_);
   } else if (number >= database::kInfinityMs || number <= database::kMinusInfinityMs) {
     return Parameter{Parameter::Kind::text, number > 0 ? "infinity" : "-infinity"};
-  } else if (!is_temporal(given) && !connect::is_plausible_ms(number)) {
+  } else if (!is_temporal(given)) {
     return Error(ErrorCode::invalid_record,
-                 "the number is too large for milliseconds: name the field in timestamp.fields.list");
+                 "the number has no unit: name the field in timestamp.fields.list");
   } else if (type.is_local) {
     serde::append_timestamp(time, column.type == SqlType::zoned_timestamp ? "+00:00" : "", text_);
   } else {

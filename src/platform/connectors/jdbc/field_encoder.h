@@ -10,6 +10,9 @@ inline bool holds_times(const database::Column& column) {
   return column.type >= database::SqlType::date && column.type <= database::SqlType::interval;
 }
 
+/// Whether `value`, which has no schema, is a text for a column of numbers that is valid Base64, as "1234" is.
+bool may_be_base64_decimal(serde::Value value, const database::Column& target);
+
 /// What a field holds, by Connect's and Debezium's logical types.
 struct FieldType {
   /// `schema` can be null.
@@ -18,9 +21,10 @@ struct FieldType {
   database::Column column{};  ///< that would hold it without a loss; of type `other` without a schema
   int64_t per_second = 1000;  ///< the unit of an integer that is a time
   bool is_local = false;      ///< such an integer is no instant, but the reading of a clock
+  bool is_listed = false;     ///< only timestamp.fields.list says that it is a time
   bool is_bits = false;       ///< bytes are a little-endian number
 
-  /// Whether `value` has no schema, and only the type of `target` says that it is a number of time units.
+  /// Whether `value` has no logical type, and only the type of `target` says that it is a number of time units.
   bool guesses_unit(serde::Value value, const database::Column& target) const;
 };
 
@@ -34,7 +38,7 @@ class FieldEncoder {
   Result<database::Parameter> encode(connect::Datum datum, const FieldType& type,
                                      const database::Column& column, serde::Arena& arena);
   /// Whether encode() would convert `value`, which has no logical type, to the sink's time zone. Debezium writes the
-  /// reading of a clock in the same way as an instant: as a number, or as a text that ends with Z.
+  /// reading of a clock in the same way as an instant: as a text that ends with Z.
   bool guesses_zone(serde::Value value, const database::Column& target) const;
 
  private:

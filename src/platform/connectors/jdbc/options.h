@@ -76,8 +76,11 @@ inline constexpr auto kCommonSinkOptions = std::to_array<Option>({
   kUrlOption, kUserOption, kPasswordOption, kZoneOption,
   {.name = "insert.mode", .type = OptionType::choice, .default_value = "insert", .allowed = "insert,multi,upsert,update",
    .doc = "`upsert` inserts or updates by the key. `update` changes only rows that exist. `multi` is `insert`."},
-  {.name = "delete.enabled", .type = OptionType::flag, .default_value = "false",
-   .doc = "A tombstone, or a change event of a delete, deletes the row. The key must come from `record_key`."},
+  {.name = "delete.enabled", .type = OptionType::flag, .default_value = "true",
+   .doc = "A tombstone, or a change event of a delete, deletes the row. It is an invalid record unless the key comes from `record_key`. "
+          "With `false`, Debezium's sink skips it."},
+  {.name = "decimal.handling.mode", .type = OptionType::choice, .default_value = "precise", .allowed = "precise,string",
+   .doc = "With `string`, a text without a schema is the digits of its number, even if it could be the Base64 form of a decimal."},
   {.name = "unavailable.value.placeholder", .default_value = kDefaultPlaceholder,
    .doc = "A field with this value, as PostgreSQL's connector sends for a large value that has not changed, is not written."},
   {.name = "offsets.table", .default_value = database::kSinkOffsetsTable,
@@ -86,7 +89,8 @@ inline constexpr auto kCommonSinkOptions = std::to_array<Option>({
   {.name = "rounded.columns",
    .doc = "The columns in which the database may round numbers and times, separated by commas, or `*` for all. In other columns, and "
           "always in the key, a value that would lose digits makes the record invalid."},
-  {.name = "truncate.enabled", .type = OptionType::flag, .default_value = "false", .doc = "A change event of a TRUNCATE deletes all rows."},
+  {.name = "truncate.enabled", .type = OptionType::flag, .default_value = "true",
+   .doc = "A TRUNCATE deletes all rows. Unless this key is set, its event is an invalid record if it could delete too much."},
   {.name = "timestamp.fields.list", .doc = "Integer and string fields that are timestamps, separated by commas."},
   {.name = "timestamp.precision.mode", .type = OptionType::choice, .default_value = "microseconds",
    .allowed = "milliseconds,microseconds,nanoseconds", .doc = "The unit of the integers in `timestamp.fields.list`."},

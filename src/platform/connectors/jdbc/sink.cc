@@ -72,10 +72,20 @@ class JdbcSinkTask final : public connect::SinkTask {
     const database::Column& column = layout_->columns[i];
     const connect::Datum datum = change_.fields[i].datum;
     const bool is_key = i < change_.key_count;
+    if (datum.schema == nullptr && !settings_.has_text_decimals && may_be_base64_decimal(datum.value, column))
+      return "this text has no schema, so it can be digits or the Base64 form of a decimal; use a converter "
+             "that "
+             "keeps schemas, or set decimal.handling.mode=string if all such texts are digits";
     if (!holds_times(column)) return "";
     using Source = connect::KeyTypes::Source;
     const Source source = is_key ? change_.type_sources[i] : Source::key;
     if (source == Source::other_row) return connect::kUnknownKeyUnit;
+    if (layout_->fields[i].type.guesses_unit(datum.value, column))
+      return change_.is_event && datum.schema == nullptr
+                 ? connect::kUnknownTimeUnit
+                 : "this number has no unit, so it can be seconds, milliseconds or microseconds; name the "
+                   "field in "
+                   "timestamp.fields.list and its unit in timestamp.precision.mode, or send a logical type";
     if (!change_.is_event) {
       if (source != Source::none || change_.kind != Change::Kind::remove ||
           !encoder_.guesses_zone(datum.value, column))
@@ -84,7 +94,6 @@ class JdbcSinkTask final : public connect::SinkTask {
              "have Debezium's types, set the sink's time zone to UTC, and otherwise set "
              "timestamp.fields.list and timestamp.precision.mode";
     }
-    if (layout_->fields[i].type.guesses_unit(datum.value, column)) return connect::kUnknownTimeUnit;
     if (datum.schema != nullptr || !encoder_.guesses_zone(datum.value, column)) return "";
     return "the change event has no schema, so this timestamp can be UTC or local time; use a converter that "
            "keeps schemas, or set the sink's time zone to UTC";
@@ -94,10 +103,11 @@ class JdbcSinkTask final : public connect::SinkTask {
     TRY(change_.read(record, settings_));
     const bool is_tombstone = record.value.value.is_null();
     if (change_.kind == Change::Kind::none) {
-      has_skipped_ = has_skipped_ || !settings_.deletes || !is_tombstone;
-      if (settings_.deletes && is_tombstone) note_skipped_tombstone(record);
+      has_skipped_ = has_skipped_ || change_.skip == Change::Skip::by_setting;
+      if (change_.skip == Change::Skip::without_table) note_skipped_tombstone(record);
       return {};
     }
+    if (change_.kind == Change::Kind::truncate) TRY(check_truncation(record));
     if (change_.kind == Change::Kind::remove && !is_tombstone)
       last_deletes_[*record.origin.where] = key_checksum(record);
     if (layout_ == nullptr || !layout_->fits(change_)) TRY(find_layout());
@@ -142,6 +152,20 @@ class JdbcSinkTask final : public connect::SinkTask {
                         ? "send it in ISO 8601 with only the parts that the column has, or "
                         : "",
                     i < layout_->key_count ? ", which is in the key" : ", or name it in rounded.columns"));
+  }
+
+  Status check_truncation(const connect::Record& record) {
+    if (settings_.truncating == SinkSettings::Truncating::always) return {};
+    TRY_ASSIGN(const size_t partitions, context_.partition_count(record.origin.where->topic));
+    const bool has_own_table =
+        settings_.table_format.contains("${") || settings_.tables_of_topics.contains(record.topic);
+    if (partitions == 1 && has_own_table) return {};
+    return Error(
+        ErrorCode::invalid_record,
+        fmt::format(
+            "the record is a TRUNCATE, which could also delete rows of {}; set truncate.enabled to "
+            "true to apply it nevertheless, or to false to skip it",
+            partitions > 1 ? "later records in the topic's other partitions" : "other topics in this table"));
   }
 
   static uint32_t key_checksum(const connect::Record& record) {
@@ -278,7 +302,7 @@ connect::ConnectorPlugin debezium_jdbc_sink() {
        .example = "connection.url=jdbc:postgresql://localhost:5432/demo\n"
                   "connection.user=shop\nconnection.password=secret\n"
                   "topics=shop.public.orders\ncollection.name.format=orders_now\nschema.evolution=basic\n"
-                  "insert.mode=upsert\nprimary.key.mode=record_key\ndelete.enabled=true\n"},
+                  "insert.mode=upsert\nprimary.key.mode=record_key\n"},
       true);
 }
 

@@ -47,7 +47,11 @@ Result<SinkSettings> SinkSettings::read(const service::Options& options, bool is
   s.offsets_table = options.text("offsets.table");
   if (s.offsets_table.empty()) return connect::wrong_setting("offsets.table", "expected a table, or none");
   s.deletes = options.flag("delete.enabled");
-  s.truncates = options.flag("truncate.enabled");
+  s.skips_deletes = is_debezium && !s.deletes;
+  if (options.is_set("truncate.enabled") || !s.deletes)
+    s.truncating = options.is_set("truncate.enabled") && options.flag("truncate.enabled") ? Truncating::always
+                                                                                          : Truncating::never;
+  s.has_text_decimals = options.text("decimal.handling.mode") == "string";
   s.rounded_columns = options.list("rounded.columns");
   s.placeholders = placeholder_forms(options.text("unavailable.value.placeholder"));
   s.timestamp_fields = options.list("timestamp.fields.list");
@@ -79,6 +83,7 @@ Result<SinkSettings> SinkSettings::read(const service::Options& options, bool is
                                   "expected three columns: for the topic, the partition and the offset");
   if (s.key_mode == KeyMode::none && s.operation != Operation::insert)
     return connect::wrong_setting(mode_key, fmt::format("insert.mode={} needs a key", mode));
+  if (!options.is_set("delete.enabled")) s.deletes = s.key_mode == KeyMode::record_key;
   if (s.deletes && s.key_mode != KeyMode::record_key)
     return connect::wrong_setting(mode_key,
                                   "delete.enabled needs record_key, because a tombstone has no value");

@@ -17,7 +17,10 @@ struct SinkSettings {
   Login login{};
   bool is_debezium = false;
   database::Operation operation = database::Operation::insert;
-  bool deletes = false, truncates = false;
+  bool deletes = false;
+  bool skips_deletes = false;  ///< if neither this nor `deletes` is set, a delete is invalid
+  enum class Truncating : uint8_t { never, if_safe, always } truncating = Truncating::if_safe;
+  bool has_text_decimals = false;
   bool creates = false, evolves = false;
 
   std::string offsets_table{};

@@ -31,10 +31,10 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
                    "its earlier rows have other keys than its later ones");
     TRY(change_.read(record, settings_));
     if (change_.kind == Change::Kind::none) {
-      if ((!settings_.deletes || !record.value.value.is_null()) && !std::exchange(has_skipped_, true))
-        notes.insert(
-            "The sink skips deletes or truncates (see delete.enabled and truncate.enabled), so the rows "
-            "that they would remove count as equal.");
+      if (change_.skip == Change::Skip::by_setting && !std::exchange(has_skipped_, true))
+        leave_out(
+            "The sink skips deletes or truncates (see delete.enabled and truncate.enabled), so the table "
+            "can have rows that the topic has removed.");
       return {};
     }
     TRY(find_layout());
@@ -59,7 +59,12 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
     for (const auto& [name, table] : compared_) {
       if (table.columns.empty()) continue;
       std::vector<std::string> names;
-      for (const database::Column& column : table.columns) names.push_back(connection_->quoted(column.name));
+      for (const database::Column& column : table.columns) {
+        // MySQL prints only six digits of a FLOAT.
+        const bool is_short =
+            product() == database::Product::mysql && column.type == database::SqlType::float32;
+        names.push_back(connection_->quoted(column.name) + (is_short ? " + 0e0" : ""));
+      }
       TRY(connection_->start(
           fmt::format("SELECT {} FROM {}", fmt::join(names, ", "), connection_->quoted(table.name))));
       while (true) {
@@ -91,6 +96,8 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
     std::vector<database::Column> columns{};  // all that records have written, the key first
   };
 
+  database::Product product() const { return settings_.login.address.product; }
+
   Status find_layout() {
     constexpr size_t kLayoutsMax = 64;
     if (layout_ != nullptr && layout_->fits(change_)) return {};
@@ -121,13 +128,8 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
         return Error(ErrorCode::invalid_config,
                      fmt::format("the records for {} have different key fields; name them in pk.fields",
                                  layout.table.text()));
-      if (i < layout.key_count && column.type == database::SqlType::interval)
-        return Error(ErrorCode::invalid_config,
-                     fmt::format("the key of {} has an interval, so its rows cannot be compared",
-                                 layout.table.text()));
       if (i++ >= layout.key_count && !is_comparable(column))
-        notes.insert(fmt::format("The column {} of {} was not compared, because of its type.", column.name,
-                                 layout.table.text()));
+        respelt_columns[layout.table.text()].insert(column.name);
     }
     return {};
   }
@@ -135,9 +137,12 @@ class JdbcSinkVerifier final : public connect::SinkVerifier {
   /// `is_too_precise`: the value keeps all its digits, so it differs from a rounded one in the table.
   void add(const ComparedTable& table, const database::Column& column, bool is_key, database::Cell value,
            bool is_too_precise = false) {
-    if (!is_key && !is_comparable(column)) return;
     std::string text;
-    if (value) text = is_too_precise ? std::string(*value) : comparable_text(*value, column, rounds_times_);
+    const bool has_all_digits =
+        product() == database::Product::postgresql || product() == database::Product::mysql;
+    if (value)
+      text = is_too_precise ? std::string(*value)
+                            : comparable_text(*value, column, rounds_times_, has_all_digits);
     if (!is_key) return row_.add(column.name, value ? database::Cell(text) : std::nullopt);
     if (std::ranges::contains(table.constraints.caseless_columns, column.name)) text = lower_case(text);
     if (std::ranges::contains(table.constraints.padded_columns, column.name))

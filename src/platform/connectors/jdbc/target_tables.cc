@@ -74,6 +74,8 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
   layout->is_partial = change.is_partial;
   for (const auto& [name, datum] : change.fields)
     layout->fields.push_back({FieldType::of(name, datum.schema, settings_), datum.schema});
+  // The source can rename or drop a column, or allow NULL in it, and the sink never alters one.
+  for (Layout::Field& field : layout->fields) field.type.column.nullable |= change.is_event;
   if (settings_.key_mode == KeyMode::kafka && change.key_count == 3) {
     constexpr database::SqlType kTypes[] = {database::SqlType::text, database::SqlType::int32,
                                             database::SqlType::int64};
@@ -81,11 +83,14 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
   }
 
   if (tables_.size() >= kTablesMax) tables_.clear();
+  if (!tables_.contains(change.table)) TRY(check_has_one_name(change.table, layout->table));
   Table& table = tables_[change.table];
   const auto is_lacking = [&] {
     return table.columns.empty() || missing_field(*layout, table.columns) != nullptr;
   };
-  if (table.generation != generation_ && is_lacking()) TRY(describe(layout->table, table));
+  // A column that was made narrower would round values without an error.
+  const bool is_old = std::abs(wall_ms_ - table.described_ms) >= kConstraintsAgeMaxMs;
+  if (table.generation != generation_ && (is_old || is_lacking())) TRY(describe(layout->table, table));
   if (table.columns.empty() && change.is_table_guessed) {
     trace_.warn("a tombstone without a change event is skipped, because there is no table {}",
                 layout->table.text());
@@ -132,6 +137,21 @@ Result<std::unique_ptr<Layout>> TargetTables::lay_out(const Change& change) {
   layout->rules = WriteRules::of(table.constraints, settings_.operation, layout->columns, layout->key_count,
                                  table.columns);
   return layout;
+}
+
+/// PostgreSQL's tables have no third part, so the topics `test.public.t` and `shop.public.t` would share one.
+Status TargetTables::check_has_one_name(const std::string& text, const database::TableName& table) const {
+  if (settings_.login.address.product != database::Product::postgresql || std::ranges::count(text, '.') < 2)
+    return {};
+  for (const auto& [other, known] : tables_) {
+    if (table_name(other).text() == table.text())
+      return Error(
+          ErrorCode::invalid_config,
+          fmt::format("{} and {} would both be the table {}: give them other names, or the same one, with "
+                      "RegexRouter",
+                      other, text, table.text()));
+  }
+  return {};
 }
 
 Result<bool> TargetTables::refresh(const Layout& layout) {
@@ -187,6 +207,7 @@ database::TableName TargetTables::offsets_table() const {
 Status TargetTables::describe(const database::TableName& name, Table& table) {
   TRY_ASSIGN(table.columns, connection_.describe(name));
   table.generation = generation_;
+  table.described_ms = wall_ms_;
   return {};
 }
 

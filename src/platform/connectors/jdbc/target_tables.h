@@ -74,7 +74,7 @@ class TargetTables {
   }
   /// The table of the setting offsets.table; it has no name if that is `none`.
   database::TableName offsets_table() const;
-  /// A table that lacks a column is described again, but only once between two of these calls.
+  /// A table that lacks a column, or whose description is old, is described again, but only once between two of these calls.
   void expire(int64_t wall_ms) {
     ++generation_;
     wall_ms_ = wall_ms;
@@ -88,6 +88,7 @@ class TargetTables {
   struct Table {
     std::vector<database::Column> columns;
     int64_t generation = -1;
+    int64_t described_ms = 0;
     database::TableConstraints constraints;
     std::vector<std::string> key;  // for which the constraints were read
     std::optional<int64_t> constraints_read_ms;
@@ -95,6 +96,7 @@ class TargetTables {
 
   std::string stored_name(std::string_view name) const;
   database::TableName table_name(std::string_view text) const;
+  Status check_has_one_name(const std::string& text, const database::TableName& table) const;
   Status describe(const database::TableName& name, Table& table);
   Status read_constraints(const Layout& layout, Table& table);
   Status extend(const Layout& layout, Table& table);
