@@ -61,8 +61,10 @@ def test_inserts_updates_and_deletes_in_envelopes_and_unwrapped(node, database):
         "gold",
         "bin.000001",
     )
-    rows = [(key, "asgard.demo.CUSTOMERS") for key in (1, 2, 1, 42)]
-    assert_becomes(lambda: [(row["id"], row["messagetopic"]) for row in payloads("asgard.demo.CUSTOMERS")], rows, "the rows")
+    rows = [key and (key, "asgard.demo.CUSTOMERS") for key in (1, 2, 1, None, 42)]
+    assert_becomes(
+        lambda: [row and (row["id"], row["messagetopic"]) for row in payloads("asgard.demo.CUSTOMERS")], rows, "the rows"
+    )
     assert any("CREATE TABLE" in change["ddl"] for change in payloads("asgard"))
 
 

@@ -59,6 +59,8 @@ def is_documented(path, theirs, ours):
         ("+292278994-08-16T23:00:00Z", "infinity"),
         ("-292275055-05-16T23:00:00Z", "-infinity"),
     ]
+    if "/after/" in path and path.startswith("shop.public.large/1/"):  # Debezium has placeholders there
+        return "__debezium_unavailable_value" not in str(ours)
     return (theirs, ours) in as_iso_text or (ours == "LOGICAL_DECODING_MESSAGE" and "LogicalDecodingMessageId@" in theirs)
 
 
@@ -148,6 +150,8 @@ def test_keys_large_values_and_messages(pair, server):
         server.run("ALTER TYPE mood ADD VALUE 'new' BEFORE 'ok'; INSERT INTO keyless VALUES (3, 'new')")
         mark(server, run, "done")
         assert_equal(run)
+        read, updated = (record["value"]["payload"]["after"] for record in run.records("ours", "shop.public.large"))
+        assert updated == read | {"n": 1}
 
 
 def test_taking_over_inside_a_copy(pair, server):

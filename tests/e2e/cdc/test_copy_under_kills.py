@@ -47,13 +47,13 @@ class Original:
 
     def connectors(self, target):
         source = {**self.server.capture(), "topic.prefix": self.name, "table.include.list": r"\w+\.(accounts|events|scratch)"}
-        source |= {"skipped.operations": "none", "snapshot.max.threads": 2, "snapshot.range.rows": 3000}
+        source |= {"snapshot.max.threads": 2, "snapshot.range.rows": 3000}
         sink = {
             "connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector",
             **target.login(),
             "topics.regex": rf"{self.name}\..*",
         }
-        sink |= {"insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": True, "truncate.enabled": True}
+        sink |= {"insert.mode": "upsert", "primary.key.mode": "record_key"}
         sink |= {"schema.evolution": "basic", "collection.name.format": "copy_${source.table}"}
         return {f"{self.name}-source": source, f"{self.name}-sink": sink}
 

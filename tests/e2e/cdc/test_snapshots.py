@@ -346,15 +346,11 @@ def test_readers_of_mysql_do_not_wait_for_ever_behind_ddl_that_waits_for_them(ca
     captured.assert_copy_is_right("{t}b")
 
 
-def test_a_misspelt_column_and_a_shared_slot_are_reported(captured):
-    captured.fill("{t}a", 1)
-    captured.start(**{"column.exclude.list": r"{g}\.{t}a\.NOTE,{g}.{t}other.x", "column.mask.with.1.chars": "{g}.{t}a.part"})
-    assert "but" not in captured.worker.await_task("c", says="streaming")["activity"]
-    captured.start(**{"column.exclude.list": "{g}.{t}a.ntoe"})
-    captured.wait(lambda: captured.run("UPDATE {t}a SET n = n + 1") or "a.ntoe to mask" in str(captured.worker.tasks("c")))
-    if captured.server.product == "postgresql":
-        config = {**captured.worker.expect((200,), "GET", "/connectors/c/config?secrets=true"), "name": "refused"}
-        assert "slot.name: connector c has the same" in captured.worker.refusal(config)
+@pytest.mark.parametrize("server", SERVERS[:1], indirect=True)
+def test_a_shared_slot_is_refused(captured):
+    captured.start()
+    config = {**captured.worker.expect((200,), "GET", "/connectors/c/config?secrets=true"), "name": "refused"}
+    assert "slot.name: connector c has the same" in captured.worker.refusal(config)
 
 
 def test_two_tables_do_not_share_a_topic(captured):

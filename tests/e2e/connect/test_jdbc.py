@@ -790,13 +790,21 @@ def test_json_without_a_schema_is_bound_by_the_columns(platform, db):
         "CREATE TABLE t (id int UNIQUE DEFERRABLE INITIALLY DEFERRED, at timestamp, day date, tags text[], doc jsonb, raw bytea, ok bool)"
     )
     good = [
-        {"ID": 1, "at": 1000, "day": 1, "tags": ['a"\\', None, "NULL"], "doc": {"a": [1]}, "raw": "AP8=", "ok": True},
+        {
+            "ID": 1,
+            "at": "1970-01-01T00:00:01",
+            "day": 1,
+            "tags": ['a"\\', None, "NULL"],
+            "doc": {"a": [1]},
+            "raw": "AP8=",
+            "ok": True,
+        },
         {"id": "2", "at": "1970-01-01T01:00:01+01:00", "day": "1970-01-02", "tags": [], "doc": 1.5, "raw": "", "ok": 0},
     ]
-    bad = [{"id": 1}, {"id": 3, "at": 1_700_000_000_000_000}, {"id": 4, "tags": ["\0"]}]
+    bad = [{"id": 1}, {"id": 3, "at": 1000}, {"id": 4, "tags": ["\0"]}, {"id": 5, "day": 1_700_000_000}]
     produce(platform.bootstrap, "t", [{"value": json.dumps(value), "partition": 0} for value in good + bad])
     platform.worker.create("out", sink(db, topics="t") | TOLERANT)
-    platform.worker.await_committed("out", 5)
+    platform.worker.await_committed("out", 6)
     assert db.rows("SELECT * FROM t ORDER BY id") == [
         ("1", "1970-01-01 00:00:01", "1970-01-02", r'{"a\"\\",NULL,"NULL"}', '{"a": [1]}', r"\x00ff", "t"),
         ("2", "1970-01-01 00:00:01", "1970-01-02", "{}", "1.5", r"\x", "f"),
@@ -839,8 +847,6 @@ def test_change_events_under_the_keys_of_debezium(platform, db):
         "insert.mode": "upsert",
         "primary.key.mode": "record_key",
         "schema.evolution": "basic",
-        "delete.enabled": "true",
-        "truncate.enabled": "true",
     }
     platform.worker.create("topic", config)
     platform.worker.create("source", config | {"collection.name.format": "${source.table}"})
@@ -1008,7 +1014,8 @@ def test_a_value_that_would_lose_digits_is_rejected(platform, db):
         day date, at {second}, clock time(1))"""
     )
     keyed = {"insert_mode": "upsert", "pk_mode": "record_value", "pk_fields": "id"}
-    platform.worker.create("out", sink(db, topics="t", rounded_columns="id,coarse", **keyed) | TOLERANT)
+    units = {"timestamp_fields_list": "at,clock", "timestamp_precision_mode": "milliseconds"}
+    platform.worker.create("out", sink(db, topics="t", rounded_columns="id,coarse", **keyed, **units) | TOLERANT)
     sent = []
     good = {
         "id": 1.2,

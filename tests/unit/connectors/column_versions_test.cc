@@ -24,7 +24,8 @@ TEST_CASE("a new column counts if the rows of a table with a key get a value in 
   CHECK(column_change("id:1:5:t:t:", "id:1:5:t:t:,v:2:6:f:f:") == ColumnChange::none);
   CHECK(column_change("id:1:5:t:t:", "id:1:5:t:t:,v:2:6:f:t:") == ColumnChange::values);
   CHECK(column_change("id:1:5:f:t:", "id:1:5:f:t:,v:2:6:f:t:") == ColumnChange::none);
-  CHECK(column_change("id:1:5:t:t:,v:2:5:f:t:", "id:1:5:t:t:,renamed:2:6:f:t:") == ColumnChange::none);
+  CHECK(column_change("id:1:5:t:t:,v:2:5:f:t:", "id:1:5:t:t:,renamed:2:6:f:t:") == ColumnChange::values);
+  CHECK(column_change("id:1:5:t:t:,v:2:5:f:t:", "renamed:1:6:t:t:,v:2:5:f:t:") == ColumnChange::keys);
 }
 
 TEST_CASE("a label of an enum may be added, but not renamed") {

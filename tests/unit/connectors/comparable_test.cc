@@ -26,6 +26,15 @@ TEST_CASE("a written value is compared as the column stores it") {
   CHECK(as(R"({"b":1.0,"a":[1,2]})", {.type = json}) == as(R"({"a": [1, 2], "b": 1})", {.type = json}));
   CHECK(as("1234567890123456789", {.type = json}) != as("1234567890123456700", {.type = json}));
   CHECK(as("[1,2]", {.type = json}) != as("[2,1]", {.type = json}));
+  CHECK(as("16777216", {.type = float32}) != as("16777214", {.type = float32}));
+  CHECK(as("0.1", {.type = float32}) == as("0.10000000149011612", {.type = float32}));
+  const database::Column texts{.type = text, .is_array = true};
+  CHECK(as(R"({"a","b,\"",NULL})", texts) == as(R"({a,"b,\"",NULL})", texts));
+  CHECK(as(R"({"NULL"})", texts) != as("{NULL}", texts));
+  CHECK(as("P1Y2M-3DT-4H-5M-6.5S", {.type = interval}) ==
+        as("1 year 2 mons -3 days -04:05:06.5", {.type = interval}));
+  CHECK(as("1500000 microseconds", {.type = interval}) == as("00:00:01.5", {.type = interval}));
+  CHECK(as("P1M", {.type = interval}) != as("30 days", {.type = interval}));
   CHECK(as("2026-12-31T23:59:59.6", {.type = timestamp}) == "2027-01-01 00:00:00");
   CHECK(as("2026-12-31T23:59:59.6", {.type = timestamp}, false) == "2026-12-31 23:59:59");
   CHECK(as("2026-01-01 01:00:00+01", {.type = zoned_timestamp}) ==

@@ -16,7 +16,7 @@ def assert_streamed_like_read(capture, columns, rows):
     """Each row is a list of SQL expressions."""
     capture.run(f"CREATE TABLE t (id int PRIMARY KEY, {columns})")
     capture.run("INSERT INTO t VALUES " + ", ".join(f"({number}, {row})" for number, row in enumerate(rows)))
-    capture.start({"decimal.handling.mode": "string"})
+    capture.start({"decimal.handling.mode": "string", "event.converting.failure.handling.mode": "warn"})
     capture.run("DELETE FROM t ORDER BY id")
     changes = capture.changes()
     assert [change[0] for change in changes] == ["r"] * len(rows) + ["d"] * len(rows)

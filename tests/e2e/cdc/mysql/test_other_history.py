@@ -58,8 +58,7 @@ def test_a_restore_under_a_running_connector_can_start_a_new_snapshot(capture, s
     capture.catch_up()
     restore(server)
     insert(server, 2000, 60)
-    assert eventually(lambda: capture.latest().keys() >= {(i,) for i in range(2000, 2060)}, 90)
-    capture.says("rows may have been removed from demo.t")
+    assert eventually(lambda: capture.latest().keys() == {(i,) for i in range(2000, 2060)}, 90)
 
 
 @ALL

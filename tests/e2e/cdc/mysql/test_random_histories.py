@@ -1,7 +1,6 @@
 """Random valid histories. Afterwards the latest record of each key is the table's row, or the connector has said why not.
 
-A failed task is accepted only for an accident that the history has had, and the status may report lost rows only for
-tables from which DDL has removed some. Even then, each row of the table must have its record.
+A failed task is accepted only for an accident that the history has had.
 """
 
 import itertools
@@ -27,7 +26,7 @@ class History:
     def __init__(self, capture, dice, accident):
         self.capture, self.server, self.dice, self.accident = capture, capture.server, dice, accident
         self.numbers, self.steps, self.extra = itertools.count(100), [], {table: [] for table in TABLES}
-        self.is_stopped, self.has_had_accident, self.emptied = False, False, set()
+        self.is_stopped, self.has_had_accident = False, False
         # Logged DDL that repeats unlogged DDL hides it from a connector that is behind. The guide names this limit.
         self.drifted = None
         action = "ON DELETE CASCADE ON UPDATE SET NULL" if accident == "cascade" else ""
@@ -103,7 +102,6 @@ class History:
             "TRUNCATE plain",
         ]
         self.run(self.dice.choice(choices))
-        self.emptied.add("plain")
 
     def status(self):
         tasks = self.capture.worker.tasks(self.capture.name)
@@ -159,7 +157,7 @@ class History:
 
     def differences(self):
         """{table: (its rows, the latest records)}"""
-        found, activity = {}, self.status().get("activity", "")
+        found = {}
         for table in TABLES:
             columns = (*COLUMNS, "p") if table == "child" else COLUMNS
             rows = set(self.capture.run(f"SELECT {', '.join(columns)} FROM {table}"))
@@ -167,9 +165,7 @@ class History:
                 tuple(None if row[column] is None else str(row[column]) for column in columns)
                 for row in self.capture.latest(table).values()
             }
-            is_reported = f"demo.{table}" in activity.partition("rows may have been removed")[2]
-            assert not is_reported or table in self.emptied, (activity, self.steps)
-            if not (rows <= latest if is_reported else rows == latest):
+            if rows != latest:
                 found[table] = (rows - latest, latest - rows)
         return found
 

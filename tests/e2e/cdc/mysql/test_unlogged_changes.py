@@ -163,7 +163,7 @@ def test_a_label_that_is_appended_without_the_log_needs_no_operator(capture):
 @on(MARIADB)
 def test_temporary_tables_do_not_change_the_definitions_of_others(capture):
     capture.run("ALTER DATABASE demo CHARSET latin1; CREATE TABLE t (id int PRIMARY KEY, v text)")
-    capture.start({"skipped.operations": "none"})
+    capture.start()
     capture.stop()
     capture.run_apart("CREATE TEMPORARY TABLE m (id int PRIMARY KEY, v text) CHARSET utf8mb4; CREATE TABLE n LIKE m")
     capture.run_apart(
@@ -201,7 +201,7 @@ ROW_MOVES = {
 
 
 @on(MARIADB, MYSQL_8)
-def test_ddl_that_brings_or_removes_rows_gives_a_snapshot_and_a_warning(capture):
+def test_ddl_that_brings_or_removes_rows_gives_a_snapshot_and_tombstones(capture):
     moves = dict(ROW_MOVES["both"] + ROW_MOVES[capture.server.product])
     for table in [*moves, "kept"]:
         capture.run(f"CREATE TABLE {table} (id int PRIMARY KEY, v int); INSERT INTO {table} VALUES (1, 0), (2, 0)")
@@ -218,9 +218,8 @@ def test_ddl_that_brings_or_removes_rows_gives_a_snapshot_and_a_warning(capture)
     for table in moves:
         form = str if table == "retyped" else int
         rows = [{"id": form(key), "v": int(v)} for key, v in capture.run(f"SELECT id, v FROM {table}")]
-        capture.wait(lambda table=table, rows=rows: all(row in capture.latest(table).values() for row in rows))
-    capture.wait(lambda: (1, 0) in capture.latest("rekeyed"))
-    assert "rows may have been removed from demo.away, demo.emptied" in capture.says(f"and {len(moves) - 5} more tables")
+        capture.wait(lambda table=table, rows=rows: sorted(capture.latest(table).values(), key=str) == sorted(rows, key=str))
+    capture.wait(lambda: capture.latest("rekeyed").keys() == {(1, 0), (2, 0)})
     assert capture.changes("kept") == [("r", 1, 0), ("r", 2, 0)]
 
 

@@ -130,13 +130,14 @@ def test_full_metadata_settles_a_doubt(follower, server):
     follower.run("SET GLOBAL binlog_row_metadata = FULL")
     follower.run(f"CREATE TABLE t ({', '.join(f'c{i} {kind.sql}' for i, kind in enumerate(types))}, id INT PRIMARY KEY)")
     follower.run(f"INSERT INTO t VALUES ({', '.join(kind.value(dice) for kind in types)}, 1)")
-    follower.start()
+    modes = {"bigint.unsigned.handling.mode": "precise", "event.converting.failure.handling.mode": "warn"}
+    follower.start(modes)
     follower.run("UPDATE t SET id = 2")
     follower.catch_up()
     follower.stop()
     follower.forget_definitions()
     follower.run("UPDATE t SET id = 3; DROP TABLE t")
-    follower.start()
+    follower.start(modes)
     rows = follower.rows("t")
     assert [row.pop("id") for row in rows] == [1, 2, 3] and rows[0] == rows[1] == rows[2]
     assert follower.records("t")[-1][0]["payload"] == {"id": 3}

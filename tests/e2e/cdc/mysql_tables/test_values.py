@@ -13,7 +13,7 @@ pytestmark = pytest.mark.parametrize("server", SERVERS, indirect=True)
 
 def in_both(follower, settings=None):
     """The rows of table `t`, after a check that a copy of it, made while streaming, has the same rows and schema."""
-    follower.start(settings)
+    follower.start({"event.converting.failure.handling.mode": "warn"} | (settings or {}))
     follower.run("CREATE TABLE copy LIKE t")
     names = follower.run("SHOW COLUMNS FROM t")
     columns = ", ".join(f"`{row[0]}`" for row in names if "VIRTUAL" not in row[-1])
@@ -30,7 +30,7 @@ def in_both(follower, settings=None):
 
 
 @pytest.mark.parametrize(
-    "modes", [{}, {"bigint.unsigned.handling.mode": "precise", "decimal.handling.mode": "string"}], ids=["default", "other"]
+    "modes", [{}, {"bigint.unsigned.handling.mode": "long", "decimal.handling.mode": "string"}], ids=["default", "other"]
 )
 def test_every_type(follower, server, modes):
     create, insert = table_of("t", server, dice := random.Random(2))
@@ -56,7 +56,7 @@ def test_values_that_debezium_changes(follower):
         ("SET('a','b😀','c😁')", "5", "a,c😁"),
         ("ENUM('a')", "'other'", ""),
         ("INT INVISIBLE", "5", 5),
-        ("BIGINT UNSIGNED", "18446744073709551615", -1),
+        ("BIGINT UNSIGNED", "18446744073709551615", base64.b64encode((2**64 - 1).to_bytes(9)).decode()),
     ]
     follower.run("SET sql_mode = 'ALLOW_INVALID_DATES'")
     follower.run(

@@ -5,7 +5,7 @@ def test_snapshot_stream_and_restart(capture):
     capture.run(
         "CREATE TABLE t (id int PRIMARY KEY, name text NOT NULL, price numeric(6,2)); INSERT INTO t VALUES (1, 'a', -12.3)"
     )
-    capture.start({"skipped.operations": "none", "provide.transaction.metadata": "true"})
+    capture.start({"provide.transaction.metadata": "true"})
     capture.run(
         "BEGIN; INSERT INTO t VALUES (2, 'b'); UPDATE t SET name = 'c' WHERE id = 2; UPDATE t SET id = 3 WHERE id = 2;"
         "SELECT pg_logical_emit_message(true, 'note', 'hi'); COMMIT"
@@ -14,7 +14,7 @@ def test_snapshot_stream_and_restart(capture):
     capture.stop()
     capture.run("DELETE FROM t WHERE id = 1; TRUNCATE t")
     capture.resume()
-    assert capture.changes("t", 9) == [
+    assert capture.changes("t", 10) == [
         ("r", {"id": 1, "name": "a", "price": "+zI="}),
         ("c", {"id": 2, "name": "b", "price": None}),
         ("u", {"id": 2, "name": "c", "price": None}),

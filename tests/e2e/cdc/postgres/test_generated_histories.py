@@ -19,11 +19,11 @@ KEYS = 20
 
 
 class History:
-    """Its steps are its methods. `may_lose` has the tables from which a step has taken rows without a delete."""
+    """Its steps are its methods."""
 
     def __init__(self, capture, rng, has_all_tables):
         self.capture, self.rng, self.has_all_tables = capture, rng, has_all_tables
-        self.numbers, self.may_lose = itertools.count(100), set()
+        self.numbers = itertools.count(100)
         self.is_stopped = False
 
     def run(self, sql):
@@ -55,29 +55,28 @@ class History:
     def rename_for_a_while(self):
         table = self.rng.choice(TABLES)
         self.run(f"ALTER TABLE {table} RENAME TO away; {self.changes(table, 'away')}; ALTER TABLE away RENAME TO {table}")
-        self.may_lose.add(table)
 
     def swap(self):
         new = f"new{next(self.numbers)}"
         retire = self.rng.choice(["DROP TABLE swapped", f"ALTER TABLE swapped RENAME TO old_{new}"])
         self.run(f"CREATE TABLE {new} (id int PRIMARY KEY, n int); {self.changes('swapped', new)}; {self.changes('swapped')}")
         self.run(f"BEGIN; {retire}; ALTER TABLE {new} RENAME TO swapped; COMMIT")
-        self.may_lose.add("swapped")
 
     def exchange_partition(self):
         replace = self.rng.choice(["SELECT 1", "DROP TABLE part1; CREATE TABLE part1 (id int PRIMARY KEY, n int)"])
         self.run(f"ALTER TABLE parted DETACH PARTITION part1; {replace}; {self.changes('parted', 'part1', range(10, 20))}")
         self.run("ALTER TABLE parted ATTACH PARTITION part1 FOR VALUES FROM (10) TO (20)")
-        self.may_lose.add("parted")
 
     def withhold(self):
         table, alter = self.rng.choice(TABLES[:2]), "ALTER PUBLICATION dbz_publication"
         if self.has_all_tables:
-            hide, show = "SET (publish = 'insert')", "SET (publish = 'insert, update, delete')"
+            hide, show = "SET (publish = 'insert')", "SET (publish = 'insert, update, delete, truncate')"
         else:
             hide, show = f"DROP TABLE {table}", f"ADD TABLE {table}"
         self.run(f"BEGIN; {alter} {hide}; {self.changes(table)}; {alter} {show}; COMMIT")
-        self.may_lose.update(TABLES if self.has_all_tables else [table])
+
+    def truncate(self):
+        self.run(f"TRUNCATE {self.rng.choice(['orders', 'swapped', 'parted', 'part0', 'people CASCADE'])}")
 
     def stop_or_resume(self):
         print("resume" if self.is_stopped else "stop")
@@ -92,19 +91,16 @@ class History:
             self.capture.catch_up()
 
     def take_steps(self, count):
-        steps = [self.write] * 6 + [self.write_elsewhere, self.change_columns, self.rename_for_a_while, self.swap]
+        steps = [self.write] * 6 + [self.write_elsewhere, self.change_columns, self.rename_for_a_while, self.swap, self.truncate]
         steps += [self.exchange_partition, self.withhold, self.stop_or_resume, self.cut_the_stream, self.let_it_catch_up]
         for _ in range(count):
             self.rng.choice(steps)()
 
     def differences(self):
-        """A key without a row is allowed only in a table that can have lost rows and that the status names."""
         found, activity = [], self.capture.activity()
         for table in TABLES:
             rows = {int(key): n and int(n) for key, n in self.capture.rows(f"SELECT id, n FROM {table}")}
             copy = {row["id"]: row["n"] for row in self.capture.copy(table)}
-            if table in self.may_lose and f"public.{table}" in activity.partition("rows may have been removed")[2]:
-                copy = {key: n for key, n in copy.items() if key in rows}
             found += [(table, rows, copy, activity)] if copy != rows else []
         return found
 

@@ -44,8 +44,8 @@ def test_a_server_that_lacks_delivered_rows_is_refused(backed_up, promote, later
     assert [row["id"] for row in capture.copy("t")] == [1, 2, *range(100, 200)]
 
     capture.node.worker.create(capture.name, capture.config(SETTINGS | {"snapshot.mode": "when_needed"}))
-    capture.node.worker.await_task(capture.name, says="rows may have been removed from public.t")
-    await_ids(capture, [1, 2, *range(100, 500 if later == "rows" else 200)])
+    capture.node.worker.await_task(capture.name, says="streaming")
+    await_ids(capture, [1, 2, *(range(200, 500) if later == "rows" else [])])
 
 
 def test_a_restored_copy_has_rows_where_the_offset_had_passed_only_other_tables(backed_up):

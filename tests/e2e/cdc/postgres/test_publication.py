@@ -97,7 +97,7 @@ def test_partitions_have_their_own_topics_by_default(capture):
 def test_a_partitioned_table_has_one_topic(capture, case):
     capture.run(PARTITIONED + ("; CREATE PUBLICATION dbz_publication FOR ALL TABLES" if case.startswith("pub") else ""))
     settings = {"publish.via.partition.root": "true"} if case == "via_root" else {"table.include.list": "public.p"}
-    capture.start(settings | {"skipped.operations": "none"})
+    capture.start(settings)
     capture.run("CREATE TABLE p3 PARTITION OF p FOR VALUES FROM (20) TO (30); INSERT INTO p VALUES (12, 1), (21, 2)")
     capture.run("TRUNCATE p1; TRUNCATE p")
     capture.catch_up()

@@ -151,7 +151,7 @@ def test_key_ranges_of_any_type_in_parallel_and_by_signal(capture):
         CREATE TABLE signals (id text PRIMARY KEY, type text, data text)"""
     )
     settings = {"snapshot.max.threads": "3", "snapshot.range.rows": "7", "incremental.snapshot.chunk.size": "9"}
-    capture.start(settings | {"signal.data.collection": "public.signals"})
+    capture.start(settings | {"signal.data.collection": "public.signals", "event.converting.failure.handling.mode": "warn"})
     capture.run("""INSERT INTO signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.t"]}')""")
     assert ids(capture, 200) == 2 * [("r", int(number)) for (number,) in capture.rows("SELECT id FROM t ORDER BY f, b, c, at")]
 

@@ -14,40 +14,34 @@ FILLED = "CREATE TABLE {t}_new (LIKE {t} INCLUDING ALL); INSERT INTO {t}_new VAL
 EXTRA = "CREATE TABLE {t}_extra (LIKE {t} INCLUDING ALL); INSERT INTO {t}_extra VALUES (3, 'new')"
 ATTACH_EXTRA = "ALTER TABLE {t} ATTACH PARTITION {t}_extra FOR VALUES FROM (3) TO (4)"
 
-# Each table begins with the rows 1 and 2. The name of a case is that of its table. The list has the keys that stay in the topic
-# although their rows are gone; with None, the status must not warn.
+# Each table begins with the rows 1 and 2. The name of a case is that of its table.
 MIGRATIONS = {
-    "dropped": (f"{FILLED}; BEGIN; DROP TABLE {{t}}; ALTER TABLE {{t}}_new RENAME TO {{t}}; COMMIT", [2]),
-    "swapped": (f"{FILLED}; ALTER TABLE {{t}} RENAME TO {{t}}_old; ALTER TABLE {{t}}_new RENAME TO {{t}}", [2]),
-    "recreated": ("DROP TABLE {t}; CREATE TABLE {t} (id int PRIMARY KEY, v text); INSERT INTO {t} VALUES (1, 'new')", [2]),
+    "dropped": (f"{FILLED}; BEGIN; DROP TABLE {{t}}; ALTER TABLE {{t}}_new RENAME TO {{t}}; COMMIT"),
+    "swapped": (f"{FILLED}; ALTER TABLE {{t}} RENAME TO {{t}}_old; ALTER TABLE {{t}}_new RENAME TO {{t}}"),
+    "recreated": ("DROP TABLE {t}; CREATE TABLE {t} (id int PRIMARY KEY, v text); INSERT INTO {t} VALUES (1, 'new')"),
     "loaded": (
         """BEGIN; DROP TABLE {t}; CREATE UNLOGGED TABLE {t} (id int PRIMARY KEY, v text); INSERT INTO {t} VALUES (1, 'new');
-        ALTER TABLE {t} SET LOGGED; COMMIT""",
-        [2],
+        ALTER TABLE {t} SET LOGGED; COMMIT"""
     ),
     "away": (
         """BEGIN; ALTER TABLE {t} RENAME TO {t}_away; UPDATE {t}_away SET v = 'new'; DELETE FROM {t}_away WHERE id = 2;
-        ALTER TABLE {t}_away RENAME TO {t}; COMMIT""",
-        None,
+        ALTER TABLE {t}_away RENAME TO {t}; COMMIT"""
     ),
     "moved": (
-        "BEGIN; ALTER TABLE {t} SET SCHEMA admin; UPDATE admin.{t} SET v = 'new'; ALTER TABLE admin.{t} SET SCHEMA public; COMMIT",
-        None,
+        "BEGIN; ALTER TABLE {t} SET SCHEMA admin; UPDATE admin.{t} SET v = 'new'; ALTER TABLE admin.{t} SET SCHEMA public; COMMIT"
     ),
-    "vacuumed": ("VACUUM FULL {t}; ALTER TABLE {t} ADD CHECK (id > 0); UPDATE {t} SET v = 'new'", None),
+    "vacuumed": ("VACUUM FULL {t}; ALTER TABLE {t} ADD CHECK (id > 0); UPDATE {t} SET v = 'new'"),
     "p_unlogged": (
-        "BEGIN; ALTER TABLE {t}_high SET UNLOGGED; UPDATE {t}_high SET v = 'new'; ALTER TABLE {t}_high SET LOGGED; COMMIT",
-        [],
+        "BEGIN; ALTER TABLE {t}_high SET UNLOGGED; UPDATE {t}_high SET v = 'new'; ALTER TABLE {t}_high SET LOGGED; COMMIT"
     ),
-    "p_vacuumed": ("VACUUM FULL {t}", None),
-    "p_attached": (f"{EXTRA}; {ATTACH_EXTRA}", None),
-    "p_attached_at_once": (f"BEGIN; {EXTRA}; {ATTACH_EXTRA}; COMMIT", None),
-    "p_detached": ("ALTER TABLE {t} DETACH PARTITION {t}_high; UPDATE {t}_high SET id = 1", [2]),
-    "p_dropped": ("DROP TABLE {t}_high", [2]),
+    "p_vacuumed": ("VACUUM FULL {t}"),
+    "p_attached": (f"{EXTRA}; {ATTACH_EXTRA}"),
+    "p_attached_at_once": (f"BEGIN; {EXTRA}; {ATTACH_EXTRA}; COMMIT"),
+    "p_detached": ("ALTER TABLE {t} DETACH PARTITION {t}_high; UPDATE {t}_high SET id = 1"),
+    "p_dropped": ("DROP TABLE {t}_high"),
     "p_reattached": (
         """BEGIN; ALTER TABLE {t} DETACH PARTITION {t}_high; UPDATE {t}_high SET v = 'new';
-        ALTER TABLE {t} ATTACH PARTITION {t}_high FOR VALUES FROM (2) TO (3); COMMIT""",
-        [],
+        ALTER TABLE {t} ATTACH PARTITION {t}_high FOR VALUES FROM (2) TO (3); COMMIT"""
     ),
 }
 
@@ -79,38 +73,35 @@ def test_migrations_that_bring_or_remove_rows(capture, publication, is_stopped):
     capture.catch_up()
     if is_stopped:
         capture.stop()
-    for table, (statements, _) in MIGRATIONS.items():
+    for table, statements in MIGRATIONS.items():
         capture.run(statements.format(t=table))
     capture.resume()
-    for table, (_, left) in MIGRATIONS.items():
-        expected = rows_of(capture, table) | dict.fromkeys(left or [], "old")
-        capture.wait(lambda table=table, expected=expected: copy_of(capture, table) == expected)
-    warned = {table for table, (_, left) in MIGRATIONS.items() if left is not None}
-    capture.wait(lambda: {table for table in MIGRATIONS if f'"public.{table}"' in stale_tables(capture)} == warned)
-    capture.node.worker.await_task(capture.name, says=GONE)
+    for table in MIGRATIONS:
+        capture.wait(lambda table=table: copy_of(capture, table) == rows_of(capture, table))
+    capture.wait(lambda: capture.activity() == "streaming changes" and not stale_tables(capture))
 
 
-# Each table has the rows 1 and 2. A case has the statements, whether the table is read again, and whether the status warns.
+# Each table has the rows 1 and 2. A case has the statements, and whether the table is read again.
 RETYPE = "ALTER TABLE {t} ALTER v TYPE text USING upper(v)"
 REWRITES = {
-    "retyped": (RETYPE, True, False),
-    "p_retyped": (RETYPE, True, True),  # its partitions look as if they had been unlogged
-    "retyped_and_vacuumed": (f"{RETYPE}; UPDATE {{t}} SET v = v WHERE id = 1; VACUUM FULL {{t}}", True, False),
-    "renumbered": ("ALTER TABLE {t} ALTER id TYPE int USING id + 1", True, True),
+    "retyped": (RETYPE, True),
+    "p_retyped": (RETYPE, True),
+    "retyped_and_vacuumed": (f"{RETYPE}; UPDATE {{t}} SET v = v WHERE id = 1; VACUUM FULL {{t}}", True),
+    "renumbered": ("ALTER TABLE {t} ALTER id TYPE int USING id + 1", True),
     "rekeyed": (
         "ALTER TABLE {t} ADD n int; UPDATE {t} SET n = id; ALTER TABLE {t} DROP CONSTRAINT {t}_pkey, ADD PRIMARY KEY (n)",
         True,
-        True,
     ),
-    "extended": ("ALTER TABLE {t} ADD n serial", True, False),
-    "filled": ("ALTER TABLE {t} ADD n int DEFAULT 7; ALTER TABLE {t} ALTER n DROP DEFAULT", True, False),
-    "p_filled": ("ALTER TABLE {t} ADD n int DEFAULT 7", True, False),
-    "readded": ("ALTER TABLE {t} DROP v, ADD v text", True, False),
-    "relabelled": ("ALTER TYPE age RENAME VALUE 'old' TO 'aged'", True, False),
-    "labelled": ("ALTER TYPE mood ADD VALUE 'new' BEFORE 'old'", False, False),
-    "vacuumed": ("VACUUM FULL {t}", False, False),
-    "altered": ("ALTER TABLE {t} ALTER v TYPE varchar, ALTER v SET NOT NULL, ADD n int", False, False),
-    "refilled": ("BEGIN; TRUNCATE {t}; INSERT INTO {t} VALUES (1, 'new'), (2, 'new'); COMMIT", False, True),
+    "extended": ("ALTER TABLE {t} ADD n serial", True),
+    "filled": ("ALTER TABLE {t} ADD n int DEFAULT 7; ALTER TABLE {t} ALTER n DROP DEFAULT", True),
+    "p_filled": ("ALTER TABLE {t} ADD n int DEFAULT 7", True),
+    "renamed": ("ALTER TABLE {t} RENAME id TO number; ALTER TABLE {t} ADD id int; UPDATE {t} SET id = number", True),
+    "readded": ("ALTER TABLE {t} DROP v, ADD v text", True),
+    "relabelled": ("ALTER TYPE age RENAME VALUE 'old' TO 'aged'", True),
+    "labelled": ("ALTER TYPE mood ADD VALUE 'new' BEFORE 'old'", False),
+    "vacuumed": ("VACUUM FULL {t}", False),
+    "altered": ("ALTER TABLE {t} ALTER v TYPE varchar, ALTER v SET NOT NULL, ADD n int", False),
+    "refilled": ("BEGIN; TRUNCATE {t}; INSERT INTO {t} VALUES (1, 'new'), (2, 'new'); COMMIT", False),
 }
 
 
@@ -129,10 +120,10 @@ def test_ddl_that_changes_values_has_the_table_read_again(capture, is_stopped):
     capture.resume()
     capture.wait(lambda: copy_of(capture, "z_last") == {1: "OLD", 2: "OLD"})
     capture.wait(lambda: "snapshot_queue" not in capture.offset())
-    for table, (_, is_read, is_warned) in REWRITES.items():
+    for table, (_, is_read) in REWRITES.items():
         reads = [row for operation, row in capture.changes(table) if operation == "r"]
-        assert (len(reads) > 2, f'"public.{table}"' in stale_tables(capture)) == (is_read, is_warned), table
-        assert rows_of(capture, table).items() <= copy_of(capture, table).items(), table
+        assert (len(reads) > 2, len(capture.copy(table))) == (is_read, 2), table
+        assert rows_of(capture, table) == copy_of(capture, table), table
 
 
 def test_a_key_that_changes_in_two_steps_and_a_new_table_with_a_later_default(capture):
@@ -144,7 +135,7 @@ def test_a_key_that_changes_in_two_steps_and_a_new_table_with_a_later_default(ca
                    ALTER TABLE born ADD c int DEFAULT 7""")
     capture.wait(lambda: any(row.get("c") == 7 for _, row in capture.changes("born")))  # so t was seen without a key
     capture.run("ALTER TABLE t ADD PRIMARY KEY (k)")
-    capture.wait(lambda: '"public.t"' in stale_tables(capture))
+    capture.wait(lambda: ({"id": 1}, None) in [(key["payload"], value) for key, value in capture.records("public.t")])
 
 
 @pytest.mark.parametrize("is_stopped", [False, True], ids=["running", "stopped"])
@@ -163,7 +154,9 @@ def test_a_partition_that_comes_and_goes_between_two_comparisons(capture, is_sto
     capture.run(f"BEGIN; {visit}; {detach}; COMMIT".format(t="p_detached"))
     capture.run(f"BEGIN; {visit}; DROP TABLE {{t}}_extra; COMMIT".format(t="p_dropped"))
     capture.resume()
-    capture.node.worker.await_task(capture.name, says=f"{GONE} public.p_detached, public.p_dropped, public.p_returned without")
+    capture.catch_up()
+    for table in tables:
+        capture.wait(lambda table=table: copy_of(capture, table) == rows_of(capture, table))
 
 
 def test_a_partition_that_has_returned_before_the_stream_shows_its_first_visit(capture):
@@ -183,13 +176,14 @@ def test_a_partition_that_has_returned_before_the_stream_shows_its_first_visit(c
         capture.wait(lambda: tables[0] not in capture.node.worker.offsets(capture.name))
     finally:
         os.kill(int(sender), signal.SIGCONT)
-    capture.node.worker.await_task(capture.name, says=f"{GONE} public.p_t", seconds=20)
+    capture.catch_up()
+    capture.wait(lambda: copy_of(capture, "p_t") == rows_of(capture, "p_t"))
 
 
-def test_rows_that_go_after_a_signal_keep_the_warning(capture):
+def test_without_automatic_snapshots_the_status_warns_until_a_signal_has_deleted_the_keys(capture):
     create(capture, "p_t")
     capture.run("CREATE TABLE signals (id text PRIMARY KEY, type text, data text)")
-    capture.start({"table.include.list": "public.p_t", "signal.data.collection": "public.signals"})
+    capture.start({"table.include.list": "public.p_t", "signal.data.collection": "public.signals", "snapshot.new.tables": "off"})
     capture.run(
         """INSERT INTO signals VALUES ('1', 'execute-snapshot', '{"data-collections": ["public.p_t"]}'), ('2', 'pause-snapshot', '')"""
     )
@@ -197,8 +191,8 @@ def test_rows_that_go_after_a_signal_keep_the_warning(capture):
     capture.run("DROP TABLE p_t_high")
     capture.node.worker.await_task(capture.name, says=GONE)
     capture.run("INSERT INTO signals VALUES ('3', 'resume-snapshot', '')")
-    capture.wait(lambda: "snapshot_queue" not in capture.offset())
-    assert "public.p_t" in stale_tables(capture)
+    capture.wait(lambda: not stale_tables(capture))
+    assert copy_of(capture, "p_t") == {1: "old"}
 
 
 @pytest.mark.parametrize(
@@ -206,7 +200,11 @@ def test_rows_that_go_after_a_signal_keep_the_warning(capture):
     [
         ("TABLE t", "ALTER PUBLICATION mine DROP TABLE t", "ALTER PUBLICATION mine ADD TABLE t"),
         ("TABLE t", "ALTER PUBLICATION mine SET TABLE signals, t WHERE (id > 5)", "ALTER PUBLICATION mine SET TABLE signals, t"),
-        ("TABLE t", "ALTER PUBLICATION mine SET (publish = '')", "ALTER PUBLICATION mine SET (publish = 'insert,update,delete')"),
+        (
+            "TABLE t",
+            "ALTER PUBLICATION mine SET (publish = '')",
+            "ALTER PUBLICATION mine SET (publish = 'insert,update,delete,truncate')",
+        ),
         ("TABLES IN SCHEMA public", "ALTER TABLE t SET SCHEMA admin", "ALTER TABLE t SET SCHEMA public"),
     ],
     ids=["dropped", "filtered", "operations", "schema"],
@@ -218,13 +216,11 @@ def test_a_gap_in_the_publication_is_read_again(capture, members, hide, show):
     settings = {"publication.name": "mine", "publication.autocreate.mode": "disabled", "snapshot.mode": "no_data"}
     capture.start(settings | {"signal.data.collection": "public.signals"})
     capture.stop()
-    capture.run(f"BEGIN; SET LOCAL search_path = public, admin; {hide}; UPDATE t SET v = 'new'; {show}; COMMIT")
+    capture.run(
+        f"BEGIN; SET LOCAL search_path = public, admin; {hide}; UPDATE t SET v = 'new'; DELETE FROM t WHERE id = 2; {show}; COMMIT"
+    )
     capture.resume()
-    capture.wait(lambda: copy_of(capture, "t") == {1: "new", 2: "new"})
-    capture.stop()
-    capture.resume()
-    capture.node.worker.await_task(capture.name, says=GONE)
-    capture.run("""INSERT INTO signals VALUES ('1', 'execute-snapshot', '{"data-collections": [".*"]}')""")
+    capture.wait(lambda: copy_of(capture, "t") == {1: "new"})
     capture.wait(lambda: capture.activity() == "streaming changes")
 
 
@@ -232,7 +228,7 @@ def test_a_publication_that_withholds_operations_is_refused(capture):
     create(capture, "t")
     capture.run("CREATE PUBLICATION dbz_publication FOR TABLE t WITH (publish = 'insert')")
     message = capture.node.worker.refusal(capture.config())
-    assert "withholds these operations: update, delete." in message and "skipped.operations=u,d,t" in message
+    assert "withholds these operations: update, delete, truncate." in message and "skipped.operations=u,d,t" in message
     capture.start({"skipped.operations": "u,d,t"})
     capture.run("ALTER PUBLICATION dbz_publication SET (publish = 'update'); INSERT INTO t VALUES (3, 'new')")
     capture.run(capture.failure().partition("run: ")[2].partition(";")[0])

@@ -5,7 +5,6 @@ import base64
 from lib.pipelines.postgres_types import SETUP, TYPES, Table
 from lib.targets.databases import Postgres18
 
-PLACEHOLDER = "__debezium_unavailable_value"
 LARGE = "(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 200) i)"
 
 
@@ -26,7 +25,7 @@ def test_snapshot_and_stream_agree_on_every_type(capture):
         assert read["payload"]["after"] | {"id": 0} == inserted["payload"]["after"] | {"id": 0}
     first = values[0]["payload"]["after"]
     assert (first["c_timestamptz"], first["c_tstzrange"]) == ("2024-01-02T01:04:05.123456Z", '["2024-01-02 02:04:00+00",)')
-    assert (first["c_bytea"], first["c_float8"], first["c_interval"]) == ("AP8Q", 0.1, 37091106500000)
+    assert (first["c_bytea"], first["c_float8"], first["c_interval"]) == ("AP8Q", 0.1, "P1Y2M3DT4H5M6.5S")
 
 
 def test_values_that_debezium_changes_or_leaves_out(capture):
@@ -36,6 +35,7 @@ def test_values_that_debezium_changes_or_leaves_out(capture):
         ("numeric(5,2) NOT NULL", "NaN", None),
         ("interval", "P1000YT0.000001S", 1000 * 12 * 2629800 * 10**6 + 1),
         ("int[]", "{{1,2},{3,NULL}}", [1, 2, 3, None]),
+        ("int[]", "[0:1]={5,6}", [5, 6]),
         ("text[]", '{{a},{"b c"}}', ["a", "b c"]),
         ("interval[]", "{PT1S}", [10**6]),
         ("code[]", "{ab}", ["ab"]),
@@ -54,7 +54,7 @@ def test_values_that_debezium_changes_or_leaves_out(capture):
     columns = ", ".join(f"c{i} {kind}" for i, (kind, _, _) in enumerate(cases))
     insert = "INSERT INTO t VALUES (" + ", ".join(f"'{text}'" for _, text, _ in cases) + ")"
     capture.run(f"{SETUP}; CREATE TYPE pair AS (a int, b text); CREATE TABLE t ({columns}, id serial PRIMARY KEY); {insert}")
-    capture.start()
+    capture.start({"event.converting.failure.handling.mode": "warn", "interval.handling.mode": "numeric"})
     capture.run(insert)
     expected = {f"c{i}": value for i, (_, _, value) in enumerate(cases)}
     assert capture.changes("t", 2) == [("r", expected | {"id": 1}), ("c", expected | {"id": 2})]
@@ -110,10 +110,9 @@ def test_large_values_that_the_log_does_not_repeat(capture):
     (_, row), _, (_, moved) = capture.changes("t", 4)
     assert moved == row | {"id": 2, "other": None}
     capture.run("UPDATE t SET n = 1")
-    assert capture.changes("t", 5)[-1] == ("u", moved | {"n": 1}), "no array of numbers could be a placeholder"
+    assert capture.changes("t", 5)[-1] == ("u", moved | {"n": 1})
     capture.run("UPDATE t SET reals = NULL")
-    last = capture.changes("t", 6)[-1][1]
-    assert (last["body"], base64.b64decode(last["data"]).decode()) == (PLACEHOLDER, PLACEHOLDER)
+    assert capture.changes("t", 6)[-1] == ("u", moved | {"n": 1, "reals": None})
 
     capture.stop()
     capture.run("UPDATE t SET id = 3; UPDATE t SET id = 4")
@@ -138,7 +137,7 @@ def test_a_large_value_whose_column_or_key_was_renamed_has_the_table_read_again(
 
 def test_a_value_without_a_form_names_its_column_unless_that_is_excluded(capture):
     capture.run("CREATE TABLE t (id int PRIMARY KEY, span interval)")
-    capture.start()
+    capture.start({"interval.handling.mode": "numeric"})
     capture.run("INSERT INTO t VALUES (1, '170000000 years')")
     assert "public.t.span" in (trace := capture.failure()) and "interval.handling.mode=string" in trace
     capture.node.worker.create(capture.name, capture.config({"column.exclude.list": "public.t.span"}))

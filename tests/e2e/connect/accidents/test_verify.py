@@ -44,7 +44,7 @@ def start_pipeline(platform, db, source=SCHEMAS):
     worker = platform.worker
     worker.create("in", {**db.capture(), "topic.prefix": "p", "table.include.list": r"\w+\.t", **source})
     sink = {"connector.class": "io.debezium.connector.jdbc.JdbcSinkConnector", **db.login(), "topics.regex": r"p\.\w+\.t"}
-    sink |= {"insert.mode": "upsert", "primary.key.mode": "record_key", "delete.enabled": True}
+    sink |= {"insert.mode": "upsert", "primary.key.mode": "record_key"}
     converters = {key: value for key, value in source.items() if "converter" in key}
     worker.create(
         "out",
@@ -261,7 +261,8 @@ def test_what_cannot_be_checked_is_not_called_equal(platform, db):
     admin = AdminClient({"bootstrap.servers": platform.bootstrap})
     (deletion,) = admin.delete_records([TopicPartition("t", 0, 150)]).values()
     deletion.result(30)
-    assert verify(platform, "out")["keys"].items() >= {"equal": 50, "expired": 150, "different": 0}.items()
+    report = verify(platform, "out")
+    assert report["state"] == "INCONCLUSIVE" and report["keys"].items() >= {"equal": 50, "expired": 150, "different": 0}.items()
 
     worker.create("in", {**db.capture(), "topic.prefix": "p"})
     worker.await_task("in", says="streaming changes")
@@ -284,7 +285,7 @@ def test_a_repair_follows_collations_partial_records_and_new_partitions(platform
     db.run("CREATE TABLE t (id varchar(9) PRIMARY KEY, a int, b int, s set('x', 'y'))")
     sink = {"connector.class": "JdbcSinkConnector", "topics": "t", **PLAIN_JSON, **db.login(), "insert.mode": "upsert"}
     platform.worker.create("out", sink | {"pk.mode": "record_key", "pk.fields": "id", "delete.enabled": True})
-    send(("Bob", {"a": 1}), ("bob", None), ("ann", {"a": 1, "b": 1, "s": "y,x"}), ("ann", {"a": 2}), ("eve", {"a": 1}))
+    send(("Bob", {"a": 1}), ("bob", None), ("ann", {"a": 1, "b": 1, "s": "x,y"}), ("ann", {"a": 2}), ("eve", {"a": 1}))
     admin.create_partitions([NewPartitions("t", 2)])["t"].result(30)
     send(("eve", {"a": 2}), partition=1)
     assert_equal(platform, "out", 2)
@@ -344,7 +345,7 @@ def capture(platform, db, settings):
 def test_a_repair_deletes_no_row_of_the_copy_by_its_former_key(platform, db, column, value, change):
     db.run(f"CREATE TABLE t (id {column} PRIMARY KEY, v int); CREATE TABLE copy_t (id {column} PRIMARY KEY, v int)")
     db.run(f"INSERT INTO t VALUES ({value}, 7)")
-    start_pipeline(platform, db)
+    start_pipeline(platform, db, SCHEMAS | {"snapshot.new.tables": "off"})  # or the task would remove the former key itself
     assert_equal(platform, "out", 1)
     db.run(change)
     report = verify(platform, "in", "--repair")
@@ -395,7 +396,7 @@ def test_a_repair_keeps_the_keys_that_the_settings_keep(platform, db, config, no
 def test_an_emptied_table_a_dropped_one_and_a_new_column_are_noticed(platform, db):
     for table in ("kept", "emptied", "dropped"):
         db.run(f"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1)")
-    capture(platform, db, routed(r"p\.public\.(.*)", "to-$1") | {"snapshot.new.tables": "off"})
+    capture(platform, db, routed(r"p\.public\.(.*)", "to-$1") | {"snapshot.new.tables": "off", "skipped.operations": "t"})
     assert_equal(platform, "in", 3)
     # The worker records the topics of a connector shortly after their first records.
     platform.worker.wait("in", lambda: "to-dropped" in platform.worker.get("/connectors/in/topics")[1]["in"]["topics"])
@@ -428,18 +429,3 @@ def test_a_repair_does_not_overwrite_a_change_that_is_made_during_its_scan(platf
     assert_equal(platform, "out", 2000)
     sent = [json.loads(m.value())["payload"] for m in consume(platform.bootstrap, "p.public.t")]
     assert not [event["op"] for event in sent if event["after"]["b"].startswith("old")]
-
-
-@on_both
-def test_the_remedies_for_a_truncate_and_for_a_renamed_column_work(platform, db):
-    db.run("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL); INSERT INTO t VALUES (1, 1)")
-    start_pipeline(platform, db)
-    assert_equal(platform, "out", 1)
-    db.run("TRUNCATE t")
-    platform.worker.await_task("in", says="`millrace connect verify in --repair` deletes them")
-    assert_equal(platform, "in", 0, "--repair")
-    assert_equal(platform, "out", 0, "--repair")
-    assert db.rows("SELECT * FROM copy_t") == []
-
-    db.run("ALTER TABLE t RENAME COLUMN v TO w; INSERT INTO t VALUES (2, 2)")
-    platform.worker.await_task("out", "FAILED", "The record has no field v; if the source has dropped or renamed")

@@ -409,7 +409,7 @@ def test_topics_that_a_transform_merges_do_not_share_the_unit_of_their_keys(plat
 @pytest.mark.parametrize(
     ("column", "key", "reason", "remedy"),
     [
-        ("timestamp", "0", "UTC or local time", {"timestamp.fields.list": "id", "timestamp.precision.mode": "milliseconds"}),
+        ("timestamp", "0", "has no unit", {"timestamp.fields.list": "id", "timestamp.precision.mode": "milliseconds"}),
         ("timestamp", '"1970-01-01T00:00:00Z"', "UTC or local time", {"use.time.zone": "UTC"}),
     ],
 )

@@ -64,6 +64,7 @@ def record_of(message):
         return parsed and {**parsed, "payload": masked(parsed["payload"])}
 
     headers = [[name, "*" if name.endswith(".runId") else value and value.decode()] for name, value in message.headers() or []]
+    headers = [header for header in headers if header[0] != "__millrace.tombstones.follow"]
     return {"key": part(message.key()), "value": part(message.value()), "headers": headers}
 
 
@@ -131,7 +132,9 @@ class Capture:
         return sorted(topic.removeprefix(prefix) for topic in listed if topic.startswith(prefix))
 
     def messages(self, side, topic):
-        return consume(self.pair.bootstrap, f"{self.connector(side)}-{topic}")
+        """Without the tombstones of truncations, which Debezium does not write."""
+        messages = consume(self.pair.bootstrap, f"{self.connector(side)}-{topic}")
+        return [message for message in messages if "__millrace.removed.by" not in dict(message.headers() or [])]
 
     def records(self, side, topic):
         return [record_of(message) for message in self.messages(side, topic)]
@@ -232,6 +235,10 @@ class Pair:
                 "schema.history.internal.kafka.bootstrap.servers": self.bootstrap,
                 "schema.history.internal.kafka.topic": f"history-{side}-{name}",
             }
+        if side != "java":  # Debezium's defaults, where ours differ
+            mode = ("interval.handling.mode", "numeric") if "plugin.name" in own else ("bigint.unsigned.handling.mode", "long")
+            own |= dict([mode]) | {"skipped.operations": "t", "event.converting.failure.handling.mode": "warn"}
+            own |= {"topic.creation.default.cleanup.policy": "delete"}
         own |= config
         if side == "avro":
             own = {key: value for key, value in own.items() if ".converter" not in key}

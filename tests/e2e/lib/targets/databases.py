@@ -159,8 +159,8 @@ class Server:
         self.kill()
         return self.start()
 
-    def session(self):
-        return Session(self.client_command(NAME))
+    def session(self, database=NAME):
+        return Session(self.client_command(database))
 
     def rows(self, sql):
         if self.admin is None or self.admin.process.poll() is not None:
