@@ -336,7 +336,7 @@ groups:
         expr: sum by (job, query) (increase(millrace_sql_problems_total[10m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Query {{ $labels.query }} skips unreadable records, or its expressions fail."
+          summary: "Query {{ $labels.query }} meets records that it cannot read or compute."
           description: "The stream ksql_processing_log has the reasons and the offsets."
 
   - name: millrace-connect

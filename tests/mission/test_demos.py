@@ -282,7 +282,7 @@ def test_atm_fraud(in_folder, default_ports):
         for a, b in itertools.permutations(withdrawals, 2):
             if a["account_id"] == b["account_id"] and a["atm"] != b["atm"] and 0 < (between := seconds(b) - seconds(a)) <= 600:
                 km, owner = kilometres(a["location"], b["location"]), CUSTOMERS[int(a["account_id"][1:])]["name"]
-                fraud.append((a["transaction_id"], b["transaction_id"], owner, int(km), int(km * 3600 / between)))
+                fraud.append((a["transaction_id"], b["transaction_id"], owner, round(km), round(km * 3600 / between)))
         assert len(fraud) == 5, "as the guide says"
         fields = ("FIRST_ID", "SECOND_ID", "OWNER", "KM", "KM_PER_HOUR")
         assert_becomes(lambda: documents("atm-possible-fraud-2*", *fields), sorted(fraud), "the fraud")

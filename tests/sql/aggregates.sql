@@ -1,11 +1,12 @@
 -- GROUP BY, HAVING and windows.
 CREATE STREAM sales (shop STRING KEY, item STRING, n INT) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='DELIMITED');
 
---@test: by the key; records without a key or value do not count
+--@test: by the key; a NULL key is an error, and records without a value do not count
 CREATE TABLE t AS SELECT shop, COUNT(*), COUNT(n) AS known, SUM(n) / COUNT(*) AS mean FROM sales GROUP BY shop;
 ASSERT TABLE t (shop STRING PRIMARY KEY, ksql_col_0 BIGINT, known BIGINT, mean BIGINT);
 INSERT INTO sales VALUES ('a', 'nut', 6);
 INSERT INTO sales VALUES (NULL, 'nut', 1);
+--@logged: the value of GROUP BY is NULL
 --@produce: sales | a | null
 INSERT INTO sales VALUES ('a', 'nut', NULL);
 ASSERT VALUES t VALUES ('a', 1, 1, 6);
@@ -17,6 +18,7 @@ ASSERT VALUES t VALUES ('a', 2, 1, 3);
 CREATE TABLE t AS SELECT UCASE(s.item) AS name, LEN(UCASE(item)) + SUM(n) AS x FROM sales s GROUP BY UCASE(item);
 INSERT INTO sales VALUES ('a', 'nut', 1);
 INSERT INTO sales VALUES ('b', NULL, 100);
+--@logged: the value of GROUP BY is NULL
 --@produce: sales | a | null
 --@restart
 INSERT INTO sales VALUES ('c', 'Nut', 2);
@@ -32,6 +34,7 @@ INSERT INTO sales VALUES ('a', 'nut', 1);
 INSERT INTO sales VALUES ('a', 'nut', NULL);
 INSERT INTO sales VALUES ('a', 'pin', 1);
 --@consume: T | {"SHOP":"a","N":1} | 1
+--@consume: T | {"SHOP":"a","N":null} | 1
 --@consume: T | {"SHOP":"a","N":1} | 2
 
 --@test: by a constant
@@ -67,12 +70,14 @@ INSERT INTO stock VALUES (1, 'nut', 1);
 INSERT INTO stock VALUES (2, 'nut', 2);
 INSERT INTO stock VALUES (3, 'nut', 4);
 INSERT INTO stock VALUES (4, NULL, 8);
+--@logged: the value of GROUP BY is NULL
 INSERT INTO stock VALUES (1, 'pin', 16);
 INSERT INTO stock VALUES (2, 'nut', 0);
 INSERT INTO stock VALUES (4, 'pin', 8);
+--@logged: the value of GROUP BY is NULL
 --@produce: stock | 3 | null
 SELECT * FROM t;
---@rows: ["nut",0,0], ["pin",2,24]
+--@rows: ["pin",2,24]
 SELECT MAX(n) FROM stock GROUP BY item EMIT CHANGES;
 --@refused: cannot be applied to a table
 SELECT SUM(n) FROM stock WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY item EMIT CHANGES;
@@ -95,6 +100,7 @@ SELECT WINDOWSTART FROM sales WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY shop HAVI
 --@produce: sales | a | x,1 | 86401000
 --@produce: sales | a | x,1 | 999
 --@produce: sales | a | x,1 | 1000
+--@logged: too late for its window
 --@rows: [86401000], [1000]
 
 --@test: hopping windows
@@ -182,10 +188,10 @@ SELECT n + 1 AS n, COUNT(*) FROM sales GROUP BY sales.n HAVING n = 1 EMIT CHANGE
 INSERT INTO sales (n) VALUES (1);
 --@rows: [2,1]
 
---@test: a NULL in a key of several columns belongs to no group, also if the stream has that key already
+--@test: a NULL in a key of several columns is a group, also if the stream has that key already
 CREATE STREAM keyed WITH (KEY_FORMAT='JSON') AS SELECT * FROM sales PARTITION BY shop, item;
 SELECT shop, item, COUNT(*) FROM keyed GROUP BY shop, item EMIT CHANGES;
 INSERT INTO sales VALUES ('a', NULL, 1);
 INSERT INTO sales VALUES (NULL, NULL, 1);
 INSERT INTO sales VALUES ('a', 'nut', 1);
---@rows: ["a","nut",1]
+--@rows: ["a",null,1], [null,null,1], ["a","nut",1]

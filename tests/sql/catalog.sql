@@ -101,7 +101,7 @@ INSERT INTO s (k, n) VALUES ('k', 10);
 INSERT INTO s (k, n) VALUES ('k', 2);
 SELECT * FROM t;
 --@rows: ["k",3,-3]
-CREATE OR REPLACE TABLE t AS SELECT k, MAX(n) AS total, -MAX(n) AS debt FROM s GROUP BY k;
+CREATE OR REPLACE TABLE t AS SELECT k, COUNT(n) AS total, -COUNT(n) AS debt FROM s GROUP BY k;
 --@refused: aggregate functions cannot change
 
 --@test: a replaced table has the new columns of its old rows

@@ -41,20 +41,23 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"a":01}
 --@produce: s | null | {"ab":1e999}
 --@produce: s | null | {"t":x"y"}
---@rows: [1,2.0,""], [2,0.1,"\n"], [-2147483648,null,"x"], [null,"Infinity",null]
+--@logged: expected int32
+--@rows: [1,2.0,""], [2,0.1,"\n"], [-2147483648,null,"x"]
 
---@test: a JSON number loses its fraction in an integer column
+--@test: a JSON number with a fraction does not fit an integer column
 CREATE STREAM s (i INT, l BIGINT, a ARRAY<TIMESTAMP>) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
 SELECT * FROM s EMIT CHANGES;
---@produce: s | null | {"i":7.9,"l":-0.5}
---@produce: s | null | {"i":-2147483648.9,"l":9007199254740993.5}
---@produce: s | null | {"i":1.25e1,"l":5e-3,"a":[1000.75]}
+--@produce: s | null | {"i":7.0,"l":1.2e1,"a":[1000]}
 --@logged:
---@produce: s | null | {"i":2147483648.5}
+--@produce: s | null | {"i":7.9}
 --@logged: expected int32
+--@produce: s | null | {"l":9007199254740993.5}
+--@logged: expected int64
+--@produce: s | null | {"a":[1000.75]}
+--@logged: field A
 --@produce: s | null | {"i":"7.9"}
 --@logged: expected int32
---@rows: [7,0,null], [-2147483648,9007199254740993,null], [12,0,[1000]]
+--@rows: [7,12,[1000]]
 
 --@test: JSON with a byte order mark, a terminator or half of a character
 CREATE STREAM s (k INT KEY, t STRING) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
@@ -62,17 +65,18 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | \xef\xbb\xbf1 | \xef\xbb\xbf{"t":"a"}
 --@produce: s | 2\x00 | {"t":"b"}\x0a\x00\x00
 --@produce: s | 3 | {"\udc00":0,"t":"\ude00\ud83d\ud83d\ude00 \x5c\x5cud83d \uD83D"}
---@produce: s | 4 5 | {"t":"}c"} and {"t":"d"}
 --@produce: s | 6 | \xff\xfe{\x00"\x00t\x00"\x00:\x00"\x00\xac\x20"\x00}\x00
 --@produce: s | 7 | \xfe\xff\x00{\x00}
 --@logged:
+--@produce: s | 4 | {"t":"}c"} and {"t":"d"}
+--@logged: invalid JSON
 --@produce: s | 8x | {}
 --@logged: invalid JSON
 --@produce: s | \x001\x002\x003\x004\x005 | {}
 --@logged: invalid JSON
 --@produce: s | 5 | {"t":"\ud83d\ud8
 --@logged: invalid JSON
---@rows: [1,"a"], [2,"b"], [3,"��😀 \\ud83d �"], [4,"}c"], [6,"€"], [7,null]
+--@rows: [1,"a"], [2,"b"], [3,"��😀 \\ud83d �"], [6,"€"], [7,null]
 
 --@test: a JSON member with the exact name of a column comes first
 CREATE STREAM s (size INT, `unit` STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
@@ -82,7 +86,7 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"size":3,"Size":4,"UNIT":"m"}
 --@rows: [1,"m"], [1,"m"], [4,null]
 
---@test: JSON in a STRING column is laid out as by Java
+--@test: JSON in a STRING column stays JSON
 CREATE STREAM s (t STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
 SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"t": { "a" : [1.50, "\u0041", null], "b": {} }}
@@ -90,7 +94,7 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"t":0.00000012}
 --@produce: s | null | {"t":-12.5e-1}
 --@produce: s | null | {"t":120e1}
---@rows: ["{\"a\":[1.50,\"A\",null],\"b\":{}}"], ["[x, null, [2E+3, true], {\"y\":\"z\"}]"], ["1.2E-7"], ["-1.25"], ["1.20E+3"]
+--@rows: ["{\"a\":[1.50,\"A\",null],\"b\":{}}"], ["[\"x\",null,[2E+3,true],{\"y\":\"z\"}]"], ["1.2E-7"], ["-1.25"], ["1.20E+3"]
 
 --@test: times in JSON are numbers or ISO text
 CREATE STREAM s (ts TIMESTAMP, d DATE, t TIME, n BIGINT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
@@ -163,14 +167,14 @@ CREATE STREAM x WITH (FORMAT='PROTOBUF', WRAP_SINGLE_VALUE=false) AS SELECT * FR
 CREATE STREAM s (k STRING KEY) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
 ASSERT STREAM s (k STRING KEY, n BIGINT, added STRING);
 SELECT n, added FROM s EMIT CHANGES;
-INSERT INTO s (k, n) VALUES ('k', 1);
+INSERT INTO s (k, n, added) VALUES ('k', 1, 'd');
 --@consume: s | k | \x00\x00\x00\x00\x02\x02\x02d
 --@produce: s | k | \x00\x00\x00\x00\x01\x02x\x04
 --@produce: s | k | \x00\x00\x00\x00\x09\x02
 --@logged: Schema 9 not found
 --@rows: [1,"d"], [2,null]
-INSERT INTO s (k) VALUES ('k');
---@refused: Could not serialize the value: field n
+INSERT INTO s (k, added) VALUES ('k', 'd');
+--@refused: the schema has no NULL here
 
 --@test: a schema id in a header is not passed on
 --@schema: s-value | AVRO | "int"
@@ -228,7 +232,7 @@ CREATE STREAM d WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM w;
 INSERT INTO s VALUES (NULL, 0);
 --@consume: s | null | \x10\x00
 --@consume: W | null | \x12\x00
-ASSERT VALUES d VALUES (0, 0);
+ASSERT VALUES d VALUES (NULL, 0);
 
 --@test: a key column hides the field of the value that repeats it
 --@schema: s-value | JSON | {"type":"object","properties":{"id":{"type":"string"},"n":{"type":"number"},"any":{}}}

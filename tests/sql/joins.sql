@@ -68,6 +68,9 @@ SELECT ROWKEY, x, y FROM a JOIN b WITHIN 1 HOUR ON LCASE(x) = LCASE(y) EMIT CHAN
 INSERT INTO a VALUES (1, 'Ab', 0);
 INSERT INTO b VALUES (2, 'aB', 0);
 --@rows: ["ab","Ab","aB"]
+--@end: o
+INSERT INTO a (ROWTIME, id) VALUES (100000000, 1);
+INSERT INTO a (ROWTIME, id) VALUES (100000000, 2);
 ASSERT VALUES o (ROWKEY, a_id, b_id) VALUES (1, 1, NULL);
 ASSERT VALUES o (ROWKEY, a_id, b_id) VALUES (2, NULL, 2);
 CREATE STREAM p AS SELECT x, a_x FROM o FULL JOIN a WITHIN 1 HOUR ON o.ROWKEY = a.id;
@@ -136,7 +139,7 @@ SELECT t.id, COUNT(*) FROM a LEFT JOIN t ON a.id = t.id GROUP BY t.id EMIT CHANG
 INSERT INTO t (id) VALUES (2);
 INSERT INTO a (id) VALUES (1);
 INSERT INTO a (id) VALUES (2);
---@rows: [2,1]
+--@rows: [null,1], [2,1]
 
 --@test: windowed tables join window by window
 CREATE TABLE wa AS SELECT id, SUM(ref) AS n FROM a WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY id;
@@ -150,10 +153,14 @@ SELECT * FROM o;
 SELECT * FROM a JOIN wb ON a.id = wb.id EMIT CHANGES;
 --@refused: non-windowed source
 
---@test: partition counts must match unless a side is repartitioned
+--@test: partition counts need not match
 CREATE TABLE wide (id INT PRIMARY KEY, w INT) WITH (KAFKA_TOPIC='wide', VALUE_FORMAT='JSON', PARTITIONS=4);
-SELECT * FROM a JOIN wide ON a.id = wide.id EMIT CHANGES;
---@refused: A has 1, WIDE has 4
+SELECT x, w FROM a JOIN wide ON a.id = wide.id EMIT CHANGES;
+INSERT INTO wide VALUES (1, 10);
+INSERT INTO wide VALUES (2, 20);
+INSERT INTO a (id, x) VALUES (1, 'one');
+INSERT INTO a (id, x) VALUES (2, 'two');
+--@rows: ["one",10], ["two",20]
 EXPLAIN SELECT * FROM a JOIN wide ON a.ref = wide.id EMIT CHANGES;
 --@answer: [ REKEY ] | A.REF
 

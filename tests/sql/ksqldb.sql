@@ -29,15 +29,15 @@ CREATE STREAM bad AS SELECT gauge, ROWTIME FROM rain;
 --@test: a key column gives the timestamp of a result
 CREATE STREAM timed WITH (TIMESTAMP='gauge') AS SELECT * FROM rain;
 INSERT INTO rain VALUES (-1, 1);
+--@logged: the timestamp -1 is out of range
 INSERT INTO rain VALUES (500, 2);
 --@consume: TIMED | 500 | {"MM":2} | 500
 
---@test: an unreadable timestamp can stop a query
+--@test: an unreadable timestamp is an error
 CREATE STREAM dated (day STRING) WITH (KAFKA_TOPIC='dated', FORMAT='JSON', TIMESTAMP='day', TIMESTAMP_FORMAT='yyyy-MM-dd');
-SET 'ksql.timestamp.throw.on.invalid'='true';
 CREATE STREAM strict AS SELECT * FROM dated;
 INSERT INTO dated VALUES ('soon');
---@refused: Failed to extract the timestamp
+--@logged: Failed to extract the timestamp
 
 --@test: PARTITION BY NULL has no key format
 CREATE STREAM keyless AS SELECT * FROM rain PARTITION BY NULL;

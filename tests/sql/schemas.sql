@@ -36,7 +36,7 @@ SELECT rowkey, tags FROM again;
 
 --@test: a query inherits the name of a Protobuf message
 --@schema: carts-value | PROTOBUF | syntax = "proto3"; package yard; message Other { bool b = 1; } message Cart { int32 WHEELS = 1; }
---@schema: OUT-value | PROTOBUF | syntax = "proto3"; package yard; message Cart { int32 WHEELS = 1; }
+--@schema: OUT-value | PROTOBUF | syntax = "proto3"; package yard; message Cart { optional int32 WHEELS = 1; }
 CREATE STREAM carts WITH (KAFKA_TOPIC='carts', VALUE_FORMAT='PROTOBUF');
 --@refused: has several messages
 CREATE STREAM carts WITH (KAFKA_TOPIC='carts', VALUE_FORMAT='PROTOBUF', VALUE_SCHEMA_FULL_NAME='yard.Cart');
@@ -77,15 +77,21 @@ ASSERT STREAM again (n INT);
 CREATE STREAM notes (k STRING KEY, a STRING, b STRING, c STRING) WITH (KAFKA_TOPIC='notes', FORMAT='DELIMITED');
 INSERT INTO notes VALUES ('-4', '_x', '#1', '');
 INSERT INTO notes VALUES ('z', '', '-4', 'end ');
---@consume: notes | "-4" | "_x","#1",
+--@consume: notes | "-4" | "_x","#1",""
 --@consume: notes | z | "",-4,"end "
 
---@test: DELIMITED is read as by ksqlDB
+--@test: DELIMITED tells an empty string from NULL, and refuses a second line
 CREATE STREAM lines (s STRING, b BOOLEAN, d DOUBLE) WITH (KAFKA_TOPIC='lines', VALUE_FORMAT='DELIMITED');
---@produce: lines | null | "",yes,2f
---@produce: lines | null | \x0a"a" ,TRUE,1\x0d\x0amore
-SELECT * FROM lines;
---@rows: [null,false,2.0], ["a",true,1.0]
+SELECT * FROM lines EMIT CHANGES;
+--@produce: lines | null | "",false,2f
+--@produce: lines | null | \x0a"a" ,TRUE,1\x0d\x0a
+--@produce: lines | null | ,,
+--@logged:
+--@produce: lines | null | a,true,1\x0d\x0amore
+--@logged: found more
+--@produce: lines | null | a,maybe,1
+--@logged: field B
+--@rows: ["",false,2.0], ["a",true,1.0], [null,null,null]
 
 --@test: columns that a format cannot hold
 CREATE STREAM a (`9 lives` INT) WITH (KAFKA_TOPIC='a', VALUE_FORMAT='AVRO');

@@ -54,11 +54,11 @@ INSERT INTO orders (ROWTIME, id) VALUES (2000, 'b');
 SELECT id FROM orders WHERE ROWTIME BETWEEN '1970' AND '1970-01-01T00:00:01.999';
 --@rows: ["a"]
 
---@test: an expression that fails is NULL and is logged
+--@test: an expression that fails gives no row and is logged
 SELECT 6 / units, item FROM orders EMIT CHANGES;
 INSERT INTO orders (item, units) VALUES ('nut', 0);
---@rows: [null,"nut"]
---@logged: Error computing expression
+--@rows:
+--@logged: division by zero
 
 --@test: a push query starts at the end unless it is told otherwise; a pull query stops there
 INSERT INTO orders (id) VALUES ('a');
@@ -118,16 +118,15 @@ INSERT INTO out (id) VALUES ('b');
 SELECT * FROM last;
 --@rows: [null,null,"b"]
 
---@test: a failure makes only its part NULL, and is logged
-SELECT COALESCE(PARSE_DATE(item, 'yyyy-MM-dd'), PARSE_DATE(item, 'd/M/yyyy')), STRUCT(text := item, n := CAST(item AS INT))
-  FROM orders WHERE CAST(id AS INT) IS NULL EMIT CHANGES;
+--@test: TRY makes only its part NULL
+SELECT COALESCE(TRY(PARSE_DATE(item, 'yyyy-MM-dd')), PARSE_DATE(item, 'd/M/yyyy')), STRUCT(text := item, n := TRY(CAST(item AS INT)))
+  FROM orders WHERE TRY(CAST(id AS INT)) IS NULL EMIT CHANGES;
 INSERT INTO orders (id, item) VALUES ('a', '3/1/1970');
 --@rows: [2,{"TEXT":"3/1/1970","N":null}]
---@logged: PARSE_DATE:
-SELECT id, SUM(IFNULL(CAST(item AS INT), 10)) FROM orders GROUP BY id EMIT CHANGES;
-INSERT INTO orders (id, item) VALUES ('a', 'many');
+SELECT id, SUM(IFNULL(TRY(CAST(item AS INT)), 10)) FROM orders GROUP BY id EMIT CHANGES;
+INSERT INTO orders (id, item) VALUES ('a', '4/1/1970');
 --@rows: ["a",10]
---@logged: not a valid INTEGER
+--@logged:
 INSERT INTO orders (tags) VALUES (ARRAY['a', CAST(1 / 0 AS STRING)]);
 --@refused: division by zero
 
@@ -161,6 +160,7 @@ INSERT INTO latest VALUES ('a', 0);
 INSERT INTO latest VALUES ('a', 3);
 --@produce: orders | a | null
 --@produce: orders | null | {"units":5}
+--@logged: a row of a table needs one
 --@rows: [2,"a"], -[null,"a"], [3,"a"], -[null,"a"]
 
 --@test: EXPLAIN shows the columns that are decoded, and changes nothing
@@ -218,13 +218,6 @@ SELECT SUBSTR(id, 2) FROM orders;
 --@refused: Did you mean SUBSTRING?
 SELECT CAST(units AS LONG) FROM orders;
 --@refused: BIGINT
-
---@test: without ksql.nested.error.set.null a failure makes the whole expression NULL
-SET 'ksql.nested.error.set.null'='false';
-CREATE STREAM forms (age STRING) WITH (KAFKA_TOPIC='forms', VALUE_FORMAT='JSON');
-INSERT INTO forms VALUES ('old');
-SELECT IFNULL(CAST(age AS INT), 0), ARRAY[1, 1 / (LEN(age) - 3)], IFNULL(PARSE_DATE(age, 'y'), FROM_DAYS(0)), age FROM forms;
---@rows: [null,null,null,"old"]
 
 --@test: GREATEST and LEAST write a DECIMAL with the scale of the chosen argument
 CREATE STREAM bids (k INT KEY, low DECIMAL(3, 1), high DECIMAL(5, 3)) WITH (KAFKA_TOPIC='bids', FORMAT='JSON');

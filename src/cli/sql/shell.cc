@@ -290,9 +290,10 @@ class Shell {
     TRY(show(printer.finish()));
     TRY(shown);
     if (const int64_t count = printer.skipped(); count > 0)
-      warn(fmt::format(
-          "Skipped {} record{} that could not be read. The stream KSQL_PROCESSING_LOG has the reasons.\n",
-          count, count == 1 ? "" : "s"));
+      warn(
+          fmt::format("Skipped {} record{} that could not be processed. The stream KSQL_PROCESSING_LOG has "
+                      "the reasons.\n",
+                      count, count == 1 ? "" : "s"));
     const bool time_is_over = received.code() == ErrorCode::timed_out && (prints_topic || printer.is_push());
     if (!ctrl_c_pressed && !time_is_over) TRY(received);
     return prints_topic ? note("Topic printing ceased\n") : Status();

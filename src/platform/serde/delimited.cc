@@ -42,7 +42,8 @@ class DelimitedDecoder final : public Decoder {
       if (!value) return in_field(fields_[i].name, value.error());
       values[i] = *value;
     }
-    if (!rest.empty() && !at_line_end(rest)) return wrong_count("more");
+    while (at_line_end(rest)) rest.remove_prefix(1);
+    if (!rest.empty()) return wrong_count("more");
     return Value::record(values);
   }
 
@@ -67,8 +68,8 @@ class DelimitedDecoder final : public Decoder {
     if (!wanted_[index]) return Value();
     const Schema& schema = *fields_[index].schema;
     const Schema& scalar = schema.non_null();
-    if (text.empty() && schema.nullable()) return Value();
-    if (scalar.kind() == Kind::boolean) return Value::boolean(lower_case(text) == "true");
+    const bool can_be_empty = scalar.kind() == Kind::string || scalar.kind() == Kind::bytes;
+    if (text.empty() && schema.nullable() && !(quoted && can_be_empty)) return Value();
     if (scalar.kind() == Kind::real && text.size() > 1 && text.find_last_of("dDfF") + 1 == text.size())
       text.remove_suffix(1);  // Java's suffixes
     return scalar_from_text(scalar, text, arena);
@@ -125,7 +126,7 @@ class DelimitedEncoder final : public Encoder {
 
  private:
   bool needs_quotes(bool is_first) const {
-    if (text_.empty()) return is_first;
+    if (text_.empty()) return true;
     if (text_.find_first_of(std::string{delimiter_, '"', '\r', '\n'}) != text_.npos) return true;
     const uint8_t head = as_bytes(text_).front();
     const bool is_plain = (head >= '0' && head <= '9') || ((head | 0x20) >= 'a' && (head | 0x20) <= 'z');

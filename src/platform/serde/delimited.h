@@ -1,6 +1,6 @@
 // Delimited text (ksqlDB's DELIMITED): one line of RFC 4180 for a record of scalars. An empty column is null.
-// Scalars are written as scalar_text.h describes. The details are those of ksqlDB with Apache Commons CSV 1.4: more
-// columns are quoted than must be, "" is null, the first line is the record, and every word but "true" is false.
+// Scalars are written as scalar_text.h describes. An empty string is "". As with Apache Commons CSV 1.4 in ksqlDB,
+// more columns are quoted than must be.
 #pragma once
 
 #include <memory>

@@ -43,15 +43,19 @@ size_t Graph::add(std::string_view kind, std::vector<size_t> parents, decltype(P
   return index;
 }
 
+// Its records never expire. Its readers delete them after a commit (TaskSet::purge()).
+size_t Graph::add_repartition_topic(std::string_view name) {
+  return add_topic({.name = internal_name(name),
+                    .role = TopicRole::repartition,
+                    .configs = {{"cleanup.policy", "delete"},
+                                {"message.timestamp.type", "CreateTime"},
+                                {"retention.ms", "-1"},
+                                {"segment.bytes", "52428800"}}});
+}
+
 size_t Graph::add_round_trip(size_t parent, const std::string& name, const Formats& formats,
                              bool keep_partition) {
-  // Records of a repartition topic never expire. Its readers delete them after a commit (TaskSet::purge()).
-  const size_t topic = add_topic({.name = internal_name(name),
-                                  .role = TopicRole::repartition,
-                                  .configs = {{"cleanup.policy", "delete"},
-                                              {"message.timestamp.type", "CreateTime"},
-                                              {"retention.ms", "-1"},
-                                              {"segment.bytes", "52428800"}}});
+  const size_t topic = add_repartition_topic(name);
   require(formats.key && formats.value, fmt::format("topic {} needs formats", name));
   const size_t sink = add_sink(parent, topic, {.formats = formats}, keep_partition);
   const size_t source = add_source(topic, {.formats = formats, .windows = nodes[parent].windows});
@@ -132,6 +136,11 @@ TopologyBuilder::TopologyBuilder(std::string application_id) : graph_(std::make_
 }
 
 TopologyBuilder::~TopologyBuilder() = default;
+
+void TopologyBuilder::hold_time() {
+  ASSERT(graph_->nodes.empty());
+  graph_->holds_time = true;
+}
 
 Result<TopologyPtr> TopologyBuilder::build() {
   ASSERT(graph_ != nullptr);

@@ -27,9 +27,12 @@ struct ProcessorNode {
   std::vector<size_t> lookups{};  ///< tables that it reads without getting their updates
   std::function<std::unique_ptr<Operator>(const Setup&)> make{};
   std::optional<Source> source{};
-  std::optional<size_t> topic{};   ///< of a source or sink
-  std::optional<size_t> writer{};  ///< of the source of a repartition topic: the sink
-  std::vector<size_t> stores{};    ///< indexes into Graph::stores
+  std::optional<size_t> topic{};       ///< of a source or sink
+  std::optional<size_t> writer{};      ///< of the source of a repartition topic: the sink
+  std::optional<size_t> moves_to{};    ///< of a source with a Placement: its repartition topic
+  std::optional<size_t> moved_from{};  ///< of the source of that topic: the topic that had the records
+  bool moves_records = false;          ///< false if an earlier source with the same Placement does it
+  std::vector<size_t> stores{};        ///< indexes into Graph::stores
   size_t sub_topology = 0;
 
   // Properties of the output.
@@ -62,6 +65,8 @@ struct Graph {
   /// The store of a StoredTable, of the kind that the node's windows need.
   void add_table_store(size_t node, const Materialized& store, bool time_ordered = false);
   size_t add_topic(Topic topic);
+  /// APPLICATION-NAME.
+  size_t add_repartition_topic(std::string_view name);
   std::string internal_name(std::string_view name) const;
 
   void request_old_values(size_t table);
@@ -76,8 +81,9 @@ struct Graph {
   std::vector<Topic> topics{};
   std::vector<Store> stores{};
   std::vector<std::set<size_t>> copartitioned{};
-  std::set<size_t> lookup_topics{};  ///< the inputs of tables that are joined to streams
-  bool needs_transactions = false;   ///< see Topology
+  std::set<size_t> lookup_topics{};     ///< the inputs of tables that are joined to streams
+  std::set<size_t> versioned_topics{};  ///< those of them that are read ahead of the stream
+  bool holds_time = false;              ///< see TopologyBuilder::hold_time()
   Status status{};
 };
 

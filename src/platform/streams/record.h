@@ -73,7 +73,8 @@ class ProcessorContext {
  public:
   /// For results. It can be another one in the next call.
   serde::Arena& arena() { return *arena_; }
-  /// Reports a processing error for the current input record. Processing continues.
+  /// The current input record cannot be processed. The function's result is dropped, and TaskOutput::report()
+  /// decides whether the task continues.
   virtual void report(std::string_view step, const Error& error) = 0;
 
  protected:
@@ -119,6 +120,17 @@ using TimestampExtractor = std::function<Result<int64_t>(const Record&, Processo
 using SourceReader = std::function<Status(const OptionalBytes& key, const OptionalBytes& value, Record& out,
                                           ProcessorContext&)>;
 
+/// A state that changes in place.
+class Accumulator {
+ public:
+  virtual ~Accumulator() = default;
+  /// After a ProcessorContext::report(), the state is as it was.
+  virtual void add(const Record& record, ProcessorContext& context) = 0;
+  virtual void undo(const Record& record, ProcessorContext& context) = 0;
+  /// Valid until the next call, or until the arena is reset.
+  virtual Value state(ProcessorContext& context) = 0;
+};
+
 /// Folds the records of a key into a state. A null state deletes the key.
 struct Aggregator {
   using Step = std::function<Value(const Record&, Value state, ProcessorContext&)>;
@@ -126,6 +138,8 @@ struct Aggregator {
   Step add{};
   Step undo{};                                                                 ///< needed for tables
   std::function<Value(Value first, Value second, ProcessorContext&)> merge{};  ///< needed for session windows
+  /// Optional, for a state that grows with its records. The result has a copy of the state.
+  std::function<std::unique_ptr<Accumulator>(Value state)> open{};
   bool needs_value =
       false;  ///< false: as in Kafka Streams, `add` gets records without a value in most windows
 };

@@ -22,7 +22,9 @@ struct InputQueue {
   std::string_view topic;
   TopicCounters* counters = nullptr;  // of the topic
   std::vector<SourceOperator*> sources;
+  std::string_view origin;  // if the records were moved here (Source::placement): the topic that had them
   bool wins_ties = false;
+  bool comes_first = false;  // a table with versions
   bool expects_more = false;
 
   std::deque<client::FetchedBatch> batches;
@@ -32,10 +34,13 @@ struct InputQueue {
   int64_t read_ahead_end = 0;                      // the offset behind the records whose keys were read ahead
   size_t bytes = 0;
   int64_t position = -1;
+  int64_t time_ms = -1;
+  int64_t waits_before = -1;
 
   // The first record is decoded early, because its timestamp can be in its content.
   bool decoded = false;
   bool valid = false;
+  int32_t home = -1;  // see SourceOperator::read()
   Event head;
   serde::Arena arena;
 
@@ -116,7 +121,10 @@ class GraphTask final : public Task, private OperatorContext {
           inputs_.begin()[std::find(topics.begin(), topics.end(), *node.topic) - topics.begin()];
       input.topic = graph.topics[*node.topic].name;
       input.counters = &topic_counters_[*node.topic];
-      input.wins_ties = graph.lookup_topics.contains(*node.topic);
+      if (node.moved_from) input.origin = graph.topics[*node.moved_from].name;
+      input.wins_ties = graph.lookup_topics.contains(*node.topic) ||
+                        (node.moves_to && graph.lookup_topics.contains(*node.moves_to));
+      input.comes_first = graph.versioned_topics.contains(*node.topic);
       input.sources.push_back(static_cast<SourceOperator*>(operators_[i].get()));
     }
   }
@@ -126,7 +134,7 @@ class GraphTask final : public Task, private OperatorContext {
   void expect_more(size_t input, bool expected) override { inputs_[input].expects_more = expected; }
 
   [[gnu::flatten]] Result<size_t> process(size_t records_max) override {
-    InputQueue* const only = inputs_.size() == 1 ? inputs_.data() : nullptr;
+    InputQueue* const only = only_input();
     size_t count = 0;
     for (; count < records_max; ++count) {
       if (count % 8 == 7 && state_.full()) break;  // one record can write to thousands of windows
@@ -145,10 +153,20 @@ class GraphTask final : public Task, private OperatorContext {
 
   Status flush() override {
     TRY(status_);
+    for (const auto& step : operators_) {
+      if (step) step->flush();
+    }
     TRY(state_.flush());
     ++progress_;
     return status_;
   }
+
+  InputRecord failed_record() const override { return failed_record_; }
+  void wait_before(InputRecord record) override {
+    inputs_[record.input].waits_before = record.offset;
+    waiting_ = false;
+  }
+  bool is_waiting() const override { return waiting_; }
 
   int64_t position(size_t input) const override { return inputs_[input].position; }
 
@@ -165,32 +183,72 @@ class GraphTask final : public Task, private OperatorContext {
     }
     if (numbers.size() != clocks_.size() || numbers.front() < progress_) return;
     std::copy(numbers.begin(), numbers.end(), clocks_.begin());
+    if (limit_clock_ != nullptr) time_limit = *limit_clock_;
   }
 
   int64_t stream_time_ms() const override { return stream_time_ms_; }
+  int64_t input_time_ms(size_t input) const override { return inputs_[input].time_ms; }
+  int64_t time_limit_ms() const override { return time_limit; }
+
+  Status limit_time(int64_t time_ms) override {
+    time_limit = time_ms;
+    if (limit_clock_ != nullptr) *limit_clock_ = time_ms;
+    for (const auto& step : operators_) {
+      if (step) step->advance_time();
+    }
+    state_.limit_expiry(time_ms);  // afterwards, because a window can expire as soon as it closes
+    TRY(status_);
+    return state_.status();
+  }
+
   const TaskCounters& counters() const override { return counts; }
   std::span<const TopicCounters> topic_counters() const override { return topic_counters_; }
 
  private:
   static constexpr std::string_view kClocksPrefix = "clocks=";
 
+  /// Null unless the other inputs neither have nor expect records, which cannot change during process().
+  InputQueue* only_input() {
+    InputQueue* only = nullptr;
+    for (InputQueue& input : inputs_) {
+      if (input.records.empty() && !input.expects_more) continue;
+      if (only != nullptr) return nullptr;
+      only = &input;
+    }
+    return only;
+  }
+
   // Records of different inputs are processed in the order of their timestamps. Null while an empty input
   // expects more, because its next record may be the oldest.
   InputQueue* oldest_input() {
     InputQueue* oldest = nullptr;
+    bool complete = true;
     for (InputQueue& input : inputs_) {
       if (!ready(input)) {
-        if (input.expects_more) return nullptr;
-        continue;
+        complete = complete && !input.expects_more;
+      } else if (input.comes_first) {
+        return &input;
+      } else if (!oldest || input.rank() < oldest->rank()) {
+        oldest = &input;
       }
-      if (!oldest || input.rank() < oldest->rank()) oldest = &input;
     }
-    return oldest;
+    return complete && !waiting_ ? oldest : nullptr;
   }
+
+  bool stream_has_records() const override {
+    return std::ranges::any_of(inputs_, [](const InputQueue& input) {
+      return !input.comes_first && (!input.records.empty() || input.expects_more);
+    });
+  }
+  int32_t partitions(size_t topic) const override { return output_.partitions(topic); }
 
   /// The input with its first record decoded, or null if it is empty.
   InputQueue* ready(InputQueue& input) {
     if (input.records.empty()) return nullptr;
+    if (input.front().offset == input.waits_before) [[unlikely]] {
+      waiting_ = true;
+      return nullptr;
+    }
     if (!input.decoded) decode_front(input, *input.sources.front());
     return &input;
   }
@@ -212,7 +270,7 @@ class GraphTask final : public Task, private OperatorContext {
     head.offset = raw.offset;
     head.headers = raw.headers;
     head.key_format = nullptr;
-    input.valid = source.read(raw.key, raw.value, input.head);
+    input.valid = source.read(raw, input.head, input.home);
     input.decoded = true;
   }
 
@@ -223,6 +281,11 @@ class GraphTask final : public Task, private OperatorContext {
       // Several sources can read one topic, as in a self-join, and each decodes the record in its own way.
       if (source != input.sources.front()) decode_front(input, *source);
       if (!input.valid) continue;
+      input.time_ms = std::max(input.time_ms, input.head.timestamp_ms);
+      if (input.home >= 0) {
+        source->move(input.front(), input.home);
+        continue;
+      }
       stream_time_ms_ = std::max(stream_time_ms_, input.head.timestamp_ms);
       source->forward(input.head);
     }
@@ -280,10 +343,19 @@ class GraphTask final : public Task, private OperatorContext {
       problem.offset = current_->front().offset;
       problem.key = current_->front().key;
       problem.value = current_->front().value;
-      if (kind == ProblemKind::deserialization) ++current_->counters->unreadable;
+      if (const auto moved = MovedRecord::decode(problem.value); moved && !current_->origin.empty()) {
+        problem.topic = current_->origin;
+        problem.partition = moved->partition;
+        problem.offset = moved->offset;
+        problem.value = moved->value;
+      }
+      if (kind == ProblemKind::deserialization)
+        ++topic_counters_[*topology_->find_topic(problem.topic)].unreadable;
     }
     ++counts.problems;
     status_ = output_.report(problem);
+    if (!status_ && current_)
+      failed_record_ = {static_cast<size_t>(current_ - inputs_.data()), current_->front().offset};
   }
 
   bool failed() const override { return !status_ || !state_.status(); }
@@ -296,6 +368,9 @@ class GraphTask final : public Task, private OperatorContext {
   std::deque<int64_t> clocks_{0, -1};
   int64_t& progress_ = clocks_[0];  // only grows, and so tells which of two texts is later
   int64_t& stream_time_ms_ = clocks_[1];
+  int64_t* const limit_clock_ = topology_->holds_time ? &clocks_.emplace_back(kTimeMsMax) : nullptr;
+  InputRecord failed_record_;
+  bool waiting_ = false;
   std::vector<std::unique_ptr<Operator>> operators_;
   std::vector<InputQueue> inputs_;
   std::vector<TopicCounters> topic_counters_;

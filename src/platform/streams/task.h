@@ -28,7 +28,7 @@ struct OutputRecord {
   record::HeaderRange headers{};
 };
 
-/// `placement`: the record is processed, but its key belongs in another partition.
+/// `placement`: the record can be processed, but other records of its key may be in another partition.
 enum class ProblemKind : uint8_t { deserialization, processing, serialization, placement };
 
 /// A record that was skipped, or a ProcessorContext::report(). The views are valid during TaskOutput::report().
@@ -53,6 +53,8 @@ class TaskOutput {
   virtual Status admit(const OutputRecord& /*output*/) { return {}; }
   /// An error fails the task.
   virtual Status report(const Problem& problem) = 0;
+  /// Of a repartition topic. Needed for Source::placement.
+  virtual int32_t partitions(size_t /*topic*/) const { return 1; }
 };
 
 struct TaskCounters {
@@ -104,6 +106,16 @@ class Task {
   /// Such an error has occurred, perhaps in a call that has not returned yet. Results are dropped from then on.
   virtual bool failed() const = 0;
 
+  struct InputRecord {
+    size_t input = 0;
+    int64_t offset = -1;
+  };
+  /// The record whose problem has failed the task. Its offset is -1 if there is none.
+  virtual InputRecord failed_record() const = 0;
+  /// process() does nothing more once this record is the next of its input. The offset -1 ends that.
+  virtual void wait_before(InputRecord record) = 0;
+  virtual bool is_waiting() const = 0;
+
   /// The offset after the last processed record, or -1.
   virtual int64_t position(size_t input) const = 0;
   /// The stream times of the task and of its operators, as a short text.
@@ -112,6 +124,13 @@ class Task {
   virtual void restore_clocks(std::string_view text) = 0;
   /// The greatest timestamp so far, or -1.
   virtual int64_t stream_time_ms() const = 0;
+  /// The same for the records of one input since the task was made.
+  virtual int64_t input_time_ms(size_t input) const = 0;
+  /// With Topology::holds_time: no window closes or expires beyond this stream time, whatever the records say. It
+  /// is kTimeMsMax at first, and is one of the clocks.
+  virtual int64_t time_limit_ms() const = 0;
+  /// Sends the results of the windows that close. Errors: as process().
+  virtual Status limit_time(int64_t time_ms) = 0;
   virtual const TaskCounters& counters() const = 0;
   /// One for each of Topology::topics. Changelog records are not counted.
   virtual std::span<const TopicCounters> topic_counters() const = 0;

@@ -23,7 +23,9 @@ std::optional<Bytes> owned_copy(OptionalBytes bytes) {
 
 Result<PartitionCounts> uniform_partition_counts(const Topology& topology, int32_t partitions) {
   std::map<std::string, int32_t> counts;
-  for (const Topic& topic : topology.topics) counts[topic.name] = partitions;
+  for (const Topic& topic : topology.topics) {
+    if (topic.role == TopicRole::external) counts[topic.name] = partitions;
+  }
   return topology.partition_counts(counts);
 }
 
@@ -161,7 +163,7 @@ Status TestDriver::pipe(TestRecord input) {
     return Error(ErrorCode::unknown_topic_or_partition,
                  fmt::format("the topology does not read {}", input.topic));
   }
-  const int32_t partition = input.key ? partition_of(*topic, *input.key) : 0;
+  const int32_t partition = input.partition.value_or(input.key ? partition_of(*topic, *input.key) : 0);
   sent_.push_back({*topic, partition, std::move(input)});
   return drain();
 }

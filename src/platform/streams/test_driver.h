@@ -12,6 +12,7 @@ struct TestRecord {
   std::optional<Bytes> value{};
   int64_t timestamp_ms = 0;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers{};
+  std::optional<int32_t> partition{};  ///< of an input; by default the one that Java's producer chooses
 };
 
 /// A batch of one record, for tests that call Task::add() themselves.
@@ -60,6 +61,7 @@ class TestDriver : private TaskOutput {
 
   void send(const OutputRecord& output) override;
   Status report(const Problem& problem) override;
+  int32_t partitions(size_t topic) const override { return counts_->topics[topic]; }
   void start(Slot& slot);
   int32_t partition_of(size_t topic, ByteView key) const;
   Status deliver(const Pending& next);

@@ -73,7 +73,10 @@ void derive_open_counts(const Topology& topology, PartitionCounts& counts) {
     for (const SubTopology& sub : topology.sub_topologies) {
       counts.tasks.push_back(greatest(sub.inputs));
       raise_to(sub.outputs, counts.tasks.back());
-      raise_to(sub.changelogs, counts.tasks.back());
+      // Partitions that are added to a moved input get tasks without state.
+      std::vector<size_t> keyed = sub.inputs;
+      std::erase_if(keyed, [&](size_t topic) { return std::ranges::contains(sub.moved, topic); });
+      raise_to(sub.changelogs, greatest(keyed));
     }
     for (const auto& group : topology.copartitioned) raise_to(group, greatest(group));
   }
@@ -108,12 +111,16 @@ TopologyPtr make_topology(std::unique_ptr<Graph> graph) {
   auto topology = std::make_shared<Topology>();
   topology->application_id = graph->application_id;
   topology->topics = graph->topics;
-  topology->needs_transactions = graph->needs_transactions;
+  topology->holds_time = graph->holds_time;
   topology->sub_topologies.resize(number_sub_topologies(graph->nodes));
   for (const ProcessorNode& node : graph->nodes) {
     SubTopology& sub = topology->sub_topologies[node.sub_topology];
     std::vector<size_t>& topics = node.source ? sub.inputs : sub.outputs;
     if (node.topic && !std::ranges::contains(topics, *node.topic)) topics.push_back(*node.topic);
+    if (node.moves_to && !std::ranges::contains(sub.outputs, *node.moves_to)) {
+      sub.outputs.push_back(*node.moves_to);
+      sub.moved.push_back(*node.topic);
+    }
     for (const size_t index : node.stores) {
       Graph::Store& store = graph->stores[index];
       store.location = {node.sub_topology, sub.stores.size()};
@@ -130,7 +137,8 @@ TopologyPtr make_topology(std::unique_ptr<Graph> graph) {
 Result<PartitionCounts> Topology::partition_counts(const std::map<std::string, int32_t>& external) const {
   PartitionCounts counts;
   for (const Topic& topic : topics) {
-    const auto given = topic.role == TopicRole::external ? external.find(topic.name) : external.end();
+    const bool is_open = topic.role != TopicRole::changelog && topic.partitions == 0;
+    const auto given = is_open ? external.find(topic.name) : external.end();
     counts.topics.push_back(given == external.end() ? topic.partitions : given->second);
   }
   for (const SubTopology& sub : sub_topologies) {

@@ -30,6 +30,7 @@ struct SubTopology {
   std::vector<size_t> outputs{};  ///< without the changelogs
   std::vector<StoreSpec> stores{};
   std::vector<size_t> changelogs{};  ///< one for each store
+  std::vector<size_t> moved{};  ///< the inputs whose records go to the tasks of their keys: Source::placement
 };
 
 struct PartitionCounts {
@@ -48,13 +49,11 @@ struct Topology {
   std::vector<SubTopology> sub_topologies{};
   /// Disjoint sets of topics that are joined, and therefore need the same number of partitions.
   std::vector<std::vector<size_t>> copartitioned{};
-  /// A replay without transactions would not only repeat results, but could subtract a row twice, split a session or
-  /// send a joined record without its partner.
-  bool needs_transactions = false;
+  bool holds_time = false;  ///< see TopologyBuilder::hold_time()
   std::shared_ptr<const Graph> graph{};
 
-  /// Derives the counts of the internal topics from those of the external ones. A repartition topic gets the
-  /// count of the topics that it is joined with, else that of the tasks that write it. Errors:
+  /// Derives the counts of the internal topics from those of the external ones. A repartition topic keeps a
+  /// count that is given, or gets that of the topics that it is joined with, else that of the tasks that write it. Errors:
   /// UNKNOWN_TOPIC_OR_PARTITION (an input is missing), INVALID_PARTITIONS (joined topics differ).
   Result<PartitionCounts> partition_counts(const std::map<std::string, int32_t>& external) const;
   std::optional<size_t> find_topic(std::string_view name) const;

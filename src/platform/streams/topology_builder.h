@@ -14,11 +14,23 @@ struct Table {
   size_t node = SIZE_MAX;
 };
 
+/// Producers choose partitions by different hashes, and adding partitions moves keys. So a source can send each record
+/// whose key belongs to another task there, through the topic APPLICATION-NAME-repartition. That topic keeps its number
+/// of partitions, and with it the state stays valid when an input grows.
+struct Placement {
+  std::string name{};  ///< empty: all records stay. Sources of one topic with equal keys can share a name
+  /// The reader keeps the bytes of the key and the timestamp, so a record can move before it is decoded.
+  bool by_raw_key = false;
+  /// All records move, so that tasks of their own read the topic. A join can then wait for them without a deadlock.
+  bool all = false;
+};
+
 struct Source {
   std::string topic{};
   Formats formats{};
   Windows windows{};               ///< kind and size, if the keys are windowed
   PerTask<SourceReader> reader{};  ///< instead of `formats`
+  Placement placement{};           ///< needs `reader`
 };
 
 struct Sink {
@@ -41,6 +53,7 @@ struct Aggregation {
   PerTask<Aggregator> aggregator{};
   Windows windows{};  ///< only for a stream that is not windowed yet
   Emit emit = Emit::on_update;
+  bool rejects_late = false;  ///< a record for a closed window is a problem, not only counted
 };
 
 /// For a right join, swap the sides.
@@ -62,6 +75,8 @@ struct JoinWindow {
   int64_t grace_ms = 0;
   /// Emits a record without a partner at once, like the old JoinWindows.of(), not when its window closes.
   bool eager = false;
+  int64_t late_ms =
+      0;  ///< beyond the grace period, a record still finds its partners for so long; a later one is a problem
 };
 
 class TopologyBuilder {
@@ -70,10 +85,17 @@ class TopologyBuilder {
   explicit TopologyBuilder(std::string application_id);
   ~TopologyBuilder();
 
+  /// Call it first. The records of a repartition topic come from tasks that are at different times, and the fastest
+  /// would close the windows of the others. With this, windows stay open up to Task::time_limit_ms(). An outer join
+  /// then also sends each record without a partner as soon as its window closes.
+  void hold_time();
+
   /// Sources of the same topic get each record in the order in which they were added.
   Stream stream(Source source);
-  /// The latest value of each key.
-  Table table(Source source, Materialized store) { return to_table(stream(std::move(source)), store); }
+  /// The latest value of each key. With a Placement, the timestamps decide between records of different partitions.
+  /// With Placement::all, a join reads the table ahead of its stream, and finds the row that a key had at the time of
+  /// each record, or else its first one.
+  Table table(Source source, const Materialized& store);
   void sink(Stream input, Sink target);
   void for_each(Stream input, PerTask<Action> action);
 

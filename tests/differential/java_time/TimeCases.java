@@ -24,7 +24,7 @@ public class TimeCases {
   static final String QUERY = """
       CREATE STREAM given (ms BIGINT, layout STRING, zone STRING, other STRING, text STRING, pattern STRING)
         WITH (KAFKA_TOPIC='given', FORMAT='JSON');
-      CREATE STREAM found AS SELECT TIMESTAMPTOSTRING(ms, layout, zone) formatted, STRINGTOTIMESTAMP(text, pattern, other) parsed,
+      CREATE STREAM found AS SELECT TRY(TIMESTAMPTOSTRING(ms, layout, zone)) formatted, TRY(STRINGTOTIMESTAMP(text, pattern, other)) parsed,
         UNIX_TIMESTAMP(CONVERT_TZ(FROM_UNIXTIME(ms), zone, other)) converted FROM given;
       """;
 
@@ -70,7 +70,15 @@ public class TimeCases {
   }
 
   static long parse(String text, String pattern, ZoneId zone) {
-    TemporalAccessor parsed = new DateTimeFormatterBuilder().parseCaseInsensitive().appendPattern(pattern).toFormatter(Locale.US).parse(text);
+    var format = new DateTimeFormatterBuilder().parseCaseInsensitive().appendPattern(pattern).toFormatter(Locale.US);
+    TemporalAccessor parsed = format.parse(text), fields = format.parseUnresolved(text, new java.text.ParsePosition(0));
+    // Java takes the last day of the month, or the last week of the year, for one beyond it.
+    boolean carried = LocalTime.from(parsed).equals(LocalTime.MIDNIGHT) && fields.isSupported(ChronoField.HOUR_OF_DAY)
+        && fields.getLong(ChronoField.HOUR_OF_DAY) == 24;
+    LocalDate day = LocalDate.from(parsed).minusDays(carried ? 1 : 0);
+    for (var field : List.of(ChronoField.DAY_OF_MONTH, WeekFields.SUNDAY_START.weekOfWeekBasedYear())) {
+      if (fields.isSupported(field) && fields.getLong(field) != day.getLong(field)) throw new DateTimeException("no such day");
+    }
     if (pattern.contains(" W ") && !text.contains("-%02d ".formatted(parsed.get(ChronoField.MONTH_OF_YEAR))))
       throw new DateTimeException("the day is in another month");
     ZoneId named = parsed.isSupported(ChronoField.OFFSET_SECONDS) ? ZoneOffset.from(parsed) : parsed.query(TemporalQueries.zoneId());
@@ -93,12 +101,12 @@ public class TimeCases {
     ZonedDateTime time = Instant.ofEpochMilli(ms).atZone(ZoneId.of(zone));
     String intact = DateTimeFormatter.ofPattern(pattern, Locale.US).format(time);
     String text = random.nextBoolean() ? intact : damaged(intact);
-    // Both offsets are those of the same instant.
-    long shift = time.withZoneSameInstant(ZoneId.of(other)).getOffset().getTotalSeconds() - time.getOffset().getTotalSeconds();
+    long converted = LocalDateTime.ofInstant(time.toInstant(), ZoneOffset.UTC).atZone(ZoneId.of(zone))
+        .withZoneSameInstant(ZoneId.of(other)).toLocalDateTime().toInstant(ZoneOffset.UTC).toEpochMilli();
     return "INSERT INTO given VALUES (%d, %s, '%s', '%s', %s, %s);\nASSERT VALUES found VALUES (%s, %s, %d);\n".formatted(
         ms, literal(() -> layout), zone, other, literal(() -> text), literal(() -> pattern),
         literal(() -> DateTimeFormatter.ofPattern(layout, Locale.US).format(time)), literal(() -> parse(text, pattern, ZoneId.of(other))),
-        ms + 1000 * shift);
+        converted);
   }
 
   public static void main(String[] arguments) throws Exception {

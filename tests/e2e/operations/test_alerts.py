@@ -288,7 +288,8 @@ def test_rules_and_panels_of_the_services(folder):
         job = Job(Prometheus(folder, {"millrace": [node, proxy], "millrace-lost": [lost]}), "millrace")
         node.sql.run(
             "CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1);"
-            "CREATE STREAM o WITH (KAFKA_TOPIC='o') AS SELECT * FROM s;"
+            "CREATE STREAM o WITH (KAFKA_TOPIC='o') AS SELECT * FROM s;",
+            {"ksql.fail.on.deserialization.error": "false"},
         )
         sink = {"connector.class": "FileStreamSink", "file": "out", "topics": "s", "value.converter": "StringConverter"}
         Connect(node.worker.url).create("sink", sink)

@@ -102,9 +102,10 @@ def test_statistics_are_those_of_the_topic(node):
         + """
         CREATE TABLE t (k STRING PRIMARY KEY, m INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON', PARTITIONS=4);
         CREATE TABLE counted AS SELECT n, COUNT(*) AS c FROM s GROUP BY n;
-        CREATE STREAM joined AS SELECT s.k, m, 1 / n AS inverse FROM s LEFT JOIN t ON s.k = t.k;"""
+        CREATE STREAM joined AS SELECT s.k, m, TRY(1 / n) AS inverse FROM s LEFT JOIN t ON s.k = t.k;""",
+        {"ksql.fail.on.deserialization.error": "false"},
     )
-    insert(sql, "s", [{"k": k, "n": n} for k, n in SUMS[:7]])  # 1 / 0 is a problem, but not one of reading
+    insert(sql, "s", [{"k": k, "n": n} for k, n in SUMS[:7]])
     produce(f"127.0.0.1:{node.port}", "s", [{"key": "k0", "value": "not JSON"}])
     assert_becomes(lambda: counts("s"), [16, 2, 0], "two queries have read eight records each")
     for sink in ("counted", "joined"):
@@ -214,7 +215,7 @@ def test_layouts(node, sums):
         return node.sql.post(path, {"sql": text}, headers={"Accept": accept})[1]
 
     header, *rest = ask("/query", "*/*")
-    assert [header["header"]["schema"], *rest] == ["`TOTAL` INTEGER", {"row": {"columns": [7]}}], "/query"
+    assert [header["header"]["schema"], *rest] == ["`TOTAL` BIGINT", {"row": {"columns": [7]}}], "/query"
     assert len(ask("/query", "*/*", "SELECT total FROM sums WHERE k = 'none';")) == 1, "only the header"
     assert [list(m) for m in ask("/query", "*/*", "SELECT k FROM sums LIMIT 2;")] == [["header"], ["row"], ["row"]], "LIMIT"
     assert ask("/query-stream", "application/json")[1:] == [[7]], "/query-stream as an array"
@@ -282,23 +283,15 @@ def test_push_queries(node, sums):
     ) == [["s", "value", None]], "the processing log has an unreadable record"
 
 
-def test_keys_in_the_wrong_partition_are_named(node):
-    node.sql.run(CREATE.format("s", "s") + "CREATE STREAM placed AS SELECT * FROM s;")
-    node.sql.run(
-        "CREATE TABLE bad AS SELECT k, COUNT(*) FROM s GROUP BY k; CREATE TABLE good AS SELECT k, COUNT(*) FROM placed GROUP BY k;"
-    )
+def test_keys_in_the_wrong_partition_are_found(node):
+    node.sql.run(CREATE.format("s", "s") + "CREATE TABLE counts AS SELECT k, COUNT(*) FROM s GROUP BY k;")
     keys = [f"till-{n}" for n in range(12)]
     produce(f"127.0.0.1:{node.port}", "s", [{"key": key, "value": "{}"} for key in keys])  # librdkafka hashes with CRC-32
-    for table in ("bad", "good"):
-        assert_becomes(lambda table=table: len(node.sql.table(f"SELECT * FROM {table};") or []), 12, "no record is left out")
-    missed = lambda table: {key for key in keys if not node.sql.rows(f"SELECT * FROM {table} WHERE k = '{key}';")}  # noqa: E731
-    assert missed("bad") and not missed("good")
-    entries = lambda: node.sql.rows("SELECT logger, message->recordProcessingError->errorMessage FROM ksql_processing_log;")  # noqa: E731
-    assert_becomes(
-        lambda: {text.split("'")[1] for _, text in entries()}, missed("bad"), "the log names the keys that lookups miss"
-    )
-    assert all("CTAS_BAD" in logger for logger, _ in entries()), "and only for the query that depends on them"
-    assert "partitioner=murmur2_random" in node.log()
+    insert(node.sql, "s", [{"k": key} for key in keys])
+    for key in keys:
+        assert_becomes(
+            lambda key=key: node.sql.table(f"SELECT * FROM counts WHERE k = '{key}';"), [[key, 2]], "one count for a key"
+        )
 
 
 def test_connectors(node, sums):
@@ -385,7 +378,7 @@ def test_two_servers(node, sums):
                 for kind in ("activePartitions", "standByPartitions")
                 for host in a.sql.get("/clusterStatus")[1]["clusterStatus"].values()
             ],
-            [2] * 4,
+            [4] * 4,  # half of the tasks that move the keys, and half of those that add
             "/clusterStatus",
         )
         for one in (a, b):

@@ -96,7 +96,8 @@ def test_scripts(node):
     run("DELETE FROM totals WHERE item = 'tea'", "--key KEY --tombstone", 5)
     run("SET 'ksql.dialect'='5'; SELECT * FROM totals", "Query terminated", more=["--query-timeout", 1500])
     assert millrace(node, "produce", "shop", "-b", f"127.0.0.1:{node.port}", given="{\n[\n")[0] == 0
-    run("SELECT * FROM orders", "Skipped 2 records")
+    run("SELECT * FROM orders", "offset 3 of shop-0.*invalid JSON", 5)
+    run("SET 'ksql.fail.on.deserialization.error'='false'; SELECT * FROM orders", "Skipped 2 records")
     run("", "excludes", 2, ["--serve"])
 
 
@@ -155,9 +156,10 @@ def test_user_functions(node, orders):
         node,
         [node.sql.url, "-o", "json"],
         0,
-        '{"A":null,"B":null,"C":"teatea"}',
-        "SELECT REPEAT(item, -1) a, REPEAT(item, 2000000000) b, REPEAT(item, 2) c FROM orders LIMIT 1",
+        '{"A":null,"C":"teatea"}',
+        "SELECT TRY(REPEAT(item, -1)) a, REPEAT(item, 2) c FROM orders LIMIT 1",
     )
+    expect(node, [node.sql.url], 5, "REPEAT", "SELECT REPEAT(item, 2000000000) FROM orders LIMIT 1")
     pathlib.Path("ext/empty.so").touch()
     expect(
         node,

@@ -13,6 +13,7 @@ import pytest
 
 from lib.harness import assert_becomes, eventually, pause
 from lib.peers.apache_kafka import Kafka
+from lib.pipelines.connect import produce
 from lib.platform.sql_client import SqlServer
 from lib.platform.sql_deployment import BROKER, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, millrace_brokers
 
@@ -198,11 +199,8 @@ def test_the_life_of_one_server(folder, brokers):
 
         sql.cli("topic", "add-partitions", "clicks", "-p", "2")
         expect("a new partition gets a task", lambda: len(sql.tasks(server, "recent")), 2)
-        expect(
-            "a query with state refuses it",
-            lambda: any("create it again" in e["errorMessage"] for e in sql.explain(server, "pages")["queryErrors"]),
-            True,
-        )
+        produce(sql.bootstrap, "clicks", [{"key": "eve", "value": "home", "partition": 1}])
+        expect("also in a query with state", pages, [["cart", 3], ["home", 3]])
 
         sql.cli("topic", "delete", "recent")
         expect("a missing sink is an error", lambda: sql.explain(server, "recent")["state"], "ERROR")
@@ -316,6 +314,7 @@ def test_replay(folder, brokers):
             "TABLE",
             "minutes",
             "SELECT k, COUNT(*) AS c FROM votes WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS) GROUP BY k",
+            {"processing.guarantee": "at_least_once"},
         )
         start_ms = (int(time.time()) // 60 - 10) * 60_000
 

@@ -62,6 +62,7 @@ def test_the_commands_are_folded(old, node):
     done = old.migrate("--execute")
     assert set(done) == {"MONEY", "SALES", "ENDED", "CSAS_BIG_7", "CSAS_HELD_9", "INSERTQUERY_11"}
     assert "ksql.unheard.of has no effect" in done["CSAS_HELD_9"]
+    assert "will differ" not in done["CSAS_BIG_7"]
     has_records(old, "ended", [("b", {"SHOP": None, "N": 8})])
     assert node.sql.rows("SELECT note FROM sales WHERE k = 'b';") == [["x"]]
     assert old.read("held") == []
@@ -100,7 +101,9 @@ def test_aggregates_come_from_the_changelog(old, node):
     rows = [(north, {"SHOP": "north", "N": n, "ROWTIME": 1, "KSQL_INTERNAL_COL_3": 2 * n}) for n in (1, 3, 5)]
     old.commit("CTAS_TOTALS_1", old.internal("CTAS_TOTALS_1", "Aggregate-GroupBy-repartition", *rows), offset=2)
 
-    assert "aggregates come from ksqlDB's changelog" in old.migrate("--execute")["CTAS_TOTALS_1"]
+    told = old.migrate("--execute")["CTAS_TOTALS_1"]
+    assert "aggregates come from ksqlDB's changelog" in told
+    assert "Its results will differ from ksqlDB's: AVG is NULL if there are too few values." in told
     has_records(old, "totals", [('{"STORE":"north","ODD":true}', {"C": 3, "A": 3.0, "S": 18, "L": 5, "D": 2.0})])
     old.write("sales", (None, {"SHOP": "north", "N": 3}))
     query = "SELECT store, c, a, s, l FROM totals;"
@@ -235,7 +238,7 @@ def test_tables_are_read_again(old, node):
     old.commit("CTAS_HEADS_2", "shops", "staff")
     assert "rows of STAFF are read again" in old.migrate("--execute")["CTAS_HEADS_2"]
     old.write("shops", ("y", {"TOWN": "Bern"}))
-    assert_becomes(lambda: node.sql.table("SELECT * FROM heads;"), [["Bern", 4], ["Chur", 0], ["Sion", 2]], "rows move")
+    assert_becomes(lambda: node.sql.table("SELECT * FROM heads;"), [["Bern", 4], ["Sion", 2]], "rows move")
     assert "Sion" not in dict(old.read("heads"))
 
 

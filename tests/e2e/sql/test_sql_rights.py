@@ -8,9 +8,11 @@ import re
 import ssl
 import types
 
+import pytest
+
 from lib.clusters.dev_cluster import SQL_OFFSET, free_port_groups
 from lib.harness import ROOT, Broker, poll_until
-from lib.platform.sql_client import Sql
+from lib.platform.sql_client import Sql, SqlError
 from lib.services import Http, Service, millrace
 
 PAGE = ROOT / "docs/reference/sql-server.md"
@@ -155,6 +157,22 @@ def test_rights_of_every_statement(request, in_folder):
             users["no ACL"].error_code(text)
             admin.error_code(text)
         assert stored() == count, "the other statements store nothing"
+        nobody = users["no ACL"]
+        assert "INPUT" in str(admin.get("/status")) and nobody.get("/status") == (200, {"commandStatuses": {}})
+        assert (admin.get("/status/stream/INPUT/create")[0], nobody.get("/status/stream/INPUT/create")[0]) == (200, 404)
+        for text in ("SELECT * FROM inpud;", "INSERT INTO inpud VALUES (1);", "DROP STREAM inpud;", "DESCRIBE inpud;"):
+            path = "/query" if text.startswith("SELECT") else "/ksql"
+            suggests = ["INPUT" in str(client.post(path, {"ksql": text})) for client in (admin, nobody)]
+            assert suggests == [True, False], f"{text} suggests only a name that the caller may see"
+        reader = users["Read"]
+        with (
+            reader.query("SELECT * FROM input EMIT CHANGES;") as (_, pushed),
+            reader.open("POST", "/query", {"ksql": "PRINT 't-input';"}, {}) as printed,
+        ):
+            assert command("acl remove --user u2 --topic t- --prefix --operation read --yes") == 0
+            with pytest.raises(SqlError):
+                list(pushed)
+            assert "40301" in printed.read().decode(), "a running PRINT ends, too, when its caller loses Read"
     table = "".join(f"| {' | '.join(row)} |\n" for row in rows)
     if request.config.option.update:
         PAGE.write_text(TABLE.sub(table, PAGE.read_text()))

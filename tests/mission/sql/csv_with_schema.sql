@@ -3,6 +3,8 @@
 CREATE STREAM weather (station VARCHAR, place VARCHAR, pressure DOUBLE, celsius INT)
   WITH (KAFKA_TOPIC='weather', VALUE_FORMAT='DELIMITED');
 CREATE STREAM readings WITH (VALUE_FORMAT='AVRO') AS SELECT * FROM weather;
+-- The query stops at the broken row, until it is told to skip it.
+RESUME CSAS_READINGS_0 SKIP 'weather' PARTITION 0 OFFSET 1;
 SELECT * FROM readings;
 --> "03344", "Bingley, No 2", 1012.5, 7
 --> "03347", "York", null, -2

@@ -119,16 +119,14 @@ class Run final : private TraceSink {
     if (strikes_at_writes_) values["commit.interval.ms"] = std::to_string(dice_.between(500, 1'500));
     if (dice_.percent(75))
       values["processing.guarantee"] = dice_.percent(60) ? "exactly_once_v2" : "at_least_once";
-    Servers::Setup setup{
-        .machines = 1 + dice_.index(3),
-        .bootstrap = bootstrap_,
-        .topology = program_.topology,
-        .options = *streams::ApplicationOptions::read(values, program_.topology->needs_transactions),
-        .events = {},
-        .static_members = dice_.percent(15),
-        .checkpoint_records = dice_.skewed(1, 200),
-        .sink = this};
-    setup.options.skip_large_results = true;
+    Servers::Setup setup{.machines = 1 + dice_.index(3),
+                         .bootstrap = bootstrap_,
+                         .topology = program_.topology,
+                         .options = *streams::ApplicationOptions::read(values),
+                         .events = {},
+                         .static_members = dice_.percent(15),
+                         .checkpoint_records = dice_.skewed(1, 200),
+                         .sink = this};
     setup.options.whole_topics = {kLookupTopic};
     setup.events.on_problem = [this](const streams::Problem& problem) {
       reported_.insert({std::string(problem.topic), problem.partition});
@@ -136,12 +134,8 @@ class Run final : private TraceSink {
         outcome_.failure = fmt::format("a record was skipped: {}", problem.message);
       return Status();
     };
-    // Without a choice, no replay may miscount or add an unmatched row.
-    const bool chosen = values.contains("processing.guarantee");
-    if (!chosen && program_.replay != Program::Replay::leaves_rows)
-      program_.replay = Program::Replay::repeats;
     guarantee_ = setup.options.exactly_once ? Guarantee::exactly_once : Guarantee::at_least_once;
-    long_hangs_ = setup.options.exactly_once || (chosen && dice_.percent(25));
+    long_hangs_ = setup.options.exactly_once || dice_.percent(25);
     say(fmt::format("{}on {} servers, {} partitions", program_.description, setup.machines, partitions_));
     for (const auto& [key, value] : values) say(fmt::format("  {}={}", key, value));
     note(setup.options.exactly_once ? "exactly once" : "at least once");

@@ -5,6 +5,7 @@ import java.math.*;
 import java.net.URLEncoder;
 import java.time.*;
 import java.util.*;
+import java.util.function.Supplier;
 
 /** Prints ROUNDS sets of random expressions with the results of the JDK; see README.md. */
 public class JdkCases {
@@ -39,22 +40,35 @@ public class JdkCases {
     return choices[DICE.nextInt(choices.length)];
   }
 
-  static void integers() {
+  /** Null after an overflow. */
+  static Object exact(Supplier<Object> compute) {
+    try {
+      return compute.get();
+    } catch (ArithmeticException overflow) {
+      return null;
+    }
+  }
+
+static void integers() {
     long n = DICE.nextLong() >> DICE.nextInt(64);
     int i = DICE.nextInt() >> DICE.nextInt(32) | 1;
     let("n", "CAST(" + n + " AS BIGINT)");
     let("i", "" + i);
-    expectText("ARRAY[n * n, n / i, n % i, i * i, CAST(n AS INT)]", List.of(n * n, n / i, n % i, i * i, (int) n));
+    expectText("ARRAY[TRY(n * n), n / i, n % i, TRY(i * i), TRY(CAST(n AS INT))]",
+               Arrays.asList(exact(() -> Math.multiplyExact(n, n)), n / i, n % i, exact(() -> Math.multiplyExact(i, i)),
+                             exact(() -> Math.toIntExact(n))));
     expect("FROM_DAYS(i)", "DATE", LocalDate.ofEpochDay(i));
   }
 
   static void doubles() {
     double d = DICE.nextBoolean() ? Double.longBitsToDouble(DICE.nextLong())
                                   : DICE.nextInt() / Math.pow(10, DICE.nextInt(16));
+    if (!Double.isFinite(Math.toDegrees(d))) return;
     let("d", "CAST('" + d + "' AS DOUBLE)");
     expectText("ARRAY[d, d % 7, CEIL(d), DEGREES(d), RADIANS(d)]",
                List.of(d, d % 7, Math.ceil(d), Math.toDegrees(d), Math.toRadians(d)));
-    expectText("ARRAY[ROUND(d), CAST(d AS BIGINT), CAST(d AS INT)]", List.of(Math.round(d), (long) d, (int) d));
+    BigDecimal whole = new BigDecimal(Math.rint(d));
+    expectText("ARRAY[TRY(ROUND(d)), TRY(CAST(d AS INT))]", Arrays.asList(exact(whole::longValueExact), exact(whole::intValueExact)));
     if (Math.abs(d) < 1e30) {
       expectText("CAST(d AS DECIMAL(40, 3))", BigDecimal.valueOf(d).setScale(3, RoundingMode.HALF_UP));
     }
@@ -81,10 +95,9 @@ public class JdkCases {
     }
     expect("a < b", "BOOLEAN", a.compareTo(b) < 0);
     expect("CAST(a AS DOUBLE)", "DOUBLE", a.doubleValue());
-    expect("CAST(a AS BIGINT)", "BIGINT", a.longValue());
+    expect("TRY(CAST(a AS BIGINT))", "BIGINT", exact(a.setScale(0, RoundingMode.HALF_UP)::longValueExact));
     int places = a.scale() - DICE.nextInt(5);
-    RoundingMode tieUp = a.signum() > 0 ? RoundingMode.HALF_UP : RoundingMode.HALF_DOWN;
-    expectText("ROUND(a, " + places + ")", a.setScale(places, tieUp).setScale(a.scale()));
+    expectText("ROUND(a, " + places + ")", a.setScale(places, RoundingMode.HALF_UP).setScale(a.scale()));
     expectText("FLOOR(a)", a.setScale(0, RoundingMode.FLOOR).setScale(a.scale()));
   }
 
@@ -97,19 +110,24 @@ public class JdkCases {
     return text;
   }
 
-  static void strings() {
+  static int position(String text, int index) {
+    return index < 0 ? 0 : text.codePointCount(0, index) + 1;
+  }
+
+static void strings() {
     String s = string("s", 10), t = string("t", 2);
-    int begin = DICE.nextInt(s.length() + 1), count = DICE.nextInt(s.length() - begin + 1);
-    expect("LEN(s)", "INTEGER", s.length());
-    expect("SUBSTRING(s, " + (begin + 1) + ", " + count + ")", "STRING", s.substring(begin, begin + count));
-    expect("s < t", "BOOLEAN", s.compareTo(t) < 0);
+    int[] codes = s.codePoints().toArray();
+    int begin = DICE.nextInt(codes.length + 1), count = DICE.nextInt(codes.length - begin + 1);
+    expect("LEN(s)", "INTEGER", codes.length);
+    expect("SUBSTRING(s, " + (begin + 1) + ", " + count + ")", "STRING", new String(codes, begin, count));
+    expect("s < t", "BOOLEAN", Arrays.compare(codes, t.codePoints().toArray()) < 0);
     expect("UCASE(s) + LCASE(s)", "STRING", s.toUpperCase(Locale.ROOT) + s.toLowerCase(Locale.ROOT));
     expect("REVERSE(s)", "STRING", new StringBuilder(s).reverse());
     expect("URL_ENCODE_PARAM(s)", "STRING", URLEncoder.encode(s, UTF_8));
     expect("s LIKE '%' + t + '_%a%'", "BOOLEAN", s.matches(".*" + t + "..*a.*"));
     if (!t.isEmpty()) {
-      expect("INSTR(s, t, " + (begin + 1) + ")", "INTEGER", s.indexOf(t, begin) + 1);
-      expect("INSTR(s, t, -1)", "INTEGER", s.lastIndexOf(t) + 1);
+      expect("INSTR(s, t, " + (begin + 1) + ")", "INTEGER", position(s, s.indexOf(t, s.offsetByCodePoints(0, begin))));
+      expect("INSTR(s, t, -1)", "INTEGER", position(s, s.lastIndexOf(t)));
       expect("REPLACE(s, t, '#')", "STRING", s.replace(t, "#"));
     }
     String regex = "(" + pick("a", ".", "\\w", "[^ab]", "\\p{Alpha}", "\\p{Lu}", "[\\d-b]", "\\u00e9", "(?i)b") + ")"

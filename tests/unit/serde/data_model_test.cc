@@ -54,8 +54,7 @@ TEST_CASE("data model: the scalar types of SQL and Connect") {
     const Value columns = pool.arena().record({value, Value()});
     CHECK(there_and_back(*json_encoder(row), *json_decoder(row), columns) ==
           "{\"A\":" + json + ",\"B\":null}");
-    if (value != Value::string(""))  // delimited text reads it as null
-      there_and_back(*must(delimited_encoder(row)), *must(delimited_decoder(row)), columns);
+    there_and_back(*must(delimited_encoder(row)), *must(delimited_decoder(row)), columns);
     const std::string text = R"(["null",{"type":)" + avro + "}]";
     check_in_format(Format::avro, text, value, json);
     const auto parsed = must(parse_schema(Format::avro, text));

@@ -43,18 +43,13 @@ class ExpressionRig {
     return row.back();
   }
 
-  /// "TYPE: value", "TYPE: value, but message", "fails: message" or "refused: message".
+  /// "TYPE: value", "fails: message" or "refused: message".
   std::string outcome(const Result<Expression>& compiled, size_t cost_max = kRowCostMax) {
     if (!compiled) return "refused: " + compiled.error().message;
     Expression copy = *compiled;
     Arena scratch;
     RowContext context(row, scratch, cost_max);
-    context.confines_failures = true;
-    const Result<Value> value = copy.evaluate(context);
-    if (!value || !context.has_confined_failure()) return outcome(copy.type(), value);
-    const Error failure = context.take_confined_failure();
-    if (value->is_null()) return outcome(copy.type(), failure);
-    return fmt::format("{}, but {}", outcome(copy.type(), value), failure.message);
+    return outcome(copy.type(), copy.evaluate(context));
   }
 
   std::string outcome(const SqlType& type, const Result<Value>& value) {
@@ -71,9 +66,8 @@ class ExpressionRig {
     const serde::Schema& schema = type.to_schema(pool)->non_null();
     if (value.kind() != schema.kind()) return false;
     if (value.kind() == serde::Kind::integer) return serde::in_range(schema.type, value.as_integer());
-    // Rounding can carry into one more digit.
     if (type.id() == TypeId::decimal)
-      return value.scale() == type.scale() && fits_precision(value, type.precision() + 1);
+      return value.scale() == type.scale() && fits_precision(value, type.precision());
     if (type.id() == TypeId::structure && value.items().size() != type.fields().size()) return false;
     for (size_t i = 0; type.is_nested() && i < value.items().size(); ++i) {
       if (!has_type(value[i], type.type_of_item(i))) return false;

@@ -8,7 +8,7 @@ namespace millrace::sql {
 namespace {
 
 constexpr std::string_view kExtremeValues = R"sql(NULL; true; 0; 1; -1; 3; 2147483647; -2147483648;
-  9223372036854775807; -9223372036854775808; 0.0; -9.99; 99999999999999999999.99999; 1e308; -5e-324; 0e0 / 0; -1e0 / 0;
+  9223372036854775807; -9223372036854775808; 0.0; -9.99; 99999999999999999999.99999; 1e308; -5e-324; CAST('NaN' AS DOUBLE); CAST('-Infinity' AS DOUBLE);
   ''; 'a'; 'é😀 b'; '%'; '\'; '$1'; '(a)|'; 'hex'; 'base64'; 'UTC'; 'yyyy-MM-dd'; '$.a[0]'; '{"a":["\"",{}]}'; '[]'; '//[:';
   TO_BYTES('', 'hex'); TO_BYTES('ff00ff80', 'hex'); FROM_DAYS(-2147483648); FROM_UNIXTIME(9223372036854775807);
   FROM_UNIXTIME(-9223372036854775808); CAST('23:59' AS TIME); ARRAY[NULL]; ARRAY[2, NULL, 2]; ARRAY[1.5]; ARRAY['', NULL];
@@ -72,8 +72,9 @@ TEST_CASE("expressions with extreme arguments fail or give a value of their type
       } else if (auto aggregate = compile_aggregate(call, rig.scope)) {
         RowContext context(rig.row, rig.arena);
         if (aggregate->can_undo()) rig.outcome(aggregate->state_type(), aggregate->undo({}, context));
-        const Value state = *aggregate->add({}, context);
-        rig.outcome(aggregate->type(), aggregate->result(*aggregate->merge(state, state, context), context));
+        Result<Value> state = aggregate->add({}, context);
+        if (state) state = aggregate->merge(*state, *state, context);
+        if (state) rig.outcome(aggregate->type(), aggregate->result(*state, context));
       }
     }
   }
@@ -94,11 +95,12 @@ TEST_CASE("expressions of one row share a bounded cost") {
   ExpressionRig rig;
   rig.let("S", "LPAD('', 2000, 'a')");
   rig.let("A", "GENERATE_SERIES(1, 200)");
-  const auto text = GENERATE("TRANSFORM(a, x => a)", "TRANSFORM(a, x => REDUCE(a, 0, (n, y) => n))",
-                             "REDUCE(a, 'a', (t, x) => t + t)", "REPLACE(s, 'a', s)", "ARRAY_JOIN(a, s)",
-                             "REGEXP_REPLACE(s, '.', s)", "REGEXP_EXTRACT_ALL('(?=(a+))', s)",
-                             "s LIKE '%' + LPAD('b', 1000, 'a')", "FILTER(a, x => s = s)",
-                             "TRANSFORM(a, x => ARRAY[x / 0])", "INSTR(s, LPAD('', 1000, 'a'), 1, 1000)");
+  const auto text =
+      GENERATE("TRANSFORM(a, x => a)", "TRANSFORM(a, x => REDUCE(a, 0, (n, y) => n))",
+               "REDUCE(a, 'a', (t, x) => t + t)", "REPLACE(s, 'a', s)", "ARRAY_JOIN(a, s)",
+               "REGEXP_REPLACE(s, '.', s)", "REGEXP_EXTRACT_ALL('(?=(a+))', s)",
+               "s LIKE '%' + LPAD('b', 1000, 'a')", "FILTER(a, x => s = s)",
+               "TRANSFORM(a, x => TRANSFORM(a, y => TRY(x / 0)))", "INSTR(s, LPAD('', 1000, 'a'), 1, 1000)");
   INFO(text);
   CHECK(rig.outcome(compile(rig.parse(text), rig.scope), 100'000) ==
         "fails: the expressions need too much time or memory for this row");
@@ -135,14 +137,14 @@ TEST_CASE("expressions that aggregate keep bounded states") {
   CHECK(merged("COLLECT_SET(x)", 3) == rig.let("Y", "ARRAY[3, 4]"));
   CHECK(merged("LATEST_BY_OFFSET(x, 3)", 2) == rig.let("Y", "ARRAY[1, 2, 3]"));
   CHECK(merged("EARLIEST_BY_OFFSET(x)", 2).as_integer() == 0);
-  CHECK(merged("HISTOGRAM(CAST(x AS STRING))", 501).items().size() == 2 * 1000);
+  CHECK(merged("HISTOGRAM(CAST(x AS STRING))", 501).items().size() == 2 * 1002);
   CHECK(merged("COUNT_DISTINCT(x)", 2047).as_integer() == 4094);
 }
 
 TEST_CASE("expressions estimate large distinct counts") {
   ExpressionRig rig;
   rig.let("X", "0");
-  Aggregate call = *compile_aggregate(rig.parse("COUNT_DISTINCT(x)"), rig.scope);
+  Aggregate call = *compile_aggregate(rig.parse("APPROX_COUNT_DISTINCT(x)"), rig.scope);
   Arena arenas[2];
   Value state;
   for (int64_t hundred = 0; hundred < 200; ++hundred) {

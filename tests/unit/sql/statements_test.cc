@@ -78,18 +78,8 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: a command names what it needs, 
   CHECK(table.register_schemas.at(0).subject == "T-value");
   CHECK(sql::apply(table.command, before, functions)->query->id == "CTAS_T_1");
   CHECK(!sql::apply(table.command, table.change.catalog, functions).ok());
-  table.command.facts["plan.version"] = "3";
+  table.command.facts["plan.version"] = "4";
   CHECK(sql::apply(table.command, before, functions).code() == ErrorCode::unsupported_version);
-}
-
-TEST_CASE_METHOD(SandboxWithStream, "statements: a command of the first plan version is not planned again") {
-  Command old = prepared("CREATE TABLE t AS SELECT k, SUM(1.5) FROM s GROUP BY k;").command;
-  const auto [fact, value] = GENERATE(std::pair("plan.version", "1"), std::pair("plan.version", "1.ksql5"),
-                                      std::pair("key.schema.v1", "true"));
-  old.facts[fact] = value;
-  const Result<Change> change = sql::apply(old, sandbox.environment().catalog, functions);
-  REQUIRE(change.code() == ErrorCode::unsupported_version);
-  CHECK(change.error().message.contains("ksql.service.id"));
 }
 
 TEST_CASE_METHOD(SandboxWithStream,

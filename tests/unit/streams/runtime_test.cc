@@ -104,7 +104,7 @@ TEST_CASE("the options of an application have the keys of Kafka Streams") {
                                               {"session.timeout.ms", "5000"},
                                               {"topic.segment.ms", "7"}});
   REQUIRE(read.ok());
-  CHECK(read->commit_interval_ms == 100);
+  CHECK(read->commit_interval_ms == 1000);
   CHECK(read->heartbeat_interval_ms == 300);
   CHECK(read->topic_configs.at("segment.ms") == "7");
   CHECK(ApplicationOptions::read({{"num.stream.threads", "0"}}).code() == ErrorCode::invalid_config);

@@ -226,23 +226,5 @@ TEST_CASE("state: a cache grows within the shared memory, if keys return") {
   for (int task = 0; task < 3; ++task) CHECK(fillings(shared, 1'000, kOwnBytes + 100'000) < 15);
 }
 
-TEST_CASE("state: a checkpoint of an earlier release, without a mark, is kept") {
-  const std::shared_ptr<StateBackend> backend = make_memory_backend();
-  const auto first = *TaskState::open(backend, {{"rows"}}, {});
-  first->key_value(0).put(as_bytes("k"), as_bytes("v"), 1);
-  first->set_position(0, 5);
-  first->mark(0) = {4, 77, 1'000};
-  REQUIRE(first->checkpoint(Checkpoint::now).ok());
-  const ByteView key = as_bytes("\xff\xff");
-  Bytes saved = to_bytes(*backend->get(key));
-  saved.resize(saved.size() - sizeof(ChangelogMark));
-  backend->put(key, saved);
-
-  const auto second = *TaskState::open(backend, {{"rows"}}, {});
-  CHECK(second->key_value(0).get(as_bytes("k")).has_value());
-  CHECK(second->position(0) == 5);
-  CHECK(second->mark(0).offset == -1);
-}
-
 }  // namespace
 }  // namespace millrace::streams

@@ -210,7 +210,7 @@ class PlainJsonDecoder final : public Decoder {
     const Type type = node.schema->type;
     if (options_.lenient && type == Type::string && has_elements(Type::any, token.shape)) {
       std::string text;
-      TRY(append_java_text(std::move(json), false, depth, text));
+      TRY(append_compact(std::move(json), depth, text));
       return arena_->string(text);
     }
     if (!has_elements(type, token.shape)) {
@@ -223,9 +223,7 @@ class PlainJsonDecoder final : public Decoder {
     return type == Type::record ? read_record(object, node, depth + 1) : read_map(object, node, depth + 1);
   }
 
-  /// An object becomes compact JSON. An array outside of objects becomes the text of a Java list: [a, b].
-  Status append_java_text(simdjson::simdjson_result<ondemand::value> item, bool in_object, int depth,
-                          std::string& out) {
+  Status append_compact(simdjson::simdjson_result<ondemand::value> item, int depth, std::string& out) {
     ondemand::value json;
     Token token{};
     if (auto code = std::move(item).get(json)) return malformed_json(code);
@@ -235,8 +233,8 @@ class PlainJsonDecoder final : public Decoder {
     if (token.shape == Shape::array) {
       out += '[';
       for (auto element : json.get_array()) {
-        out += std::exchange(separator, in_object ? "," : ", ");
-        TRY(append_java_text(element, in_object, depth + 1, out));
+        out += std::exchange(separator, ",");
+        TRY(append_compact(element, depth + 1, out));
       }
       out += ']';
     } else if (token.shape == Shape::object) {
@@ -244,14 +242,14 @@ class PlainJsonDecoder final : public Decoder {
       for (auto member : json.get_object()) {
         if (auto code = member.unescaped_key().get(token.text)) return malformed_json(code);
         append_json_string(token.text, out += std::exchange(separator, ","));
-        TRY(append_java_text(member.value(), true, depth + 1, out += ':'));
+        TRY(append_compact(member.value(), depth + 1, out += ':'));
       }
       out += '}';
     } else if (auto code = read_text(json, token)) {
       return malformed_json(code);
     } else if (token.shape == Shape::number) {
       out += java_number_text(token.text);
-    } else if (token.shape == Shape::string && in_object) {
+    } else if (token.shape == Shape::string) {
       append_json_string(token.text, out);
     } else {
       out += token.text;
@@ -439,22 +437,12 @@ class PlainJsonDecoder final : public Decoder {
 
   /// For a token that is not in the usual form of its type.
   Result<Value> second_reading(Token token, const Schema& schema, Result<Value> refusal) {
-    if (token.shape == Shape::string) {
-      const auto time = options_.parse_time ? options_.parse_time(schema.logical, token.text) : std::nullopt;
-      if (time) return Value::integer(*time);
-      if (!options_.parse_time || schema.logical < Logical::date) return refusal;
-      return Error(
-          ErrorCode::invalid_record,
-          "expected a number or a valid ISO 8601 text, as CAST reads it, found " + bounded_text(token.text));
-    }
-    if (token.shape != Shape::number || !options_.lenient) return refusal;
-    // Too large or too small: infinity or zero.
-    if (schema.type == Type::float64)
-      return Value::real(std::strtod(std::string(token.text).c_str(), nullptr));
-    const Result<Value> exact = decimal_from_text(token.text, *arena_);
-    if (!exact || schema.kind() != Kind::integer) return refusal;
-    const std::string digits = decimal_to_text(*exact);
-    return scalar_from_text(schema, std::string_view(digits).substr(0, digits.find('.')), *arena_);
+    if (token.shape != Shape::string || !options_.parse_time) return refusal;
+    if (const auto time = options_.parse_time(schema.logical, token.text)) return Value::integer(*time);
+    if (schema.logical < Logical::date) return refusal;
+    return Error(
+        ErrorCode::invalid_record,
+        "expected a number or a valid ISO 8601 text, as CAST reads it, found " + bounded_text(token.text));
   }
 
   static bool converts(Token token, Kind kind, bool coerce) {

@@ -51,7 +51,6 @@ std::string repaired_json(std::string_view given) {
   take_prefix(given, "\xef\xbb\xbf");
   std::string repaired = without_utf16(given);
   repaired.resize(repaired.find_last_not_of('\0') + 1);
-  repaired.resize(end_of_first_value(repaired));
   const std::string_view text = repaired;
   for (size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {
     std::string_view rest = text.substr(at);

@@ -10,8 +10,8 @@ namespace millrace::serde {
 /// As in Jackson, only white space ends a number, but punctuation also ends true, false and null.
 size_t end_of_first_value(std::string_view text);
 
-/// The first value of `text`, in UTF-8. UTF-16 is converted, a byte order mark and all that follows the value are
-/// removed, and half a surrogate pair becomes U+FFFD. The result need not be valid.
+/// `text` in UTF-8. UTF-16 is converted, a byte order mark and zero bytes at the end are removed, and half a
+/// surrogate pair becomes U+FFFD. The result need not be valid.
 std::string repaired_json(std::string_view text);
 
 }  // namespace millrace::serde

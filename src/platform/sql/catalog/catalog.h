@@ -76,6 +76,7 @@ struct PersistentQuery {
   /// Separates its group, topics and files from those of a terminated query with the same id, or of another attempt to
   /// migrate it. Usually empty.
   std::string application_suffix{};
+  std::vector<ast::RecordAddress> skipped{};  ///< the latest records of RESUME ... SKIP
 };
 using PersistentQueryPtr = std::shared_ptr<const PersistentQuery>;
 

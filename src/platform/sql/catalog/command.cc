@@ -18,14 +18,18 @@ namespace {
 
 /// Releases without the dialect of KSQL 5 must refuse its commands.
 std::string plan_version(const Environment& environment) {
-  return is_ksql5(environment) ? "2.ksql5" : "2";
+  return std::string(has_first_plan_version(environment) ? kFirstPlanVersion : kPlanVersion)
+      .append(is_ksql5(environment) ? ".ksql5" : "");
 }
 
-/// Builds before the first release planned by version 1, and then continued the subjects of such plans.
-bool needs_first_plan_version(const Environment& stored) {
-  const std::string version = plan_setting(stored, kPlanVersionKey);
-  return version == "1" || version == "1.ksql5" || plan_flag(stored, "key.schema.v1") ||
-         plan_flag(stored, "value.schema.v1");
+/// A replacement continues the state and the topics of the query before it, and so is planned like that.
+Environment with_plan_of_replaced(const ast::Statement& statement, Environment environment) {
+  const PersistentQueryPtr before =
+      statement.or_replace ? environment.catalog.creator(statement.name.text) : nullptr;
+  if (!before) return environment;
+  environment.settings[kPlanVersionKey] = before->plan->places_keys ? kPlanVersion : kFirstPlanVersion;
+  environment.settings[kNarrowTypesKey] = before->plan->narrow_types ? "true" : "false";
+  return environment;
 }
 
 /// Runs one statement on a copy of the catalog. prepare() and apply() differ only in the environment.
@@ -121,7 +125,10 @@ class CommandRun {
     // A SOURCE TABLE gets a query without a sink, which keeps all its columns in a store for pull queries.
     if (!source->read_only || !source->table) return fmt::format("{} created", noun());
     const ast::Query all{.items = {{.kind = ast::SelectItem::Kind::all_columns}}, .from = {name_}};
-    TRY_ASSIGN(QueryPlan plan, analyze_query(all, {}, {catalog_, environment_.functions}));
+    TRY_ASSIGN(
+        QueryPlan plan,
+        analyze_query(all, {},
+                      {catalog_, environment_.functions, {{kPlanVersionKey, plan_version(environment_)}}}));
     plan.inputs[0].used.assign(plan.row.size(), true);
     return start(QueryKind::source_table, new_query_id("CST_" + name_.text), std::move(plan));
   }
@@ -234,7 +241,10 @@ class CommandRun {
     }
     PersistentQueryPtr& entry = catalog_.queries[id];
     query.paused = entry && entry->paused;
-    if (entry) query.application_suffix = entry->application_suffix;
+    if (entry) {
+      query.application_suffix = entry->application_suffix;
+      query.skipped = entry->skipped;
+    }
     prepared_.change.query = entry = std::make_shared<const PersistentQuery>(std::move(query));
     return "Created query with ID " + id;
   }
@@ -326,12 +336,15 @@ class CommandRun {
       if (terminates) continue;
       auto changed = std::make_shared<PersistentQuery>(*query);
       changed->paused = pauses;
+      if (statement_.skipped) changed->skipped.push_back(*statement_.skipped);
+      if (changed->skipped.size() > kSkippedRecordsMax) changed->skipped.erase(changed->skipped.begin());
       catalog_.queries[id] = std::move(changed);
     }
     return fmt::format("Query {}.", terminates ? "terminated" : pauses ? "paused" : "resumed");
   }
 
   static constexpr size_t kQueryIdBytesMax = 100;
+  static constexpr size_t kSkippedRecordsMax = 1'000;
 
   const ast::Statement& statement_;
   const Environment& environment_;
@@ -351,25 +364,22 @@ bool is_command(ast::StatementKind kind) {
 
 Result<Prepared> prepare(const ast::Statement& statement, const Environment& environment) {
   ASSERT(environment.describe_topic != nullptr);
-  return with_dialect_advice(environment, [&](const Environment& in) {
+  return with_dialect_advice(with_plan_of_replaced(statement, environment), [&](const Environment& in) {
     // The settings that influence the plan are stored in the command, so that every server plans the same,
     // whatever its own configuration is by then.
     Command command{.statement = statement.text, .facts = default_plan_settings()};
     for (auto& [key, value] : command.facts) value = plan_setting(in, key);
     command.facts[kPlanVersionKey] = plan_version(in);
+    if (has_narrow_types(in)) command.facts[kNarrowTypesKey] = "true";
     return CommandRun(statement, in, std::move(command)).run();
   });
 }
 
 Result<Change> apply(const Command& command, const Catalog& catalog, const FunctionRegistry& functions) {
   const Environment replay{catalog, functions, command.facts};
-  if (needs_first_plan_version(replay))
-    return Error(ErrorCode::unsupported_version,
-                 "The command was planned by a build before the first release (plan version 1). Choose a new "
-                 "ksql.service.id, and create the streams and tables again.");
   if (plan_setting(replay, kPlanVersionKey) != plan_version(replay))
     return Error(ErrorCode::unsupported_version,
-                 "The command was planned by a newer release. Upgrade this server.");
+                 "The command has a plan version that this release does not know. Upgrade this server.");
   TRY_ASSIGN(const ast::Statement statement, parse_statement(std::string_view(command.statement)));
   TRY_ASSIGN(Prepared prepared, CommandRun(statement, replay, command).run());
   return std::move(prepared.change);

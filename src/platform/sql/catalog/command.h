@@ -19,6 +19,8 @@ struct Command {
 struct TopicShape {
   int32_t partitions = 1;
   int32_t replicas = -1;  ///< -1: the broker's default
+  /// How long the topic keeps a record; -1: for ever. Absent if it is not known.
+  std::optional<int64_t> retention_ms{};
 };
 
 struct TopicToCreate {

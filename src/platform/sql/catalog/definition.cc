@@ -98,7 +98,7 @@ Result<Source> Definition::derive(const QueryPlan& plan) {
     return refusal(statement_.position,
                    "PARTITION BY NULL gives a stream without a key. Set only VALUE_FORMAT.");
   TRY(read_format(source_.value, &first.value));
-  TRY(plan_topic(&first));
+  TRY(plan_topic(&plan));
   TRY(read_timestamp());
   TRY(complete_encoding(source_.key));
   TRY(complete_encoding(source_.value));
@@ -272,12 +272,25 @@ Status Definition::read_topic_name(std::string fallback) {
 }
 
 // A new topic takes its partitions and replicas from the WITH clause, else from ksql.sink.*, else from the
-// topic of `like`. The last two apply only to the result of a query.
-Status Definition::plan_topic(const Source* like) {
+// topic of the first input. The last two apply only to the result of a query.
+Status Definition::plan_topic(const QueryPlan* plan) {
   if (replaying()) return {};
+  const Source* like = plan != nullptr ? plan->inputs[0].source.get() : nullptr;
+  std::optional<int64_t> retention_ms;
+  if (plan != nullptr) {
+    TRY_ASSIGN(retention_ms, needed_retention(*plan));
+  }
   TRY_ASSIGN(const std::optional<TopicShape> existing, environment_.describe_topic(source_.topic));
   TopicToCreate topic{.name = source_.topic, .shape = existing.value_or(TopicShape())};
-  TRY_ASSIGN(topic.configs, topic_configs());
+  TRY_ASSIGN(topic.configs, topic_configs(retention_ms));
+  // As unsigned numbers, -1 is the longest.
+  if (existing && existing->retention_ms && retention_ms && !statement_.property("RETENTION_MS") &&
+      static_cast<uint64_t>(*existing->retention_ms) < static_cast<uint64_t>(*retention_ms)) {
+    prepared_.warnings.push_back(
+        fmt::format("The topic '{}' exists, and can delete a result before its input is deleted. Set its "
+                    "retention.ms to {}.",
+                    source_.topic, *retention_ms));
+  }
   if (!existing && like) {
     TRY_ASSIGN(const std::optional<TopicShape> inherited, environment_.describe_topic(like->topic));
     topic.shape = inherited.value_or(topic.shape);
@@ -301,11 +314,34 @@ Status Definition::plan_topic(const Source* like) {
   };
   TRY(read_count("PARTITIONS", topic.shape.partitions, INT32_MAX));
   TRY(read_count("REPLICAS", topic.shape.replicas, INT16_MAX));
-  if (!existing) prepared_.create_topic = std::move(topic);
+  if (existing) return {};
+  topic.shape.retention_ms =
+      topic.configs["cleanup.policy"] == "compact" ? std::optional<int64_t>(-1) : std::nullopt;
+  if (topic.configs.contains("retention.ms"))
+    topic.shape.retention_ms = parse_integer(topic.configs["retention.ms"]);
+  prepared_.create_topic = std::move(topic);
   return {};
 }
 
-Result<std::map<std::string, std::string>> Definition::topic_configs() const {
+// A broker deletes a record by its timestamp. That of a TIMESTAMP column can be any time before the input's own.
+Result<std::optional<int64_t>> Definition::needed_retention(const QueryPlan& plan) const {
+  using Retention = std::optional<int64_t>;
+  if (statement_.property("TIMESTAMP")) return Retention(-1);
+  Retention longest;
+  for (size_t i = 0; i < plan.inputs.size(); ++i) {
+    if (i > 0 && plan.joins[i - 1].method == PlanJoin::Method::stream_table)
+      continue;  // it causes no results
+    const Source& input = *plan.inputs[i].source;
+    TRY_ASSIGN(const std::optional<TopicShape> shape, environment_.describe_topic(input.topic));
+    const Retention kept = shape ? shape->retention_ms : std::nullopt;
+    if (!input.timestamp_column.empty() || kept == -1) return Retention(-1);
+    longest = std::max(longest, kept);
+  }
+  return longest;
+}
+
+Result<std::map<std::string, std::string>> Definition::topic_configs(
+    std::optional<int64_t> retention_ms) const {
   std::map<std::string, std::string> configs;
   // Each window is a key of its own, so compaction alone would keep old windows for ever.
   std::string& policy = configs["cleanup.policy"] = !source_.table       ? "delete"
@@ -317,15 +353,15 @@ Result<std::map<std::string, std::string>> Definition::topic_configs() const {
     if (policy != "delete" && policy != "compact" && policy != "compact,delete" && policy != "delete,compact")
       return refusal(given->name.position, "CLEANUP_POLICY must be 'delete', 'compact' or 'compact,delete'.");
   }
-  if (source_.windows.retention_ms > 0)
-    configs["retention.ms"] = std::to_string(source_.windows.retention_ms);
+  if (source_.windows.retention_ms > 0) retention_ms = source_.windows.retention_ms;
+  if (retention_ms && policy != "compact") configs["retention.ms"] = std::to_string(*retention_ms);
   if (const ast::Property* given = statement_.property("RETENTION_MS")) {
     if (policy == "compact")
       return refusal(given->name.position,
                      "RETENTION_MS has no effect on a topic that is only compacted, as that of a table "
                      "without windows.");
-    TRY_ASSIGN(const int64_t retention_ms, integer_property(*given, -1, INT64_MAX));
-    configs["retention.ms"] = std::to_string(retention_ms);
+    TRY_ASSIGN(const int64_t given_ms, integer_property(*given, -1, INT64_MAX));
+    configs["retention.ms"] = std::to_string(given_ms);
   }
   return configs;
 }

@@ -34,9 +34,11 @@ class Definition {
   Status read_timestamp();
 
   Status read_topic_name(std::string fallback);
-  /// `like` gives the default shape of a new topic, and can be null.
-  Status plan_topic(const Source* like);
-  Result<std::map<std::string, std::string>> topic_configs() const;
+  /// The inputs of `plan`, which can be null, give the default shape and retention of a new topic.
+  Status plan_topic(const QueryPlan* plan);
+  Result<std::map<std::string, std::string>> topic_configs(std::optional<int64_t> retention_ms) const;
+  /// For how long a topic must keep the results so that they outlive their inputs; -1: for ever.
+  Result<std::optional<int64_t>> needed_retention(const QueryPlan& plan) const;
 
   // In definition_formats.cc.
   Status read_format(Encoding& encoding, const Encoding* inherited);

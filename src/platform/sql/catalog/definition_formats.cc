@@ -74,6 +74,15 @@ Status Definition::read_format(Encoding& encoding, const Encoding* inherited) {
     encoding.delimiter = inherited->delimiter;
     encoding.nulls = inherited->nulls;
   }
+  if (is_protobuf_format(*format) && encoding.part == serde::RecordPart::value) {
+    // Without a registry, only the statement can tell whether another program means 0 or NULL by an absent field.
+    const bool has_own_schema = source_.derived || *format == DataFormat::protobuf;
+    if (encoding.nulls == ProtobufNulls::as_default && has_own_schema && !has_narrow_types(environment_))
+      encoding.nulls = ProtobufNulls::optional;
+    const auto replaced = environment_.catalog.sources.find(source_.name);
+    if (replaced != environment_.catalog.sources.end() && !has_first_plan_version(environment_))
+      encoding.nulls = replaced->second->value.nulls;
+  }
   if (inherited && inherited->format == *format && is_protobuf_format(*format) &&
       !property_of(encoding, "SCHEMA_ID"))
     encoding.schema_name = inherited->schema_name;

@@ -46,7 +46,7 @@ bool is_positional(const Source& source) {
 /// Whether rows of this input can wait in a store or in a repartition topic before a join.
 bool is_stored_for_join(const QueryPlan& plan, size_t input) {
   if (plan.joins.empty()) return false;
-  if (input > 0 || key_bytes_can_differ(*plan.inputs[0].source)) return true;
+  if (input > 0 || (!plan.places_keys && key_bytes_can_differ(*plan.inputs[0].source))) return true;
   return std::ranges::any_of(plan.joins, [&](const PlanJoin& join) {
     return join.method != PlanJoin::Method::stream_table || join.left_key ||
            !join.key.same_bytes(plan.inputs[0].key);

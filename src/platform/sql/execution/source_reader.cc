@@ -12,8 +12,8 @@ namespace {
 /// The properties TIMESTAMP and TIMESTAMP_FORMAT, which analysis has checked.
 class TimestampColumn {
  public:
-  explicit TimestampColumn(const Source& source, bool is_required = false)
-      : name_(source.timestamp_column), units_(source.timestamp_units), is_required_(is_required) {
+  explicit TimestampColumn(const Source& source)
+      : name_(source.timestamp_column), units_(source.timestamp_units) {
     if (!source.timestamp_format.empty()) pattern_ = *TimePattern::compile(source.timestamp_format);
   }
 
@@ -28,13 +28,12 @@ class TimestampColumn {
 
  private:
   [[gnu::cold, gnu::noinline]] Error failure(std::string_view reason) const {
-    return {is_required_ ? ErrorCode::invalid_timestamp : ErrorCode::invalid_record,
+    return {ErrorCode::invalid_record,
             fmt::format("Failed to extract the timestamp from `{}`: {}", name_, reason)};
   }
 
   std::string name_;
   int64_t units_;
-  bool is_required_;
   std::optional<TimePattern> pattern_;
 };
 
@@ -53,7 +52,7 @@ Value header_column(const Column& column, record::HeaderRange headers, Arena& ar
 class InputReader {
  public:
   InputReader(const PlanInput& input, const SchemasPtr& schemas)
-      : source_(input.source), row_(input.used.size()), timestamp_(*source_, input.needs_valid_time) {
+      : source_(input.source), row_(input.used.size()), timestamp_(*source_) {
     std::vector<bool> used = input.used;
     if (!source_->timestamp_column.empty()) {
       timestamp_slot_ = find_slot(*source_, source_->timestamp_column);
@@ -100,6 +99,7 @@ class InputReader {
     if (value && !has_row) {
       TRY_ASSIGN(has_row, read_value(*value, out.headers, arena));
     }
+    if (out.key.is_null() && has_row && source_->table) return missing_primary_key();
     if (has_row && timestamp_slot_) {
       TRY_ASSIGN(out.timestamp_ms, timestamp_.read(row[*timestamp_slot_]));
     }
@@ -161,6 +161,11 @@ class InputReader {
     for (const size_t slot : pseudo_slots_) row[slot] = Value::integer(pseudo[slot]);
     for (const size_t slot : header_slots_)
       row[slot] = header_column(source_->columns[slot - kFirstColumnSlot], from.headers, arena);
+  }
+
+  [[gnu::cold, gnu::noinline]] static Error missing_primary_key() {
+    return {ErrorCode::invalid_record,
+            "Failed to deserialize the key: a row of a table needs one, but it is null"};
   }
 
   [[gnu::cold, gnu::noinline]] static Error unreadable(const Encoding& encoding, const Error& error) {

@@ -13,52 +13,63 @@ namespace {
 
 using SharedCodec = std::shared_ptr<RowCodec>;  // a std::function must be copyable
 
-Value value_or_report(const Result<Value>& result, std::string_view step, streams::ProcessorContext& task,
-                      Value fallback = {}) {
+Value value_or_report(const Result<Value>& result, std::string_view step, streams::ProcessorContext& task) {
   if (result) return *result;
   task.report(step, result.error());
-  return fallback;
+  return {};
 }
 
-void report_formula(const Formula& formula, std::string_view step, const Error& error,
-                    streams::ProcessorContext& task) {
+[[gnu::cold, gnu::noinline]] Value report_formula(const Formula& formula, std::string_view step,
+                                                  RowContext& row, streams::ProcessorContext& task) {
+  const Error error = row.finish({}).error();
   task.report(step, {error.code, fmt::format("Error computing expression {}: {}", bounded_text(formula.sql),
                                              error.message)});
-}
-
-/// The result of a formula that has failed, or in which a part has.
-[[gnu::cold, gnu::noinline]] Value after_failure(const Formula& formula, std::string_view step, Value value,
-                                                 RowContext& row, streams::ProcessorContext& task) {
-  const Result<Value> result = row.finish(value);
-  if (row.has_confined_failure()) report_formula(formula, step, row.take_confined_failure(), task);
-  if (result) return *result;
-  report_formula(formula, step, result.error(), task);
   return {};
 }
 
 [[gnu::always_inline]] inline Value compute_formula(Formula& formula, std::string_view step, RowContext& row,
                                                     streams::ProcessorContext& task) {
-  row.confines_failures = true;
   const Value value = formula.expression.evaluate_unchecked(row);
-  return row.failed() || row.has_confined_failure() ? after_failure(formula, step, value, row, task) : value;
+  return row.failed() ? report_formula(formula, step, row, task) : value;
 }
 
+/// Empty if one of them fails.
 [[gnu::flatten]] std::span<Value> compute_formulas(std::span<Formula> formulas, std::string_view step,
                                                    Value input, streams::ProcessorContext& task) {
   RowContext row(input.items(), task.arena());
   const std::span<Value> results = task.arena().values(formulas.size());
-  for (size_t i = 0; i < formulas.size(); ++i) results[i] = compute_formula(formulas[i], step, row, task);
+  for (size_t i = 0; i < formulas.size(); ++i) {
+    results[i] = formulas[i].expression.evaluate_unchecked(row);
+    if (!row.failed()) continue;
+    report_formula(formulas[i], step, row, task);
+    return {};
+  }
   return results;
+}
+
+[[gnu::cold, gnu::noinline]] Value report_null_group(streams::ProcessorContext& task) {
+  task.report("Key", {ErrorCode::invalid_record,
+                      "the value of GROUP BY is NULL, which cannot be the key of a table's row; group by "
+                      "COALESCE(...), or leave such rows out with WHERE ... IS NOT NULL"});
+  return {};
 }
 
 /// Between the columns of a key and its bytes. Errors are reported and give NULL.
 class KeyBytes {
  public:
   explicit KeyBytes(const Encoding& encoding)
-      : codec_(make_codec(encoding, nullptr)), primitive_(encoding.format == DataFormat::kafka) {}
+      : codec_(make_codec(encoding, nullptr)),
+        primitive_(encoding.format == DataFormat::kafka),
+        has_reals_(has_real_column(encoding)) {}
 
   Value write(std::span<const Value> columns, streams::ProcessorContext& task) {
-    if (columns.empty() || (columns.size() == 1 && columns[0].is_null())) return {};
+    return columns.empty() || (columns.size() == 1 && columns[0].is_null()) ? Value()
+                                                                            : write_any(columns, task);
+  }
+
+  /// Also a single NULL, if the encoding has a record around it.
+  Value write_any(std::span<const Value> columns, streams::ProcessorContext& task) {
+    if (has_reals_) columns = with_canonical_reals(columns, task.arena());
     // In the format KAFKA a string is its own encoding, so no copy is needed.
     if (primitive_ && columns[0].kind() == serde::Kind::string) return Value::bytes(columns[0].as_bytes());
     const Result<ByteView> written = codec_->encode_view(Value::record(columns), buffer_);
@@ -75,6 +86,7 @@ class KeyBytes {
  private:
   SharedCodec codec_;
   bool primitive_;
+  bool has_reals_;
   Bytes buffer_;
 };
 
@@ -123,25 +135,6 @@ void copy_present(std::span<const Value> from, std::span<Value> to) {
   }
 }
 
-/// No lambda, here and in make_filter(): GCC and clang share no place for the attribute of a mutable one.
-struct AggregateStep {
-  std::vector<Aggregate> aggregates;
-  Result<Value> (Aggregate::*update)(Value, RowContext&);
-
-  [[gnu::flatten]] Value operator()(const streams::Record& in, Value state, streams::ProcessorContext& task) {
-    RowContext row(in.value.items(), task.arena());
-    row.offset = in.offset;
-    row.confines_failures = true;
-    const std::span<Value> next = task.arena().values(aggregates.size());
-    for (size_t i = 0; i < next.size(); ++i) {
-      // After a failure the aggregate keeps its state, and the other aggregates still get the row.
-      next[i] = value_or_report((aggregates[i].*update)(state[i], row), "Aggregate", task, state[i]);
-      if (row.has_confined_failure()) task.report("Aggregate", row.take_confined_failure());
-    }
-    return Value::record(next);
-  }
-};
-
 class StoreRowReader final : private streams::ProcessorContext {
  public:
   StoreRowReader(const QueryPlan& table, const QueryPlan& pull)
@@ -154,6 +147,7 @@ class StoreRowReader final : private streams::ProcessorContext {
       steps_.push_back(make_projection(table));
     }
     if (table.sink) add_table_row(table);
+    table_steps_ = steps_.size();
     add_filter(pull.where);
     steps_.push_back(make_projection(pull));
   }
@@ -163,15 +157,18 @@ class StoreRowReader final : private streams::ProcessorContext {
     streams::Record current{
         .key = Value::bytes(entry.key), .timestamp_ms = entry.timestamp, .window = {entry.start, entry.end}};
     TRY_ASSIGN(current.value, stored_->decode(entry.value, arena()));
-    for (const streams::Mapper& step : steps_) {
-      if (!current.value.is_null()) current.value = step(current, *this);
+    for (size_t i = 0; i < steps_.size() && !current.value.is_null(); ++i) {
+      current.value = steps_[i](current, *this);
+      if (!failure_) continue;
+      // The table's own query stops at a row that it cannot compute, or leaves it out.
+      const Error failure = *std::exchange(failure_, std::nullopt);
+      return i < table_steps_ ? Result<Value>(Value()) : failure;
     }
     return results.clone(current.value);
   }
 
  private:
-  // A pull query has no processing log.
-  void report(std::string_view, const Error&) override {}
+  void report(std::string_view, const Error& error) override { failure_ = error; }
 
   void add_filter(const std::optional<Formula>& condition) {
     if (!condition) return;
@@ -201,6 +198,8 @@ class StoreRowReader final : private streams::ProcessorContext {
 
   const std::unique_ptr<RowCodec> stored_;
   std::vector<streams::Mapper> steps_;
+  size_t table_steps_ = 0;  // those before the pull query's
+  std::optional<Error> failure_;
 };
 
 }  // namespace
@@ -215,6 +214,7 @@ Value key_text(std::span<const SqlField> columns, std::span<const Value> values,
 }
 
 streams::Predicate make_filter(const Formula& condition) {
+  // No lambda: GCC and clang share no place for the attribute of a mutable one.
   struct Filter {
     Formula formula;
 
@@ -239,7 +239,7 @@ streams::Mapper make_projection(const QueryPlan& plan) {
     if (in.value.is_null()) return Value();
     const std::span<Value> columns = compute_formulas(formulas, "Project", in.value, task);
     // An unwrapped NULL cannot be told from a record without a value.
-    return unwrapped && columns[0].is_null() ? Value() : Value::record(columns);
+    return unwrapped && (columns.empty() || columns[0].is_null()) ? Value() : Value::record(columns);
   };
 }
 
@@ -277,6 +277,23 @@ streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding)
     const std::span<Value> values = compute_formulas(columns, "Key", in.value, task);
     // With a NULL in any column there is no key. PARTITION BY keeps such rows; see below.
     return std::ranges::any_of(values, &Value::is_null) ? Value() : key.write(values, task);
+  };
+}
+
+streams::Mapper make_group_key(const QueryPlan& plan) {
+  return [columns = plan.grouping->keys, has_null_group = plan.grouping->has_null_group,
+          key = KeyBytes(plan.key)](const streams::Record& in, streams::ProcessorContext& task) mutable {
+    if (in.value.is_null()) return Value();
+    const std::span<Value> values = compute_formulas(columns, "Key", in.value, task);
+    if (values.empty()) return Value();
+    return values[0].is_null() && !has_null_group ? report_null_group(task) : key.write_any(values, task);
+  };
+}
+
+streams::Predicate make_group_filter() {
+  return [](const streams::Record& in, streams::ProcessorContext& task) {
+    if (in.key.is_null() && !in.value.is_null()) report_null_group(task);
+    return !in.key.is_null() && !in.value.is_null();
   };
 }
 
@@ -323,26 +340,6 @@ streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t righ
     if (fills_key) std::ranges::copy(key.read(in.key, task), &row.back());
     return Value::record(row);
   };
-}
-
-streams::Aggregator make_aggregator(const PlanGrouping& grouping) {
-  const size_t count = grouping.aggregates.size();
-  streams::Aggregator aggregator{.needs_value = true};
-  aggregator.initial = [count](streams::ProcessorContext& task) {
-    return Value::record(task.arena().values(count));
-  };
-  aggregator.add = AggregateStep{grouping.aggregates, &Aggregate::add};
-  aggregator.undo = AggregateStep{grouping.aggregates, &Aggregate::undo};
-  aggregator.merge = [aggregates = grouping.aggregates](Value first, Value second,
-                                                        streams::ProcessorContext& task) mutable {
-    RowContext no_row({}, task.arena());
-    const std::span<Value> merged = task.arena().values(aggregates.size());
-    for (size_t i = 0; i < merged.size(); ++i)
-      merged[i] =
-          value_or_report(aggregates[i].merge(first[i], second[i], no_row), "Aggregate", task, first[i]);
-    return Value::record(merged);
-  };
-  return aggregator;
 }
 
 streams::Mapper make_group_row(const QueryPlan& plan) {

@@ -1,5 +1,5 @@
 // The functions that run the steps of a QueryPlan for each record. Each result is for one task.
-// An expression, or a part of one, that fails is reported to the task and counts as NULL.
+// An expression that fails is reported to the task, which then stops or drops the row.
 #pragma once
 
 #include "platform/sql/planner/queries.h"
@@ -23,6 +23,10 @@ streams::FlatMapper make_table_functions(const QueryPlan& plan);
 
 /// Gives the encoded key, or null if one of its columns is NULL.
 streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding);
+/// Gives the encoded key of GROUP BY, or null for a null row.
+streams::Mapper make_group_key(const QueryPlan& plan);
+/// For a stream that has the key of GROUP BY already. False for a null row, and an error for a null key.
+streams::Predicate make_group_filter();
 /// `before` is the encoding of the old key. For a record without a value, an expression that needs more than
 /// the old key is NULL.
 streams::Mapper make_partition_key(const QueryPlan& plan, const Encoding& before);
@@ -35,6 +39,7 @@ Value key_text(std::span<const SqlField> columns, std::span<const Value> values,
 
 /// The widths are in slots. A RIGHT JOIN runs as a left join with its sides exchanged.
 streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t right_width);
+/// In aggregator.cc.
 streams::Aggregator make_aggregator(const PlanGrouping& grouping);
 /// From the state of a group to its row. A null state stays null.
 streams::Mapper make_group_row(const QueryPlan& plan);

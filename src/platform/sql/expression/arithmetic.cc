@@ -8,22 +8,36 @@
 namespace millrace::sql {
 namespace {
 
-uint64_t calculate_bits(Arithmetic operation, int64_t a, int64_t b) {
-  // Integers wrap around as in Java. In C++ only unsigned overflow is defined.
-  const auto x = static_cast<uint64_t>(a), y = static_cast<uint64_t>(b);
-  if (operation == Arithmetic::add) return x + y;
-  if (operation == Arithmetic::subtract) return x - y;
-  if (operation == Arithmetic::multiply) return x * y;
-  // The processor traps on the lowest number divided by -1.
-  if (b == -1) return operation == Arithmetic::divide ? 0 - x : 0;
-  return static_cast<uint64_t>(operation == Arithmetic::divide ? a / b : a % b);
+/// The divisor is not zero.
+Value calculate_integer(Arithmetic operation, int64_t a, int64_t b, TypeId type, RowContext& context) {
+  int64_t result = 0;
+  bool overflows = false;
+  if (operation == Arithmetic::add) {
+    overflows = __builtin_add_overflow(a, b, &result);
+  } else if (operation == Arithmetic::subtract) {
+    overflows = __builtin_sub_overflow(a, b, &result);
+  } else if (operation == Arithmetic::multiply) {
+    overflows = __builtin_mul_overflow(a, b, &result);
+  } else if (b != -1) {  // the processor traps on the lowest number divided by -1
+    result = operation == Arithmetic::divide ? a / b : a % b;
+  } else if (operation == Arithmetic::divide) {
+    overflows = __builtin_mul_overflow(a, b, &result);
+  }
+  return overflows ? fail_out_of_range(type, context) : checked_integer(result, type, context);
 }
 
-double calculate_real(Arithmetic operation, double a, double b) {
-  if (operation == Arithmetic::add) return a + b;
-  if (operation == Arithmetic::subtract) return a - b;
-  if (operation == Arithmetic::multiply) return a * b;
-  return operation == Arithmetic::divide ? a / b : std::fmod(a, b);
+Value calculate_real(Arithmetic operation, double a, double b, RowContext& context) {
+  if (operation >= Arithmetic::divide && b == 0 && !std::isnan(a)) return context.fail("division by zero");
+  const double result = operation == Arithmetic::add        ? a + b
+                        : operation == Arithmetic::subtract ? a - b
+                        : operation == Arithmetic::multiply ? a * b
+                        : operation == Arithmetic::divide   ? a / b
+                                                            : std::fmod(a, b);
+  const bool vanishes = result == 0 && a != 0 && b != 0 &&
+                        (operation == Arithmetic::multiply || operation == Arithmetic::divide);
+  if ((std::isinf(result) || vanishes) && std::isfinite(a) && std::isfinite(b))
+    return fail_out_of_range(TypeId::real, context);
+  return Value::real(result);
 }
 
 Value calculate_decimal(Arithmetic operation, Value a, Value b, int32_t scale, RowContext& context) {
@@ -55,14 +69,14 @@ SqlType arithmetic_type(Arithmetic operation, const SqlType& a, const SqlType& b
 }
 
 Value calculate(Arithmetic operation, Value a, Value b, const SqlType& result, RowContext& context) {
-  if (result.id() == TypeId::real) return Value::real(calculate_real(operation, a.as_real(), b.as_real()));
+  if (result.id() == TypeId::real) return calculate_real(operation, a.as_real(), b.as_real(), context);
   const bool exact = result.id() == TypeId::decimal;
   if (operation >= Arithmetic::divide &&
       (exact ? !b.is_wide_decimal() && b.unscaled() == 0 : b.as_integer() == 0))
     return context.fail("division by zero");
   if (exact)
     return to_decimal_type(calculate_decimal(operation, a, b, result.scale(), context), result, context);
-  return wrap_integer(calculate_bits(operation, a.as_integer(), b.as_integer()), result.id());
+  return calculate_integer(operation, a.as_integer(), b.as_integer(), result.id(), context);
 }
 
 Value negate_number(Value number, const SqlType& type, RowContext& context) {

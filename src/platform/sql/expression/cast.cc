@@ -19,22 +19,32 @@ namespace {
 Value cast_number(Value number, const SqlType& to, RowContext& context) {
   if (number.kind() == serde::Kind::real) {
     if (to.id() == TypeId::decimal)
-      return to_decimal_type(real_to_digits(number.as_real(), to.precision(), context), to, context);
-    return Value::integer(truncate_real(number.as_real(), to.id()));
+      return to_decimal_type(real_to_decimal(number.as_real(), context), to, context);
+    const double whole = std::nearbyint(number.as_real());
+    if (!(whole >= -0x1p63 && whole < 0x1p63)) return fail_out_of_range(to.id(), context);
+    return checked_integer(static_cast<int64_t>(whole), to.id(), context);
   }
   if (number.kind() == serde::Kind::integer) {
     if (to.id() == TypeId::real) return Value::real(static_cast<double>(number.as_integer()));
-    // Integers take the path of decimals, which also wraps a BIGINT that is too large for an INTEGER.
+    if (to.id() != TypeId::decimal) return checked_integer(number.as_integer(), to.id(), context);
     number = Value::decimal(number.as_integer(), 0);
   }
   if (to.id() == TypeId::decimal) return to_decimal_type(number, to, context);
-  if (to.id() == TypeId::real) return Value::real(decimal_to_real(number));
-  return wrap_integer(decimal_to_bits(number, context), to.id());
+  if (to.id() == TypeId::real) {
+    const double real = decimal_to_real(number);
+    return std::isinf(real) ? fail_out_of_range(to.id(), context) : Value::real(real);
+  }
+  const Value whole = to_decimal_type(number, SqlType::decimal(serde::kDecimalDigitsMax, 0), context);
+  if (whole.is_null() || whole.is_wide_decimal()) return fail_out_of_range(to.id(), context);
+  return checked_integer(whole.unscaled(), to.id(), context);
 }
 
 /// NULL if `text` is no value of the type.
 Value read_as(std::string_view text, const SqlType& to, RowContext& context) {
-  if (to.id() == TypeId::boolean) return Value::boolean(parse_boolean(text).value_or(false));
+  if (to.id() == TypeId::boolean) {
+    const std::optional<bool> truth = parse_boolean(text);
+    return truth ? Value::boolean(*truth) : Value();
+  }
   if (to.id() == TypeId::bytes) return bytes_of_base64(std::string(text), context.arena);
   if (to.is_temporal()) {
     const auto parsed = parse_temporal(to.id(), text);
@@ -50,12 +60,7 @@ Value read_as(std::string_view text, const SqlType& to, RowContext& context) {
   if (to.id() == TypeId::real) {
     double number = 0;
     const auto read = std::from_chars(text.data(), end, number);
-    // from_chars() then leaves the number unset; strtod() gives an infinity or zero.
-    if (read.ec == std::errc::result_out_of_range) number = std::strtod(std::string(text).c_str(), nullptr);
-    // Java's literals can end with the letter of their type.
-    const bool whole =
-        read.ptr == end || (read.ptr + 1 == end && ((end[-1] | 0x20) == 'd' || (end[-1] | 0x20) == 'f'));
-    return whole && read.ptr != text.data() && std::isfinite(number) ? Value::real(number) : Value();
+    return read.ec == std::errc() && read.ptr == end ? Value::real(number) : Value();
   }
   int64_t number = 0;
   const auto read = std::from_chars(text.data(), end, number);
@@ -105,8 +110,6 @@ Value cast_value(Value value, const SqlType& from, const SqlType& to, RowContext
     if (!context.charge(text_cost(from, value))) return {};
     std::string text;
     append_value_text(from, value, text);
-    // As Java's LocalTime of whole seconds: 07:05:09, but 07:05.
-    if (from.id() == TypeId::time) text.resize(text.substr(5, 3) == ":00" ? 5 : 8);
     return context.arena.string(text);
   }
   if (from.is_numeric()) return cast_number(value, to, context);
@@ -129,18 +132,14 @@ std::optional<bool> parse_boolean(std::string_view text) {
   // One character more than the longest word, so that a longer text matches none.
   const std::string word = lower_case(text.substr(0, sizeof("false")));
   const auto abbreviates = [&](std::string_view full) { return !word.empty() && full.starts_with(word); };
-  if (abbreviates("true") || abbreviates("yes")) return true;
-  if (abbreviates("false") || abbreviates("no")) return false;
+  if (abbreviates("true") || abbreviates("yes") || word == "on" || word == "1") return true;
+  if (abbreviates("false") || abbreviates("no") || word == "off" || word == "0") return false;
   return std::nullopt;
 }
 
-// As Java's cast: a number out of range becomes the nearest limit, and NaN becomes 0. In C++ both are
-// undefined.
-int64_t truncate_real(double number, TypeId target) {
-  const int64_t highest = target == TypeId::integer ? INT32_MAX : INT64_MAX, lowest = -highest - 1;
-  if (number >= static_cast<double>(highest)) return highest;
-  if (number <= static_cast<double>(lowest)) return lowest;
-  return std::isnan(number) ? 0 : static_cast<int64_t>(number);
+Value fail_out_of_range(TypeId type, RowContext& context) {
+  return context.fail(fmt::format("the number does not fit {}{}", type_name(type),
+                                  type == TypeId::integer ? "; compute it as a BIGINT" : ""));
 }
 
 }  // namespace millrace::sql

@@ -68,7 +68,6 @@ Status Compiler::build_as(const ast::Expression& syntax, const SqlType& type, Ex
   const bool by_name = type.id() == TypeId::structure;
   std::vector<SqlField> given;
   node.evaluator = evaluators::construct;
-  node.index = scope_.has_parts;
   node.operands.resize(syntax.operands.size());
   for (size_t i = 0; i < node.operands.size(); ++i) {
     const auto place = by_name ? type.find(syntax.names[i]) : i;
@@ -211,7 +210,7 @@ Status Compiler::build_subscript(const ast::Expression& syntax, ExpressionNode& 
 
 Status Compiler::build_cast(const ast::Expression& syntax, ExpressionNode& node) {
   TRY_ASSIGN(node.type, resolve_type(*syntax.type, scope_.custom_types));
-  node.evaluator = scope_.has_parts ? evaluators::cast_as_part : evaluators::cast;
+  node.evaluator = evaluators::cast;
   const SqlType& from = node.operands[0].type;
   if (can_cast(from, node.type)) return {};
   std::string_view hint;
@@ -225,7 +224,6 @@ Status Compiler::build_cast(const ast::Expression& syntax, ExpressionNode& node)
 Status Compiler::build_constructor(const ast::Expression& syntax, ExpressionNode& node) {
   const size_t count = node.operands.size();
   node.evaluator = evaluators::construct;
-  node.index = scope_.has_parts;
   if (syntax.kind == ExpressionKind::array) {
     TRY_ASSIGN(const SqlType items, unify(syntax, node, operand_places(0, count)));
     node.type = SqlType::array(items);

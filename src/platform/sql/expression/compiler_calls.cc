@@ -43,6 +43,7 @@ Error unknown_function(const ast::Expression& syntax, const FunctionRegistry& fu
                                                   {"LENGTH", "LEN"},
                                                   {"NOW", "UNIX_TIMESTAMP"},
                                                   {"NVL", "IFNULL"},
+                                                  {"TRY_CAST", "TRY"},
                                                   {"ARRAY_AGG", "COLLECT_LIST"},
                                                   {"UNNEST", "EXPLODE"},
                                                   {"JSON_VALUE", "EXTRACTJSONFIELD"},
@@ -175,10 +176,6 @@ Status Compiler::bind(const ast::Expression& syntax, const Candidate& chosen, Ex
   const bool keeps_scales = binding->implementation.keeps_scales && &syntax == result_;
   for (size_t i = 0; i < node.operands.size(); ++i) {
     ExpressionNode& operand = node.operands[i];
-    if (scope_.has_parts && operand.evaluator == evaluators::call)
-      operand.evaluator = evaluators::call_as_part;
-    if (scope_.has_parts && operand.evaluator == evaluators::field)
-      operand.evaluator = evaluators::field_as_part;
     if (!is_lambda(syntax.operands[i])) {
       SqlType wanted = chosen.types.substitute(*chosen.patterns[i], operand.type);
       if (keeps_scales && wanted.id() == TypeId::decimal) wanted = as_decimal_type(operand.type);

@@ -7,17 +7,11 @@ Value RowContext::fail(std::string_view message) {
   return {};
 }
 
-void RowContext::confine_failure() {
+void RowContext::recover() {
   constexpr size_t kFailureCost = 512;  // for its message; a lambda can fail for each item
-  if (!confines_failures || exhausted_) return;
-  auto message = std::move(error_);
-  if (!confined_) confined_ = std::move(message);
+  if (exhausted_) return;
+  error_.reset();
   charge(kFailureCost);
-}
-
-Error RowContext::take_confined_failure() {
-  const auto message = std::move(confined_);
-  return {ErrorCode::invalid_record, std::move(*message)};
 }
 
 bool RowContext::charge_for_content(Value value) {
@@ -45,7 +39,7 @@ Error RowContext::take_error() {
 }
 
 bool RowContext::exhaust() {
-  if (!std::exchange(exhausted_, true)) error_.reset();  // that failure might have been confined
+  if (!std::exchange(exhausted_, true)) error_.reset();  // TRY() might have forgotten that failure
   fail("the expressions need too much time or memory for this row");
   return false;
 }

@@ -8,6 +8,8 @@ namespace millrace::sql {
 /// Bounds the time and memory for one row. A byte that a function reads or creates costs 1, a Value 16.
 inline constexpr size_t kRowCostMax = 64 << 20;
 
+struct ParsedJson;
+
 class RowContext {
  public:
   /// `columns` must have the types that the Scope has declared.
@@ -24,12 +26,8 @@ class RowContext {
     return value;
   }
 
-  /// Ends the failure of a part of an expression, so that only this part is NULL. The failure stays unless
-  /// `confines_failures` is set, and also if the row has exceeded its limit.
-  void confine_failure();
-  bool has_confined_failure() const { return confined_ != nullptr; }
-  /// The first confined failure as INVALID_RECORD. All of them are then forgotten.
-  [[gnu::cold, gnu::noinline]] Error take_confined_failure();
+  /// Forgets the failure, unless the row has exceeded its limit. For TRY().
+  void recover();
 
   /// False, and the expression fails, if the row has exceeded its limit.
   bool charge(size_t cost) {
@@ -49,8 +47,8 @@ class RowContext {
   int64_t offset = 0;
   /// The arguments of the lambdas that are running.
   std::span<Value> variables;
-  /// For a caller that logs take_confined_failure() after each expression.
-  bool confines_failures = false;
+  /// What the JSON functions have parsed for this row. It is in the arena.
+  ParsedJson* parsed_json = nullptr;
 
  private:
   bool charge_for_content(Value value);
@@ -60,7 +58,6 @@ class RowContext {
   bool exhausted_ = false;  // the limit is a cause of the current failure
   size_t cost_left_;
   std::unique_ptr<std::string> error_;
-  std::unique_ptr<std::string> confined_;
 };
 
 }  // namespace millrace::sql

@@ -39,8 +39,7 @@ BigInteger rounded_quotient(const BigInteger& a, const BigInteger& b, Rounding r
   const int beyond_half = (rest.magnitude() * 2 - b.magnitude()).sign();
   const bool away_from_zero = (rounding == Rounding::floor && sign < 0) ||
                               (rounding == Rounding::ceiling && sign > 0) ||
-                              (rounding == Rounding::half_up && beyond_half >= 0) ||
-                              (rounding == Rounding::half_ceiling && beyond_half >= (sign > 0 ? 0 : 1));
+                              (rounding == Rounding::half_up && beyond_half >= 0);
   return away_from_zero ? quotient + sign : quotient;
 }
 
@@ -129,27 +128,6 @@ Value real_to_decimal(double number, RowContext& context) {
   // The shortest digits that give this double again, so that 0.1 does not become 0.1000000000000000055...
   const char* end = std::to_chars(text, std::end(text), number, std::chars_format::scientific).ptr;
   return *serde::decimal_from_text({text, static_cast<size_t>(end - text)}, context.arena);
-}
-
-Value real_to_digits(double number, int32_t digits, RowContext& context) {
-  if (!std::isfinite(number)) return real_to_decimal(number, context);
-  // to_chars() rounds a tie to even. So it writes more digits, of which only the first is kept, and that decides.
-  constexpr int32_t kSpareDigits = 24, kDigitsMax = 600;
-  digits = std::min(digits, kDigitsMax);
-  char text[kDigitsMax + kSpareDigits + 16];
-  char* end =
-      std::to_chars(text, std::end(text), number, std::chars_format::scientific, digits + kSpareDigits).ptr;
-  char* exponent = std::find(text, end, 'e');
-  end = std::copy(exponent, end, exponent - kSpareDigits);
-  const auto cut = serde::decimal_from_text({text, static_cast<size_t>(end - text)}, context.arena);
-  if (!cut) return context.fail(cut.error().message);
-  return round_decimal(*cut, cut->scale() - 1, Rounding::half_up, context);
-}
-
-uint64_t decimal_to_bits(Value decimal, RowContext& context) {
-  const Value whole = to_value(rescaled(decimal, 0, Rounding::down), 0, context);
-  if (whole.is_wide_decimal()) return load_be<uint64_t>(whole.as_bytes().last(sizeof(uint64_t)).data());
-  return whole.is_null() ? 0 : static_cast<uint64_t>(whole.unscaled());
 }
 
 }  // namespace millrace::sql

@@ -10,8 +10,7 @@ enum class Rounding : uint8_t {
   down,  ///< toward zero
   floor,
   ceiling,
-  half_up,       ///< to the nearest; a tie away from zero
-  half_ceiling,  ///< to the nearest; a tie toward positive infinity
+  half_up,  ///< to the nearest; a tie away from zero
 };
 
 int compare_decimals(Value a, Value b);
@@ -36,9 +35,5 @@ SqlType type_of_decimal(Value decimal);
 double decimal_to_real(Value decimal);
 /// The shortest decimal that reads back as `number`. Fails for NaN and infinity.
 Value real_to_decimal(double number, RowContext& context);
-/// The exact value of `number`, rounded half up to that many digits. Fails likewise.
-Value real_to_digits(double number, int32_t digits, RowContext& context);
-/// The low 64 bits of the part before the point.
-uint64_t decimal_to_bits(Value decimal, RowContext& context);
 
 }  // namespace millrace::sql

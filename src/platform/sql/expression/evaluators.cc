@@ -1,5 +1,7 @@
 #include "platform/sql/expression/evaluators.h"
 
+#include <cmath>
+
 #include <algorithm>
 
 #include "platform/sql/expression/arithmetic.h"
@@ -21,26 +23,17 @@ Value charged_operand(ExpressionNode& node, size_t i, RowContext& context) {
   return context.charge_for(value) ? value : Value();
 }
 
-/// Computes a part of an expression that is NULL if it fails, while the rest continues.
-template <class Compute>
-Value part(RowContext& context, const Compute& compute) {
-  if (context.failed()) return {};  // an earlier failure does not belong to this part
-  const Value value = compute();
-  if (!context.failed()) return value;
-  context.confine_failure();
-  return {};
-}
-
 template <class T>
 size_t outcome_of_numbers(T a, T b) {
-  return a < b ? kLess : a > b ? kGreater : a == b ? kEqual : kUnordered;
+  return a < b ? kLess : a > b ? kGreater : kEqual;
 }
 
-/// 0 if a value is NULL, so that every comparison is false.
+/// 0 if a value is NULL.
 [[gnu::always_inline]] inline size_t outcome(Value a, Value b, RowContext& context) {
   if (a.is_null() || b.is_null()) return 0;
   if (a.kind() == serde::Kind::integer) return outcome_of_numbers(a.as_integer(), b.as_integer());
-  if (a.kind() == serde::Kind::real) return outcome_of_numbers(a.as_real(), b.as_real());
+  if (a.kind() == serde::Kind::real && !std::isunordered(a.as_real(), b.as_real()))
+    return outcome_of_numbers(a.as_real(), b.as_real());
   return context.charge_for(b) ? outcome_of_numbers(compare_values(a, b), 0) : 0;
 }
 
@@ -125,28 +118,13 @@ Value subscript(ExpressionNode& node, RowContext& context) {
 
 Value construct(ExpressionNode& node, RowContext& context) {
   const auto items = context.arena.values(node.operands.size());
-  for (size_t i = 0; i < items.size(); ++i) {
-    const auto item = [&] { return charged_operand(node, i, context); };
-    items[i] = node.index != 0 ? part(context, item) : item();
-  }
+  for (size_t i = 0; i < items.size(); ++i) items[i] = charged_operand(node, i, context);
   if (node.type.id() == TypeId::map) return make_map(name_null_keys(items, node.type), context.arena);
   return node.type.id() == TypeId::array ? Value::array(items) : Value::record(items);
 }
 
 Value cast(ExpressionNode& node, RowContext& context) {
   return cast_value(charged_operand(node, 0, context), node.operands[0].type, node.type, context);
-}
-
-Value call_as_part(ExpressionNode& node, RowContext& context) {
-  return part(context, [&] { return call(node, context); });
-}
-
-Value field_as_part(ExpressionNode& node, RowContext& context) {
-  return part(context, [&] { return field(node, context); });
-}
-
-Value cast_as_part(ExpressionNode& node, RowContext& context) {
-  return part(context, [&] { return cast(node, context); });
 }
 
 Value searched_case(ExpressionNode& node, RowContext& context) {
@@ -179,8 +157,8 @@ Value arithmetic(ExpressionNode& node, RowContext& context) {
 
 Value add_strings(ExpressionNode& node, RowContext& context) {
   const Value a = charged_operand(node, 0, context), b = charged_operand(node, 1, context);
-  const ByteView x = a.is_null() ? as_bytes(kNullText) : a.as_bytes();
-  const ByteView y = b.is_null() ? as_bytes(kNullText) : b.as_bytes();
+  if (a.is_null() || b.is_null()) return {};
+  const ByteView x = a.as_bytes(), y = b.as_bytes();
   const auto sum = context.arena.allocate(x.size() + y.size());
   std::copy(y.begin(), y.end(), std::copy(x.begin(), x.end(), sum.begin()));
   return Value::string(as_text(sum));
@@ -188,7 +166,8 @@ Value add_strings(ExpressionNode& node, RowContext& context) {
 
 Value comparison(ExpressionNode& node, RowContext& context) {
   const Value a = operand(node, 0, context), b = operand(node, 1, context);
-  return Value::boolean((outcome(a, b, context) & node.index) != 0);
+  const size_t found = outcome(a, b, context);
+  return found == 0 ? Value() : Value::boolean((found & node.index) != 0);
 }
 
 Value is_distinct(ExpressionNode& node, RowContext& context) {
@@ -198,16 +177,22 @@ Value is_distinct(ExpressionNode& node, RowContext& context) {
 
 Value between(ExpressionNode& node, RowContext& context) {
   const Value value = operand(node, 0, context);
-  return Value::boolean((outcome(value, operand(node, 1, context), context) & (kGreater | kEqual)) != 0 &&
-                        (outcome(value, operand(node, 2, context), context) & (kLess | kEqual)) != 0);
+  const size_t low = outcome(value, operand(node, 1, context), context);
+  if (low == kLess) return Value::boolean(false);
+  const size_t high = outcome(value, operand(node, 2, context), context);
+  if (high == kGreater) return Value::boolean(false);
+  return low == 0 || high == 0 ? Value() : Value::boolean(true);
 }
 
 Value in_list(ExpressionNode& node, RowContext& context) {
   const Value value = operand(node, 0, context);
+  bool unknown = false;
   for (size_t i = 1; i < node.operands.size(); ++i) {
-    if (outcome(value, operand(node, i, context), context) == kEqual) return Value::boolean(true);
+    const size_t found = outcome(value, operand(node, i, context), context);
+    if (found == kEqual) return Value::boolean(true);
+    unknown = unknown || found == 0;
   }
-  return Value::boolean(false);
+  return unknown ? Value() : Value::boolean(false);
 }
 
 Value is_null(ExpressionNode& node, RowContext& context) {

@@ -6,8 +6,8 @@
 
 namespace millrace::sql::evaluators {
 
-/// The outcomes of a comparison, as bits. NaN is unordered.
-inline constexpr size_t kLess = 1, kEqual = 2, kGreater = 4, kUnordered = 8;
+/// The outcomes of a comparison, as bits.
+inline constexpr size_t kLess = 1, kEqual = 2, kGreater = 4;
 
 Value variable(ExpressionNode& node, RowContext& context);  ///< index: into RowContext::variables
 Value lambda(ExpressionNode& node,
@@ -19,19 +19,15 @@ bool load_arguments(ExpressionNode& node, RowContext& context);
 Value field(ExpressionNode& node, RowContext& context);  ///< index: of the field
 Value subscript(ExpressionNode& node, RowContext& context);
 Value construct(ExpressionNode& node,
-                RowContext& context);  ///< an ARRAY, MAP or STRUCT; index: 1 if items are parts
+                RowContext& context);  ///< an ARRAY, MAP or STRUCT
 Value cast(ExpressionNode& node, RowContext& context);
-// A failure inside a part makes only that part NULL (RowContext::confine_failure()). The parts are those of ksqlDB.
-Value call_as_part(ExpressionNode& node, RowContext& context);   ///< an argument of a function
-Value field_as_part(ExpressionNode& node, RowContext& context);  ///< likewise
-Value cast_as_part(ExpressionNode& node, RowContext& context);   ///< a CAST that the statement has written
 
 Value searched_case(ExpressionNode& node, RowContext& context);
 Value simple_case(ExpressionNode& node, RowContext& context);
 
 Value negate(ExpressionNode& node, RowContext& context);
-Value arithmetic(ExpressionNode& node, RowContext& context);   ///< index: an Arithmetic
-Value add_strings(ExpressionNode& node, RowContext& context);  ///< NULL is added as text
+Value arithmetic(ExpressionNode& node, RowContext& context);  ///< index: an Arithmetic
+Value add_strings(ExpressionNode& node, RowContext& context);
 
 Value comparison(ExpressionNode& node, RowContext& context);  ///< index: the outcomes that give true
 Value is_distinct(ExpressionNode& node, RowContext& context);

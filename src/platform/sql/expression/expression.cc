@@ -72,6 +72,20 @@ Result<Value> Aggregate::result(Value state, RowContext& context) {
   return context.finish(step != nullptr ? step(call, state) : state);
 }
 
+bool Aggregate::collects() const {
+  return steps_of(call_.root_).open != nullptr;
+}
+
+std::unique_ptr<Collector> Aggregate::open(Value state) const {
+  return steps_of(call_.root_).open(*call_.root_.binding, state);
+}
+
+std::span<const Value> Aggregate::arguments(RowContext& context) {
+  context.variables = call_.variables_;
+  if (!evaluators::load_arguments(call_.root_, context)) return {};
+  return call_.root_.arguments;
+}
+
 Result<Expression> compile(const ast::Expression& expression, const Scope& scope) {
   Compiler compiler(scope);
   ExpressionNode root;

@@ -11,6 +11,7 @@ namespace millrace::sql {
 namespace ast {
 struct Expression;
 }
+class Collector;
 class FunctionRegistry;
 
 /// A place in RowContext::row.
@@ -28,7 +29,7 @@ struct Scope {
   CustomTypes custom_types{};
   size_t collect_list_limit = SIZE_MAX;  ///< ksql.functions.collect_list.limit
   size_t collect_set_limit = SIZE_MAX;   ///< ksql.functions.collect_set.limit
-  bool has_parts = true;                 ///< ksql.nested.error.set.null: a part that fails is NULL by itself
+  bool narrow_types = false;             ///< see QueryPlan::narrow_types
   bool ksql5 = false;                    ///< ksql.dialect=5: the indexes of arrays count from 0
 };
 
@@ -40,8 +41,8 @@ class Expression {
 
   const SqlType& type() const { return root_.type; }
 
-  /// The value can refer to the row, the arena and this object. After an error (INVALID_RECORD) the caller
-  /// logs it and continues with NULL; `context` stays usable.
+  /// The value can refer to the row, the arena and this object. After an error (INVALID_RECORD), `context`
+  /// stays usable.
   Result<Value> evaluate(RowContext& context) { return context.finish(evaluate_unchecked(context)); }
   /// The caller must test RowContext::failed(), and then call RowContext::finish().
   Value evaluate_unchecked(RowContext& context) {
@@ -58,7 +59,7 @@ class Expression {
 };
 
 /// A call of an aggregate function. The state of an empty group is NULL. A new state can refer to the old
-/// one, the row and the arena. After an error the caller logs it and keeps the old state.
+/// one, the row and the arena. An error leaves the old state as it is.
 class Aggregate {
  public:
   explicit Aggregate(Expression call) : call_(std::move(call)) {}
@@ -76,6 +77,13 @@ class Aggregate {
 
   Result<Value> merge(Value earlier, Value later, RowContext& context);
   Result<Value> result(Value state, RowContext& context);
+
+  /// Whether the state grows with the rows, so that a Collector is faster than add().
+  bool collects() const;
+  /// Copies the state. Needs collects().
+  std::unique_ptr<Collector> open(Value state) const;
+  /// Evaluates the arguments for a Collector. Empty if the row does not count, or if `context` has failed.
+  std::span<const Value> arguments(RowContext& context);
 
  private:
   Result<Value> update(Value state, RowContext& context, bool adding);

@@ -2,7 +2,7 @@
 //
 // Values are serde::Values. DATE (days since 1970), TIME (milliseconds of the day) and TIMESTAMP (Unix
 // milliseconds) are integers; a STRUCT is a record; a DECIMAL has the scale of its type (except after
-// compile_result()). Rounding can give a DECIMAL one digit more than its precision.
+// compile_result()).
 #pragma once
 
 #include <functional>

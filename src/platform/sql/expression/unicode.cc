@@ -16,10 +16,6 @@ locale_t unicode_locale() {
   return kLocale;
 }
 
-size_t take_utf16_units(std::string_view& text) {
-  return take_code_point(text) > 0xffff ? 2 : 1;
-}
-
 /// Unicode's class Nd below U+10000.
 bool is_decimal_digit(char32_t code) {
   static constexpr char16_t kZeros[] = {
@@ -44,36 +40,16 @@ std::string_view take_character(std::string_view& text) {
   return {start, text.data()};
 }
 
-size_t utf16_length(std::string_view text) {
-  size_t units = 0;
-  while (!text.empty()) units += take_utf16_units(text);
-  return units;
+size_t character_count(std::string_view text) {
+  size_t count = 0;
+  for (; !text.empty(); ++count) take_code_point(text);
+  return count;
 }
 
-std::string_view utf16_slice(std::string_view text, size_t begin, size_t end, serde::Arena& arena) {
-  if (begin >= end) return "";
-  size_t unit = 0;
-  while (unit < begin && !text.empty()) unit += take_utf16_units(text);
-  // A bound can fall between the two units of a character, which has 4 bytes. Java encodes such a half as
-  // '?'.
-  const bool cut_first = unit > begin;
+std::string_view take_characters(std::string_view& text, size_t count) {
   const char* start = text.data();
-  while (unit < end && !text.empty()) unit += take_utf16_units(text);
-  const bool cut_last = unit > end;
-  const std::string_view whole(start, text.data() - (cut_last ? 4 : 0));
-  if (!cut_first && !cut_last) return whole;
-  return arena.string(std::string(cut_first ? "?" : "").append(whole).append(cut_last ? "?" : ""))
-      .as_string();
-}
-
-int compare_utf16(std::string_view a, std::string_view b) {
-  const auto [x, y] = std::mismatch(a.begin(), a.end(), b.begin(), b.end());
-  if (x == a.end() || y == b.end()) return (x != a.end()) - (y != b.end());
-  // U+E000 to U+FFFF, which start with these two bytes, come after the surrogates.
-  const auto rank = [](char byte) {
-    return static_cast<uint8_t>(byte) + (byte == '\xee' || byte == '\xef' ? 0x100 : 0);
-  };
-  return rank(*x) < rank(*y) ? -1 : 1;
+  for (; count > 0 && !text.empty(); --count) take_code_point(text);
+  return {start, text.data()};
 }
 
 std::string_view trim_controls(std::string_view text) {

@@ -86,13 +86,8 @@ int compare_values(Value a, Value b) {
     case Kind::decimal:
       return compare_decimals(a, b);
     case Kind::string:
-      return compare_utf16(a.as_string(), b.as_string());
-    case Kind::bytes: {
-      const ByteView x = a.as_bytes(), y = b.as_bytes();
-      const auto [i, j] = std::ranges::mismatch(x, y);
-      if (i == x.end() || j == y.end()) return three_way(x.size(), y.size());
-      return three_way(static_cast<int8_t>(*i), static_cast<int8_t>(*j));
-    }
+    case Kind::bytes:
+      return three_way(a.as_string().compare(b.as_string()), 0);
     case Kind::array:
     case Kind::record:
       return compare_sequences(a.items(), b.items());

@@ -13,7 +13,7 @@ inline std::span<const Value> items_or_none(Value value) {
 }
 
 /// A total order of the values of one type: -1, 0 or 1. NULL is first and NaN last, strings are in the order
-/// of their UTF-16 units and bytes are signed, as in Java, and the order of a map's entries does not count.
+/// of their code points, bytes are unsigned, and the order of a map's entries does not count.
 int compare_values(Value a, Value b);
 bool equal_values(Value a, Value b);
 

@@ -14,6 +14,8 @@
 #include "platform/serde/json/codec.h"
 #include "platform/serde/protobuf/protobuf.h"
 #include "platform/serde/scalar_text.h"
+#include "platform/sql/expression/cast.h"
+#include "platform/sql/expression/temporal.h"
 #include "platform/sql/expression/values.h"
 
 namespace millrace::sql {
@@ -127,7 +129,8 @@ bool has_same_values(const SqlType& type, const serde::Schema& schema) {
   using serde::Type;
   return (type.id() == TypeId::string && schema.type == Type::string) ||
          (type.id() == TypeId::integer && schema.type == Type::int32) ||
-         (type.id() == TypeId::bigint && schema.type == Type::int64) ||
+         (type.id() == TypeId::bigint && schema.type == Type::int64 &&
+          schema.logical != serde::Logical::uint64) ||
          (type.id() == TypeId::real && schema.type == Type::float64) ||
          (type.id() == TypeId::boolean && schema.type == Type::boolean);
 }
@@ -368,6 +371,11 @@ serde::Projection SchemaMapping::projection(const std::vector<bool>& wanted) con
   return selected;
 }
 
+Error SchemaMapping::out_of_range() const {
+  return {ErrorCode::invalid_record, fmt::format("the value would change between {} and the schema's {}",
+                                                 type_name(type_.id()), serde::type_name(schema_->type))};
+}
+
 Error SchemaMapping::mismatch() const {
   return {ErrorCode::invalid_record, fmt::format("cannot convert between {} and the schema's {}",
                                                  type_name(type_.id()), serde::type_name(schema_->type))};
@@ -440,6 +448,12 @@ Result<Value> SchemaMapping::scalar_to_sql(Value value, Arena& arena) const {
     if (kind >= serde::Kind::array) TRY(serde::append_json(*schema_, value, text));
     return arena.string(text);
   }
+  if (kind == serde::Kind::integer && schema_->logical == serde::Logical::uint64 && value.as_integer() < 0) {
+    if (id != TypeId::decimal && id != TypeId::real) return out_of_range();
+    TRY_ASSIGN(const Value exact,
+               serde::decimal_from_text(std::to_string(static_cast<uint64_t>(value.as_integer())), arena));
+    return scalar_to_sql(exact, arena);
+  }
   if (id == TypeId::decimal && (kind == serde::Kind::decimal || kind == serde::Kind::integer)) {
     return serde::fit_decimal({.precision = type_.precision(), .scale = static_cast<int16_t>(type_.scale())},
                               kind == serde::Kind::integer ? Value::decimal(value.as_integer(), 0) : value,
@@ -453,9 +467,14 @@ Result<Value> SchemaMapping::scalar_to_sql(Value value, Arena& arena) const {
   if (type_.is_temporal()) {
     const int64_t units = units_per_millisecond(schema_->logical);
     number = floor_div(number, units);
+    // A plain number counts in the unit of the column.
+    if (const SqlType given = infer_scalar_type(*schema_); given.is_temporal() && given.id() != id) {
+      if (!can_cast(given, type_)) return mismatch();
+      number = convert_temporal(number, given.id(), id);
+    }
   }
   if (id != TypeId::bigint && id != TypeId::timestamp && !serde::in_range(serde::Type::int32, number))
-    return mismatch();
+    return out_of_range();
   return Value::integer(number);
 }
 
@@ -493,9 +512,16 @@ Status SchemaMapping::fill_fields(Value value, std::span<Value> fields, Arena& a
     }
     const Result<Value> field = part.from_sql(value[part.sql_index_], arena);
     if (!field) return serde::in_field(type_.fields()[part.sql_index_].name, field.error());
-    // A NULL for a field that cannot hold one leaves the field's default.
-    if (!field->is_null() || schema_->fields[part.schema_index_].schema->nullable())
+    const serde::Schema& target = *schema_->fields[part.schema_index_].schema;
+    if (!field->is_null() || target.nullable()) {
       fields[part.schema_index_] = *field;
+    } else if (schema_->type == serde::Type::record && !part.type_.is_nested()) {
+      // Protobuf has no NULL for an array or a map, which therefore stays empty.
+      return serde::in_field(type_.fields()[part.sql_index_].name,
+                             {ErrorCode::invalid_record,
+                              "the schema has no NULL here; use COALESCE, or make "
+                              "the field optional"});
+    }
   }
   return {};
 }
@@ -509,9 +535,23 @@ Result<Value> SchemaMapping::scalar_from_sql(Value value, Arena& arena) const {
     if (!branch) return mismatch();
     return arena.variant(*branch, value);
   }
+  if (value.kind() == serde::Kind::real && schema_->type == serde::Type::float32 &&
+      std::isfinite(value.as_real()) &&
+      std::abs(value.as_real()) > static_cast<double>(std::numeric_limits<float>::max()))
+    return out_of_range();
   if (value.kind() != serde::Kind::integer) return value;
   int64_t number = value.as_integer();
-  if (schema_->kind() == serde::Kind::real) return Value::real(static_cast<double>(number));
+  if (schema_->kind() == serde::Kind::real) {
+    const int64_t exact_max = int64_t{1} << (schema_->type == serde::Type::float32 ? 24 : 53);
+    if (number < -exact_max || number > exact_max) return out_of_range();
+    return Value::real(static_cast<double>(number));
+  }
+  if (number < 0 && schema_->logical == serde::Logical::uint64) return out_of_range();
+  if (const SqlType wanted = infer_scalar_type(*schema_);
+      type_.is_temporal() && wanted.is_temporal() && wanted.id() != type_.id()) {
+    if (type_.id() != TypeId::date || wanted.id() != TypeId::timestamp) return mismatch();
+    number = convert_temporal(number, type_.id(), wanted.id());
+  }
   if (type_.is_temporal() && __builtin_mul_overflow(number, units_per_millisecond(schema_->logical), &number))
     return mismatch();
   return Value::integer(number);

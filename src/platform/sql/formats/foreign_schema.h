@@ -57,6 +57,7 @@ class SchemaMapping {
   Result<std::span<Value>> convert_items(std::span<const Value> items, Direction direction,
                                          Arena& arena) const;
   Error mismatch() const;
+  Error out_of_range() const;
 
   SqlType type_;
   const serde::Schema* schema_;       // T for an optional T

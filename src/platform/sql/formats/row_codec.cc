@@ -1,5 +1,7 @@
 #include "platform/sql/formats/row_codec.h"
 
+#include <cmath>
+
 #include <algorithm>
 
 #include "base/binary/byte_buffer.h"
@@ -196,6 +198,20 @@ std::unique_ptr<RowCodec> make_strict_json_codec(const SqlType& type) {
 bool is_null_row(const Encoding& encoding, std::span<const Value> row) {
   return row.size() <= 1 && (!encoding.wrapped || encoding.part == serde::RecordPart::key) &&
          std::ranges::all_of(row, &Value::is_null);
+}
+
+bool has_real_column(const Encoding& encoding) {
+  return std::ranges::any_of(encoding.columns,
+                             [](const SqlField& column) { return column.type.id() == TypeId::real; });
+}
+
+std::span<const Value> with_canonical_reals(std::span<const Value> columns, Arena& arena) {
+  const std::span<Value> canonical = arena.copy(columns);
+  for (Value& column : canonical) {
+    if (column.kind() == serde::Kind::real)
+      column = Value::real(std::isnan(column.as_real()) ? std::nan("") : column.as_real() + 0.0);
+  }
+  return canonical;
 }
 
 Error row_too_large() {

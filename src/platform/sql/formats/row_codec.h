@@ -38,6 +38,10 @@ std::unique_ptr<RowCodec> make_strict_json_codec(const SqlType& type);
 /// Whether `row` is written as Kafka's null: an unwrapped NULL, or a key whose only column is NULL.
 bool is_null_row(const Encoding& encoding, std::span<const Value> row);
 
+bool has_real_column(const Encoding& encoding);
+/// For a key: equal DOUBLEs need equal bytes, but 0 has a sign and NaN has many forms.
+std::span<const Value> with_canonical_reals(std::span<const Value> columns, Arena& arena);
+
 /// Many columns can share one large value, so the size of the input does not bound that of a row.
 inline constexpr size_t kEncodedBytesMax = 128 << 20;
 [[gnu::cold, gnu::noinline]] Error row_too_large();

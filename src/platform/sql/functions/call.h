@@ -8,6 +8,17 @@ namespace millrace::sql {
 class FunctionCall;
 struct Scope;
 
+/// A state of an aggregate function that changes in place, in a time that does not depend on its size.
+class Collector {
+ public:
+  virtual ~Collector() = default;
+  virtual void add(Value value) = 0;
+  /// Only if the function has AggregateSteps::undo.
+  virtual void undo(Value /*value*/) {}
+  /// It refers to this object and to the arena.
+  virtual Value state(Arena& arena) const = 0;
+};
+
 /// The steps of an aggregate function. The state of an empty group is NULL. A state has the declared type,
 /// but comes from a topic: any part of it can be NULL or have any size.
 struct AggregateSteps {
@@ -16,6 +27,8 @@ struct AggregateSteps {
   /// Optional. Neither state is NULL. Here and in `result` only constant arguments can be read.
   Value (*merge)(FunctionCall&, Value earlier, Value later) = nullptr;
   Value (*result)(FunctionCall&, Value state) = nullptr;  ///< if absent, the state is the result
+  /// Optional, for a function of one argument whose state grows with the rows.
+  std::unique_ptr<Collector> (*open)(const Binding&, Value state) = nullptr;
 };
 
 struct Implementation {

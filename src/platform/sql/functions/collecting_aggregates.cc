@@ -1,19 +1,20 @@
-// Aggregates whose state is a bounded collection. Most add a row by merging with the state of that row alone.
+// Aggregates whose state is a collection. Most add a row by merging with the state of that row alone.
 #include <fmt/format.h>
 #include <algorithm>
 #include <bit>
 #include <cmath>
 #include "base/binary/endian.h"
+#include "base/saturating.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/expression.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/functions/built_in.h"
+#include "platform/sql/functions/collectors.h"
 
 namespace millrace::sql {
 namespace {
 
 constexpr int64_t kKeptValuesMax = 10'000;
-constexpr size_t kHistogramKeysMax = 1000;
 constexpr size_t kDistinctHashesMax = 4096;
 
 Value first_items(FunctionCall& call, std::span<const Value> items) {
@@ -171,21 +172,22 @@ Status bind_histogram(Binding& binding, const Scope&) {
 
 /// Counts in `b` can be negative. A key is removed when its count reaches 0.
 Value merge_histograms(FunctionCall& call, Value a, Value b) {
-  const auto bits = [](Value count) {
-    return count.is_null() ? 0 : static_cast<uint64_t>(count.as_integer());
-  };
-  // A count of `b` whose key is in `a` is added there and set to NULL. The second loop then drops the NULLs.
   const auto entries = join_items(a, b, call.arena());
-  const size_t known = std::min(items_or_none(a).size(), 2 * kHistogramKeysMax);
-  for (size_t i = known; i < entries.size(); i += 2) {
-    const Value* found = find_in_map(entries.first(known), entries[i]);
-    if (found == nullptr) continue;
+  const size_t known = items_or_none(a).size();
+  if (entries.size() > known + 2) {  // two sessions
+    const std::unique_ptr<Collector> both = collect_histogram(call.binding(), Value::map(entries));
+    return call.arena().clone(both->state(call.arena()));
+  }
+  // A count of `b` whose key is in `a` is added there and set to NULL. The loop then drops the NULLs.
+  const auto number = [](Value count) { return count.is_null() ? 0 : count.as_integer(); };
+  if (const Value* found =
+          known < entries.size() ? find_in_map(entries.first(known), entries[known]) : nullptr) {
     Value& count = entries[static_cast<size_t>(found - entries.data())];
-    count = wrap_integer(bits(count) + bits(std::exchange(entries[i + 1], {})), TypeId::bigint);
+    count = Value::integer(saturating_add(number(count), number(std::exchange(entries.back(), {}))));
   }
   size_t kept = 0;
-  for (size_t i = 0; i < entries.size() && kept < 2 * kHistogramKeysMax; i += 2) {
-    if (entries[i + 1].is_null() || entries[i + 1].as_integer() <= 0) continue;
+  for (size_t i = 0; i < entries.size(); i += 2) {
+    if (number(entries[i + 1]) <= 0) continue;
     entries[kept++] = entries[i];
     entries[kept++] = entries[i + 1];
   }
@@ -194,51 +196,17 @@ Value merge_histograms(FunctionCall& call, Value a, Value b) {
 
 template <int kWeight>
 Value histogram_row(FunctionCall& call, Value state) {
-  const bool names_null = call[0].is_null() && call.binding().name == "HISTOGRAM";
-  return merge_histograms(
-      call, state,
-      call.arena().map({names_null ? Value::string(kNullText) : call[0], Value::integer(kWeight)}));
+  return merge_histograms(call, state, call.arena().map({call[0], Value::integer(kWeight)}));
 }
 
-Implementation from_histogram(Value (*result)(FunctionCall&, Value)) {
+Implementation from_histogram(bool takes_null, Value (*result)(FunctionCall&, Value)) {
   return {.bind = bind_histogram,
-          .takes_null = true,
-          .steps = {histogram_row<1>, histogram_row<-1>, merge_histograms, result}};
+          .takes_null = takes_null,
+          .steps = {histogram_row<1>, histogram_row<-1>, merge_histograms, result, collect_histogram}};
 }
 
-// COUNT_DISTINCT keeps the lowest 64-bit hashes, sorted and big-endian (the "k minimum values" sketch).
-
-/// One step of SplitMix64.
-uint64_t scramble(uint64_t bits) {
-  bits += 0x9e3779b97f4a7c15;
-  bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
-  bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
-  return bits ^ bits >> 31;
-}
-
-/// Part of the stored state, so it must never change.
-uint64_t stable_hash(Value value) {
-  using serde::Kind;
-  const Kind kind = value.is_wide_decimal() ? Kind::bytes : value.kind();
-  uint64_t hash = 0;
-  if (kind == Kind::null) return hash;
-  if (kind == Kind::boolean) hash = value.as_boolean() ? 1 : 0;
-  if (kind == Kind::integer) hash = static_cast<uint64_t>(value.as_integer());
-  if (kind == Kind::decimal) hash = static_cast<uint64_t>(value.unscaled());
-  // All NaNs are equal here, and adding 0.0 turns -0 into 0.
-  if (kind == Kind::real)
-    hash = std::isnan(value.as_real()) ? UINT64_MAX : std::bit_cast<uint64_t>(value.as_real() + 0.0);
-  if (kind == Kind::string || kind == Kind::bytes) {
-    for (const uint8_t byte : value.as_bytes()) hash = scramble(hash) ^ byte;
-  } else if (kind == Kind::array || kind == Kind::record) {
-    for (const Value item : value.items()) hash = scramble(hash ^ 0x5555'5555'5555'5555) + stable_hash(item);
-  } else if (kind == Kind::map) {
-    // A sum, so that the order of the entries does not matter.
-    for (size_t i = 0; i < value.items().size(); i += 2)
-      hash += stable_hash(Value::record(value.items().subspan(i, 2)));
-  }
-  return scramble(hash);
-}
+// COUNT_DISTINCT keeps the 64-bit hashes of the values, sorted and big-endian. APPROX_COUNT_DISTINCT keeps only the
+// lowest ones (the "k minimum values" sketch).
 
 size_t hash_count(Value sketch) {
   return sketch.is_null() ? 0 : sketch.as_bytes().size() / sizeof(uint64_t);
@@ -250,7 +218,7 @@ uint64_t hash_at(Value sketch, size_t i) {
 
 Value merge_sketches(FunctionCall& call, Value a, Value b) {
   const auto all =
-      call.arena().allocate(std::min(hash_count(a) + hash_count(b), kDistinctHashesMax) * sizeof(uint64_t));
+      call.arena().allocate(std::min(hash_count(a) + hash_count(b), call.binding().limit) * sizeof(uint64_t));
   size_t size = 0;
   for (size_t i = 0, j = 0; size < all.size() && (i < hash_count(a) || j < hash_count(b));
        size += sizeof(uint64_t)) {
@@ -264,14 +232,14 @@ Value merge_sketches(FunctionCall& call, Value a, Value b) {
 
 Value add_to_sketch(FunctionCall& call, Value sketch) {
   const uint64_t hash = stable_hash(call[0]);
-  const size_t count = std::min(hash_count(sketch), kDistinctHashesMax);
+  const size_t limit = call.binding().limit, count = std::min(hash_count(sketch), limit);
   size_t place = 0;
   // A binary search. hash_at() gives the highest value beyond the end, so no bound is checked.
   for (size_t step = std::bit_floor(count); step > 0; step /= 2) {
     if (hash_at(sketch, place + step - 1) < hash) place += step;
   }
-  if (place >= kDistinctHashesMax || (place < count && hash_at(sketch, place) == hash)) return sketch;
-  const auto grown = call.arena().allocate(std::min(count + 1, kDistinctHashesMax) * sizeof(hash));
+  if (place >= limit || (place < count && hash_at(sketch, place) == hash)) return sketch;
+  const auto grown = call.arena().allocate(std::min(count + 1, limit) * sizeof(hash));
   const size_t at = place * sizeof(hash), after = at + sizeof(hash);
   store_be(&grown[at], hash);
   if (count > 0) {
@@ -281,18 +249,23 @@ Value add_to_sketch(FunctionCall& call, Value sketch) {
   return Value::bytes(grown);
 }
 
-Value count_of_sketch(FunctionCall&, Value sketch) {
-  if (hash_count(sketch) < kDistinctHashesMax) return count_value(hash_count(sketch));
+Value count_of_sketch(FunctionCall& call, Value sketch) {
+  if (hash_count(sketch) < call.binding().limit) return count_value(hash_count(sketch));
   // The k lowest of n uniform hashes cover about k/n of the range. (k - 1) / covered is the unbiased estimate
   // of n.
   constexpr double kFull = kDistinctHashesMax;
   const double covered = (static_cast<double>(hash_at(sketch, kDistinctHashesMax - 1)) + 1) * 0x1p-64;
-  return Value::integer(truncate_real(std::max((kFull - 1) / covered, kFull), TypeId::bigint));
+  return Value::integer(static_cast<int64_t>(std::clamp((kFull - 1) / covered, kFull, 0x1p62)));
 }
 
-Status bind_sketch(Binding& binding, const Scope&) {
-  binding.state = TypeId::bytes;
-  return {};
+template <bool kExact>
+Implementation distinct_count() {
+  const auto bind = [](Binding& binding, const Scope& scope) {
+    binding.state = TypeId::bytes;
+    binding.limit = kExact && !scope.narrow_types ? SIZE_MAX : kDistinctHashesMax;
+    return Status();
+  };
+  return {.bind = bind, .steps = {add_to_sketch, nullptr, merge_sketches, count_of_sketch, collect_hashes}};
 }
 
 }  // namespace
@@ -303,12 +276,12 @@ void add_collecting_aggregates(FunctionRegistry& registry) {
             "The values, also NULL. ksql.functions.collect_list.limit keeps only the first ones.",
             {.bind = bind_collection_limit<&Scope::collect_list_limit>,
              .takes_null = true,
-             .steps = {merge_row<merge_lists>, remove_from_list, merge_lists, array_or_empty}});
+             .steps = {merge_row<merge_lists>, remove_from_list, merge_lists, array_or_empty, collect_list}});
   group.add("COLLECT_SET(value T) ARRAY<T>",
             "The distinct values, also NULL. ksql.functions.collect_set.limit keeps only the first ones.",
             {.bind = bind_collection_limit<&Scope::collect_set_limit>,
              .takes_null = true,
-             .steps = {add_to_set, nullptr, merge_sets, array_or_empty}});
+             .steps = {add_to_set, nullptr, merge_sets, array_or_empty, collect_set}});
   group.add(
       "TOPK(value SCALAR, others ANY..., count INTEGER) ARRAY<SCALAR>",
       "The highest values, in descending order. With other columns, each item is a STRUCT of sort_col, col0, "
@@ -328,18 +301,21 @@ void add_collecting_aggregates(FunctionRegistry& registry) {
             by_offset<true>());
   group.add("LATEST_BY_OFFSET(value T, count INTEGER, ignore_nulls BOOLEAN?) ARRAY<T>", "",
             by_offset<true>());
-  group.add("HISTOGRAM(value STRING) MAP<STRING, BIGINT>",
-            "How often each of the first 1,000 distinct values occurs. NULL is counted as 'null'.",
-            from_histogram([](FunctionCall&, Value state) { return Value::map(items_or_none(state)); }));
+  group.add(
+      "HISTOGRAM(value STRING) MAP<STRING, BIGINT>", "How often each value occurs.",
+      from_histogram(false, [](FunctionCall&, Value state) { return Value::map(items_or_none(state)); }));
   group.add("ATTR(value T) T",
             "The value if it is the same in all rows, otherwise NULL. NULL counts as a value.",
-            from_histogram([](FunctionCall&, Value state) {
+            from_histogram(true, [](FunctionCall&, Value state) {
               return items_or_none(state).size() == 2 ? state[0] : Value();
             }));
+  group.add("COUNT_DISTINCT(value ANY) BIGINT",
+            "The number of distinct values. Its state has 8 bytes for each.", distinct_count<true>());
   group.add(
-      "COUNT_DISTINCT(value ANY) BIGINT",
-      "The number of distinct values: exact below 4,096, then an estimate with a standard error of 1.6 %.",
-      {.bind = bind_sketch, .steps = {add_to_sketch, nullptr, merge_sketches, count_of_sketch}});
+      "APPROX_COUNT_DISTINCT(value ANY) BIGINT",
+      "COUNT_DISTINCT with a state of at most 32 KiB: exact below 4,096, then an estimate with a standard "
+      "error of 1.6 %.",
+      distinct_count<false>());
 }
 
 }  // namespace millrace::sql

@@ -10,7 +10,8 @@ namespace {
 constexpr size_t kCubeDimensionsMax = 16;
 
 Value array_contains(FunctionCall& call) {
-  for (const Value item : items_or_none(call[0])) {
+  if (call[0].is_null()) return {};
+  for (const Value item : call.items(0)) {
     if (equal_values(item, call[1])) return Value::boolean(true);
   }
   return Value::boolean(false);
@@ -68,17 +69,18 @@ Value array_join(FunctionCall& call) {
   const std::string_view separator = call.size() == 1 ? "," : call[1].is_null() ? "" : call.text(1);
   if (!call.context().charge(call.items(0).size() * separator.size() + text_cost(type, call[0]))) return {};
   std::string& out = call.buffer();
-  for (size_t i = 0; i < call.items(0).size(); ++i)
-    append_value_text(type.element(), call[0][i], out.append(i > 0 ? separator : ""));
+  for (std::string_view before; const Value item : call.items(0)) {
+    if (!item.is_null())
+      append_value_text(type.element(), item, out.append(std::exchange(before, separator)));
+  }
   return call.copy_result(out);
 }
 
 Value array_slice(FunctionCall& call) {
   if (call[0].is_null()) return {};
   const int64_t size = std::ssize(call.items(0));
-  const int64_t begin = call[1].is_null() ? 0 : call.integer(1) - 1,
-                end = call[2].is_null() ? size : call.integer(2);
-  if (begin < 0 || begin > end || end > size) return {};
+  const int64_t begin = std::clamp<int64_t>(call[1].is_null() ? 0 : call.integer(1) - 1, 0, size);
+  const int64_t end = std::clamp(call[2].is_null() ? size : call.integer(2), begin, size);
   return Value::array(call.items(0).subspan(static_cast<size_t>(begin), static_cast<size_t>(end - begin)));
 }
 
@@ -142,7 +144,7 @@ void add_collection_functions(FunctionRegistry& registry) {
   arrays.add("ARRAY_LENGTH(items ARRAY<T>) INTEGER", "The number of items.",
              [](FunctionCall& call) { return count_value(call.items(0).size()); });
   arrays.add("ARRAY_CONTAINS(items ARRAY<T>, item T) BOOLEAN",
-             "Whether the array has the item, which can be NULL. False for a NULL array.",
+             "Whether the array has the item, which can be NULL.",
              {.body = array_contains, .takes_null = true});
   arrays.add("ARRAY_REMOVE(items ARRAY<T>, item T) ARRAY<T>",
              "Removes every occurrence of the item, which can be NULL.",
@@ -164,12 +166,11 @@ void add_collection_functions(FunctionRegistry& registry) {
   arrays.add("ARRAY_SORT(items ARRAY<SCALAR>, direction STRING?) ARRAY<SCALAR>",
              "Sorts 'ASC' (the default) or 'DESC'. NULLs come last.", array_sort);
   arrays.add("ARRAY_JOIN(items ARRAY<SCALAR>, separator STRING?) STRING",
-             "The items as one text. The default separator is a comma; NULL means none.",
+             "The items that are not NULL, as one text. The default separator is a comma; NULL means none.",
              {.body = array_join, .takes_null = true});
-  arrays.add(
-      "SLICE(items ARRAY<T>, first INTEGER, last INTEGER) ARRAY<T>",
-      "The items from first to last, counted from 1. A NULL bound is open; one outside the array gives NULL.",
-      {.body = array_slice, .takes_null = true});
+  arrays.add("SLICE(items ARRAY<T>, first INTEGER, last INTEGER) ARRAY<T>",
+             "The items from first to last, counted from 1. A NULL bound is open.",
+             {.body = array_slice, .takes_null = true});
   arrays.add("GENERATE_SERIES(first INTEGER, last INTEGER, step INTEGER?) ARRAY<INTEGER>",
              "The numbers from first to last. The default step is 1 or -1.", generate_series);
   arrays.add("GENERATE_SERIES(first BIGINT, last BIGINT, step INTEGER?) ARRAY<BIGINT>", "", generate_series);

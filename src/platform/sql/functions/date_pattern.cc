@@ -14,19 +14,14 @@ namespace millrace::sql {
 namespace {
 
 constexpr size_t kDatePatternBytesMax = 256;
-constexpr int64_t kFirstGregorianDay = -141'427;  // 1582-10-15
 
 Error date_error(std::string message) {
   return {ErrorCode::invalid_argument, std::move(message)};
 }
 
-/// Days since 1970 of the first day of a month, which counts from 0 and can be out of range.
-int64_t start_of_month(int64_t year, int64_t month, bool julian) {
-  year += floor_div(month, 12);
-  month = floor_mod(month, 12);
-  const int64_t gregorian = cctz::civil_day(year, month + 1) - cctz::civil_day();
-  const int64_t last_february = month < 2 ? year - 1 : year;
-  return gregorian + (julian ? floor_div(last_february, 100) - floor_div(last_february, 400) - 2 : 0);
+/// Days since 1970 of the first day of a month. The thirteenth is the next January.
+int64_t start_of_month(int64_t year, int64_t month) {
+  return cctz::civil_day(year, month) - cctz::civil_day();
 }
 
 /// The first day from `day` on that is the weekday; 1 is Sunday.
@@ -61,13 +56,16 @@ class DateReader {
     }
   }
 
-  std::optional<int64_t> days() const {
+  Result<int64_t> days() const {
     const int64_t hours =
         order('H') >= std::max(order('K'), order('a')) ? get('H') : get('K') + 12 * get('a');
     const int64_t ms = ((hours * 60 + get('m')) * 60 + get('s') - get('Z')) * 1000 + get('S');
-    if (ms % kDayMs != 0) return std::nullopt;
-    const int64_t gregorian = day(false) + ms / kDayMs;
-    return gregorian >= kFirstGregorianDay ? gregorian : day(true) + ms / kDayMs;
+    if (ms != 0) return date_error("the text has a time of day: use PARSE_TIMESTAMP");
+    const int64_t year = get('G', 1) == 1 ? get('y', 1970) : 1 - get('y', 1970);
+    const int64_t found = day(year);
+    if (!std::in_range<int32_t>(found)) return date_error("the year is out of range");
+    if (!agrees(found, year)) return date_error("there is no such day");
+    return found;
   }
 
  private:
@@ -85,10 +83,20 @@ class DateReader {
     return true;
   }
 
-  int64_t day(bool julian) const {
-    const int64_t year = get('G', 1) == 1 ? get('y', 1970) : 1 - get('y', 1970);
-    const int64_t january = start_of_month(year, 0, julian),
-                  first = start_of_month(year, get('M', 1) - 1, julian);
+  /// A field that is out of range has carried into another, as the 31st of April does into May.
+  bool agrees(int64_t found, int64_t year) const {
+    const cctz::civil_day date = cctz::civil_day() + found;
+    const auto is = [&](char letter, int64_t value) { return get(letter, value) == value; };
+    // The first and the last week of a year have days of another.
+    const bool in_year = deciding_letter() == 'w'
+                             ? (cctz::civil_day() + next_weekday(found, 7)).year() == year
+                             : date.year() == year;
+    return in_year && is('M', date.month()) && is('d', date.day()) && is('D', cctz::get_yearday(date)) &&
+           next_weekday(found, get('E', floor_mod(found + 4, 7) + 1)) == found;
+  }
+
+  int64_t day(int64_t year) const {
+    const int64_t january = start_of_month(year, 1), first = start_of_month(year, get('M', 1));
     const char rule = deciding_letter();
     const int64_t weekday = get('E', 1);
     if (rule == 'd') return first + get('d', 1) - 1;
@@ -190,10 +198,9 @@ Result<int64_t> DatePattern::parse(std::string_view text, std::chrono::system_cl
       return date_error(
           fmt::format("the text does not match the pattern at index {}", text.size() - reader.unread()));
   }
-  const std::optional<int64_t> days = reader.days();
-  if (!days) return date_error("the text has a time of day: use PARSE_TIMESTAMP");
-  if (!std::in_range<int32_t>(*days)) return date_error("the year is out of range");
-  return *days;
+  if (!trim(text.substr(text.size() - reader.unread())).empty())
+    return date_error("the text continues after the date");
+  return reader.days();
 }
 
 }  // namespace millrace::sql

@@ -31,48 +31,31 @@ Value text_to_bytes(FunctionCall& call) {
   if (encoding == "hex") return bytes_from_hex(call, text);
   std::string& out = call.buffer();
   if (encoding == "ascii") {
-    while (!text.empty()) {
-      const char32_t code = take_code_point(text);
-      out += code < 0x80 ? static_cast<char>(code) : '?';
-    }
-    return call.copy_result(out);
+    return is_ascii(text) ? Value::bytes(as_bytes(text)) : call.fail("the text is not ASCII");
   }
   if (encoding != "base64") return call.fail(kUnknownEncoding);
   for (const char c : text) {
-    if (c != '\r' && c != '\n') out += c;
+    if (c != '\r' && c != '\n') out += c == '-' ? '+' : c == '_' ? '/' : c;  // both alphabets
   }
   const Value bytes = bytes_of_base64(out, call.arena());
   return bytes.is_null() ? call.fail("the text is not valid base64") : bytes;
-}
-
-/// Reads both alphabets up to the padding, and skips all other characters.
-Value bytes_of_loose_base64(std::string_view text, Arena& arena) {
-  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  const auto bytes = arena.allocate(text.size());
-  size_t size = 0, bits = 0, count = 0;
-  for (const char c : text.substr(0, text.find('='))) {
-    const size_t digit = kDigits.find(c == '-' ? '+' : c == '_' ? '/' : c);
-    if (digit == kDigits.npos) continue;
-    bits = bits << 6 | digit;
-    count += 6;
-    if (count >= 8) bytes[size++] = static_cast<uint8_t>(bits >> (count -= 8));
-  }
-  return Value::bytes(bytes.first(size));
 }
 
 /// The encoding is the last argument.
 Value bytes_to_text(FunctionCall& call, Value bytes, bool upper_hex) {
   if (bytes.is_null()) return {};
   const std::string encoding = lower_case(call.text(call.size() - 1));
-  if (encoding == "utf8") return Value::string(valid_utf8(bytes.as_string(), call.arena()));
+  if (encoding == "utf8" || encoding == "ascii") {
+    const std::string_view text = bytes.as_string();
+    const bool valid = encoding == "ascii" ? is_ascii(text) : valid_utf8(text, call.arena()) == text;
+    return valid ? Value::string(text) : call.fail(fmt::format("the bytes are not valid {}", encoding));
+  }
   std::string& out = call.buffer();
   if (encoding == "hex") {
     out = hex_of(bytes.as_bytes());
     if (upper_hex) out = upper_case(out);
   } else if (encoding == "base64") {
     out = security::to_base64(bytes.as_bytes());
-  } else if (encoding == "ascii") {
-    for (const uint8_t byte : bytes.as_bytes()) append_code_point(byte < 0x80 ? byte : U'\ufffd', out);
   } else {
     return call.fail(kUnknownEncoding);
   }
@@ -82,9 +65,7 @@ Value bytes_to_text(FunctionCall& call, Value bytes, bool upper_hex) {
 Value change_encoding(FunctionCall& call) {
   const std::string from = lower_case(call.text(1));
   if (from == lower_case(call.text(2))) return call.fail("the encodings must differ");
-  return bytes_to_text(
-      call, from == "base64" ? bytes_of_loose_base64(call.text(0), call.arena()) : text_to_bytes(call),
-      false);
+  return bytes_to_text(call, text_to_bytes(call), false);
 }
 
 Value number_from_bytes(FunctionCall& call) {
@@ -97,25 +78,24 @@ Value number_from_bytes(FunctionCall& call) {
   if (!big && order != "LITTLE_ENDIAN") return call.fail("the order must be BIG_ENDIAN or LITTLE_ENDIAN");
   uint64_t bits = 0;
   for (size_t i = 0; i < size; ++i) bits = bits << 8 | bytes[big ? i : size - 1 - i];
-  return type == TypeId::real ? Value::real(std::bit_cast<double>(bits)) : wrap_integer(bits, type);
+  if (type == TypeId::real) return Value::real(std::bit_cast<double>(bits));
+  return Value::integer(type == TypeId::integer ? static_cast<int32_t>(bits) : static_cast<int64_t>(bits));
 }
 
-/// Java encodes half of a surrogate pair as '?'.
-void append_character(uint32_t code, std::string& out) {
-  append_code_point(is_surrogate(code) ? U'?' : code, out);
-}
+constexpr std::string_view kNoCharacter = "there is no character with this code";
 
 Value character_of_code(FunctionCall& call) {
-  if (call.integer(0) < 0 || call.integer(0) > 0x10ffff) return {};
+  const auto code = static_cast<char32_t>(call.integer(0));
+  if (code > 0x10ffff || is_surrogate(code)) return call.fail(kNoCharacter);
   std::string& out = call.buffer();
-  append_character(static_cast<uint32_t>(call.integer(0)), out);
+  append_code_point(code, out);
   return call.copy_result(out);
 }
 
 /// The text starts with an escape. Other characters and more escapes can follow.
 Value character_of_escape(FunctionCall& call) {
   std::string_view text = call.text(0);
-  if (!text.starts_with("\\u")) return {};
+  if (!text.starts_with("\\u")) return call.fail(kNoCharacter);
   std::string& out = call.buffer();
   while (!text.empty()) {
     if (!text.starts_with("\\u")) {
@@ -123,8 +103,8 @@ Value character_of_escape(FunctionCall& call) {
       continue;
     }
     const std::optional<char32_t> code = take_unicode_escape(text);
-    if (!code) return {};
-    append_character(*code, out);
+    if (!code || is_surrogate(*code)) return call.fail(kNoCharacter);
+    append_code_point(*code, out);
   }
   return call.copy_result(out);
 }
@@ -148,10 +128,8 @@ void add_encoding_functions(FunctionRegistry& registry) {
               "Writes 'hex' (in upper case), 'base64', 'utf8' or 'ascii'.",
               [](FunctionCall& call) { return bytes_to_text(call, call[0], true); });
   strings.add("ENCODE(text STRING, from STRING, to STRING) STRING",
-              "TO_BYTES, then FROM_BYTES with another encoding. Writes hex in lower case, and skips what is "
-              "not base64.",
-              change_encoding);
-  strings.add("CHR(code INTEGER) STRING", "The character with this code point or \\uXXXX escape, or NULL.",
+              "TO_BYTES, then FROM_BYTES with another encoding. Writes hex in lower case.", change_encoding);
+  strings.add("CHR(code INTEGER) STRING", "The character with this code point or \\uXXXX escape.",
               character_of_code);
   strings.add("CHR(escape STRING) STRING", "", character_of_escape);
   strings.add("MD5(text TEXT) STRING", "The MD5 digest in hex.", md5_text);

@@ -11,6 +11,14 @@ Value first_non_null(FunctionCall& call) {
   return value;
 }
 
+Value null_if_failed(FunctionCall& call) {
+  if (call.context().failed()) return {};  // an earlier failure does not belong to the argument
+  const Value value = call.evaluate(0);
+  if (!call.context().failed()) return value;
+  call.context().recover();
+  return {};
+}
+
 Value transform_array(FunctionCall& call) {
   const auto items = call.arena().copy(call.items(0));
   for (Value& item : items) item = call.invoke(1, {item});
@@ -64,6 +72,10 @@ void add_generic_functions(FunctionRegistry& registry) {
       "NULLIF(a T, b T) T", "NULL if a equals b, otherwise a.",
       {.body = [](FunctionCall& call) { return equal_values(call[0], call[1]) ? Value() : call[0]; },
        .takes_null = true});
+
+  conditional.add("TRY(value T) T",
+                  "The value, or NULL if it cannot be computed, as in TRY(CAST(text AS INT)).",
+                  {.body = null_if_failed, .lazy = true});
 
   const FunctionGroup lambdas{registry, "LAMBDA"};
   lambdas.add("TRANSFORM(items ARRAY<T>, item (T) => U) ARRAY<U>",

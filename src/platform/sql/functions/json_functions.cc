@@ -3,7 +3,6 @@
 #include "base/strings/text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json/codec.h"
-#include "platform/serde/json/repair.h"
 #include "platform/serde/json/tokens.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/decimals.h"
@@ -11,6 +10,35 @@
 #include "platform/sql/functions/built_in.h"
 
 namespace millrace::sql {
+
+/// The latest results of a row's JSON functions, so that several functions on one text parse it once. The texts of
+/// a row do not change, so their addresses identify them.
+struct ParsedJson {
+  enum class Form : uint8_t { compact, compact_with_plain_numbers, children };
+  struct Entry {
+    std::string_view text{};
+    Form form = Form::compact;
+    Value result{};
+  };
+
+  /// `parse` gives NULL if it fails.
+  template <class Parse>
+  static Value remember(RowContext& row, std::string_view text, Form form, const Parse& parse) {
+    if (row.parsed_json == nullptr)
+      row.parsed_json = new (row.arena.values(sizeof(ParsedJson) / sizeof(Value) + 1).data()) ParsedJson();
+    auto& latest = row.parsed_json->entries;
+    auto found = std::ranges::find_if(latest, [&](const Entry& entry) {
+      return entry.text.data() == text.data() && entry.text.size() == text.size() && entry.form == form &&
+             !entry.result.is_null();
+    });
+    if (found == latest.end()) *--found = {text, form, parse()};
+    std::rotate(latest.begin(), found, std::next(found));
+    return latest.front().result;
+  }
+
+  std::array<Entry, 8> entries{};  ///< the most recently used one first
+};
+
 namespace {
 
 struct JsonCache {
@@ -25,16 +53,6 @@ std::optional<Value> decode_json_text(FunctionCall& call, std::string_view text)
   return *value;
 }
 
-/// The first value of `json`, to which the text is then cut. As in ksqlDB, any other text can follow.
-std::optional<Value> decode_first_value(FunctionCall& call, std::string_view& json) {
-  if (const auto whole = decode_json_text(call, json)) return whole;
-  json = trim(json);
-  const size_t end = serde::end_of_first_value(json);
-  if (end == json.size()) return std::nullopt;
-  json = json.substr(0, end);
-  return decode_json_text(call, json);
-}
-
 /// Writes a number as Java's BigDecimal does: 1e3 is 1E+3, or 1000 if `plain`, and zero has no sign.
 void append_json_number(FunctionCall& call, std::string_view text, bool plain, std::string& out) {
   const bool usual =
@@ -47,14 +65,8 @@ void append_json_number(FunctionCall& call, std::string_view text, bool plain, s
   out += plain ? serde::decimal_to_text(*number) : serde::java_decimal_text(*number);
 }
 
-/// The first value of the argument, as Jackson would write it again: without white space and needless escapes.
-/// Invalid JSON fails the call and gives the empty text.
-std::string_view compact_json(FunctionCall& call, size_t argument, bool plain_numbers = false) {
-  std::string_view json = call.text(argument);
-  if (!decode_first_value(call, json)) {
-    call.fail("the text is not valid JSON");
-    return "";
-  }
+Value compacted_json(FunctionCall& call, std::string_view json, bool plain_numbers) {
+  if (!decode_json_text(call, json)) return call.fail("the text is not valid JSON");
   std::string& out = call.cache<JsonCache>().out;
   out.clear();
   while (!json.empty()) {
@@ -67,7 +79,18 @@ std::string_view compact_json(FunctionCall& call, size_t argument, bool plain_nu
       serde::append_json_string(text->as_string(), out);
     }
   }
-  return call.context().failed() ? "" : call.arena().string(out).as_string();
+  return call.context().failed() ? Value() : call.arena().string(out);
+}
+
+/// The argument as Jackson would write it again: without white space and needless escapes. Invalid JSON fails the
+/// call and gives the empty text.
+std::string_view compact_json(FunctionCall& call, size_t argument, bool plain_numbers = false) {
+  using enum ParsedJson::Form;
+  const std::string_view json = call.text(argument);
+  const Value text =
+      ParsedJson::remember(call.context(), json, plain_numbers ? compact_with_plain_numbers : compact,
+                           [&] { return compacted_json(call, json, plain_numbers); });
+  return text.is_null() ? "" : text.as_string();
 }
 
 /// The content of a JSON string; other JSON is unchanged.
@@ -78,14 +101,21 @@ Value unquote_json(FunctionCall& call, std::string_view json) {
 }
 
 /// The texts of the items of a compact array, or the names and texts of the members of an object.
-std::span<Value> json_children(FunctionCall& call, std::string_view json) {
-  ValueList children(call.context());
-  serde::JsonChildren parts(json);
-  for (std::string_view name, text; parts.next(name, text);) {
-    if (!name.empty()) children.add(unquote_json(call, name));
-    children.add(Value::string(text));
-  }
-  return call.context().failed() ? std::span<Value>() : children.values();
+std::span<const Value> json_children(FunctionCall& call, std::string_view json) {
+  return items_or_none(ParsedJson::remember(call.context(), json, ParsedJson::Form::children, [&] {
+    ValueList children(call.context());
+    serde::JsonChildren parts(json);
+    for (std::string_view name, text; parts.next(name, text);) {
+      if (!name.empty()) children.add(unquote_json(call, name));
+      children.add(Value::string(text));
+    }
+    return call.context().failed() ? Value() : Value::array(children.values());
+  }));
+}
+
+/// As unquote_json(), but JSON's null is NULL.
+Value json_as_text(FunctionCall& call, std::string_view json) {
+  return json == "null" ? Value() : unquote_json(call, json);
 }
 
 /// Removes .name, [0] or ['name'] from a JSONPath and returns the name or index; NULL if it is malformed.
@@ -128,7 +158,7 @@ Value extract_json_field(FunctionCall& call) {
     if (index >= items.size()) return {};
     json = items[index].as_string();
   }
-  return unquote_json(call, json);
+  return json_as_text(call, json);
 }
 
 Value json_items(FunctionCall& call) {
@@ -143,20 +173,23 @@ Value json_array_length(FunctionCall& call) {
 
 Value json_records(FunctionCall& call) {
   const std::string_view json = compact_json(call, 0);
-  return json.starts_with('{') ? make_map(json_children(call, json), call.arena()) : Value();
+  return json.starts_with('{') ? make_map(call.arena().copy(json_children(call, json)), call.arena())
+                               : Value();
 }
 
 Value json_members_unquoted(FunctionCall& call) {
   const Value members = json_records(call);
   if (members.is_null()) return members;
   const auto entries = call.arena().copy(members.items());
-  for (size_t i = 1; i < entries.size(); i += 2) entries[i] = unquote_json(call, entries[i].as_string());
+  for (size_t i = 1; i < entries.size(); i += 2) entries[i] = json_as_text(call, entries[i].as_string());
   return Value::map(entries);
 }
 
 Value is_json_string(FunctionCall& call) {
-  std::string_view json = call[0].is_null() ? "" : call.text(0);
-  return Value::boolean(decode_first_value(call, json).has_value());
+  const Value text = ParsedJson::remember(call.context(), call.text(0), ParsedJson::Form::compact,
+                                          [&] { return compacted_json(call, call.text(0), false); });
+  if (text.is_null()) call.context().recover();
+  return Value::boolean(!text.is_null());
 }
 
 Value json_array_contains(FunctionCall& call) {
@@ -166,13 +199,10 @@ Value json_array_contains(FunctionCall& call) {
     return finite ? real_to_decimal(value.as_real(), call.context()) : value;
   };
   if (call[0].is_null()) return {};
-  std::string_view json = call.text(0);
-  const Value array = decode_first_value(call, json).value_or(Value());
+  const Value array = decode_json_text(call, call.text(0)).value_or(Value());
   if (array.kind() != serde::Kind::array) return Value::boolean(false);
   const Value wanted = comparable(call[1]);
   for (const Value item : array.items()) {
-    // As in ksqlDB, 1 and 1.0 differ. A DECIMAL finds both.
-    if (item.kind() != call[1].kind() && call[1].kind() != serde::Kind::decimal) continue;
     if (equal_values(comparable(item), wanted)) return Value::boolean(true);
   }
   return Value::boolean(false);
@@ -189,7 +219,8 @@ Value json_concat(FunctionCall& call) {
   ValueList all(call.context());
   for (Value& part : parts) {
     const bool opened = objects || part.as_string().starts_with('[');
-    for (const Value child : opened ? json_children(call, part.as_string()) : std::span<Value>(&part, 1))
+    for (const Value child :
+         opened ? json_children(call, part.as_string()) : std::span<const Value>(&part, 1))
       all.add(child);
   }
   if (call.context().failed()) return {};
@@ -238,12 +269,10 @@ Value to_json_string(FunctionCall& call) {
 void add_json_functions(FunctionRegistry& registry) {
   const FunctionGroup json{registry, "JSON"};
   json.add("EXTRACTJSONFIELD(json STRING, path STRING) STRING",
-           "The value at a path such as $.a[0].b: a string without its quotes, anything else as JSON, also "
-           "null. NULL if the value is missing.",
+           "The value at a path such as $.a[0].b: a string without its quotes, anything else as JSON. NULL "
+           "if the value is missing or null.",
            extract_json_field);
-  json.add("IS_JSON_STRING(text STRING) BOOLEAN",
-           "Whether the text starts with a JSON value; false for NULL.",
-           {.body = is_json_string, .takes_null = true});
+  json.add("IS_JSON_STRING(text STRING) BOOLEAN", "Whether the text is one JSON value.", is_json_string);
   json.add("JSON_ARRAY_CONTAINS(json STRING, item SCALAR) BOOLEAN",
            "Whether the text is an array with this item, which can be NULL.",
            {.body = json_array_contains, .takes_null = true});

@@ -2,6 +2,7 @@
 #include <cmath>
 #include <numbers>
 #include "base/strings/text.h"
+#include "platform/serde/decimal.h"
 #include "platform/sql/expression/arithmetic.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/decimals.h"
@@ -14,9 +15,27 @@ namespace {
 
 constexpr double kRadiansPerDegree = std::numbers::pi / 180;
 
+/// NaN and infinity can only come from such arguments.
+Value checked_real(FunctionCall& call, double result) {
+  if (std::isfinite(result)) return Value::real(result);
+  const auto explains = [&](Value x) {
+    return std::isnan(result) ? std::isnan(x.as_real()) : std::isinf(x.as_real());
+  };
+  if (std::ranges::any_of(call.arguments(), explains)) return Value::real(result);
+  return call.fail("the result is undefined or out of range");
+}
+
 template <double (*kFunction)(double)>
 Value of_real(FunctionCall& call) {
-  return Value::real(kFunction(call.real(0)));
+  return checked_real(call, kFunction(call.real(0)));
+}
+
+/// For a function that is 0 only at its limits, or for the argument 0.
+Value without_underflow(FunctionCall& call, double result) {
+  const auto is_ordinary = [](Value x) { return x.as_real() != 0 && std::isfinite(x.as_real()); };
+  if (result == 0 && std::ranges::all_of(call.arguments(), is_ordinary))
+    return call.fail("the result is out of range");
+  return checked_real(call, result);
 }
 
 Value absolute_value(FunctionCall& call) {
@@ -33,8 +52,7 @@ Value sign_of(FunctionCall& call) {
 double round_real(double number, Rounding rounding) {
   if (rounding == Rounding::down) return std::trunc(number);
   if (rounding == Rounding::ceiling) return std::ceil(number);
-  const double below = std::floor(number);
-  return rounding == Rounding::half_ceiling && number - below >= 0.5 ? below + 1 : below;
+  return rounding == Rounding::floor ? std::floor(number) : std::nearbyint(number);
 }
 
 Value round_number(FunctionCall& call, Rounding rounding) {
@@ -49,10 +67,15 @@ Value round_number(FunctionCall& call, Rounding rounding) {
     number = Value::decimal(number.as_integer(), 0);
   }
   number = round_decimal(number, call.size() > 1 ? call.integer(1) : 0, rounding, call.context());
-  // 9.9 can become 10.0. As in ksqlDB, the result then has more digits than its type.
-  const bool carries = type.id() == TypeId::decimal;
-  return cast_value(number, TypeId::decimal,
-                    carries ? SqlType::decimal(type.precision() + 1, type.scale()) : type, call.context());
+  return cast_value(number, TypeId::decimal, type, call.context());
+}
+
+/// 9.9 can become 10.0, so a DECIMAL gets another digit.
+Status bind_carry(Binding& binding, const Scope& scope) {
+  SqlType& type = binding.result;
+  if (type.id() == TypeId::decimal && !scope.narrow_types)
+    type = SqlType::decimal(std::min(type.precision() + 1, serde::kDecimalDigitsMax), type.scale());
+  return {};
 }
 
 Status bind_rounded(Binding& binding, const Scope&) {
@@ -64,9 +87,15 @@ Status bind_rounded(Binding& binding, const Scope&) {
   return {};
 }
 
+Status bind_round(Binding& binding, const Scope& scope) {
+  TRY(bind_rounded(binding, scope));
+  return bind_carry(binding, scope);
+}
+
 Value logarithm_to_base(FunctionCall& call) {
   const double base = call.real(0);
-  return Value::real(base <= 0 || base == 1 ? std::nan("") : std::log(call.real(1)) / std::log(base));
+  if (base <= 0 || base == 1) return call.fail("the base must be positive, and not 1");
+  return checked_real(call, std::log(call.real(1)) / std::log(base));
 }
 
 /// The haversine formula.
@@ -96,13 +125,15 @@ void add_math_functions(FunctionRegistry& registry) {
   math.add("ABS(x NUMBER) NUMBER", "The number without its sign.", absolute_value);
   math.add("SIGN(x NUMBER) INTEGER", "-1, 0 or 1.", sign_of);
   math.add("CEIL(x NUMBER) NUMBER", "Rounds up to a whole number.",
-           [](FunctionCall& call) { return round_number(call, Rounding::ceiling); });
+           {[](FunctionCall& call) { return round_number(call, Rounding::ceiling); }, bind_carry});
   math.add("FLOOR(x NUMBER) NUMBER", "Rounds down to a whole number.",
-           [](FunctionCall& call) { return round_number(call, Rounding::floor); });
-  math.add("ROUND(x NUMBER, places INTEGER?) NUMBER",
-           "Rounds to the nearest; a tie goes up, so -1.5 gives -1. Negative places round to tens, hundreds "
-           "and so on. An INTEGER, and a DOUBLE without places, give a BIGINT.",
-           {[](FunctionCall& call) { return round_number(call, Rounding::half_ceiling); }, bind_rounded});
+           {[](FunctionCall& call) { return round_number(call, Rounding::floor); }, bind_carry});
+  math.add(
+      "ROUND(x NUMBER, places INTEGER?) NUMBER",
+      "Rounds to the nearest. A tie goes away from zero, but to the even number for a DOUBLE without places. "
+      "Negative places round to tens, hundreds and so on. An INTEGER, and a DOUBLE without places, give a "
+      "BIGINT.",
+      {[](FunctionCall& call) { return round_number(call, Rounding::half_up); }, bind_round});
   math.add("TRUNC(x NUMBER, places INTEGER?) NUMBER", "Like ROUND, but toward zero.",
            {[](FunctionCall& call) { return round_number(call, Rounding::down); }, bind_rounded});
   math.add("GREATEST(first SCALAR, others SCALAR...) SCALAR", "The highest argument that is not NULL.",
@@ -119,9 +150,10 @@ void add_math_functions(FunctionRegistry& registry) {
   math.add("CBRT(x DOUBLE) DOUBLE", "The cube root.", [](FunctionCall& call) {
     return Value::real(static_cast<double>(std::cbrt(static_cast<long double>(call.real(0)))));
   });
-  math.add("EXP(x DOUBLE) DOUBLE", "e to the power of x.", of_real<::exp>);
+  math.add("EXP(x DOUBLE) DOUBLE", "e to the power of x.",
+           [](FunctionCall& call) { return without_underflow(call, std::exp(call.real(0))); });
   math.add("POWER(x DOUBLE, y DOUBLE) DOUBLE", "x to the power of y.",
-           [](FunctionCall& call) { return Value::real(std::pow(call.real(0), call.real(1))); });
+           [](FunctionCall& call) { return without_underflow(call, std::pow(call.real(0), call.real(1))); });
   math.add("LN(x DOUBLE) DOUBLE", "The natural logarithm.", of_real<::log>);
   math.add("LOG(x DOUBLE) DOUBLE", "The logarithm; without a base the natural one, as in ksqlDB.",
            of_real<::log>);
@@ -129,7 +161,7 @@ void add_math_functions(FunctionRegistry& registry) {
 
   math.add("PI() DOUBLE", "3.141592653589793.", [](FunctionCall&) { return Value::real(std::numbers::pi); });
   math.add("DEGREES(radians DOUBLE) DOUBLE", "The angle in degrees.",
-           [](FunctionCall& call) { return Value::real(call.real(0) * (180 / std::numbers::pi)); });
+           [](FunctionCall& call) { return checked_real(call, call.real(0) * (180 / std::numbers::pi)); });
   math.add("RADIANS(degrees DOUBLE) DOUBLE", "The angle in radians.",
            [](FunctionCall& call) { return Value::real(call.real(0) * kRadiansPerDegree); });
   math.add("SIN(radians DOUBLE) DOUBLE", "The sine.", of_real<::sin>);

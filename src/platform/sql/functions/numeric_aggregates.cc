@@ -6,6 +6,7 @@
 #include <cmath>
 #include "platform/serde/decimal.h"
 #include "platform/sql/expression/arithmetic.h"
+#include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/decimals.h"
 #include "platform/sql/expression/expression.h"
 #include "platform/sql/expression/values.h"
@@ -17,25 +18,34 @@ namespace {
 /// Room in a DECIMAL sum for ten billion of the highest values.
 constexpr int32_t kSumExtraDigits = 10;
 
+[[gnu::cold, gnu::noinline]] Value fail_narrow_sum(FunctionCall& call) {
+  return call.fail(
+      fmt::format("the sum does not fit {}, the type that this query keeps. Drop its table with DELETE TOPIC "
+                  "and create it "
+                  "again with the same statement, which gives the sum a wider type",
+                  call.binding().result.to_string()));
+}
+
 Value sum_or_zero(FunctionCall& call, Value sum) {
   return sum.is_null() ? zero_of(call.binding().result) : sum;
 }
 
-/// The state has more digits than the result, so a sum that is too large for a while is right again afterwards.
+/// With QueryPlan::narrow_types, the state of a DECIMAL has more digits than the result.
 Value result_of_sum(FunctionCall& call, Value sum) {
   const SqlType& type = call.binding().result;
-  if (sum.is_null() || type.id() != TypeId::decimal) return sum_or_zero(call, sum);
-  return fits_precision(sum, type.precision())
-             ? sum
-             : call.fail(fmt::format("the sum does not fit {}; CAST the argument to more digits",
-                                     type.to_string()));
+  if (sum.is_null() || type.id() != TypeId::decimal || fits_precision(sum, type.precision())) return sum;
+  return fail_narrow_sum(call);
 }
 
 template <int kWeight>
 Value add_to_sum(FunctionCall& call, Value sum, Value number) {
   if (number.is_null()) return sum;
-  return calculate(kWeight > 0 ? Arithmetic::add : Arithmetic::subtract, sum_or_zero(call, sum), number,
-                   call.binding().state, call.context());
+  constexpr Arithmetic kOperation = kWeight > 0 ? Arithmetic::add : Arithmetic::subtract;
+  const SqlType& type = call.binding().state;
+  if (type.id() != TypeId::integer)
+    return calculate(kOperation, sum_or_zero(call, sum), number, type, call.context());
+  const int64_t total = sum_or_zero(call, sum).as_integer() + kWeight * number.as_integer();
+  return std::in_range<int32_t>(total) ? Value::integer(total) : fail_narrow_sum(call);
 }
 
 template <int kWeight>
@@ -51,11 +61,13 @@ Value sum_row(FunctionCall& call, Value sum) {
   return sum;
 }
 
-Status bind_sum(Binding& binding, const Scope&) {
-  const SqlType& type = binding.result;
+Status bind_sum(Binding& binding, const Scope& scope) {
+  SqlType& type = binding.result;
+  if (type.id() == TypeId::integer && !scope.narrow_types) type = TypeId::bigint;
   if (type.id() != TypeId::decimal) return {};
   binding.state =
       SqlType::decimal(std::min(type.precision() + kSumExtraDigits, serde::kDecimalDigitsMax), type.scale());
+  if (!scope.narrow_types) type = binding.state;
   return {};
 }
 
@@ -99,7 +111,7 @@ Moments read_moments(Value state) {
 Value combine_moments(FunctionCall& call, const Moments& a, const Moments& b) {
   Moments sum{a.count + b.count, a.sum_x + b.sum_x, 0, a.sum_y + b.sum_y, 0, 0};
   if (sum.count <= 0) return {};
-  if (sum.count > 1) {
+  if (sum.count > 1 && a.count != 0 && b.count != 0) {
     const double weight = a.count * b.count / sum.count;
     const double x = b.sum_x / b.count - a.sum_x / a.count, y = b.sum_y / b.count - a.sum_y / a.count;
     // Undoing a row can leave a rounding error below zero, which has no square root.
@@ -107,6 +119,12 @@ Value combine_moments(FunctionCall& call, const Moments& a, const Moments& b) {
     sum.yy = std::max(a.yy + b.yy + weight * y * y, 0.0);
     sum.xy = a.xy + b.xy + weight * x * y;
   }
+  const auto is_finite = [&](const Moments& moments) {
+    const auto numbers = std::bit_cast<MomentArray>(moments);
+    return std::ranges::all_of(std::span(numbers).first(call.binding().limit),
+                               [](double x) { return std::isfinite(x); });
+  };
+  if (!is_finite(sum) && is_finite(a) && is_finite(b)) return fail_out_of_range(TypeId::real, call.context());
   const auto state = call.arena().values(call.binding().limit);
   for (size_t i = 0; i < state.size(); ++i) state[i] = Value::real(std::bit_cast<MomentArray>(sum)[i]);
   return Value::array(state);
@@ -126,22 +144,25 @@ Value merge_moments(FunctionCall& call, Value a, Value b) {
 
 Value mean_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
-  return Value::real(moments.count > 0 ? moments.sum_x / moments.count : 0);
+  return moments.count > 0 ? Value::real(moments.sum_x / moments.count) : Value();
 }
 
 Value variance_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
-  return Value::real(moments.count > 1 ? moments.xx / (moments.count - 1) : 0);
+  return moments.count > 1 ? Value::real(moments.xx / (moments.count - 1)) : Value();
 }
 
 Value deviation_of(FunctionCall& call, Value state) {
-  return Value::real(std::sqrt(variance_of(call, state).as_real()));
+  const Value variance = variance_of(call, state);
+  return variance.is_null() ? variance : Value::real(std::sqrt(variance.as_real()));
 }
 
 Value correlation_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
-  const double spread = std::sqrt(moments.xx * moments.yy);
-  return Value::real(spread > 0 ? std::clamp(moments.xy / spread, -1.0, 1.0) : std::nan(""));
+  const double product = moments.xx * moments.yy;  // one root is more exact than two, but this can overflow
+  const double spread =
+      std::isnormal(product) ? std::sqrt(product) : std::sqrt(moments.xx) * std::sqrt(moments.yy);
+  return spread == 0 ? Value() : Value::real(std::clamp(moments.xy / spread, -1.0, 1.0));
 }
 
 Value summary_of(FunctionCall& call, Value state) {
@@ -164,20 +185,23 @@ void add_numeric_aggregates(FunctionRegistry& registry) {
   const Implementation sum{.bind = bind_sum,
                            .steps = {sum_row<1>, sum_row<-1>, add_to_sum<1>, result_of_sum}};
   group.add("SUM(x NUMBER) NUMBER",
-            "The sum; 0 without values. NULL while a DECIMAL sum does not fit the type of x.", sum);
+            "The sum; NULL without values. An INTEGER gives a BIGINT, and a DECIMAL gets ten more digits.",
+            sum);
   group.add("SUM_LIST(items ARRAY<NUMBER>) NUMBER", "SUM of the items of all arrays.", sum);
   group.add("MAX(value SCALAR) SCALAR", "The highest value.",
             {.steps = {.add = extreme_row<1>, .merge = merge_extremes<1>}});
   group.add("MIN(value SCALAR) SCALAR", "The lowest value.",
             {.steps = {.add = extreme_row<-1>, .merge = merge_extremes<-1>}});
-  group.add("AVG(x DOUBLE) DOUBLE", "The mean; 0 without values.", statistic<2>(mean_of));
+  group.add("AVG(x DOUBLE) DOUBLE", "The mean; NULL without values.", statistic<2>(mean_of));
   group.add("SUMMARY_STATS(x DOUBLE) MAP<STRING, DOUBLE>", "A map with sample_size, sum and mean.",
             statistic<2>(summary_of));
-  group.add("STDDEV_SAMPLE(x DOUBLE) DOUBLE",
-            "The standard deviation of a sample; 0 for fewer than two values.", statistic<3>(deviation_of));
-  group.add("STDDEV_SAMP(x DOUBLE) DOUBLE", "The variance, as in ksqlDB: the square of STDDEV_SAMPLE.",
+  group.add("STDDEV_SAMP(x DOUBLE) DOUBLE",
+            "The standard deviation of a sample; NULL for fewer than two values.",
+            statistic<3>(deviation_of));
+  group.add("STDDEV_SAMPLE(x DOUBLE) DOUBLE", "The same as STDDEV_SAMP.", statistic<3>(deviation_of));
+  group.add("VAR_SAMP(x DOUBLE) DOUBLE", "The variance of a sample: the square of STDDEV_SAMP.",
             statistic<3>(variance_of));
-  group.add("CORRELATION(x DOUBLE, y DOUBLE) DOUBLE", "Pearson's coefficient; NaN if x or y does not vary.",
+  group.add("CORRELATION(x DOUBLE, y DOUBLE) DOUBLE", "Pearson's coefficient; NULL if x or y does not vary.",
             statistic<6>(correlation_of));
 }
 

@@ -1,4 +1,4 @@
-// Functions of STRING and BYTES. Positions in a STRING count UTF-16 units.
+// Functions of STRING and BYTES. Positions in a STRING count code points.
 #include <fmt/format.h>
 #include <algorithm>
 #include <cstring>
@@ -16,13 +16,15 @@ bool is_binary(Value text) {
 }
 
 size_t length_of(Value text) {
-  return is_binary(text) ? text.as_bytes().size() : utf16_length(text.as_string());
+  return is_binary(text) ? text.as_bytes().size() : character_count(text.as_string());
 }
 
 /// `begin` is within the length.
-std::string_view slice_of(Value text, size_t begin, size_t count, Arena& arena) {
-  if (is_binary(text)) return text.as_string().substr(begin, count);
-  return utf16_slice(text.as_string(), begin, begin + count, arena);
+std::string_view slice_of(Value text, size_t begin, size_t count) {
+  std::string_view rest = text.as_string();
+  if (is_binary(text)) return rest.substr(begin, count);
+  take_characters(rest, begin);
+  return take_characters(rest, count);
 }
 
 /// Unlike string_view::find(), memmem() takes linear time.
@@ -65,13 +67,8 @@ Value concat_with_separator(FunctionCall& call) {
 }
 
 Value replace_text(FunctionCall& call) {
-  auto pieces = split_text(call[0], call.text(1), call.context());
-  if (call.text(1).empty()) {  // also matches at both ends
-    if (call.text(0).empty()) return call[2];
-    const Value end = call.arena().array({call[1]});
-    pieces = join_items(Value::array(join_items(end, Value::array(pieces), call.arena())), end, call.arena());
-  }
-  return join_text(call, pieces, call.text(2));
+  if (call.text(1).empty()) return call[0];
+  return join_text(call, split_text(call[0], call.text(1), call.context()), call.text(2));
 }
 
 Value split_to_map(FunctionCall& call) {
@@ -90,25 +87,26 @@ Value split_to_map(FunctionCall& call) {
 
 Value substring(FunctionCall& call) {
   const int64_t start = call.integer(1), bytes = std::ssize(call.text(0));
+  if (call.size() > 2 && call.integer(2) < 0) return call.fail("the length is negative");
   const int64_t begin = start < 0 ? static_cast<int64_t>(length_of(call[0])) + start : start - 1;
-  // A text has at most as many units as bytes, so its size is a bound that needs no counting.
-  const auto limited = [&](int64_t units) {
-    return static_cast<size_t>(std::clamp<int64_t>(units, 0, bytes));
+  // A text has at most as many characters as bytes, so its size is a bound that needs no counting.
+  const auto limited = [&](int64_t place) {
+    return static_cast<size_t>(std::clamp<int64_t>(place, 0, bytes));
   };
-  return call.text_result(
-      slice_of(call[0], limited(begin), limited(call.size() > 2 ? call.integer(2) : bytes), call.arena()));
+  const size_t end = limited(call.size() > 2 ? begin + call.integer(2) : bytes);
+  return call.text_result(slice_of(call[0], limited(begin), end - limited(begin)));
 }
 
 Value pad_text(FunctionCall& call, bool left) {
-  if (call.integer(1) < 0 || call.text(2).empty()) return {};
-  const size_t wanted = static_cast<size_t>(call.integer(1)), length = length_of(call[0]);
-  if (wanted <= length) return call.text_result(slice_of(call[0], 0, wanted, call.arena()));
+  const auto wanted = static_cast<size_t>(std::max<int64_t>(call.integer(1), 0));
+  const size_t length = length_of(call[0]);
+  if (wanted <= length || call.text(2).empty()) return call.text_result(slice_of(call[0], 0, wanted));
   const size_t missing = wanted - length, step = length_of(call[2]);
   if (!call.context().charge(missing / step * call.text(2).size())) return {};
   std::string& out = call.buffer();
   if (!left) out += call.text(0);
   for (size_t i = missing / step; i > 0; --i) out += call.text(2);
-  out += slice_of(call[2], 0, missing % step, call.arena());
+  out += slice_of(call[2], 0, missing % step);
   if (left) out += call.text(0);
   return call.copy_result(out);
 }
@@ -124,8 +122,6 @@ std::string_view reverse_characters(std::string_view text, Arena& arena) {
 
 Value position_in_string(FunctionCall& call) {
   const Value none = Value::integer(0);
-  if (std::ranges::any_of(call.arguments().subspan(2), &Value::is_null)) return {};
-  if (call[0].is_null() || call[1].is_null()) return none;
   const int64_t start = call.size() > 2 ? call.integer(2) : 1;
   int64_t occurrence = call.size() > 3 ? call.integer(3) : 1;
   if (start == 0 || occurrence <= 0) return none;
@@ -135,15 +131,13 @@ Value position_in_string(FunctionCall& call) {
   };
   const std::string_view text = directed(0), part = directed(1);
   std::string_view rest = text;
-  for (int64_t unit = 1; unit < std::abs(start); unit += take_code_point(rest) > 0xffff ? 2 : 1) {
-    if (rest.empty()) return none;
-  }
-  if (rest.empty()) return none;
+  take_characters(rest, static_cast<size_t>(std::abs(start) - 1));
+  if (rest.empty() && std::abs(start) > 1) return none;
   size_t at = find_text(text, part, text.size() - rest.size());
   while (--occurrence > 0 && !part.empty() && at != kNoMatch && call.context().charge(part.size()))
     at = find_text(text, part, at + 1);
   if (at == kNoMatch) return none;
-  return count_value(1 + utf16_length(start < 0 ? text.substr(at + part.size()) : text.substr(0, at)));
+  return count_value(1 + character_count(start < 0 ? text.substr(at + part.size()) : text.substr(0, at)));
 }
 
 void append_capitalized(std::string_view text, std::string& out) {
@@ -165,19 +159,19 @@ Value change_case(FunctionCall& call) {
   return call.copy_result(out);
 }
 
-/// Masks the characters that have a unit from `begin` to before `end`. `masks` is by CharacterClass.
-Value mask_units(FunctionCall& call, int64_t begin, int64_t end, std::span<const Value> masks) {
+/// Masks the characters from `begin` to before `end`. `masks` is by CharacterClass.
+Value mask_characters(FunctionCall& call, int64_t begin, int64_t end, std::span<const Value> masks) {
   constexpr std::string_view kDefaultMasks = "Xxn-";
   for (const Value mask : masks) {
     if (!mask.is_null() && length_of(mask) != 1) return call.fail("a mask must be one character or NULL");
   }
   std::string& out = call.buffer();
-  int64_t unit = 0;
+  int64_t next = 0;
   for (std::string_view text = call.text(0); !text.empty();) {
     char32_t code = take_code_point(text);
-    const int64_t first = std::exchange(unit, unit + (code > 0xffff ? 2 : 1));
+    const int64_t place = next++;
     const auto kind = static_cast<size_t>(class_of(code));
-    if (unit > begin && first < end && (kind >= masks.size() || !masks[kind].is_null())) {
+    if (place >= begin && place < end && (kind >= masks.size() || !masks[kind].is_null())) {
       std::string_view mask = kind < masks.size() ? masks[kind].as_string() : kDefaultMasks.substr(kind, 1);
       code = take_code_point(mask);
     }
@@ -187,7 +181,7 @@ Value mask_units(FunctionCall& call, int64_t begin, int64_t end, std::span<const
 }
 
 Value mask_all(FunctionCall& call) {
-  return call[0].is_null() ? Value() : mask_units(call, 0, INT64_MAX, call.arguments().subspan(1));
+  return call[0].is_null() ? Value() : mask_characters(call, 0, INT64_MAX, call.arguments().subspan(1));
 }
 
 template <bool kLeft, bool kKeep>
@@ -197,7 +191,8 @@ Value mask_side(FunctionCall& call) {
   const int64_t border = kLeft ? call.integer(1) : static_cast<int64_t>(length_of(call[0])) - call.integer(1);
   const auto masks = call.arguments().subspan(2);
   // KEEP_LEFT and RIGHT mask from the border to the end; LEFT and KEEP_RIGHT up to the border.
-  return kLeft == kKeep ? mask_units(call, border, INT64_MAX, masks) : mask_units(call, 0, border, masks);
+  return kLeft == kKeep ? mask_characters(call, border, INT64_MAX, masks)
+                        : mask_characters(call, 0, border, masks);
 }
 
 Value argument_at(FunctionCall& call) {
@@ -216,19 +211,20 @@ Value position_in_arguments(FunctionCall& call) {
 
 void add_string_functions(FunctionRegistry& registry) {
   const FunctionGroup strings{registry, "STRING"};
-  strings.add("LEN(text TEXT) INTEGER", "The number of UTF-16 units or bytes.",
+  strings.add("LEN(text TEXT) INTEGER", "The number of characters or bytes.",
               [](FunctionCall& call) { return count_value(length_of(call[0])); });
   strings.add(
       "CONCAT(parts TEXT...) TEXT", "Joins the parts that are not NULL.",
       {.body = [](FunctionCall& call) { return join_text(call, call.arguments(), ""); }, .takes_null = true});
+  strings.add("TEXTCAT(a TEXT, b TEXT) TEXT", "The same as a || b.",
+              [](FunctionCall& call) { return join_text(call, call.arguments(), ""); });
   strings.add("CONCAT_WS(separator TEXT, parts TEXT...) TEXT", "Like CONCAT, with a separator.",
               {.body = concat_with_separator, .takes_null = true});
   strings.add("SUBSTRING(text TEXT, start INTEGER, length INTEGER?) TEXT",
               "A part of the text. The first position is 1, the last -1.", substring);
   strings.add("INSTR(text STRING, part STRING, start INTEGER?, occurrence INTEGER?) INTEGER",
-              "The position of the part, or 0, also for a NULL text or part. A negative start counts and "
-              "searches from the end.",
-              {.body = position_in_string, .takes_null = true});
+              "The position of the part, or 0. A negative start counts and searches from the end.",
+              position_in_string);
   strings.add("REPLACE(text STRING, old STRING, new STRING) STRING", "Replaces every occurrence.",
               replace_text);
   strings.add(
@@ -240,7 +236,7 @@ void add_string_functions(FunctionRegistry& registry) {
               "last value.",
               split_to_map);
   strings.add("LPAD(text TEXT, length INTEGER, padding TEXT) TEXT",
-              "Fills the text on the left, or cuts its end. NULL for a negative length or empty padding.",
+              "Fills the text on the left, or cuts its end.",
               [](FunctionCall& call) { return pad_text(call, true); });
   strings.add("RPAD(text TEXT, length INTEGER, padding TEXT) TEXT", "Like LPAD, but fills on the right.",
               [](FunctionCall& call) { return pad_text(call, false); });

@@ -21,10 +21,6 @@ cctz::civil_day day_in_week(cctz::civil_day in_first_week, int64_t week, int64_t
   return in_first_week + (week - 1) * 7 + (weekday - 1 - days_since_sunday(in_first_week));
 }
 
-int64_t weeks_in(int64_t year) {
-  return day_in_week(cctz::civil_day(year), 53, 7).year() == year ? 53 : 52;
-}
-
 bool in_field_range(TimeField field, int64_t value) {
   using enum TimeField;
   const auto between = [&](int64_t least, int64_t most) { return value >= least && value <= most; };
@@ -154,16 +150,14 @@ cctz::civil_day TimeFields::date() const {
     const int64_t weekday = get(day_of_week, 1);
     if (has(week_of_year)) {
       const cctz::civil_day january(get(week_based_year, first.year()));
-      // As in Java's SMART resolver, week 53 of a year with 52 weeks is its last week.
-      return day_in_week(january, std::min(get(week_of_year), weeks_in(january.year())), weekday);
+      return day_in_week(january, get(week_of_year), weekday);
     }
     if (has(week_of_month)) return day_in_week(first_day, get(week_of_month), weekday);
     if (has(weekday_in_month))
       return day_in_week(first_day, get(weekday_in_month) + (weekday <= days_since_sunday(first_day) ? 1 : 0),
                          weekday);
   }
-  // As in Java's SMART resolver, a day beyond the end of the month, up to 31, is its last day.
-  return std::min(first_day + (get(day_of_month, 1) - 1), cctz::civil_day(first + 1) - 1);
+  return first_day + (get(day_of_month, 1) - 1);
 }
 
 int64_t TimeFields::nanos_since_midnight() const {
@@ -182,14 +176,9 @@ bool TimeFields::agrees(TimeField field, const LocalTime& time) const {
   const bool has_year = has(year) || has(year_of_era) || has(modified_julian_day);
   const bool has_day = has(day_of_year) || (has(month) && has(day_of_month)) || has(modified_julian_day);
   switch (field) {
-    case day_of_month:
-      return difference > 0 && (cctz::civil_day(time.civil) + 1).day() == 1;
     case day_of_week:
       // A weekday can contradict only a complete date.
       return !has_year || !has_day;
-    case week_of_year:
-      return get(week_of_year) == 53 && has(week_based_year) && difference == 1 &&
-             weeks_in(get(week_based_year)) == 52;
     case week_based_year:
       return !has_year && !has(week_of_year);  // "YYYY-MM-dd" means the calendar year
     case hour:

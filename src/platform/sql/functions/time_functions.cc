@@ -107,11 +107,10 @@ Value shift_time(FunctionCall& call) {
   if (__builtin_mul_overflow(call.integer(2), kType == TypeId::date ? kDayMs : 1, &ms) ||
       __builtin_mul_overflow(call.integer(0), call.integer(1), &shift_ms) ||
       __builtin_mul_overflow(shift_ms, kSign, &shift_ms) || __builtin_add_overflow(ms, shift_ms, &ms) ||
-      (kType == TypeId::date && !std::in_range<int32_t>(ms / kDayMs)))
+      (kType == TypeId::date && !std::in_range<int32_t>(floor_div(ms, kDayMs))))
     return call.fail("the result is out of range");
   if (kType == TypeId::timestamp) return Value::integer(ms);
-  // As in ksqlDB, a part of a day is cut off toward 1970.
-  return Value::integer(kType == TypeId::date ? ms / kDayMs : floor_mod(ms, kDayMs));
+  return Value::integer(kType == TypeId::date ? floor_div(ms, kDayMs) : floor_mod(ms, kDayMs));
 }
 
 Value convert_zone(FunctionCall& call) {
@@ -119,11 +118,9 @@ Value convert_zone(FunctionCall& call) {
   const TimeZone* from = zones[0].get(call, 1);
   const TimeZone* to = zones[1].get(call, 2);
   if (from == nullptr || to == nullptr) return {};
-  // As in ksqlDB, both offsets are those of the moment at which UTC shows this time.
-  const int64_t instant = floor_div(call.integer(0), 1000);
+  const int64_t local = floor_div(call.integer(0), 1000), instant = from->to_unix_seconds(local);
   int64_t ms = 0;
-  if (__builtin_add_overflow(call.integer(0),
-                             int64_t{to->offset_at(instant) - from->offset_at(instant)} * 1000, &ms))
+  if (__builtin_add_overflow(call.integer(0), (instant + to->offset_at(instant) - local) * 1000, &ms))
     return call.fail("the result is out of range");
   return Value::integer(ms);
 }
@@ -149,8 +146,7 @@ void add_pattern_functions(const FunctionGroup& group) {
       "Reads by a Java pattern. The zone (default: UTC) applies if the text has none.",
       parse_by_pattern<TypeId::timestamp>);
   group.add("PARSE_DATE(text STRING, pattern STRING) DATE",
-            "Reads a date by a pattern of Java's SimpleDateFormat, and ignores the text after it.",
-            {parse_calendar_date, bind_parse_date});
+            "Reads a date by a pattern of Java's SimpleDateFormat.", {parse_calendar_date, bind_parse_date});
   add("PARSE_TIME(text STRING, pattern STRING) TIME", "Reads a time of day by a Java pattern.",
       parse_by_pattern<TypeId::time>);
   add("TIMESTAMPTOSTRING(millis BIGINT, pattern STRING, zone STRING?) STRING",

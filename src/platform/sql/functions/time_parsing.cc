@@ -15,33 +15,17 @@ namespace {
 struct ZoneAbbreviations {
   char standard[5];
   char daylight[5];
-  char region[20];
+  int32_t minutes;  // of standard time, east of UTC; daylight saving time has 60 more
 };
 
 // Abbreviations are ambiguous, so the tz database has no such table.
 constexpr ZoneAbbreviations kZoneAbbreviations[] = {
-    {"EST", "EDT", "America/New_York"},
-    {"CST", "CDT", "America/Chicago"},
-    {"MST", "MDT", "America/Denver"},
-    {"PST", "PDT", "America/Los_Angeles"},
-    {"AKST", "AKDT", "America/Anchorage"},
-    {"AST", "ADT", "America/Halifax"},
-    {"HST", "", "Pacific/Honolulu"},
-    {"", "BST", "Europe/London"},
-    {"WET", "WEST", "Europe/Lisbon"},
-    {"CET", "CEST", "Europe/Paris"},
-    {"EET", "EEST", "Europe/Bucharest"},
-    {"MSK", "", "Europe/Moscow"},
-    {"SAST", "", "Africa/Johannesburg"},
-    {"IST", "", "Asia/Kolkata"},
-    {"SGT", "", "Asia/Singapore"},
-    {"HKT", "", "Asia/Hong_Kong"},
-    {"JST", "", "Asia/Tokyo"},
-    {"KST", "", "Asia/Seoul"},
-    {"AWST", "", "Australia/Perth"},
-    {"ACST", "ACDT", "Australia/Adelaide"},
-    {"AEST", "AEDT", "Australia/Sydney"},
-    {"NZST", "NZDT", "Pacific/Auckland"},
+    {"EST", "EDT", -300},   {"CST", "CDT", -360},  {"MST", "MDT", -420}, {"PST", "PDT", -480},
+    {"AKST", "AKDT", -540}, {"AST", "ADT", -240},  {"HST", "", -600},    {"", "BST", 0},
+    {"WET", "WEST", 0},     {"CET", "CEST", 60},   {"EET", "EEST", 120}, {"MSK", "", 180},
+    {"SAST", "", 120},      {"IST", "", 330},      {"SGT", "", 480},     {"HKT", "", 480},
+    {"JST", "", 540},       {"KST", "", 540},      {"AWST", "", 480},    {"ACST", "ACDT", 570},
+    {"AEST", "AEDT", 600},  {"NZST", "NZDT", 720},
 };
 
 /// A copy is the state to which a failed optional section returns.
@@ -50,7 +34,6 @@ struct TimeReader {
   TimeFields fields{};
   std::optional<int32_t> zone_offset{};
   std::optional<TimeZone> zone{};
-  bool standard_time = false;
 
   Result<LocalTime> read_whole(std::span<const PatternElement> elements) {
     const size_t size = rest.size();
@@ -161,8 +144,10 @@ struct TimeReader {
     const size_t size = serde::region_prefix(rest).size();
     const auto accept_whole = [&](std::string_view word) { return word.size() == size && accept(word); };
     for (const ZoneAbbreviations& entry : kZoneAbbreviations) {
-      standard_time = accept_whole(entry.standard);
-      if (standard_time || accept_whole(entry.daylight)) return set_zone(entry.region);
+      const bool standard = accept_whole(entry.standard);
+      if (!standard && !accept_whole(entry.daylight)) continue;
+      if (!zone_offset) zone_offset = 60 * (entry.minutes + (standard ? 0 : 60));
+      return true;
     }
     return false;
   }
@@ -179,12 +164,10 @@ struct TimeReader {
 Result<int64_t> TimePattern::parse_timestamp(std::string_view text, const TimeZone& zone) const {
   TimeReader reader{text};
   TRY_ASSIGN(const LocalTime time, reader.read_whole(elements_));
-  // An offset in the text wins over a zone in the text, and that over the caller's zone. The abbreviation
-  // decides in the hour that occurs twice when daylight saving time ends.
-  const int64_t seconds =
-      reader.zone_offset
-          ? time.seconds() - *reader.zone_offset
-          : (reader.zone ? *reader.zone : zone).to_unix_seconds(time.seconds(), reader.standard_time);
+  // An offset in the text wins over a zone in the text, and that over the caller's zone.
+  const int64_t seconds = reader.zone_offset
+                              ? time.seconds() - *reader.zone_offset
+                              : (reader.zone ? *reader.zone : zone).to_unix_seconds(time.seconds());
   if (std::abs(seconds) >= INT64_MAX / 1000)
     return Error(ErrorCode::invalid_argument, "the year is out of range");
   return seconds * 1000 + time.nanos / 1'000'000;

@@ -57,10 +57,9 @@ std::string TimeZone::abbreviation_at(int64_t unix_seconds) const {
   return text;
 }
 
-int64_t TimeZone::to_unix_seconds(int64_t local_seconds, bool later) const {
+int64_t TimeZone::to_unix_seconds(int64_t local_seconds) const {
   if (!region_) return local_seconds - fixed_offset_;
-  const auto found = region_->lookup(cctz::civil_second() + local_seconds);
-  return (later ? std::max(found.pre, found.post) : found.pre).time_since_epoch().count();
+  return region_->lookup(cctz::civil_second() + local_seconds).pre.time_since_epoch().count();
 }
 
 void append_offset(int32_t offset, OffsetStyle style, std::string& out) {

@@ -23,9 +23,8 @@ class TimeZone {
   int32_t offset_at(int64_t unix_seconds) const;
   /// "BST"; "GMT-03:00" where the database has no abbreviation.
   std::string abbreviation_at(int64_t unix_seconds) const;
-  /// A local time that is skipped or repeated gets the offset before the transition, as in Java. With
-  /// `later`, a repeated time gets the one after it.
-  int64_t to_unix_seconds(int64_t local_seconds, bool later = false) const;
+  /// A local time that is skipped or repeated gets the offset before the transition, as in Java.
+  int64_t to_unix_seconds(int64_t local_seconds) const;
 
  private:
   std::string id_ = "UTC";

@@ -184,12 +184,6 @@ class HandoverPlanner {
     // The changelog of windows is deleted from its start when they have expired.
     if (plan_.grouping->windows.kind == streams::WindowKind::none && is_truncated(ranges))
       return unsound("the start of {} was deleted", topic);
-    // Without a repartition topic here, a key stays in the partition in which its state is.
-    const bool repartitions = std::ranges::count(succession_.topology->topics,
-                                                 streams::TopicRole::repartition, &streams::Topic::role) > 0;
-    if (!repartitions && ranges.size() != input_ranges_[0].size())
-      return unsound("{} has a different number of partitions than the input", topic);
-    if (!repartitions && !unread_.empty()) return unsound("ksqlDB has moved the keys to other partitions");
     out_.aggregation = std::move(aggregation);
     out_.aggregate_changelog = std::move(ranges);
     return {};

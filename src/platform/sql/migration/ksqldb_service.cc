@@ -13,9 +13,8 @@ namespace millrace::sql {
 namespace {
 
 /// The keys of ksqlDB's server that change what a query writes.
-constexpr std::string_view kKeptServerKeys[] = {
-    "ksql.nested.error.set.null", "ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
-    "ksql.streams.processing.guarantee"};
+constexpr std::string_view kKeptServerKeys[] = {"ksql.functions.collect_list.limit",
+                                                "ksql.functions.collect_set.limit"};
 
 class CommandFold {
  public:

@@ -234,14 +234,13 @@ class StateTransfer final : private streams::TaskOutput {
          batch_of_copy({next_offset_++, output.timestamp_ms, output.key, output.value, {}})});
   }
   Status report(const streams::Problem&) override { return {}; }
+  int32_t partitions(size_t topic) const override { return layout_.partitions[topic]; }
 
   Status copy_aggregates() {
     const streams::Windows& windows = succession_.plan->grouping->windows;
     const streams::StoreLocation store = *topology_->find_store(result_store(*succession_.plan));
     const streams::SubTopology& sub = topology_->sub_topologies[store.sub_topology];
     const size_t topic = sub.changelogs[store.store];
-    // The key may have other bytes here, and so another partition.
-    const bool by_hash = topology_->topics[sub.inputs[0]].role == streams::TopicRole::repartition;
     const size_t window_bytes = windows.kind == streams::WindowKind::none      ? 0
                                 : windows.kind == streams::WindowKind::session ? 16
                                                                                : 12;
@@ -254,8 +253,8 @@ class StateTransfer final : private streams::TaskOutput {
           return Error(ErrorCode::invalid_record, "it has no key");
         TRY_ASSIGN(const ByteView columns,
                    handover_.aggregation->key(record.key->first(record.key->size() - window_bytes)));
-        const int32_t partition =
-            by_hash ? client::partition_of_key(columns, layout_.partitions[topic]) : range.where.partition;
+        // The key may have other bytes here, or its producer another hash, and so it may have another partition.
+        const int32_t partition = client::partition_of_key(columns, layout_.partitions[topic]);
         key.assign(columns.begin(), columns.end());
         key.insert(key.end(), record.key->end() - static_cast<ptrdiff_t>(window_bytes), record.key->end());
         OptionalBytes state;

@@ -31,12 +31,14 @@ bool calls_aggregate(const ast::Expression& expression, const FunctionRegistry& 
 
 class QueryAnalyzer {
  public:
-  QueryAnalyzer(const ast::Query& query, const QueryTarget& target, const Scope& constants)
+  QueryAnalyzer(const ast::Query& query, const QueryTarget& target, const Scope& constants, bool places_keys)
       : query_(query),
         target_(target),
         from_(plan_, constants),
         input_scope_(from_.scope()),
         result_scope_(constants) {
+    plan_.places_keys = places_keys;
+    plan_.narrow_types = constants.narrow_types;
     result_scope_.resolve = [this](const ast::Expression& expression) {
       // A varying function gives another result when it is evaluated again, so the result rows must be
       // stored.
@@ -173,13 +175,22 @@ class QueryAnalyzer {
     PlanGrouping grouping{.emit_final = query_.emit == ast::Emit::final};
     // Only a stream without windows that already has this key is aggregated in place. All else is
     // repartitioned.
-    if (plan_.table || plan_.windows.kind != streams::WindowKind::none || !from_.has_key(new_key_)) {
+    if (!target_.persistent || plan_.table || plan_.windows.kind != streams::WindowKind::none ||
+        !from_.has_key(new_key_)) {
       TRY_ASSIGN(grouping.keys, compile_new_key(input_scope_));
     } else if (plan_.joins.empty()) {
       plan_.inputs[0].keyed = true;
     }
+    // A record without a key cannot be a row of a table's topic. The key of a push query reaches no topic.
+    grouping.has_null_group = !target_.persistent || new_key_.size() > 1;
+    if (!target_.persistent) {
+      plan_.key.format = DataFormat::internal;
+      plan_.key.wrapped = true;
+    }
     if (query_.window) {
       TRY_ASSIGN(grouping.windows, windows_of_clause(*query_.window, grouping.emit_final));
+      grouping.rejects_late =
+          !grouping.emit_final && !query_.window->grace_ms && !query_.window->retention_ms;
     }
     plan_.windows = grouping.windows;
     plan_.table = true;
@@ -199,6 +210,7 @@ class QueryAnalyzer {
       return refusal(query_.group_by[0].position,
                      "GROUP BY requires aggregate functions in either the SELECT or HAVING clause.");
     }
+    if (plan_.inputs[0].source->table) TRY(count_rows_and_values());
     grouping.calls = calls_;
     // A canonical text of what the state holds. The grace period and the retention are not part of it.
     grouping.sql = expressions_text(calls_);
@@ -210,6 +222,25 @@ class QueryAnalyzer {
     }
     grouping.sql +=
         fmt::format(" GROUP BY {}{}", expressions_text(new_key_), grouping.emit_final ? " EMIT FINAL" : "");
+    return {};
+  }
+
+  /// The state of kFirstPlanVersion has only the counts that the statement names.
+  Status count_rows_and_values() {
+    const auto count_of = [&](std::vector<ast::Expression> operands) -> Result<std::optional<size_t>> {
+      const ast::Expression call{
+          .kind = ast::ExpressionKind::call, .text = "COUNT", .operands = std::move(operands)};
+      if (!plan_.places_keys && !std::ranges::contains(calls_, call)) return std::optional<size_t>();
+      TRY(resolve_aggregate(call));
+      TRY_ASSIGN(const size_t index, call_index(call));
+      return std::optional(index);
+    };
+    for (size_t i = 0; i < calls_.size(); ++i) {
+      if (calls_[i].text != "SUM") continue;
+      TRY_ASSIGN(const std::optional<size_t> count, count_of(calls_[i].operands));
+      if (count) plan_.grouping->value_counts[i] = *count;
+    }
+    TRY_ASSIGN(plan_.grouping->row_count, count_of({}));
     return {};
   }
 
@@ -507,10 +538,8 @@ Result<QueryPlan> analyze_query(const ast::Query& query, const QueryTarget& targ
         {.kind = ast::ExpressionKind::integer_literal, .position = query.position, .integer = 1}};
     return analyze_query(total, target, environment);
   }
-  TRY_ASSIGN(QueryPlan plan, QueryAnalyzer(query, target, constants).run(environment.catalog));
-  for (PlanInput& input : plan.inputs)
-    input.needs_valid_time = plan_flag(environment, "ksql.timestamp.throw.on.invalid");
-  return plan;
+  return QueryAnalyzer(query, target, constants, !has_first_plan_version(environment))
+      .run(environment.catalog);
 }
 
 }  // namespace millrace::sql

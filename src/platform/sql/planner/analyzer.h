@@ -18,8 +18,8 @@ struct QueryTarget {
 Result<QueryPlan> analyze_query(const ast::Query& query, const QueryTarget& target,
                                 const Environment& environment);
 
-/// Checks that a topology can be built, that its input topics exist and that joined topics have the same number
-/// of partitions.
+/// Checks that a topology can be built, that its input topics exist and that their windows and partitions
+/// can be joined.
 Status check_runnable(const std::shared_ptr<const QueryPlan>& plan, Position position,
                       const Environment& environment);
 

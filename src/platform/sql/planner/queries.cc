@@ -211,6 +211,12 @@ Result<TableLookup> plan_lookup(const ast::Query& query, const std::shared_ptr<c
                      .store = keeper->plan->keeps_rows ? kRowsStore : result_store(*keeper->plan),
                      .reads = LookupPlanner(where, constants).reads(key, keeper->plan->key),
                      .make_reader = [keeper, pull] { return make_store_reader(*keeper->plan, *pull); }};
+  const auto stays_as_produced = [](const PlanInput& read) {
+    return read.keyed && !key_bytes_can_differ(*read.source);
+  };
+  const QueryPlan& kept = *keeper->plan;
+  lookup.placed = kept.places_keys || (kept.grouping && !kept.grouping->keys.empty()) ||
+                  std::ranges::none_of(kept.inputs, stays_as_produced);
   if (lookup.reads.empty() || lookup.reads[0].key ||
       (is_range_scan(where, table) && plan_flag(environment, "ksql.query.pull.range.scan.enabled")) ||
       plan_flag(environment, "ksql.query.pull.table.scan.enabled"))

@@ -16,6 +16,7 @@ struct TableLookup {
   /// One for each distinct key, possibly none; or one without a key, for all partitions.
   std::vector<streams::TableQuery> reads{};
   std::function<Reader()> make_reader{};
+  bool placed = true;  ///< false: a key can be in any partition of the store
 };
 
 struct Selection {

@@ -46,7 +46,6 @@ struct PlanInput {
   Encoding key{};
   /// Keys are compared, so equal keys must have equal bytes and be in one partition.
   bool keyed = false;
-  bool needs_valid_time = false;  ///< an unreadable TIMESTAMP column stops the query
 };
 
 /// Joins the result so far with the next input.
@@ -69,7 +68,12 @@ struct PlanGrouping {
   std::vector<ast::Expression> calls{};  ///< of the aggregates, qualified
   streams::Windows windows{};
   bool emit_final = false;
+  bool rejects_late = false;  ///< no clause of the statement says when a window closes
   bool fills_key_slots = false;
+  bool has_null_group = false;  ///< the key can hold a NULL; otherwise such a row is an error
+  // For a table, whose rows can leave a group. Each is the index of a COUNT among the aggregates.
+  std::optional<size_t> row_count{};        ///< at 0 the group is deleted
+  std::map<size_t, size_t> value_counts{};  ///< by the index of a SUM, which is NULL at 0
   std::optional<Formula> having{};
   std::string sql{};  ///< the keys, aggregates and windows: all that gives the state its meaning
 };
@@ -95,6 +99,11 @@ struct QueryPlan {
   std::string key_field{};   ///< see Source::key_field
   streams::Windows windows{};
   bool table = false;
+  /// Keyed inputs have a streams::Placement, and windows wait for all partitions. False for kFirstPlanVersion.
+  bool places_keys = true;
+  /// The query continues topics of ksqlDB or of kFirstPlanVersion, and keeps their types and schemas. SUM and ROUND
+  /// have the digits of their argument, COUNT_DISTINCT is an estimate, and Protobuf has no NULL by default.
+  bool narrow_types = false;
   /// The rows of this persistent table use the clock or random numbers. Pull queries cannot compute them again,
   /// and read them from kRowsStore.
   bool keeps_rows = false;

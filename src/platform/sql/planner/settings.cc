@@ -11,7 +11,6 @@ SqlSettings default_plan_settings() {
           {"ksql.functions.collect_list.limit", "-1"},
           {"ksql.functions.collect_set.limit", "-1"},
           {"ksql.headers.columns.enabled", "true"},
-          {"ksql.nested.error.set.null", "true"},
           {"ksql.output.topic.name.prefix", ""},
           {"ksql.persistence.default.format.key", "KAFKA"},
           {"ksql.persistence.default.format.value", ""},
@@ -19,8 +18,7 @@ SqlSettings default_plan_settings() {
           {"ksql.query.pull.range.scan.enabled", "true"},
           {"ksql.query.pull.table.scan.enabled", "true"},
           {"ksql.sink.partitions", ""},
-          {"ksql.sink.replicas", ""},
-          {"ksql.timestamp.throw.on.invalid", "false"}};
+          {"ksql.sink.replicas", ""}};
 }
 
 std::string plan_setting(const Environment& environment, const std::string& key) {
@@ -33,6 +31,14 @@ std::string plan_setting(const Environment& environment, const std::string& key)
 
 bool plan_flag(const Environment& environment, const std::string& key) {
   return lower_case(plan_setting(environment, key)) == "true";
+}
+
+bool has_first_plan_version(const Environment& environment) {
+  return plan_setting(environment, kPlanVersionKey).starts_with(kFirstPlanVersion);
+}
+
+bool has_narrow_types(const Environment& environment) {
+  return has_first_plan_version(environment) || plan_flag(environment, kNarrowTypesKey);
 }
 
 Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most) {
@@ -52,7 +58,7 @@ Result<Scope> constant_scope(const Environment& environment) {
                .custom_types = environment.catalog.custom_types(),
                .collect_list_limit = static_cast<size_t>(list_limit),
                .collect_set_limit = static_cast<size_t>(set_limit),
-               .has_parts = plan_flag(environment, "ksql.nested.error.set.null"),
+               .narrow_types = has_narrow_types(environment),
                .ksql5 = is_ksql5(environment)};
 }
 

@@ -7,8 +7,16 @@
 namespace millrace::sql {
 
 /// Stored with each command. Raised when a release plans a statement differently, because the state and the topics of
-/// a query belong to its plan. The first release has version 2.
+/// a query belong to its plan. A statement without it gets kPlanVersion.
 inline constexpr char kPlanVersionKey[] = "plan.version";
+inline constexpr char kPlanVersion[] = "3";
+/// Its queries expect each key in one partition, and have QueryPlan::narrow_types.
+inline constexpr char kFirstPlanVersion[] = "2";
+/// "true" gives QueryPlan::narrow_types in any version.
+inline constexpr char kNarrowTypesKey[] = "plan.narrow.types";
+
+bool has_first_plan_version(const Environment& environment);
+bool has_narrow_types(const Environment& environment);
 
 std::string plan_setting(const Environment& environment, const std::string& key);
 /// Whether the setting is "true", in any case.

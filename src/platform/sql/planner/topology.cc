@@ -28,6 +28,7 @@ class PlanTranslator {
       : plan_(std::move(plan)), schemas_(std::move(schemas)), builder_(application_id) {}
 
   Result<streams::TopologyPtr> translate(const RowCallback& on_row) {
+    if (plan_->places_keys) builder_.hold_time();
     Flow flow = read(0);
     for (size_t i = 0; i < plan_->joins.size(); ++i) join(flow, i);
     if (plan_->where) filter(flow, *plan_->where);
@@ -76,33 +77,47 @@ class PlanTranslator {
     Flow flow{.key = input.key, .row = row_layout(source), .row_name = fmt::format("input {}", index)};
     streams::Windows windows = source.windows;
     windows.retention_ms = std::max(windows.retention_ms, windows.size_ms + kDefaultGraceMs);
-    flow.stream =
-        builder_.stream({.topic = source.topic, .windows = windows, .reader = [input, schemas = schemas_] {
-                           return make_source_reader(input, schemas);
-                         }});
+    const streams::Source records{
+        .topic = source.topic,
+        .windows = windows,
+        .reader = [input, schemas = schemas_] { return make_source_reader(input, schemas); },
+        .placement = placement(index)};
+    const streams::Materialized store{fmt::format("Table-{}", index), formats(flow)};
+    if (source.table && plan_->places_keys) {
+      flow.table = builder_.table(records, store);
+      return flow;
+    }
+    flow.stream = builder_.stream(records);
     // A record without a value has no TIMESTAMP column, and its own time must not close the windows of a join.
     if (!source.table && !source.timestamp_column.empty() && !plan_->joins.empty())
       flow.stream = with_values(flow.stream);
     // Equal keys may then lie in different partitions, but a table or a join needs them in one.
-    if (input.keyed && key_bytes_can_differ(source))
+    if (!plan_->places_keys && input.keyed && key_bytes_can_differ(source))
       flow.stream = builder_.repartition(flow.stream, fmt::format("Source-{}", index), formats(flow));
-    if (source.table)
-      flow.table = builder_.to_table(flow.stream, {fmt::format("Table-{}", index), formats(flow)});
+    if (source.table) flow.table = builder_.to_table(flow.stream, store);
     return flow;
   }
 
-  streams::Stream with_values(streams::Stream input) { return builder_.filter(input, make_value_filter); }
-
-  streams::Stream with_whole_keys(streams::Stream input) {
-    return builder_.filter(input, [key = plan_->key] {
-      return [codec = std::shared_ptr(make_codec(key, nullptr))](const streams::Record& in,
-                                                                 streams::ProcessorContext& task) {
-        if (in.key.is_null()) return false;
-        const Result<Value> columns = codec->decode(in.key.as_bytes(), task.arena());
-        return columns && !columns->is_null() && std::ranges::none_of(columns->items(), &Value::is_null);
-      };
+  streams::Placement placement(size_t index) const {
+    const PlanInput& input = plan_->inputs[index];
+    if (!plan_->places_keys || !input.keyed) return {};
+    const Source& source = *input.source;
+    const auto same_topic = [&](const PlanInput& other) { return other.source->topic == source.topic; };
+    const auto has_raw_key = [](const PlanInput& read) {
+      return read.source->key.format == DataFormat::kafka && read.source->timestamp_column.empty();
+    };
+    // One record then reaches all these inputs together, in the order of the statement.
+    const auto first = std::ranges::find_if(plan_->inputs, [&](const PlanInput& other) {
+      return same_topic(other) && other.keyed && other.key.same_bytes(input.key) &&
+             other.source->windows.kind == source.windows.kind;
     });
+    return {.name = fmt::format("Source-{}", first - plan_->inputs.begin()),
+            .by_raw_key = has_raw_key(input),
+            .all = index > 0 && plan_->joins[index - 1].method == PlanJoin::Method::stream_table &&
+                   std::ranges::count_if(plan_->inputs, same_topic) == 1};
   }
+
+  streams::Stream with_values(streams::Stream input) { return builder_.filter(input, make_value_filter); }
 
   void filter(Flow& flow, const Formula& condition) {
     const streams::PerTask<streams::Predicate> predicate = [condition] { return make_filter(condition); };
@@ -151,9 +166,12 @@ class PlanTranslator {
       align(right, step.right_key, step.key, how.name + "-right");
       flow.key = step.key;
     }
-    // Without GRACE PERIOD an unmatched row of an outer join is sent at once, as in ksqlDB.
-    streams::JoinWindow window{step.within.before_ms, step.within.after_ms,
-                               step.within.grace_ms.value_or(kDefaultGraceMs), !step.within.grace_ms};
+    // Without GRACE PERIOD, a late record still finds its partners, but an unmatched row is not held back for it.
+    streams::JoinWindow window{step.within.before_ms, step.within.after_ms, step.within.grace_ms.value_or(0)};
+    if (!step.within.grace_ms) {
+      window.late_ms = kDefaultGraceMs;
+      window.eager = !plan_->places_keys;  // its state has no store for the unmatched rows
+    }
     // The stream library has no right join. make_joiner() puts the sides back in order.
     if (step.kind == ast::JoinKind::right) {
       std::swap(left, right);
@@ -188,15 +206,15 @@ class PlanTranslator {
         .input = formats(flow).value,
         .aggregator = [plan = plan_] { return make_aggregator(*plan->grouping); },
         .windows = grouping.windows,
-        .emit = grouping.emit_final ? streams::Emit::on_close : streams::Emit::on_update};
-    const auto group = rekeyer_from(key_from(grouping.keys, plan_->key));
+        .emit = grouping.emit_final ? streams::Emit::on_close : streams::Emit::on_update,
+        .rejects_late = grouping.rejects_late};
+    const auto group = rekeyer_from([plan = plan_] { return make_group_key(*plan); });
     if (flow.table) {
       flow.table = builder_.aggregate(*flow.table, group, aggregation);
     } else {
-      // A record without a value, or with a NULL in its key, belongs to no group; `group` gives it no key.
-      if (grouping.keys.empty() && plan_->key.columns.size() > 1) flow.stream = with_whole_keys(flow.stream);
-      flow.table = builder_.aggregate(
-          grouping.keys.empty() ? with_values(flow.stream) : builder_.rekey(flow.stream, group), aggregation);
+      flow.table = builder_.aggregate(grouping.keys.empty() ? builder_.filter(flow.stream, make_group_filter)
+                                                            : builder_.rekey(flow.stream, group),
+                                      aggregation);
     }
     const streams::PerTask<streams::Mapper> group_row = [plan = plan_] { return make_group_row(*plan); };
     // A final result that fails HAVING was never sent, so it needs no tombstone.

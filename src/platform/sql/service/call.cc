@@ -67,15 +67,26 @@ Result<Catalog> ClientCall::visible_catalog() const {
 
 Status ClientCall::check_describe(const ast::Statement& statement, const Catalog& catalog) const {
   using Kind = ast::StatementKind;
-  const auto check = [&](const ast::Name& name) {
-    const auto found = catalog.sources.find(name.text);
-    if (found == catalog.sources.end()) return Status();
-    return caller->check(security::Operation::describe, found->second->topic);
+  const auto check = [&](const ast::Name& name, bool must_exist) -> Status {
+    if (const auto found = catalog.sources.find(name.text); found != catalog.sources.end())
+      return caller->check(security::Operation::describe, found->second->topic);
+    if (!must_exist || name.text.empty()) return {};
+    // The error suggests a similar name, which must be one that the caller may see.
+    TRY_ASSIGN(const Catalog visible, caller->visible(catalog));
+    return visible.source(name).error();
   };
-  if (statement.kind == Kind::insert_select || statement.kind == Kind::alter_source || statement.or_replace)
-    TRY(check(statement.name));
-  for (const ast::Join& join : statement.query.joins) TRY(check(join.right.name));
-  return check(statement.query.from.name);
+  if (statement.kind == Kind::insert_select || statement.kind == Kind::insert_values ||
+      statement.kind == Kind::alter_source || statement.or_replace ||
+      (statement.kind == Kind::drop_source && !catalog.sources.contains(statement.name.text)))
+    TRY(check(statement.name, !statement.or_replace && !statement.conditional));
+  if (statement.kind >= Kind::terminate && statement.kind <= Kind::resume && !statement.all &&
+      !catalog.queries.contains(statement.name.text)) {
+    TRY_ASSIGN(const Catalog visible, caller->visible(catalog));
+    TRY(visible.query(statement.name));
+  }
+  TRY(check(statement.query.from.name, true));
+  for (const ast::Join& join : statement.query.joins) TRY(check(join.right.name, true));
+  return {};
 }
 
 Status ClientCall::check_read(const std::vector<SourcePtr>& sources) const {

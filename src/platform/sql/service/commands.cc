@@ -83,6 +83,15 @@ Status delete_data(ClientCall& call, const std::string& topic, const DoomedTopic
   return {};
 }
 
+/// The ids and messages name streams and queries, also dropped ones, whose topics can no longer be checked.
+Result<std::vector<std::shared_ptr<const CommandOutcome>>> visible_outcomes(const ClientCall& call) {
+  TRY_ASSIGN(const StatePtr state, call.engine.current_state());
+  std::vector<std::shared_ptr<const CommandOutcome>> outcomes = state->outcomes;
+  if (!call.check_administrator().ok())
+    std::erase_if(outcomes, [&](const auto& outcome) { return outcome->user != call.user(); });
+  return outcomes;
+}
+
 Error lost_race() {
   return refusal(Refusal::overloaded,
                  "Other statements were stored first. This one had no effect; send it again.");
@@ -256,14 +265,14 @@ Status serve_termination(ClientCall& call) {
 }
 
 Status serve_command_statuses(ClientCall& call) {
-  TRY_ASSIGN(const StatePtr state, call.engine.current_state());
+  TRY_ASSIGN(const auto outcomes, visible_outcomes(call));
   Json all = Json::object();
-  for (const auto& outcome : state->outcomes) all[outcome->id] = "SUCCESS";
+  for (const auto& outcome : outcomes) all[outcome->id] = "SUCCESS";
   return call.respond({{"commandStatuses", all}});
 }
 
 Status serve_command_status(ClientCall& call) {
-  TRY_ASSIGN(const StatePtr state, call.engine.current_state());
+  TRY_ASSIGN(const auto outcomes, visible_outcomes(call));
   const auto plain = [](std::string text) {
     std::erase(text, '`');
     return upper_case(text);
@@ -271,9 +280,9 @@ Status serve_command_status(ClientCall& call) {
   const http::Request& request = call.request();
   const std::string id =
       plain(fmt::format("{}/{}/{}", request.param("type"), request.param("entity"), request.param("action")));
-  const auto found = std::find_if(state->outcomes.rbegin(), state->outcomes.rend(),
-                                  [&](const auto& o) { return plain(o->id) == id; });
-  if (found == state->outcomes.rend()) return refusal(Refusal::not_found, "Command not found");
+  const auto found =
+      std::find_if(outcomes.rbegin(), outcomes.rend(), [&](const auto& o) { return plain(o->id) == id; });
+  if (found == outcomes.rend()) return refusal(Refusal::not_found, "Command not found");
   return call.respond(command_status(**found));
 }
 

@@ -54,6 +54,7 @@ Status DryRun::check(const ast::Statement& statement) {
     return {};
   if (is_command(statement.kind)) return apply_command(statement);
   if (statement.kind == Kind::insert_values) {
+    TRY(call_.check_describe(statement, state_.catalog));
     TRY_ASSIGN(const SourcePtr target, insert_target(statement.name, state_.catalog));
     TRY(call_.check_write(target->topic));
     TRY(Inserter(target, schemas_).from_values(statement, environment(state_.catalog)));

@@ -1,5 +1,9 @@
 #include "platform/sql/service/engine.h"
 
+#include "client/admin/group_description.h"
+#include "platform/sql/planner/query_plan.h"
+#include "platform/sql/planner/settings.h"
+
 #include <nlohmann/json.hpp>
 #include "base/strings/json_string.h"
 #include "io/posix_random.h"
@@ -13,6 +17,15 @@ namespace {
 
 http::ClientConfig peer_client(const ServiceConfig& config, int64_t timeout_ms) {
   return {.tls = service::peer_tls(config.server.tls), .connect_timeout_ms = 2'000, .timeout_ms = timeout_ms};
+}
+
+Result<bool> has_run_without_suffix(client::Session& session, const std::string& application_id) {
+  const Result<client::GroupOffsets> committed = client::committed_of(session, application_id);
+  if (committed.code() != ErrorCode::group_id_not_found) TRY(committed);
+  if (committed.ok() && !committed->empty()) return true;
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::nullopt));
+  return std::ranges::any_of(
+      view.topics(), [&](const auto& topic) { return topic.first.starts_with(application_id + "-"); });
 }
 
 }  // namespace
@@ -159,23 +172,43 @@ Status Engine::load_queries_file() {
     // A query keeps its id, and so its offsets and state, when other statements are added to the file.
     loaded.catalog.next_query_number =
         statement.kind == ast::StatementKind::insert_select ? insert_count++ : 0;
-    TRY_ASSIGN(Prepared prepared, prepare(statement, environment(loaded.catalog, callers.own(), overrides)));
-    if (prepared.change.skipped) continue;
-    if (const PersistentQueryPtr& query = prepared.change.query; query) {
-      const auto same = loaded.catalog.queries.find(query->id);
-      if (same != loaded.catalog.queries.end() && same->second->sink != query->sink)
-        return error_at(statement.position,
-                        fmt::format("The queries of {} and {} would both have the id {}. Rename one of them.",
-                                    same->second->sink, query->sink, query->id));
-    }
-    TRY(create_resources(prepared, callers.own()));
-    prepared.command.overrides = overrides;
-    TRY_ASSIGN(Change change, sql::apply(prepared.command, loaded.catalog, functions));
+    TRY_ASSIGN(Change change, load_statement(statement, loaded.catalog, overrides));
     loaded.catalog = std::move(change.catalog);
   }
   TRY(log.create_topic(callers.own().session()));
   publish(std::make_shared<const ServiceState>(std::move(loaded)));
   return {};
+}
+
+// No stored command says by which version a query of the file was planned, so its group and its topics do: those of
+// the first version have no suffix.
+Result<Change> Engine::load_statement(const ast::Statement& statement, const Catalog& catalog,
+                                      const SqlSettings& overrides) {
+  Environment planning = environment(catalog, callers.own(), overrides);
+  TRY_ASSIGN(Prepared prepared, prepare(statement, planning));
+  if (prepared.change.skipped) return std::move(prepared.change);
+  if (const PersistentQueryPtr query = prepared.change.query; query) {
+    const auto same = catalog.queries.find(query->id);
+    if (same != catalog.queries.end() && same->second->sink != query->sink)
+      return error_at(statement.position,
+                      fmt::format("The queries of {} and {} would both have the id {}. Rename one of them.",
+                                  same->second->sink, query->sink, query->id));
+    TRY_ASSIGN(const bool is_first_version,
+               has_run_without_suffix(callers.own().session(), config.application_prefix() + query->id));
+    if (is_first_version) {
+      planning.settings[kPlanVersionKey] = kFirstPlanVersion;
+      TRY_ASSIGN(prepared, prepare(statement, planning));
+    }
+  }
+  TRY(create_resources(prepared, callers.own()));
+  prepared.command.overrides = overrides;
+  TRY_ASSIGN(Change change, sql::apply(prepared.command, catalog, functions));
+  if (change.query && change.query->plan->places_keys) {
+    auto marked = std::make_shared<PersistentQuery>(*change.query);
+    marked->application_suffix = fmt::format(".{}", kPlanVersion);
+    change.catalog.queries[change.query->id] = std::move(marked);
+  }
+  return change;
 }
 
 Status create_resources(const Prepared& prepared, Caller& caller) {

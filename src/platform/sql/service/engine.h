@@ -50,6 +50,8 @@ class Engine {
   Status create_processing_log(const ServiceState& base);
   void run_headless();
   Status load_queries_file();
+  Result<Change> load_statement(const ast::Statement& statement, const Catalog& catalog,
+                                const SqlSettings& overrides);
 
   mutable std::mutex mutex_;  // guards state_
   mutable std::condition_variable published_;

@@ -83,8 +83,9 @@ class InsertStream {
     if (name.empty()) return refusal(Refusal::bad_request, "The first line has no member 'target'.");
     const bool quoted = name.size() > 2 && name.front() == name.back() && (name[0] == '`' || name[0] == '"');
     TRY_ASSIGN(const StatePtr state, call_.engine.current_state());
-    TRY_ASSIGN(target_,
-               insert_target({quoted ? name.substr(1, name.size() - 2) : upper_case(name)}, state->catalog));
+    const ast::Name target{quoted ? name.substr(1, name.size() - 2) : upper_case(name)};
+    TRY(call_.check_describe({.kind = ast::StatementKind::insert_values, .name = target}, state->catalog));
+    TRY_ASSIGN(target_, insert_target(target, state->catalog));
     TRY(call_.check_write(target_->topic));
     state_sequence_ = state->sequence;
     inserter_.emplace(target_, call_.caller->schemas());
@@ -127,6 +128,7 @@ class InsertStream {
 
 Status insert_values(ClientCall& call, const ast::Statement& statement) {
   TRY_ASSIGN(const StatePtr state, call.engine.current_state());
+  TRY(call.check_describe(statement, state->catalog));
   TRY_ASSIGN(const SourcePtr target, insert_target(statement.name, state->catalog));
   TRY(call.check_write(target->topic));
   TRY_ASSIGN(

@@ -11,11 +11,14 @@
 #include "client/admin/group_changes.h"
 #include "io/posix_random.h"
 #include "platform/blocking/without_exceptions.h"
+#include "platform/sql/migration/differences.h"
+#include "platform/sql/migration/handover.h"
 #include "platform/sql/migration/state_transfer.h"
 #include "platform/sql/migration/translation.h"
 #include "platform/sql/planner/dialect.h"
 #include "platform/sql/planner/messages.h"
 #include "platform/sql/planner/queries.h"
+#include "platform/sql/planner/settings.h"
 #include "platform/sql/service/handlers.h"
 #include "platform/sql/service/topics.h"
 #include "platform/sql/syntax/printer.h"
@@ -211,6 +214,8 @@ class Migration {
     lines.insert(lines.begin(), handover.report.begin(), handover.report.end());
     if (query.id != theirs.id) lines.push_back(fmt::format("Its id here is {}.", query.id));
     if (theirs.paused) lines.emplace_back("It stays paused.");
+    for (const std::string& reason : result_differences(statement.query, *query.plan))
+      lines.push_back(fmt::format("Its results will differ from ksqlDB's: {}.", reason));
     if (executes_) TRY(transfer(succession, handover, prepared));
     // If this fails, the command may still have been stored, so its topics stay.
     TRY(store(creation_id(statement), std::move(prepared),
@@ -311,7 +316,9 @@ class Migration {
 
   Result<Prepared> checked(const ast::Statement& statement, const Catalog& catalog) {
     TRY(call_.check_describe(statement, catalog));
-    TRY_ASSIGN(Prepared prepared, prepare(statement, call_.environment(catalog)));
+    Environment environment = call_.environment(catalog);
+    environment.settings[kNarrowTypesKey] = "true";  // the topics and their schemas stay
+    TRY_ASSIGN(Prepared prepared, prepare(statement, environment));
     if (prepared.create_topic)
       return bad_statement(fmt::format("the topic '{}' does not exist", prepared.create_topic->name));
     TRY(check_command(call_, state_, prepared));

@@ -148,13 +148,18 @@ inline constexpr service::Option kOptions[] = {
             "comes too late. A session can set it."},
     {.name = "ksql.fail.on.deserialization.error",
      .type = service::OptionType::flag,
-     .default_value = "false",
-     .doc = "Whether an unreadable record stops the query. A session can set it."},
+     .default_value = "true",
+     .doc = "If false, a record that cannot be read is [skipped and "
+            "counted](sql-reference.md#records-that-stop-a-query). A session can set it."},
+    {.name = "ksql.fail.on.processing.error",
+     .type = service::OptionType::flag,
+     .default_value = "true",
+     .doc = "The same for a row that cannot be computed, and for input that was deleted unread. A session "
+            "can set it."},
     {.name = "ksql.fail.on.production.error",
      .type = service::OptionType::flag,
      .default_value = "true",
-     .doc =
-         "If false, a result that is too large for its topic is logged and skipped. A session can set it."},
+     .doc = "The same for a result that its format or its topic cannot hold. A session can set it."},
     {.name = "ksql.query.pull.wait.ms",
      .type = service::OptionType::number,
      .default_value = "5000",

@@ -22,6 +22,42 @@ constexpr std::string_view kEntryMembers[] = {"deserializationError", "recordPro
                                               "kafkaStreamsThreadError"};
 constexpr size_t kLoggedBytesMax = 64 << 10;
 
+/// The decoders quote a value in two forms: "expected int32, found X" and "field a: X does not fit decimal(4, 2)".
+std::string without_data(std::string_view message) {
+  std::string text(message.substr(0, message.find(", found ")));
+  if (const size_t end = text.find(" does not fit decimal("); end != text.npos) {
+    const size_t start = text.rfind(' ', end - 1) + 1;
+    text.replace(start, end - start, "the number");
+  }
+  return text;
+}
+
+const char* key_that_skips(streams::ProblemKind kind) {
+  return kind == streams::ProblemKind::deserialization ? kFailOnBadInputKey
+         : kind == streams::ProblemKind::serialization ? kFailOnBadResultKey
+                                                       : kFailOnProcessingKey;
+}
+
+Error stopped_by(const streams::Problem& problem, const std::string& query_id, bool can_resume) {
+  const std::string_view message = problem.message.substr(0, 1'000);
+  const char* key = key_that_skips(problem.kind);
+  // The cache has combined the updates of the row, so no single record is the cause.
+  if (problem.topic.empty()) {
+    return {
+        ErrorCode::invalid_record,
+        fmt::format("The query has stopped at a row of its result: {}. Correct the cause, for example with "
+                    "CREATE OR REPLACE, or set {}=false to leave out all such rows.",
+                    message, key)};
+  }
+  const std::string statement =
+      fmt::format(" To skip this record, run: RESUME {} SKIP {} PARTITION {} OFFSET {};",
+                  quote_name(query_id), quote_string(problem.topic), problem.partition, problem.offset);
+  return {ErrorCode::invalid_record,
+          fmt::format(
+              "The query has stopped at offset {} of {}-{}: {}.{} To skip all such records, set {}=false.",
+              problem.offset, problem.topic, problem.partition, message, can_resume ? statement : "", key)};
+}
+
 }  // namespace
 
 ProcessingLog::ProcessingLog(const ProcessingLogConfig& config, blocking::Session& session, Trace trace)
@@ -59,28 +95,30 @@ std::string ProcessingLog::create_stream_statement() const {
                      quote_name(config_.stream), quote_string(config_.topic));
 }
 
-std::function<Status(const streams::Problem&)> ProcessingLog::reporter(const std::string& query_id,
-                                                                       const SqlSettings& properties) {
-  const bool strict = properties.at(kFailOnBadInputKey) == "true";
-  return [this, query_id, strict](const streams::Problem& problem) -> Status {
+std::function<Status(const streams::Problem&)> ProcessingLog::reporter(
+    const std::string& query_id, const SqlSettings& properties,
+    std::optional<std::vector<ast::RecordAddress>> skipped) {
+  return [this, query_id, properties, skipped](streams::Problem problem) -> Status {
+    const std::string message =
+        config_.include_rows ? std::string(problem.message) : without_data(problem.message);
+    problem.message = message;
     report(query_id, problem);
-    if (!strict || problem.kind != streams::ProblemKind::deserialization) return {};
-    return Error(ErrorCode::invalid_record,
-                 fmt::format("Cannot read offset {} of {}-{}, and {} is set.", problem.offset, problem.topic,
-                             problem.partition, kFailOnBadInputKey));
+    if (properties.at(key_that_skips(problem.kind)) == "false") return {};
+    const ast::RecordAddress address{std::string(problem.topic), problem.partition, problem.offset};
+    if (skipped && std::ranges::contains(*skipped, address)) return {};
+    return stopped_by(problem, query_id, skipped.has_value());
   };
 }
 
 void ProcessingLog::report(const std::string& query_id, const streams::Problem& problem) {
   const std::string_view message = problem.message.substr(0, kLoggedBytesMax);
-  const bool misplaced = problem.kind == streams::ProblemKind::placement;
-  const bool in_processing = misplaced || problem.kind == streams::ProblemKind::processing;
+  const bool in_processing =
+      problem.kind == streams::ProblemKind::placement || problem.kind == streams::ProblemKind::processing;
   {
     const std::lock_guard lock(mutex_);
-    if (uint64_t held_back = 0; (misplaced ? placements_ : warnings_).admit(session_.mono_ms(), held_back))
-      trace_.warn("query {} {} offset {} of {}-{}: {}{}", query_id,
-                  misplaced ? "has processed" : "could not process", problem.offset, problem.topic,
-                  problem.partition, json_quoted(message.substr(0, 400)),
+    if (uint64_t held_back = 0; warnings_.admit(session_.mono_ms(), held_back))
+      trace_.warn("query {} could not process offset {} of {}-{}: {}{}", query_id, problem.offset,
+                  problem.topic, problem.partition, json_quoted(message.substr(0, 400)),
                   held_back > 0 ? fmt::format(" ({} more are only in the processing log)", held_back) : "");
   }
   // A query that fails on the entries of this log would otherwise feed itself.

@@ -18,9 +18,11 @@ class ProcessingLog {
 
   Status create_topic(client::Session& session) const;
   std::string create_stream_statement() const;
-  /// For ApplicationEvents::on_problem. It never waits: entries are dropped while 8 MiB are unsent.
-  std::function<Status(const streams::Problem&)> reporter(const std::string& query_id,
-                                                          const SqlSettings& properties);
+  /// For ApplicationEvents::on_problem. It stops the query unless `properties` or `skipped` allow the problem.
+  /// `skipped` is absent if no statement can resume the query. It never waits: entries are dropped while 8 MiB are unsent.
+  std::function<Status(const streams::Problem&)> reporter(
+      const std::string& query_id, const SqlSettings& properties,
+      std::optional<std::vector<ast::RecordAddress>> skipped = std::nullopt);
   /// An error after which the query restarts.
   void report_failure(const std::string& query_id, const Error& error);
   int64_t dropped() const { return dropped_; }
@@ -36,8 +38,6 @@ class ProcessingLog {
   std::atomic<int64_t> in_flight_{0};
   std::mutex mutex_;  // guards the limits
   TraceLimit warnings_{5, 60'000};
-  TraceLimit placements_{
-      5, 60'000};  // a misplaced key is named only once, so other warnings must not crowd it out
   blocking::Producer producer_;
 };
 

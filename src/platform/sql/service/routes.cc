@@ -160,8 +160,8 @@ http::Api sql_api(const EngineSource& engine, bool headless) {
       "request"};
   add("POST", "/close-query", "Ends a push query", serve_close_query, caller);
   add("POST", "/inserts-stream", "Inserts rows", serve_inserts, caller).streams_body = true;
-  add("GET", "/status", "The latest commands", serve_command_statuses, login);
-  add("GET", "/status/{type}/{entity}/{action}", "The outcome of a command", serve_command_status, login);
+  add("GET", "/status", "The latest commands", serve_command_statuses, caller);
+  add("GET", "/status/{type}/{entity}/{action}", "The outcome of a command", serve_command_status, caller);
   add("GET", "/clusterStatus", "The servers, their tasks and their lag", serve_cluster_status, caller);
   add("GET", "/is_valid_property/{property}", "Whether a session can set a property", serve_property_check,
       login);
@@ -204,7 +204,7 @@ void add_sql_metrics(MetricsRegistry& metrics, const EngineSource& engine) {
             [](const Engine& e) { return e.log.dropped(); });
   of_query("millrace_sql_consumed_total", "Records read.", [](Query q) { return q.records.consumed; });
   of_query("millrace_sql_produced_total", "Records written.", [](Query q) { return q.records.produced; });
-  of_query("millrace_sql_problems_total", "Unreadable records and failed expressions.",
+  of_query("millrace_sql_problems_total", "Records and rows that were skipped after an error.",
            [](Query q) { return q.records.problems; });
   of_query("millrace_sql_late_total", "Records for a window that had closed.",
            [](Query q) { return q.records.late; });

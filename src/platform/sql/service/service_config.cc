@@ -44,9 +44,11 @@ constexpr std::string_view kTuningKeys[] = {"batch.size",
                                             "fetch.max.wait.ms",
                                             "fetch.min.bytes",
                                             "heartbeat.interval.ms",
+                                            "ksql.nested.error.set.null",
                                             "ksql.shared.runtimes.count",
                                             "ksql.sink.window.change.log.additional.retention",
                                             "ksql.suppress.buffer.size.bytes",
+                                            "ksql.timestamp.throw.on.invalid",
                                             "linger.ms",
                                             "max.block.ms",
                                             "max.partition.fetch.bytes",
@@ -63,9 +65,8 @@ constexpr std::string_view kTuningKeys[] = {"batch.size",
 SqlSettings default_properties() {
   SqlSettings all = default_plan_settings();
   for (const char* key : {kStandbyReadsKey, kStandbyLagKey, kPullWaitKey, kFailOnBadInputKey,
-                          kFailOnLargeResultKey, kSubstitutionKey})
+                          kFailOnProcessingKey, kFailOnBadResultKey, kSubstitutionKey})
     all.emplace(key, service::find_option(kOptions, key)->default_value);
-  all.emplace("ksql.streams.auto.offset.reset", "latest");
   return all;
 }
 
@@ -288,16 +289,12 @@ Status override_property(SqlSettings& overrides, std::string_view name,
 }
 
 Result<streams::ApplicationOptions> runtime_options(const SqlSettings& properties,
-                                                    const std::vector<SourcePtr>& sources,
-                                                    bool needs_transactions) {
+                                                    const std::vector<SourcePtr>& sources) {
   streams::ApplicationOptions::Values values;
   for (const auto& [key, value] : properties) {
     if (key.starts_with(kRuntimePrefix)) values.emplace(key.substr(kRuntimePrefix.size()), value);
   }
-  TRY_ASSIGN(streams::ApplicationOptions options,
-             streams::ApplicationOptions::read(values, needs_transactions));
-  const auto fails = properties.find(kFailOnLargeResultKey);
-  options.skip_large_results = fails != properties.end() && fails->second == "false";
+  TRY_ASSIGN(streams::ApplicationOptions options, streams::ApplicationOptions::read(values));
   for (const SourcePtr& source : sources) {
     if (source->table && sources.size() > 1) options.whole_topics.insert(source->topic);
   }

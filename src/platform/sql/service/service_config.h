@@ -13,7 +13,9 @@ inline constexpr char kStandbyReadsKey[] = "ksql.query.pull.enable.standby.reads
 inline constexpr char kStandbyLagKey[] = "ksql.query.pull.max.allowed.offset.lag";
 inline constexpr char kPullWaitKey[] = "ksql.query.pull.wait.ms";
 inline constexpr char kFailOnBadInputKey[] = "ksql.fail.on.deserialization.error";
-inline constexpr char kFailOnLargeResultKey[] = "ksql.fail.on.production.error";
+inline constexpr char kFailOnProcessingKey[] = "ksql.fail.on.processing.error";
+inline constexpr char kOffsetResetKey[] = "ksql.streams.auto.offset.reset";
+inline constexpr char kFailOnBadResultKey[] = "ksql.fail.on.production.error";
 inline constexpr char kSubstitutionKey[] = "ksql.variable.substitution.enable";
 
 struct ProcessingLogConfig {
@@ -72,7 +74,6 @@ Status override_property(SqlSettings& overrides, std::string_view name,
                          const std::optional<std::string>& value);
 /// Joined tables are read from their beginning, whatever auto.offset.reset says.
 Result<streams::ApplicationOptions> runtime_options(const SqlSettings& properties,
-                                                    const std::vector<SourcePtr>& sources,
-                                                    bool needs_transactions = false);
+                                                    const std::vector<SourcePtr>& sources);
 
 }  // namespace millrace::sql

@@ -89,8 +89,9 @@ Status apply_stored(ServiceState& state, const StoredCommand& stored, const Func
                 [&](const auto& entry) { return !state.catalog.queries.contains(entry.first); });
   if (change.query)
     state.starts.try_emplace(change.query->id, std::make_shared<const TopicOffsets>(stored.starts));
-  const CommandOutcome outcome{stored.sequence, stored.nonce, stored.id, change.message,
-                               change.query ? change.query->id : ""};
+  const CommandOutcome outcome{
+      stored.sequence, stored.nonce, stored.id, change.message, change.query ? change.query->id : "",
+      stored.user};
   append_bounded(state.outcomes, std::make_shared<const CommandOutcome>(outcome), ServiceState::kOutcomesMax);
   state.unused = stored.clears;
   // All servers read the same first nonce, so it serves as the key of their signatures.

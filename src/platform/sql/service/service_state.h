@@ -39,6 +39,7 @@ struct CommandOutcome {
   std::string id{};
   std::string message{};
   std::string query_id{};
+  std::string user{};
 };
 
 struct ServiceState {

@@ -1,5 +1,8 @@
 #include "platform/sql/service/topics.h"
 
+#include "base/strings/text.h"
+#include "client/admin/configs.h"
+
 #include <fmt/core.h>
 
 #include "client/admin/group_description.h"
@@ -15,6 +18,18 @@ Result<std::optional<TopicShape>> topic_shape(client::Session& session, const st
                  fmt::format("Cannot describe the topic '{}': {}", name, error_name(topic.code())));
   TopicShape shape{static_cast<int32_t>(topic->partitions.size())};
   if (shape.partitions > 0) shape.replicas = static_cast<int32_t>(topic->partitions[0].replicas.size());
+  // Without the right to read its settings, the topic may keep its records for ever.
+  const auto described =
+      client::describe_configs(session, {.topic = name}, {"cleanup.policy", "retention.ms"});
+  shape.retention_ms = -1;
+  if (!described.ok()) return std::optional(shape);
+  bool deletes = true;
+  for (const auto& config : described->configs) {
+    const std::string value = config.value.value_or("");
+    if (config.name == "cleanup.policy") deletes = value.contains("delete");
+    if (config.name == "retention.ms") shape.retention_ms = parse_integer(value).value_or(-1);
+  }
+  if (!deletes) shape.retention_ms = -1;
   return std::optional(shape);
 }
 

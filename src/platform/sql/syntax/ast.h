@@ -207,7 +207,7 @@ enum class StatementKind : uint8_t {
 
   terminate,  ///< name (the query id) or all
   pause,      ///< likewise
-  resume,     ///< likewise
+  resume,     ///< likewise; skipped
   explain,    ///< explained, or else name (the query id)
 
   show_streams,  ///< extended
@@ -251,6 +251,14 @@ struct Print {
   std::optional<int64_t> limit{};
 };
 
+struct RecordAddress {
+  std::string topic{};
+  int32_t partition = 0;
+  int64_t offset = 0;
+
+  bool operator==(const RecordAddress&) const = default;
+};
+
 struct Assertion {
   bool exists = true;
   std::optional<int32_t> schema_id{};
@@ -280,6 +288,7 @@ struct Statement {
   Query query{};
   Print print{};
   Assertion assertion{};
+  std::optional<RecordAddress> skipped{};        ///< RESUME id SKIP 'topic' PARTITION n OFFSET n
   std::shared_ptr<const Statement> explained{};  ///< never an EXPLAIN
 
   /// The entry of `properties` with this name, or nullptr.

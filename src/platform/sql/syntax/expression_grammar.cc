@@ -93,7 +93,7 @@ class ExpressionGrammar {
   bool binary(Expression& left, Precedence level) {
     const Position start = in_.position();
     if (level <= Precedence::concatenation && in_.accept("||")) {
-      left = parent_of(std::move(left), Kind::call, start, "CONCAT");
+      left = parent_of(std::move(left), Kind::call, start, "TEXTCAT");
       left.operands.push_back(read(tighter(Precedence::concatenation)));
       return true;
     }

@@ -226,7 +226,9 @@ std::string statement_sql(const ast::Statement& s) {
     case pause:
       return fmt::format("PAUSE {}", name);
     case resume:
-      return fmt::format("RESUME {}", name);
+      if (!s.skipped) return fmt::format("RESUME {}", name);
+      return fmt::format("RESUME {} SKIP {} PARTITION {} OFFSET {}", name, quote_string(s.skipped->topic),
+                         s.skipped->partition, s.skipped->offset);
     case explain:
       return fmt::format("EXPLAIN {}", s.explained ? to_sql(*s.explained) : in_quotes(s.name.text, '`'));
     case show_streams:

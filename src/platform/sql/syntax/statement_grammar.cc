@@ -164,6 +164,13 @@ class StatementGrammar {
     const bool one = in_.accept("QUERY");  // KSQL 5
     out_.all = !one && in_.accept("ALL");
     if (!out_.all) query_id();
+    if (kind != resume || out_.all || !in_.accept("SKIP")) return kind;
+    ast::RecordAddress& skipped = out_.skipped.emplace();
+    skipped.topic = in_.external_name("a topic").text;
+    in_.expect("PARTITION");
+    skipped.partition = static_cast<int32_t>(in_.integer("the partition", 0, INT32_MAX));
+    in_.expect("OFFSET");
+    skipped.offset = in_.integer("the offset", 0, INT64_MAX);
     return kind;
   }
 

@@ -101,8 +101,9 @@ Status Sandbox::start(const std::string& id, const std::shared_ptr<const QueryPl
   query.plan = plan;
   if (query.driver) return query.driver->restart(topology);
   query.driver = std::make_unique<streams::TestDriver>(topology, options_);
-  for (const char* key : {"auto.offset.reset", "ksql.streams.auto.offset.reset"})
-    from_beginning = from_beginning || plan_setting(environment_, key) == "earliest";
+  const std::string start = plan_setting(environment_, "auto.offset.reset") +
+                            plan_setting(environment_, "ksql.streams.auto.offset.reset");
+  from_beginning = from_beginning || start.contains("earliest") || (start.empty() && !on_row);
   const bool whole_tables = !on_row || !plan->joins.empty();
   for (const PlanInput& input : plan->inputs)
     query.starts[input.source->topic] =

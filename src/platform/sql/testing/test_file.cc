@@ -131,7 +131,13 @@ class TestRun {
       }
       if (!status) return fmt::format("{}:{}: {}", path_, step.line, status.error().message);
     }
-    return "";
+    // On a server, such a problem stops its query.
+    const std::vector<std::string> problems = sandbox_.take_problems();
+    const auto skips = [&](const auto& setting) {
+      return setting.first.starts_with("ksql.fail.on.") && lower_case(setting.second) == "false";
+    };
+    if (problems.empty() || std::ranges::any_of(sandbox_.environment().settings, skips)) return "";
+    return fmt::format("{}:{}: A record would stop its query: {}", path_, last->line, problems[0]);
   }
 
   static bool is_assertion(const TestStep& step) {

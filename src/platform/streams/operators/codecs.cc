@@ -90,6 +90,12 @@ ByteView concatenate(ProcessorContext& context, std::initializer_list<ByteView> 
   return result;
 }
 
+Error too_late() {
+  return {ErrorCode::invalid_record,
+          "the record is too late for its window; a GRACE PERIOD says how long windows stay open, and drops "
+          "later records"};
+}
+
 Error invalid_time(int64_t time_ms) {
   return {ErrorCode::invalid_record, fmt::format("the timestamp {} is out of range", time_ms)};
 }

@@ -104,6 +104,8 @@ inline bool is_valid_time(int64_t time_ms) {
   return time_ms >= 0 && time_ms <= kTimeMsMax;
 }
 /// INVALID_RECORD.
+[[gnu::cold, gnu::noinline]] Error too_late();
+/// INVALID_RECORD.
 [[gnu::cold, gnu::noinline]] Error invalid_time(int64_t time_ms);
 
 }  // namespace millrace::streams

@@ -49,7 +49,13 @@ class OperatorContext : public ProcessorContext {
   /// Adds a time between -1 and kTimeMsMax to Task::clocks().
   virtual int64_t& add_clock(int64_t initial_ms) = 0;
 
+  /// As TaskOutput::partitions().
+  virtual int32_t partitions(size_t topic) const = 0;
+  /// Whether an input other than a table with versions has or expects records.
+  virtual bool stream_has_records() const = 0;
+
   TaskCounters counts;
+  int64_t time_limit = kTimeMsMax;  ///< Task::time_limit_ms()
 
  protected:
   ~OperatorContext() = default;
@@ -100,6 +106,11 @@ class Operator {
     }
   }
 
+  /// Writes to the stores what is only in memory. The stores are flushed next.
+  virtual void flush() {}
+  /// OperatorContext::time_limit has changed.
+  virtual void advance_time() {}
+
   void forward(const Event& event) {
     for (const Child& child : children_) child.target->process(event, child.side);
   }
@@ -118,6 +129,8 @@ class Operator {
   };
 
   void count_dropped() { ++context_.counts.dropped; }
+  /// If it grows during the call of a function, the result of that function is not valid.
+  int64_t problems() const { return context_.counts.problems; }
   /// For a record of an internal topic that no task can have written.
   void report_malformed() {
     context_.reject(ProblemKind::deserialization, node_.name,

@@ -26,7 +26,9 @@ void StreamOperator<Predicate>::process(const Event& event, size_t) {
 
 template <>
 void StreamOperator<Mapper>::process(const Event& event, size_t) {
-  forward(event.with_value(function_(event, context_)));
+  const int64_t known = problems();
+  const Value value = function_(event, context_);
+  if (problems() == known) forward(event.with_value(value));
 }
 
 template <>
@@ -39,7 +41,9 @@ void StreamOperator<FlatMapper>::process(const Event& event, size_t) {
 
 template <>
 void StreamOperator<Rekeyer>::process(const Event& event, size_t) {
-  forward(event.with(function_(event, context_)));
+  const int64_t known = problems();
+  const KeyValue next = function_(event, context_);
+  if (problems() == known) forward(event.with(next));
 }
 
 /// Maps the rows of a table. A filter maps rejected rows to null, and sends no tombstone for a key that it has

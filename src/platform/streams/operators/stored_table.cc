@@ -55,7 +55,7 @@ void StoredTable::expect(std::span<const client::FetchedRecord> records) {
                                            : windows_ ? windows_->get(key, start_ms)
                                                       : sessions_->get(key, start_ms, end_ms);
   if (!found) return {};
-  return {values_.load(found->value), node_.timed_by_end ? end_ms : found->timestamp};
+  return {load(found->value), node_.timed_by_end ? end_ms : found->timestamp};
 }
 
 void StoredTable::put(const Event& update, const Event& cause) {

@@ -28,9 +28,20 @@ class StoredTable : public Operator {
   void put(const Event& update, const Event& cause);
   /// As put(), for an update that is `cause` with this key and window, and with `next` in place of `before`.
   void replace(const Event& cause, ByteView key, Window window, const TableRow& next, const Value& before);
-  TableRow row_of(const StoreEntry& entry) { return {values_.load(entry.value), entry.timestamp}; }
+  TableRow row_of(const StoreEntry& entry) { return {load(entry.value), entry.timestamp}; }
   /// Forwards a stored row with the position and headers of `cause`.
   void forward_entry(const StoreEntry& entry, const Event& cause);
+
+  /// Whether an update can wait until the next flush.
+  bool defers_updates() const { return !forwards_at_once_; }
+  /// The size of the last row that was read.
+  size_t loaded_bytes() const { return loaded_bytes_; }
+  /// Stores a row of a table that defers_updates().
+  bool store(ByteView key, Window window, const Value& row, int64_t timestamp_ms, int64_t cause_ms);
+  Value load(ByteView stored) {
+    loaded_bytes_ = stored.size();
+    return values_.load(stored);
+  }
 
   // One of them is set.
   KeyValueStore* rows_ = nullptr;
@@ -42,8 +53,8 @@ class StoredTable : public Operator {
     if (event.key.is_null()) count_dropped();
     return !event.key.is_null();
   }
-  bool store(ByteView key, Window window, const Value& row, int64_t timestamp_ms, int64_t cause_ms);
 
+  size_t loaded_bytes_ = 0;
   KeyCodec keys_;
   ValueCodec values_;
   bool forwards_at_once_;

@@ -1,17 +1,15 @@
 // The aggregations of a stream: by key, and by key and window. A row has the greatest timestamp of its records.
 #include <algorithm>
 
-#include "platform/streams/operators/stored_table.h"
+#include "platform/streams/operators/aggregate_table.h"
 #include "platform/streams/state/task_state.h"
 
 namespace millrace::streams {
 namespace {
 
-class StreamAggregate : public StoredTable {
+class StreamAggregate : public AggregateTable {
  public:
-  StreamAggregate(const Setup& setup, const Aggregation& aggregation)
-      : StoredTable(setup, aggregation.store.formats, aggregation.emit),
-        aggregator_(aggregation.aggregator()) {}
+  using AggregateTable::AggregateTable;
 
   void process(const Event& event, size_t) override {
     if (event.value.is_null()) return count_dropped();
@@ -20,16 +18,23 @@ class StreamAggregate : public StoredTable {
 
  protected:
   void add_to_row(const Event& event, ByteView key) {
+    if (OpenRow* open = find_open(key, event.window)) {
+      open->state->add(event, context_);
+      open->timestamp_ms = std::max(open->timestamp_ms, event.timestamp_ms);
+      return;
+    }
     const TableRow row = get(key, event.window);
-    replace(event, key, event.window, added_to(row, event), row.value);
+    const int64_t known = problems();
+    const TableRow next = added_to(row, event);
+    if (problems() != known) return;
+    replace(event, key, event.window, next, row.value);
+    if (!row.value.is_null()) open_if_large(key, event.window, next);
   }
 
   TableRow added_to(const TableRow& row, const Event& event) {
     const Value state = row.value.is_null() ? aggregator_.initial(context_) : row.value;
     return {aggregator_.add(event, state, context_), std::max(event.timestamp_ms, row.timestamp_ms)};
   }
-
-  Aggregator aggregator_;
 };
 
 /// A window's anchor is the time by which its store orders it: the end of a session, else the start. The window
@@ -47,6 +52,8 @@ class WindowedAggregate : public StreamAggregate {
         size_ms_(node_.windows.size_ms),
         open_ms_(open_duration_ms(node_.windows)),
         emit_(aggregation.emit),
+        rejects_late_(aggregation.rejects_late),
+        seen_ms_(setup.graph.holds_time ? context_.add_clock(-1) : own_seen_ms_),
         stream_time_ms_(context_.add_clock(-1)) {}
 
   void process(const Event& event, size_t) final {
@@ -55,12 +62,14 @@ class WindowedAggregate : public StreamAggregate {
     Event keyed = event;
     if (!prepare(keyed)) return;
     if (!std::exchange(started_, true)) find_expired();
-    const int64_t first_open_ms = stream_time_ms_ - open_ms_ + 1;
-    stream_time_ms_ = std::max(stream_time_ms_, event.timestamp_ms);
+    seen_ms_ = std::max(seen_ms_, event.timestamp_ms);
     // First, because the store can expire the closed windows when it gets a new one.
-    if (emit_ == Emit::on_close && is_closed(next_to_close_ms_)) emit_closed(first_open_ms, event);
+    advance(event);
+    reported_late_ = false;
     add(keyed);
   }
+
+  void advance_time() final { advance(Event{}); }
 
  protected:
   /// Adds the record to its windows; it may change `event.window`.
@@ -70,6 +79,8 @@ class WindowedAggregate : public StreamAggregate {
   bool admit(int64_t anchor_ms) {
     if (is_closed(anchor_ms) || anchor_ms <= expired_ms_) {
       ++context_.counts.late;
+      if (rejects_late_ && is_closed(anchor_ms) && !std::exchange(reported_late_, true))
+        context_.report(node_.name, too_late());
       return false;
     }
     next_to_close_ms_ = std::min(next_to_close_ms_, anchor_ms);
@@ -81,16 +92,23 @@ class WindowedAggregate : public StreamAggregate {
  private:
   bool is_closed(int64_t anchor_ms) const { return anchor_ms <= stream_time_ms_ - open_ms_; }
 
+  void advance(const Event& cause) {
+    const int64_t first_open_ms = stream_time_ms_ - open_ms_ + 1;
+    stream_time_ms_ = std::max(stream_time_ms_, std::min(seen_ms_, context_.time_limit));
+    if (emit_ == Emit::on_close && is_closed(next_to_close_ms_)) emit_closed(first_open_ms, cause);
+  }
+
   /// With at-least-once, the restored store can be ahead of the committed stream time, and so lack windows that
   /// look open. Their results are complete; a replay would replace them by those of single records.
   void find_expired() {
-    scan_from(stream_time_ms_ + 1, [&](const StoreEntry& entry) {
+    scan_from(std::max(stream_time_ms_, seen_ms_) + 1, [&](const StoreEntry& entry) {
       expired_ms_ = std::max(expired_ms_, anchor_of(entry) - node_.windows.retention_ms);
       return true;
     });
   }
 
   void emit_closed(int64_t first_open_ms, const Event& cause) {
+    close_rows(stream_time_ms_ - open_ms_);
     const int64_t from_ms = std::max(first_open_ms, next_to_close_ms_);
     next_to_close_ms_ = INT64_MAX;
     scan_from(from_ms, [&](const StoreEntry& entry) {
@@ -112,6 +130,10 @@ class WindowedAggregate : public StreamAggregate {
 
   const int64_t open_ms_;
   const Emit emit_;
+  const bool rejects_late_;
+  bool reported_late_ = false;  // the current record, which can be in many windows
+  int64_t own_seen_ms_ = -1;
+  int64_t& seen_ms_;  // the greatest timestamp; the stream time follows it up to the task's limit
   int64_t& stream_time_ms_;
   int64_t next_to_close_ms_ = 0;  // no open window has an earlier anchor
   int64_t expired_ms_ = -1;       // the restored store has dropped the windows up to this anchor
@@ -160,6 +182,10 @@ class SessionAggregate final : public WindowedAggregate {
  private:
   void add(Event& event) override {
     const int64_t time_ms = event.timestamp_ms;
+    if (OpenRow* open = find_open(event.key_bytes, {})) {
+      if (extends_only(*open, event)) return extend(*open, event);
+      close_row(event.key_bytes, {});
+    }
     event.window = {time_ms, time_ms};
     neighbours_.clear();
     sessions_->scan(event.key_bytes, time_ms - size_ms_, time_ms + size_ms_, [&](const StoreEntry& entry) {
@@ -170,9 +196,14 @@ class SessionAggregate final : public WindowedAggregate {
     if (!admit(event.window.end_ms)) return;
 
     Value state = aggregator_.initial(context_);
-    Value replaced;
+    const int64_t known = problems();
     for (const Neighbour& session : neighbours_) {
       if (!session.state.is_null()) state = aggregator_.merge(state, session.state, context_);
+    }
+    state = aggregator_.add(event, state, context_);
+    if (problems() != known) return;
+    Value replaced;
+    for (const Neighbour& session : neighbours_) {
       // As in Kafka Streams, only a session of one instant is updated without a tombstone.
       if (event.window.start_ms == event.window.end_ms) {
         replaced = session.state;
@@ -180,7 +211,29 @@ class SessionAggregate final : public WindowedAggregate {
         put_session(event.with_value({}), session.window, session.state);
       }
     }
-    put_session(event.with_value(aggregator_.add(event, state, context_)), event.window, replaced);
+    put_session(event.with_value(state), event.window, replaced);
+    if (!neighbours_.empty()) open_if_large(event.key_bytes, event.window, {state, event.window.end_ms});
+  }
+
+  bool extends_only(const OpenRow& open, const Event& event) {
+    const int64_t from_ms = event.timestamp_ms - size_ms_, to_ms = event.timestamp_ms + size_ms_;
+    bool alone = open.window.end_ms >= from_ms && open.window.start_ms <= to_ms;
+    sessions_->scan(event.key_bytes, from_ms, to_ms, [&](const StoreEntry& entry) {
+      alone = alone && Window{entry.start, entry.end} == open.stored;
+      return alone;
+    });
+    return alone;
+  }
+
+  void extend(OpenRow& open, const Event& event) {
+    const Window grown{std::min(open.window.start_ms, event.timestamp_ms),
+                       std::max(open.window.end_ms, event.timestamp_ms)};
+    if (!admit(grown.end_ms)) return;
+    const int64_t known = problems();
+    open.state->add(event, context_);
+    if (problems() != known) return;
+    open.window = grown;
+    open.timestamp_ms = grown.end_ms;
   }
 
   void put_session(const Event& event, Window window, Value old_state) {
@@ -336,7 +389,6 @@ Table TopologyBuilder::aggregate(Stream input, const Aggregation& aggregation) {
                     "session windows need a merge function");
     windows = completed_windows(*graph_, aggregation.windows, aggregation.emit);
     graph_->nodes[node].timed_by_end = kind == WindowKind::session;
-    graph_->needs_transactions |= kind == WindowKind::session;
   }
   graph_->add_table_store(node, aggregation.store, aggregation.emit == Emit::on_close);
   return {node};

@@ -3,6 +3,10 @@
 //
 //   key     timestamp i64 | 1 for left, 0 for right | key
 //   value   1 | count i32 | for each record: size i32 of the rest | 1 for left, 0 for right | value
+//
+// With Graph::holds_time that store only marks them, because their values are in the window store:
+//
+//   key     1 for left, 0 for right | timestamp i64 | key
 #include <algorithm>
 
 #include "platform/streams/operators/codecs.h"
@@ -25,13 +29,24 @@ class StreamJoin final : public Operator {
         unjoined_(node_.stores.size() > 2 ? &setup.state.key_value(setup.store(2)) : nullptr),
         joiner_(how.joiner()),
         grace_ms_(window.grace_ms),
+        late_ms_(window.late_ms),
         stream_time_ms_(context_.add_clock(-1)),
-        trigger_ms_(context_.add_clock(kTimeMsMax)) {}
+        trigger_ms_(context_.add_clock(kTimeMsMax)),
+        marks_(setup.graph.holds_time) {
+    if (!marks_) return;
+    seen_ms_ = &context_.add_clock(-1);
+    for (Side& side : sides_) side.first_marked_ms = &context_.add_clock(kTimeMsMax);
+  }
+
+  void advance_time() override {
+    if (marks_) advance(Event{});
+  }
 
   void process(const Event& input, size_t side) override {
     Side& own = sides_[side];
     const int64_t time_ms = input.timestamp_ms;
-    stream_time_ms_ = std::max(stream_time_ms_, time_ms);
+    *seen_ms_ = std::max(*seen_ms_, time_ms);
+    if (marks_) advance(input);
     if (input.key.is_null()) {
       return own.outer && !input.value.is_null() ? send_joined(input, side, {}) : count_dropped();
     }
@@ -40,10 +55,12 @@ class StreamJoin final : public Operator {
     if (!keys_.encode(event) || !own.values.encode(event.value, value)) return;
     const ByteView key = keys_.with_window(event.key_bytes, event.window);
     if (value) {
-      if (unjoined_ && time_ms == stream_time_ms_ && is_closed(trigger_ms_, side)) release_closed(event);
+      if (late_ms_ > 0 && is_closed(time_ms + late_ms_, side)) return context_.report(node_.name, too_late());
+      if (unjoined_ && !marks_ && time_ms == stream_time_ms_ && is_closed(trigger_ms_, side))
+        release_closed(event);
       const bool alone = !join_partners(event, key, side) && own.outer;
       if (alone && unjoined_ && !is_closed(time_ms, side)) {
-        hold(key, *value, time_ms, side);
+        marks_ ? mark(key, time_ms, side) : hold(key, *value, time_ms, side);
       } else if (alone) {
         send_joined(event, side, {});
       }
@@ -61,8 +78,9 @@ class StreamJoin final : public Operator {
   struct Side {
     WindowStore& records;
     ValueCodec values;
-    int64_t ahead_ms;  // how much later a partner can be
-    bool outer;        // whether a record without a partner is a result
+    int64_t ahead_ms;                    // how much later a partner can be
+    bool outer;                          // whether a record without a partner is a result
+    int64_t* first_marked_ms = nullptr;  // no mark is earlier
   };
 
   bool is_closed(int64_t time_ms, size_t side) const {
@@ -83,7 +101,7 @@ class StreamJoin final : public Operator {
       const Value partner = other.values.load(entry.value);
       if (partner.is_null()) return true;
       found = true;
-      if (unjoined_ && other.outer) {
+      if (unjoined_ && other.outer && (!marks_ || entry.start >= *other.first_marked_ms)) {
         const ByteView held = unjoined_key(key, entry.start, 1 - side);
         if (unjoined_->get(held)) unjoined_->put(held, std::nullopt, event.timestamp_ms);
       }
@@ -104,7 +122,49 @@ class StreamJoin final : public Operator {
   }
 
   ByteView unjoined_key(ByteView key, int64_t time_ms, size_t side) {
+    if (marks_) return concatenate(context_, {flag_of(side), big_endian(time_ms), key});
     return concatenate(context_, {big_endian(time_ms), flag_of(side), key});
+  }
+
+  void mark(ByteView key, int64_t time_ms, size_t side) {
+    unjoined_->put(unjoined_key(key, time_ms, side), flag_of(side), time_ms);
+    *sides_[side].first_marked_ms = std::min(*sides_[side].first_marked_ms, time_ms);
+  }
+
+  void advance(const Event& cause) {
+    stream_time_ms_ = std::max(stream_time_ms_, std::min(*seen_ms_, context_.time_limit));
+    for (const size_t side : {kLeft, kRight}) {
+      if (is_closed(*sides_[side].first_marked_ms, side)) release_marked(side, cause);
+    }
+  }
+
+  void release_marked(size_t side, const Event& cause) {
+    int64_t& first_ms = *sides_[side].first_marked_ms;
+    std::array<uint8_t, kKeyHeadBytes> from{flag_of(side)[0]};
+    store_be(&from[1], std::exchange(first_ms, kTimeMsMax));
+    const auto to = big_endian<uint8_t>(from[0] + 1);
+    unjoined_->scan(from, to, [&](const StoreEntry& entry) {
+      const int64_t time_ms = entry.key.size() < kKeyHeadBytes ? -1 : load_be<int64_t>(&entry.key[1]);
+      if (!is_valid_time(time_ms)) return true;
+      if (!is_closed(time_ms, side)) {
+        first_ms = time_ms;
+        return false;
+      }
+      const Scratch scratch(*this);
+      const ByteView held = concatenate(context_, {entry.key});
+      unjoined_->put(held, std::nullopt, stream_time_ms_);
+      Event event = cause;
+      event.timestamp_ms = time_ms;
+      ByteView key = held.subspan(kKeyHeadBytes);
+      if (!keys_.take_window(key, event.window) || !keys_.load(key, event)) return true;
+      const auto send = [&](const StoreEntry& alone) {
+        event.value = sides_[side].values.load(alone.value);
+        if (!event.value.is_null()) send_joined(event, side, {});
+        return true;
+      };
+      sides_[side].records.scan(held.subspan(kKeyHeadBytes), time_ms, time_ms, ScanOrder::ascending, send);
+      return true;
+    });
   }
 
   void hold(ByteView key, ByteView value, int64_t time_ms, size_t side) {
@@ -168,14 +228,18 @@ class StreamJoin final : public Operator {
   KeyValueStore* unjoined_;  // null for an inner or eager join
   Joiner joiner_;
   const int64_t grace_ms_;
+  const int64_t late_ms_;
   int64_t& stream_time_ms_;
   int64_t& trigger_ms_;  // release_closed() runs when a record of this time is closed
+  const bool marks_;
+  int64_t* seen_ms_ =
+      &stream_time_ms_;  // the greatest timestamp; the stream time follows it up to the task's limit
 };
 
 }  // namespace
 
 Stream TopologyBuilder::join(Stream left, Stream right, const Join& how, JoinWindow window) {
-  graph_->require_durations({window.before_ms, window.after_ms, window.grace_ms});
+  graph_->require_durations({window.before_ms, window.after_ms, window.grace_ms, window.late_ms});
   if (!graph_->status) return left;
   left = partitioned_by_key(left, how.name + "-left", how.left);
   right = partitioned_by_key(right, how.name + "-right", how.right);
@@ -184,12 +248,13 @@ Stream TopologyBuilder::join(Stream left, Stream right, const Join& how, JoinWin
   const bool inner = how.kind == JoinKind::inner;
   const bool outer = how.kind == JoinKind::outer;
   graph_->nodes[node].needs_null_keys = !inner;
-  graph_->needs_transactions |= !inner;
+  // A marked record is still needed when its window has just closed.
+  const int64_t longer_ms = std::max<int64_t>(window.late_ms, graph_->holds_time ? 1 : 0);
   const auto add_side = [&](const char* suffix, const Formats& formats) {
     graph_->add_store(node,
                       {.name = how.name + suffix,
                        .kind = StoreKind::window,
-                       .retention_ms = window.before_ms + window.after_ms + window.grace_ms,
+                       .retention_ms = window.before_ms + window.after_ms + window.grace_ms + longer_ms,
                        .retain_duplicates = true},
                       formats);
   };

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/binary/varint.h"
-#include "platform/streams/operators/stored_table.h"
+#include "platform/streams/operators/aggregate_table.h"
 
 namespace millrace::streams {
 namespace {
@@ -69,12 +69,10 @@ class Regroup final : public Operator {
   ValueCodec removed_;
 };
 
-class TableAggregate final : public StoredTable {
+class TableAggregate final : public AggregateTable {
  public:
   TableAggregate(const Setup& setup, const Aggregation& aggregation, const std::string& topic)
-      : StoredTable(setup, aggregation.store.formats),
-        aggregator_(aggregation.aggregator()),
-        input_(setup, aggregation.input, topic) {}
+      : AggregateTable(setup, aggregation), input_(setup, aggregation.input, topic) {}
 
   void process(const Event& event, size_t) override {
     const auto change = GroupChange::decode(event.value);
@@ -83,22 +81,30 @@ class TableAggregate final : public StoredTable {
     Value added, removed;
     if (!prepare(update) || !input_.decode(change->added, added) || !input_.decode(change->removed, removed))
       return;
+    if (OpenRow* open = find_open(update.key_bytes, {})) {
+      if (!removed.is_null()) open->state->undo(event.with_value(removed), context_);
+      if (!added.is_null()) open->state->add(event.with_value(added), context_);
+      open->timestamp_ms = std::max(open->timestamp_ms, event.timestamp_ms);
+      return;
+    }
     const TableRow before = get(update);
     Value state = before.value;
     if (!removed.is_null() && !state.is_null())
       state = aggregator_.undo(event.with_value(removed), state, context_);
     if (!added.is_null()) {
-      if (state.is_null()) state = aggregator_.initial(context_);
-      state = aggregator_.add(event.with_value(added), state, context_);
+      const int64_t known = problems();
+      const Value next = aggregator_.add(event.with_value(added),
+                                         state.is_null() ? aggregator_.initial(context_) : state, context_);
+      if (problems() == known) state = next;
     }
     update.value = state;
     update.old_value = before.value;
     update.timestamp_ms = std::max(event.timestamp_ms, before.timestamp_ms);
     put(update, event);
+    if (!before.value.is_null()) open_if_large(update.key_bytes, {}, {state, update.timestamp_ms});
   }
 
  private:
-  Aggregator aggregator_;
   ValueCodec input_;
 };
 
@@ -115,7 +121,6 @@ Table TopologyBuilder::aggregate(Table input, PerTask<Rekeyer> group, const Aggr
       graph_->add("REGROUP", {input.node}, maker<Regroup>(std::move(group), aggregation.input, topic));
   graph_->nodes[regroup].windows = {};
   graph_->request_old_values(input.node);
-  graph_->needs_transactions = true;
   const size_t changes =
       graph_->add_round_trip(regroup, name, {aggregation.store.formats.key, bytes_format()});
   const size_t node = graph_->add("TABLE-AGGREGATE", {changes}, maker<TableAggregate>(aggregation, topic));

@@ -61,7 +61,51 @@ SourceOperator::SourceOperator(const Setup& setup)
     : Operator(setup),
       keys_(setup, node_.source->formats.key, topic_name_of(setup)),
       values_(setup, node_.source->formats.value, topic_name_of(setup)),
-      reader_(node_.source->reader ? node_.source->reader() : nullptr) {}
+      reader_(node_.source->reader ? node_.source->reader() : nullptr),
+      partition_(setup.partition) {
+  if (node_.moved_from) placing_ = Placing::moved;
+  if (!node_.moves_to) return;
+  const bool is_raw = node_.source->placement.by_raw_key && node_.windows.kind == WindowKind::none;
+  placing_ = is_raw ? Placing::by_raw_key : Placing::by_decoded_key;
+  homes_ = context_.partitions(*node_.moves_to);
+}
+
+void MovedRecord::encode(Bytes& out) const {
+  out.resize(kHeadBytes);
+  store_be(out.data(), partition);
+  store_be(&out[sizeof(partition)], offset);
+  out.back() = value ? 1 : 0;
+  if (value) out.insert(out.end(), value->begin(), value->end());
+}
+
+std::optional<MovedRecord> MovedRecord::decode(const OptionalBytes& data) {
+  if (!data || data->size() < kHeadBytes) return std::nullopt;
+  MovedRecord moved{load_be<int32_t>(data->data()), load_be<int64_t>(&(*data)[sizeof(partition)])};
+  if ((*data)[kHeadBytes - 1] != 0) moved.value = data->subspan(kHeadBytes);
+  return moved;
+}
+
+void SourceOperator::move(const client::FetchedRecord& raw, int32_t home) {
+  if (!node_.moves_records) return;
+  MovedRecord{partition_, raw.offset, raw.value}.encode(moved_);
+  context_.send({.topic = *node_.moves_to,
+                 .partition = home,
+                 .key = raw.key,
+                 .value = ByteView(moved_),
+                 .timestamp_ms = raw.timestamp_ms,
+                 .headers = raw.headers});
+}
+
+bool SourceOperator::read_moved(const client::FetchedRecord& raw, Event& event) {
+  const std::optional<MovedRecord> moved = MovedRecord::decode(raw.value);
+  if (!moved) {
+    report_malformed();
+    return false;
+  }
+  event.partition = moved->partition;
+  event.offset = moved->offset;
+  return read(raw.key, moved->value, event);
+}
 
 [[gnu::flatten]] bool SourceOperator::decode(OptionalBytes key, const OptionalBytes& value, Event& event) {
   if (key && !keys_.take_window(*key, event.window)) return false;
@@ -93,7 +137,21 @@ size_t Graph::add_sink(size_t parent, size_t topic, Sink sink, bool keep_partiti
 Stream TopologyBuilder::stream(Source source) {
   graph_->require_durations({source.windows.size_ms, source.windows.retention_ms});
   const size_t topic = graph_->add_topic({.name = source.topic});
-  return {graph_->add_source(topic, std::move(source))};
+  const size_t direct = graph_->add_source(topic, source);
+  if (source.placement.name.empty()) return {direct};
+
+  const std::string name = source.placement.name + "-repartition";
+  const auto shared = std::ranges::find(graph_->topics, graph_->internal_name(name), &Topic::name);
+  const bool is_first = shared == graph_->topics.end();
+  const size_t between =
+      is_first ? graph_->add_repartition_topic(name) : static_cast<size_t>(shared - graph_->topics.begin());
+  const size_t moved = graph_->add_source(between, source);
+  graph_->nodes[moved].moved_from = topic;
+  ProcessorNode& node = graph_->nodes[direct];
+  node.moves_to = between;
+  node.moves_records = is_first;
+  node.inputs = {between};
+  return source.placement.all ? Stream{moved} : merge({direct}, {moved});
 }
 
 void TopologyBuilder::sink(Stream input, Sink target) {

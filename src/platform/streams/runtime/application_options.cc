@@ -37,23 +37,22 @@ service::Settings without_client_prefixes(const ApplicationOptions::Values& valu
   return service::Settings(std::move(plain));
 }
 
-Result<ApplicationOptions> read_application_options(const service::Settings& settings,
-                                                    bool needs_transactions) {
+Result<ApplicationOptions> read_application_options(const service::Settings& settings) {
   const auto invalid = [](const char* why) { return Error(ErrorCode::invalid_config, why); };
   TRY_ASSIGN(const service::Options options, service::Options::read(kOptions, settings));
   ApplicationOptions out;
   for (const auto& [key, field] : kNumberFields) out.*field = options.number(key);
   const std::string guarantee = lower_case(options.text("processing.guarantee"));
-  out.exactly_once =
-      guarantee.empty() ? needs_transactions : guarantee == "exactly_once_v2" || guarantee == "exactly_once";
-  if (!out.exactly_once && !guarantee.empty() && guarantee != "at_least_once")
+  out.exactly_once = guarantee.empty() || guarantee == "exactly_once_v2" || guarantee == "exactly_once";
+  if (!out.exactly_once && guarantee != "at_least_once")
     return invalid("processing.guarantee must be at_least_once or exactly_once_v2");
-  if (out.exactly_once && !options.is_set("commit.interval.ms")) out.commit_interval_ms = 100;
+  out.commits_when_idle = out.exactly_once && !options.is_set("commit.interval.ms");
+  if (out.commits_when_idle) out.commit_interval_ms = 1'000;
   out.cache_grows = !options.is_set("statestore.cache.max.bytes");
   out.from_beginning = options.text("auto.offset.reset") == "earliest";
   TRY_ASSIGN(out.codec, record::parse_codec(options.text("compression.type")));
   out.heartbeat_interval_ms = std::min(out.heartbeat_interval_ms, out.session_timeout_ms / 3);
-  if (out.exactly_once && guarantee.empty())
+  if (out.commits_when_idle || !options.is_set("processing.guarantee"))
     out.commit_interval_ms = std::min(out.commit_interval_ms, out.transaction_timeout_ms / 2);
   if (out.exactly_once && out.commit_interval_ms >= out.transaction_timeout_ms)
     return invalid("commit.interval.ms must be less than transaction.timeout.ms");
@@ -67,8 +66,8 @@ Result<ApplicationOptions> read_application_options(const service::Settings& set
 
 }  // namespace
 
-Result<ApplicationOptions> ApplicationOptions::read(const Values& values, bool needs_transactions) {
-  return read_application_options(without_client_prefixes(values), needs_transactions);
+Result<ApplicationOptions> ApplicationOptions::read(const Values& values) {
+  return read_application_options(without_client_prefixes(values));
 }
 
 std::string ApplicationOptions::start_key(const std::string& topic, const Uuid& id) {

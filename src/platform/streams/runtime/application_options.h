@@ -16,9 +16,8 @@ struct ApplicationOptions {
   using Values = std::map<std::string, std::string, std::less<>>;
   static constexpr int64_t kCacheBytes = 16 << 20;
 
-  /// Ignores unknown keys. A key may begin with "consumer." or "producer.". Without processing.guarantee, there are
-  /// transactions if the topology `needs_transactions`. Error: invalid_config.
-  static Result<ApplicationOptions> read(const Values& values, bool needs_transactions = false);
+  /// Ignores unknown keys. A key may begin with "consumer." or "producer.". Error: invalid_config.
+  static Result<ApplicationOptions> read(const Values& values);
   /// Whether read() uses the key.
   static bool knows(std::string_view key);
   /// The bytes that the caches of a topology with stores may take. Without coalescing they hold uncommitted state.
@@ -30,7 +29,8 @@ struct ApplicationOptions {
   bool from_beginning = false;                ///< auto.offset.reset
   int64_t threads = 1;                        ///< num.stream.threads
   int64_t standbys = 0;                       ///< num.standby.replicas
-  int64_t commit_interval_ms = 2'000;         ///< commit.interval.ms; 100 by default with exactly_once
+  int64_t commit_interval_ms = 2'000;         ///< commit.interval.ms; 1000 by default with exactly_once
+  bool commits_when_idle = false;             ///< with exactly_once, unless the interval is set
   int64_t cache_bytes = kCacheBytes;          ///< statestore.cache.max.bytes, cache.max.bytes.buffering
   bool cache_grows = true;                    ///< unless its size is set
   int64_t task_idle_ms = 0;                   ///< max.task.idle.ms
@@ -55,8 +55,6 @@ struct ApplicationOptions {
   std::map<std::string, std::vector<int64_t>> start_offsets{};
   /// Instances whose texts differ cannot be in the group at the same time.
   std::string definition{};
-  /// A result that exceeds its topic's max.message.bytes is reported and skipped. False: the task fails.
-  bool skip_large_results = false;
   bool paused = false;
   /// Runs all tasks on one thread, without a group, commits or internal topics. The first error ends the
   /// application, and its state is deleted when it ends.

@@ -19,10 +19,19 @@ bool take_number(std::string_view& text, char end, int64_t& out) {
 }  // namespace
 
 // One mark at a time, so the changelog has the records of up to twice the retention.
-void ChangelogRetention::advance(int64_t committed_end, int64_t latest_time_ms, int64_t retention_ms) {
+void ChangelogRetention::advance(int64_t committed_end, int64_t latest_time_ms, int64_t retention_ms,
+                                 int64_t limit_ms) {
   if (retention_ms == INT64_MAX) return;
-  if (mark_time_ms >= 0 && latest_time_ms - retention_ms <= mark_time_ms) return;
+  if (mark_time_ms >= 0 && std::min(latest_time_ms, limit_ms) - retention_ms <= mark_time_ms) return;
   *this = {std::max(needed_from, mark_offset), committed_end, latest_time_ms, end};
+}
+
+int64_t committed_input_time(std::string_view metadata) {
+  const size_t at = metadata.find(kInputTimeMark);
+  if (at == metadata.npos) return -1;
+  metadata.remove_prefix(at + kInputTimeMark.size());
+  int64_t time_ms = -1;
+  return take_number(metadata, ';', time_ms) ? time_ms : -1;
 }
 
 std::string CommittedState::encode() const {

@@ -54,6 +54,7 @@ struct Instance {
   ApplicationStatus status{};  ///< without `state` and `tasks`
   std::map<TaskId, std::shared_ptr<SharedTask>> tasks{};
   std::map<TaskId, TaskHosts> hosts{};
+  std::map<TaskId, Task::InputRecord> failed_records{};  ///< until the task has passed them
   std::optional<Offsets> first_ends{};  ///< of the external inputs when the application started; set once
   std::vector<Uuid> first_topic_ids{};  ///< set together with them
 

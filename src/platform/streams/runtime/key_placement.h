@@ -1,5 +1,5 @@
-// KeyPlacement: notices keys that are not in the partition that Kafka's default partitioner (murmur2) gives them.
-// librdkafka has another default, and partitions may have been added. Joins and lookups then miss rows.
+// KeyPlacement: notices that the inputs of a join without a Placement have their keys in different partitions, because
+// their producers use different hashes.
 #pragma once
 
 #include "client/fetched_batch.h"
@@ -7,22 +7,20 @@
 
 namespace millrace::streams {
 
-/// For one partition of an input.
+/// For one task.
 class KeyPlacement {
  public:
-  /// Tests nothing.
-  KeyPlacement() = default;
-  /// Tests nothing unless `topic` is external, and a store or a lookup depends on its partitions.
-  KeyPlacement(const Topology& topology, size_t topic, int32_t partitions);
+  /// Tests nothing unless the task joins external inputs as they are partitioned.
+  KeyPlacement(const Topology& topology, const SubTopology& sub);
 
   /// Hashes the keys of the records that have views: the first 16 of a batch (see TaskSet), and so all keys of a
-  /// small batch. Reports each key once, and stops after ten. Errors: those of TaskOutput::report().
-  Status check(const client::FetchedBatch& batch, TaskOutput& output);
+  /// small batch. Reports once if none of the usual hashes explains the keys so far. Errors: those of
+  /// TaskOutput::report().
+  Status check(const client::FetchedBatch& batch, size_t topic, int32_t partitions, TaskOutput& output);
 
  private:
-  int32_t partitions_ = 1;
-  size_t window_bytes_ = 0;
-  std::vector<uint32_t> reported_;  // hashes
+  std::map<size_t, size_t> window_bytes_;  // by topic, for those that are tested
+  unsigned hashes_ = 0;                    // a bit for each that is still possible
 };
 
 }  // namespace millrace::streams

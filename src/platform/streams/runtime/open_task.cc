@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/binary/crc32c.h"
+#include "platform/streams/graph.h"
 #include "platform/streams/state/state_directory.h"
 
 namespace millrace::streams {
@@ -24,6 +25,27 @@ int64_t tombstone_lifetime_ms(const ApplicationOptions& options) {
       given != options.topic_configs.end())
     (void)std::from_chars(given->second.data(), given->second.data() + given->second.size(), ms);
   return ms;
+}
+
+}  // namespace
+
+namespace {
+
+/// Whether the sub-topology has windows, and gets records from several tasks.
+bool needs_time_limit(const Instance& instance, const TopicLayout& layout, const SubTopology& sub) {
+  const Topology& topology = *instance.topology;
+  const auto is_windowed = [](const StoreSpec& store) { return store.kind != StoreKind::key_value; };
+  if (!topology.holds_time || std::ranges::none_of(sub.stores, is_windowed)) return false;
+  int32_t writers = 0, partitions_max = 0;
+  for (const SubTopology& other : topology.sub_topologies) {
+    if (reads_only_a_table(instance, other)) continue;
+    for (const size_t topic : other.inputs) {
+      if (topology.topics[topic].role != TopicRole::external) continue;
+      partitions_max = std::max(partitions_max, layout.partitions[topic]);
+      ++writers;
+    }
+  }
+  return partitions_max > 1 || (writers > 1 && topology.sub_topologies.size() > 1);
 }
 
 }  // namespace
@@ -54,7 +76,7 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
     if (id.partition >= partitions) continue;
     task->inputs_.push_back(
         {{topic.name, id.partition}, layout.ids[sub.inputs[i]], i, topic.role == TopicRole::repartition});
-    task->inputs_.back().placement = KeyPlacement(topology, sub.inputs[i], partitions);
+    task->inputs_.back().partitions = partitions;
   }
   // `origin` ties the files to these changelog topics: state of a deleted topic of the same name is not
   // reused.
@@ -62,13 +84,19 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
   if (instance.options.transient) options.origin = instance.id;
   if (instance.options.cache_grows && !options.transient)
     options.shared_cache = &instance.directory.shared_cache();
-  for (size_t i = 0; i < sub.changelogs.size() && !instance.options.transient; ++i) {
+  const bool lacks_state = layout.lacks_state(topology, id);
+  for (size_t i = 0; i < sub.changelogs.size() && !instance.options.transient && !lacks_state; ++i) {
     task->changelogs_.push_back(
         {{topology.topics[sub.changelogs[i]].name, id.partition}, layout.ids[sub.changelogs[i]], i});
     options.origin += layout.ids[sub.changelogs[i]].to_string();
   }
-  TRY_ASSIGN(task->state_,
-             instance.directory.open_task(topology.application_id, id.name(), sub.stores, options));
+  if (lacks_state) {
+    task->state_ = TaskState::in_memory(sub.stores);
+  } else {
+    TRY_ASSIGN(task->state_,
+               instance.directory.open_task(topology.application_id, id.name(), sub.stores, options));
+  }
+  task->holds_time_ = needs_time_limit(instance, layout, sub);
   // The last record is read again: offsets repeat after a broker was restored or has lost records.
   for (TaskFeed& log : task->changelogs_) {
     log.unverified = task->state_->mark(log.index).offset >= 0;
@@ -116,6 +144,8 @@ Status OpenTask::check_changelog_ends(const client::GroupOffsets& committed, con
 Status OpenTask::follow_changelogs(const Offsets& ends, TaskRole role, int64_t wall_ms) {
   const std::lock_guard lock(*shared_);
   shared_->role = role;
+  // Which windows are still open is known only from the committed clocks.
+  if (holds_time_ && role == TaskRole::restoring) state_->limit_expiry(-1);
   for (TaskFeed& log : changelogs_) {
     log.end = ends.at(log.where);
     const int64_t position = state_->position(log.index);
@@ -163,8 +193,11 @@ Status OpenTask::promote(const client::GroupOffsets& committed, const Offsets& s
     for (const SubTopology& writer : instance_.topology->sub_topologies) {
       if (inputs_.size() > 1 && input.repartition && !options.stop_at_end &&
           reads_only_a_table(instance_, writer) &&
-          std::ranges::contains(writer.outputs, sub_topology_.inputs[input.index]))
+          std::ranges::contains(writer.outputs, sub_topology_.inputs[input.index])) {
         input.awaited = INT64_MAX;
+        input.looked_up =
+            instance_.topology->graph->lookup_topics.contains(sub_topology_.inputs[input.index]);
+      }
     }
   }
   for (TaskFeed& log : changelogs_) {
@@ -203,6 +236,12 @@ void OpenTask::activate() {
   }
   task_ = Task::make(instance_.topology, id_.sub_topology, id_.partition, *state_, outbox_);
   for (const TaskFeed& input : inputs_) task_->restore_clocks(input.metadata);
+  // It closes no window, because it is not beyond the limit that was committed.
+  if (holds_time_) (void)task_->limit_time(std::min(task_->time_limit_ms(), task_->stream_time_ms()));
+  if (!holds_time_ && task_->time_limit_ms() != kTimeMsMax) next_time_ = {kTimeMsMax, {}};
+  if (const std::lock_guard known(instance_.mutex); instance_.failed_records.contains(id_))
+    failed_ = instance_.failed_records[id_];
+  if (failed_) task_->wait_before(*failed_);
   shared_->lag = -1;
   shared_->role = TaskRole::active;
 }
@@ -220,13 +259,15 @@ Status OpenTask::add(TaskFeed& input, client::FetchedPartition fetched) {
                         .topic = input.where.topic,
                         .partition = input.where.partition,
                         .offset = input.next}));
+    const std::lock_guard lock(instance_.mutex);
+    ++instance_.status.records.problems;
   }
   input.next = fetched.next_offset;
   if (fetched.end_offset >= 0) input.end = fetched.end_offset;
   input.exhausted = fetched.batches.empty() && fetched.end_offset >= 0 && input.next >= input.end;
   if (!fetched.batches.empty()) input.first = fetched.batches.front().records.front().offset;
   for (client::FetchedBatch& batch : fetched.batches) {
-    TRY(input.placement.check(batch, outbox_));
+    TRY(placement_.check(batch, sub_topology_.inputs[input.index], input.partitions, outbox_));
     if (batch.records.front().offset < input.stop) task_->add(input.index, std::move(batch));
   }
   return {};
@@ -278,11 +319,15 @@ void OpenTask::expect_inputs(int64_t now_ms) {
   const auto has_records = [this](const TaskFeed& input) {
     return queued_bytes(input) > 0 || input.next < input.end;
   };
-  const auto ready = std::ranges::count_if(inputs_, has_records);
+  // A topic that brings misplaced keys from the other tasks is usually empty, so nobody waits for its future.
+  const auto is_outside = [this](const TaskFeed& input) {
+    return !std::ranges::contains(sub_topology_.outputs, sub_topology_.inputs[input.index]);
+  };
+  const auto is_missed = [&](const TaskFeed& input) { return is_outside(input) && !has_records(input); };
   // The idle time runs only while some inputs have records and others have none.
-  if (ready == 0 || ready == std::ssize(inputs_)) {
+  if (std::ranges::none_of(inputs_, has_records) || std::ranges::none_of(inputs_, is_missed)) {
     idle_until_ms_ = INT64_MAX;
-    idle_over_ = idle_ms == 0;
+    idle_over_ = idle_ms == 0 || std::ranges::count_if(inputs_, is_outside) < 2;
   } else if (!idle_over_) {
     idle_until_ms_ = std::min(idle_until_ms_, now_ms + idle_ms);
     idle_over_ = now_ms >= idle_until_ms_;
@@ -290,16 +335,63 @@ void OpenTask::expect_inputs(int64_t now_ms) {
   }
   for (const TaskFeed& input : inputs_) {
     const bool coming = (input.fetched && !input.exhausted) || input.next < input.awaited;
-    task_->expect_more(input.index, input.next < input.stop && (coming || !idle_over_));
+    task_->expect_more(input.index,
+                       input.next < input.stop && (coming || (!idle_over_ && is_outside(input))));
   }
 }
 
 Result<bool> OpenTask::process(int64_t now_ms) {
   expect_inputs(now_ms);
   const std::lock_guard lock(*shared_);
-  TRY_ASSIGN(const size_t count, task_->process(kRecordsPerLock));
-  processed_ = processed_ || count > 0;
-  return count > 0;
+  const Result<size_t> count = task_->process(kRecordsPerLock);
+  if (!count && task_->failed_record().offset >= 0) {
+    const std::lock_guard known(instance_.mutex);
+    instance_.failed_records[id_] = task_->failed_record();
+  }
+  TRY(count);
+  const auto has_passed = [this](const TaskFeed& input) {
+    return input.index == failed_->input && position(input) > failed_->offset;
+  };
+  if (failed_ && std::ranges::any_of(inputs_, has_passed)) {
+    failed_.reset();
+    const std::lock_guard known(instance_.mutex);
+    instance_.failed_records.erase(id_);
+  }
+  TRY_ASSIGN(const bool advanced, apply_time());
+  processed_ = processed_ || *count > 0 || advanced;
+  return *count > 0 || advanced;
+}
+
+bool OpenTask::await_tables_again() {
+  if (std::ranges::none_of(inputs_, &TaskFeed::looked_up)) return false;
+  bool has_newer = false;
+  for (TaskFeed& input : inputs_) {
+    if (input.looked_up || queued_bytes(input) == 0 || input.next <= input.covered) continue;
+    input.covered = std::max(input.next, input.end);
+    has_newer = true;
+  }
+  for (TaskFeed& input : inputs_) {
+    if (has_newer && input.looked_up) input.awaited = INT64_MAX;
+  }
+  return has_newer;
+}
+
+void OpenTask::delay_time(int64_t time_ms, const Offsets& ends) {
+  if (time_ms <= task_->time_limit_ms()) return;
+  next_time_ = {time_ms, {}};
+  for (const TaskFeed& input : inputs_) {
+    if (input.repartition) next_time_->ends[input.where] = ends.at(input.where);
+  }
+}
+
+Result<bool> OpenTask::apply_time() {
+  if (!next_time_) return false;
+  for (const TaskFeed& input : inputs_) {
+    const auto end = next_time_->ends.find(input.where);
+    if (end != next_time_->ends.end() && position(input) < end->second) return false;
+  }
+  TRY(task_->limit_time(std::exchange(next_time_, std::nullopt)->time_ms));
+  return true;
 }
 
 bool OpenTask::full() const {
@@ -331,7 +423,8 @@ void OpenTask::add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) {
   for (const TaskFeed& log : changelogs_) {
     if (!active()) break;
     ChangelogRetention& retention = committed_state_.changelogs[log.index];
-    retention.advance(log.next, state_->latest_time(log.index), sub_topology_.stores[log.index].retention_ms);
+    retention.advance(log.next, state_->latest_time(log.index), sub_topology_.stores[log.index].retention_ms,
+                      task_->time_limit_ms());
     if (processed_)
       retention.end =
           std::max(retention.end, outbox_.delivered_end(sub_topology_.changelogs[log.index], id_.partition));
@@ -341,6 +434,8 @@ void OpenTask::add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) {
     offsets[input.where] = position(input);
     // A task that is still restoring has no clocks yet, and passes on those of the previous owner.
     metadata[input.where] = active() ? text : input.metadata;
+    if (active() && instance_.topology->holds_time)
+      metadata[input.where] += fmt::format("{}{}", kInputTimeMark, task_->input_time_ms(input.index));
   }
 }
 

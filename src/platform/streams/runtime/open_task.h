@@ -27,12 +27,18 @@ struct TaskFeed {
   /// A join waits for the records before this offset, even if they are not in the log yet.
   /// INT64_MAX: see TaskSet::await_tables().
   int64_t awaited = 0;
+  bool looked_up = false;  ///< it has the moved rows of a table that a stream is joined with
+  /// Of such a table: the last `awaited`, and the sum of the table's committed offsets that it belongs to.
+  int64_t loaded = 0;
+  int64_t loaded_version = -1;
+  int64_t covered =
+      0;  ///< of the stream: the table's rows that existed with the records before this are awaited
   int64_t committed = 0;  ///< of a changelog: the committed ChangelogRetention::needed_from
   int64_t purged = 0;
   std::string metadata{};   ///< committed by the previous owner
   bool unverified = false;  ///< the first record of the changelog must match the saved state's ChangelogMark
   int64_t last_timestamp_ms = 0;  ///< of the last record that was sent to the changelog
-  KeyPlacement placement{};
+  int32_t partitions = 0;         ///< of the topic of an input
 };
 
 /// Whether the only input of `sub` is one of ApplicationOptions::whole_topics.
@@ -77,6 +83,22 @@ class OpenTask {
   Result<bool> process(int64_t now_ms);
   /// When process() stops waiting for an empty input (max.task.idle.ms); INT64_MAX if it does not wait.
   int64_t idle_until_ms() const { return idle_until_ms_; }
+  /// Makes a join wait for its tables if its stream has newer records than at the last call. Returns whether it has.
+  bool await_tables_again();
+  /// The task waits before the record at which it has failed the last time. What came before can now be committed.
+  bool reached_failure() const { return active() && task_->is_waiting(); }
+  void retry_failure() { task_->wait_before({failed_->input, -1}); }
+  /// It has not passed such a record yet.
+  bool is_failing() const { return failed_.has_value(); }
+
+  /// The task has seen later records than its windows may know of, and has no delay_time() that is not yet applied.
+  bool needs_time() const {
+    return holds_time_ && active() && !next_time_ && task_->stream_time_ms() > task_->time_limit_ms();
+  }
+  int64_t stream_time_ms() const { return task_->stream_time_ms(); }
+  /// process() raises the task's time limit once it has read its repartition topics up to `ends`.
+  void delay_time(int64_t time_ms, const Offsets& ends);
+
   /// The cache needs a commit.
   bool full() const;
 
@@ -92,7 +114,13 @@ class OpenTask {
   void publish(int64_t wall_ms);
 
  private:
+  struct NextTime {
+    int64_t time_ms;
+    Offsets ends;
+  };
+
   OpenTask(Instance& instance, Outbox& outbox, TaskId id, std::shared_ptr<SharedTask> shared);
+  Result<bool> apply_time();
   int64_t position(const TaskFeed& input) const;
   void expect_inputs(int64_t now_ms);
   void publish_topics(int64_t wall_ms);
@@ -108,6 +136,10 @@ class OpenTask {
   std::vector<TaskFeed> inputs_;
   std::vector<TaskFeed> changelogs_;
   CommittedState committed_state_;
+  KeyPlacement placement_{*instance_.topology, sub_topology_};
+  std::optional<Task::InputRecord> failed_;
+  bool holds_time_ = false;
+  std::optional<NextTime> next_time_;
   TaskCounters published_;
   std::vector<TopicCounters> published_topics_;
   int64_t idle_until_ms_ = INT64_MAX;

@@ -7,13 +7,14 @@ namespace millrace::streams {
 
 inline constexpr service::Option kOptions[] = {
     {.name = "processing.guarantee",
-     .doc = "`at_least_once` or `exactly_once_v2`. Without it, [the query "
-            "decides](../operating/sql-scaling.md#guarantees)."},
+     .default_value = "exactly_once_v2",
+     .doc =
+         "`exactly_once_v2` or `at_least_once`; see [guarantees](../operating/sql-scaling.md#guarantees)."},
     {.name = "auto.offset.reset",
      .type = service::OptionType::choice,
-     .default_value = "latest",
      .allowed = "earliest,latest",
-     .doc = "Where a new query starts to read a stream."},
+     .doc = "Where a new query starts to read a stream. Without it, a persistent query starts at the "
+            "earliest record, and a push query at the end."},
     {.name = "num.stream.threads",
      .type = service::OptionType::number,
      .default_value = "1",
@@ -28,7 +29,8 @@ inline constexpr service::Option kOptions[] = {
     {.name = "commit.interval.ms",
      .type = service::OptionType::number,
      .default_value = "2000",
-     .doc = "With exactly once, the default is 100. A full cache causes earlier commits."},
+     .doc = "With exactly once, the default is 500 for a stream and 1000 for a table, and a pause in the "
+            "input also causes a commit. A full cache causes earlier commits."},
     {.name = "statestore.cache.max.bytes",
      .type = service::OptionType::number,
      .default_value = "16777216",
@@ -91,7 +93,8 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "60000",
      .min = 100,
      .max = 3'600'000,
-     .doc = "How often topics are checked for changes, and state is saved."},
+     .doc = "How often topics are checked for changes, and state is saved. New partitions of an input are "
+            "noticed within 5 s."},
     {.name = "state.cleanup.delay.ms",
      .type = service::OptionType::number,
      .default_value = "600000",

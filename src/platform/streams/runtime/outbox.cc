@@ -95,13 +95,11 @@ Status Outbox::admit_large(const OutputRecord& output) {
   record::BatchBuilder alone;
   alone.append_encoded(0, output.key, output.value, output.headers);
   if (alone.size() <= bytes_max) return {};
-  const std::string what =
-      fmt::format("a record of {} bytes cannot be written to {}, whose max.message.bytes is {}", alone.size(),
-                  instance_.topology->topics[output.topic].name, bytes_max);
-  // The code decides: a task skips an invalid_record, and stops for any other error.
-  if (instance_.options.skip_large_results) return Error(ErrorCode::invalid_record, what);
-  return Error(ErrorCode::message_too_large,
-               what + ": raise that limit, or skip such records with ksql.fail.on.production.error=false");
+  return Error(
+      ErrorCode::invalid_record,
+      fmt::format(
+          "a record of {} bytes cannot be written to {}, whose max.message.bytes is {}; raise that limit",
+          alone.size(), instance_.topology->topics[output.topic].name, bytes_max));
 }
 
 void Outbox::send(const OutputRecord& output) {

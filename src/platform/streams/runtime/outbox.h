@@ -38,6 +38,7 @@ class Outbox final : public TaskOutput {
   /// Waits while too many bytes are in flight. After an error records are dropped, and the calls below fail.
   void send(const OutputRecord& output) override;
   Status report(const Problem& problem) override;
+  int32_t partitions(size_t topic) const override { return static_cast<int32_t>(lanes_[topic].size()); }
   /// Sends the batches that are not full, unless their partition has one in flight.
   Status dispatch();
   /// Waits until all records are delivered.

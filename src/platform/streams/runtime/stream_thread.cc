@@ -80,9 +80,6 @@ Status StreamThread::attempt() {
   std::unique_ptr<TaskGroup> group;  // is left after the tasks are closed
   TaskSet tasks(*session_, instance_, layout, *wakeup_, name_);
   if (instance_.options.transient) return run_alone(tasks, layout);
-  if (const Status kept = remove_changelog_retention(*session_, *instance_.topology); !kept.ok())
-    instance_.trace.warn("{}: cannot set retention.ms of its changelogs to -1: {}",
-                         instance_.topology->application_id, error_name(kept.code()));
   // Before a task is opened, which would delete its files: they may be the last copy.
   TRY(layout.check_committed_offsets(*session_, *instance_.topology));
   // Before joining, because offsets can only be reset in a group without members.
@@ -173,13 +170,13 @@ Status StreamThread::run_in_group(TaskSet& tasks, TaskGroup& group, const TopicL
       tasks.purge();
       purge_due_ms = now + options.purge_interval_ms;
     }
-    if (now >= check_due_ms) {
+    if (now >= check_due_ms || tasks.outgrown()) {
       // A replay from an old checkpoint would miss the tombstones that compaction has removed.
       TRY(tasks.commit(Checkpoint::now));
       remove_unused_state(layout);
       TRY_ASSIGN(const TopicLayout current, TopicLayout::establish(*session_, *instance_.topology, options));
       // Partitions were added or a topic was created again: the next attempt has the new layout.
-      if (current != layout) return {};
+      if (current != layout || tasks.outgrown()) return {};
       check_due_ms = session_->mono_ms() + options.metadata_age_ms;
     }
     wakeup_->wait(std::min({step_due_ms, purge_due_ms, check_due_ms}) - now);
@@ -199,6 +196,8 @@ bool StreamThread::publish(GroupAssignment assignment, const TopicLayout& layout
   for (const TaskId task : assignment.tasks.standby) {
     if (!std::ranges::contains(assignment.hosts[task].standbys, instance_.options.endpoint)) return false;
   }
+  std::erase_if(assignment.hosts,
+                [&](const auto& entry) { return layout.lacks_state(*instance_.topology, entry.first); });
   const std::lock_guard lock(instance_.mutex);
   instance_.hosts = std::move(assignment.hosts);
   ++instance_.status.rebalances;

@@ -9,10 +9,11 @@
 namespace millrace::streams {
 namespace {
 
-constexpr int64_t kTurnMs = 10;         // of one task
-constexpr int64_t kStartAgainMs = 50;   // while the previous owner of a task has not finished
-constexpr int64_t kTablesPollMs = 100;  // while a join waits for a repartitioned table
-constexpr int64_t kIdleFlushMs = 100;   // caches hold no results back once the inputs pause for this long
+constexpr int64_t kTurnMs = 10;          // of one task
+constexpr int64_t kStartAgainMs = 50;    // while the previous owner of a task has not finished
+constexpr int64_t kTablesAskedMs = 50;   // at least, between two looks at the ends of the joined tables
+constexpr int64_t kRetryWaitMs = 1'000;  // for the tasks downstream of one that is about to fail again
+constexpr int64_t kIdleFlushMs = 100;    // caches hold no results back once the inputs pause for this long
 constexpr size_t kTaskCacheBytesMin = 1 << 20;
 constexpr size_t kLocalBytesMax = 4 << 20;  // repartitioned records of a transient application
 // Once the state exceeds a cache, fetches are so many times larger: the more keys are read together, the less each costs.
@@ -176,60 +177,6 @@ Result<client::GroupOffsets> TaskSet::stable_offsets(const std::set<client::Topi
   return found;
 }
 
-// Ends are read again in each call: a log that was truncated may never reach its earlier end.
-Status TaskSet::await_tables() {
-  std::vector<TaskFeed*> waiting;
-  client::Partitions partitions;
-  for (const auto& [id, task] : tasks_) {
-    for (TaskFeed& input : task->inputs()) {
-      if (input.next >= input.awaited) continue;
-      waiting.push_back(&input);
-      if (!options_.transient) partitions.push_back(input.where);
-    }
-  }
-  tables_due_ms_ = waiting.empty() ? INT64_MAX : session_.mono_ms() + kTablesPollMs;
-  if (waiting.empty() || instance_.paused) return {};
-  TRY_ASSIGN(const bool complete, tables_repartitioned());
-  if (!complete) return {};
-  TRY_ASSIGN(const Offsets ends, end_offsets(session_, partitions, false));
-  for (TaskFeed* input : waiting)
-    input->awaited = options_.transient ? 0 : std::min(input->awaited, ends.at(input->where));
-  return {};
-}
-
-// A table's partition is done when its task has committed the end that the partition had when it was first
-// asked for. That task may run in another instance, so its committed offset is the only evidence.
-Result<bool> TaskSet::tables_repartitioned() {
-  const Topology& topology = *instance_.topology;
-  std::set<client::TopicPartition> tables;
-  for (const TaskId id : layout_.tasks) {
-    const SubTopology& sub = topology.sub_topologies[id.sub_topology];
-    if (reads_only_a_table(instance_, sub))
-      tables.insert({topology.topics[sub.inputs[0]].name, id.partition});
-  }
-  std::erase_if(tables, [this](const auto& where) {
-    return table_ends_.try_emplace(where, INT64_MAX).first->second == 0;
-  });
-  if (tables.empty()) return true;
-  TRY_ASSIGN(const Offsets ends,
-             end_offsets(session_, client::Partitions(tables.begin(), tables.end()), true));
-  // A transient application commits nothing, but all its tasks are here.
-  Offsets reached;
-  client::OffsetMetadata unused;
-  for (const auto& [id, task] : tasks_) {
-    if (options_.transient) task->add_offsets(reached, unused);
-  }
-  TRY_ASSIGN(const client::GroupOffsets committed, stable_offsets(tables));
-  for (const auto& [where, at] : committed) reached[where] = std::max<int64_t>(at.offset, 0);
-  // A partition that is done stays done. With transactions, all offsets may never be stable at the same time.
-  for (const auto& [where, end] : ends) {
-    int64_t& awaited = table_ends_[where];
-    awaited = std::min(awaited, end);
-    if (reached[where] >= awaited) awaited = 0;
-  }
-  return std::ranges::all_of(table_ends_, [](const auto& entry) { return entry.second == 0; });
-}
-
 void TaskSet::update_consumer() {
   client::Partitions removed = std::exchange(closed_feeds_, {});
   Offsets added;
@@ -341,9 +288,17 @@ Status TaskSet::dispatch() {
 
 Result<int64_t> TaskSet::step() {
   if (session_.mono_ms() >= start_due_ms_) TRY(start_tasks());
-  if (session_.mono_ms() >= tables_due_ms_) TRY(await_tables());
   update_consumer();
   TRY(take_fetched());
+  for (const auto& [id, task] : tasks_) {
+    if (!task->await_tables_again()) continue;
+    table_ends_.clear();
+    tables_due_ms_ = std::min(tables_due_ms_, tables_asked_ms_ + kTablesAskedMs);
+  }
+  TRY(check_growth(false));
+  if (session_.mono_ms() >= tables_due_ms_) TRY(await_tables());
+  if (session_.mono_ms() >= time_due_ms_ && !instance_.paused && any(&OpenTask::needs_time))
+    TRY(advance_time());
   TRY_ASSIGN(const bool progress, process());
   TRY(dispatch());
   const int64_t now = session_.mono_ms();
@@ -359,9 +314,10 @@ Result<int64_t> TaskSet::step() {
   // A full cache forces a commit, because the state is written to disk only after one
   // (OpenTask::committed()).
   if (full || ((now >= commit_due_ms_ || paused) && any(&OpenTask::uncommitted))) TRY(commit());
-  if (now >= flush_due_ms_) TRY(flush());
-
-  int64_t due_ms = std::min({start_due_ms_, tables_due_ms_, flush_due_ms_,
+  if (now >= flush_due_ms_) TRY(options_.commits_when_idle ? commit() : flush());
+  TRY(retry_failures(now));
+  int64_t due_ms = std::min({start_due_ms_, tables_due_ms_, flush_due_ms_, retry_due_ms_, growth_due_ms_,
+                             !paused && any(&OpenTask::needs_time) ? time_due_ms_ : INT64_MAX,
                              any(&OpenTask::uncommitted) ? commit_due_ms_ : INT64_MAX});
   const int64_t wall_ms = session_.wall_ms();
   for (const auto& [id, task] : tasks_) {
@@ -369,6 +325,20 @@ Result<int64_t> TaskSet::step() {
     if (!paused) due_ms = std::min(due_ms, task->idle_until_ms());
   }
   return progress ? now : due_ms;
+}
+
+Status TaskSet::retry_failures(int64_t now_ms) {
+  if (!any(&OpenTask::reached_failure)) {
+    retry_due_ms_ = INT64_MAX;
+    return {};
+  }
+  retry_due_ms_ = std::min(retry_due_ms_, now_ms + kRetryWaitMs);
+  if (now_ms < retry_due_ms_) return {};
+  TRY(commit());
+  for (const auto& [id, task] : tasks_) {
+    if (task->reached_failure()) task->retry_failure();
+  }
+  return {};
 }
 
 Status TaskSet::flush() {
@@ -395,7 +365,8 @@ Status TaskSet::commit(Checkpoint when) {
   }
   for (const auto& [id, task] : tasks_) TRY(task->committed(when, session_.wall_ms()));
   if (std::exchange(processed_, false)) has_committed_records_ = true;
-  commit_due_ms_ = session_.mono_ms() + options_.commit_interval_ms;
+  committed_ms_ = session_.mono_ms();
+  commit_due_ms_ = committed_ms_ + options_.commit_interval_ms;
   return {};
 }
 
@@ -441,6 +412,7 @@ bool TaskSet::running() const {
 }
 
 bool TaskSet::works() const {
+  if (any(&OpenTask::is_failing)) return false;
   const auto done = [](const auto& entry) { return !entry.second->active() || entry.second->lag() == 0; };
   return has_committed_records_ ||
          (running() && !processed_ && (instance_.paused || std::ranges::all_of(tasks_, done)));

@@ -29,6 +29,8 @@ class TaskSet {
   bool works() const;
   /// There are standbys that are meant to become active, and all of them have caught up.
   bool warmed_up() const;
+  /// An input has more partitions than the layout. Joins and windows wait for them, so the tasks must be made again.
+  bool outgrown() const { return outgrown_; }
   /// With ApplicationOptions::stop_at_end: all results have been passed on.
   bool at_end() const;
 
@@ -37,10 +39,21 @@ class TaskSet {
   /// Error: offset_beyond_end(), from then on until the offset is reset.
   Status check_within_inputs(const client::GroupOffsets& committed);
   Result<client::GroupOffsets> stable_offsets(const std::set<client::TopicPartition>& partitions);
+  // In upstream.cc.
   /// A table that is repartitioned would reach its join after the other side. The join therefore waits until
-  /// the rows that the table had at the start are in the repartition topic.
+  /// the rows that the table had at the start, or when the stream got its records, are in the repartition topic.
   Status await_tables();
   Result<bool> tables_repartitioned();
+  /// Finds the stream time up to which all records have reached the tasks with windows.
+  Status advance_time();
+  /// Updates outgrown(), at once if `now`, else every few seconds.
+  Status check_growth(bool now);
+  /// How far the tasks that read these partitions have passed their records on, here or in another instance.
+  Result<client::GroupOffsets> progress_of(const std::set<client::TopicPartition>& partitions);
+  Result<Offsets> repartition_ends(const client::Partitions& partitions);
+
+  /// Commits the records before one that has failed, and then lets the task try it again.
+  Status retry_failures(int64_t now_ms);
   /// Makes the consumer fetch exactly the partitions that the tasks need.
   void update_consumer();
   Status take_fetched();
@@ -64,7 +77,14 @@ class TaskSet {
   client::GroupIdentity member_;
   MemberTasks assigned_;
   std::map<TaskId, std::unique_ptr<OpenTask>> tasks_;
-  Offsets table_ends_;  // that await_tables() waits for; 0 once reached
+  Offsets table_ends_;      // that await_tables() waits for
+  Offsets table_progress_;  // how far the tables are known to be repartitioned
+  int64_t tables_asked_ms_ = 0;
+  int64_t growth_due_ms_ = 0;
+  bool outgrown_ = false;
+  int64_t time_due_ms_ = 0;
+  int64_t retry_due_ms_ = INT64_MAX;
+  int64_t committed_ms_ = 0;
   int64_t start_due_ms_ = INT64_MAX;
   int64_t tables_due_ms_ = INT64_MAX;
   int64_t flush_due_ms_ = INT64_MAX;

@@ -19,6 +19,8 @@ Status create_internal_topic(client::Session& session, const Topic& topic, int32
                           topic.configs};
   // The topology's own keys win, because another retention or cleanup policy would lose state.
   wanted.configs.insert(options.topic_configs.begin(), options.topic_configs.end());
+  // A moved record is larger than it was in its input, and a state can be much larger than its result.
+  wanted.configs.emplace("max.message.bytes", "67108864");
   const Status created = client::create_topic(session, wanted);
   if (created.ok() || created.code() == ErrorCode::topic_already_exists) return {};
   return Error(created.code(),
@@ -78,7 +80,15 @@ Result<TopicLayout> TopicLayout::establish(client::Session& session, const Topol
       return Error(ErrorCode::leader_not_available, topic.name + " has no partitions");
     external[topic.name] = static_cast<int32_t>(info.partitions.size());
   }
-  TRY_ASSIGN(const PartitionCounts counts, topology.partition_counts(external));
+  // Keys cannot follow a repartition topic to more partitions, so it stays as it is when an input grows.
+  std::map<std::string, int32_t> existing = external;
+  for (const Topic& topic : topology.topics) {
+    const client::TopicInfo* info = options.transient ? nullptr : view.topic(topic.name);
+    if (info != nullptr) existing.emplace(topic.name, static_cast<int32_t>(info->partitions.size()));
+  }
+  Result<PartitionCounts> derived = topology.partition_counts(existing);
+  if (!derived) derived = topology.partition_counts(external);  // then an internal topic is named below
+  TRY_ASSIGN(const PartitionCounts counts, std::move(derived));
   TopicLayout out{counts.topics, std::vector<Uuid>(counts.topics.size()), {}};
   for (size_t i = 0; i < topology.topics.size(); ++i) {
     const Topic& topic = topology.topics[i];
@@ -111,6 +121,23 @@ client::Partitions TopicLayout::inputs(const Topology& topology, TaskId task) co
   return out;
 }
 
+bool TopicLayout::lacks_state(const Topology& topology, TaskId task) const {
+  const std::vector<size_t>& changelogs = topology.sub_topologies[task.sub_topology].changelogs;
+  return !changelogs.empty() && task.partition >= partitions[changelogs[0]];
+}
+
+Result<bool> TopicLayout::has_grown(client::Session& session, const Topology& topology) const {
+  std::vector<std::string> names;
+  for (const Topic& topic : topology.topics) {
+    if (topic.role == TopicRole::external) names.push_back(topic.name);
+  }
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(names));
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    const client::TopicInfo* topic = view.topic(name);
+    return topic != nullptr && std::ssize(topic->partitions) > partitions[*topology.find_topic(name)];
+  });
+}
+
 Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topology& topology) const {
   client::Partitions internal;
   for (size_t i = 0; i < topology.topics.size(); ++i) {
@@ -139,7 +166,10 @@ Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topol
     });
     const client::Partitions read = inputs(topology, task);
     for (const client::TopicPartition& input : read) {
-      if (has_state && !committed.contains(input)) return lost(input);
+      // A moved input can get a partition for a task that has state already.
+      const bool is_new = std::ranges::contains(sub.moved, *topology.find_topic(input.topic)) &&
+                          committed.contains({input.topic, 0});
+      if (has_state && !is_new && !committed.contains(input)) return lost(input);
     }
     // Any task of the sub-topology may have written a repartition topic.
     const auto is_written = [&](size_t topic) {
@@ -202,8 +232,8 @@ Error lasting_error(ErrorCode code, std::string_view what) {
   return Error(
       code,
       fmt::format("{}. Drop the query's stream or table with DELETE TOPIC (for INSERT INTO, only TERMINATE "
-                  "the query, because its target can have other writers), and create it again with "
-                  "auto.offset.reset=earliest (docs/operating/sql-scaling.md, \"Creating a query again\")",
+                  "the query, because its target can have other writers), and create it again "
+                  "(docs/operating/sql-scaling.md, \"Creating a query again\")",
                   what));
 }
 
@@ -215,17 +245,6 @@ Error offset_beyond_end(const Topology& topology, const client::TopicPartition& 
 
 Result<Offsets> start_offsets(client::Session& session, const client::Partitions& partitions) {
   return client::log_offsets(session, partitions, client::kEarliest, false);
-}
-
-Status remove_changelog_retention(client::Session& session, const Topology& topology) {
-  for (const Topic& topic : topology.topics) {
-    if (topic.role != TopicRole::changelog || !topic.configs.contains("retention.ms")) continue;
-    TRY_ASSIGN(const auto found, client::describe_configs(session, {.topic = topic.name}, {"retention.ms"}));
-    if (found.configs.size() == 1 && found.configs[0].value != "-1")
-      TRY(client::change_configs(session, {.topic = topic.name},
-                                 {{"retention.ms", "-1"}, {"retention.bytes", "-1"}}));
-  }
-  return {};
 }
 
 // The group goes first: its deletion fails while an instance still runs, and then no topic is deleted.

@@ -26,6 +26,11 @@ struct TopicLayout {
                                        const ApplicationOptions& options);
   /// The partitions that a task reads. Merged topics can have fewer partitions than there are tasks.
   client::Partitions inputs(const Topology& topology, TaskId task) const;
+  /// True for the task of a partition that was added to a moved input. It only passes records on.
+  bool lacks_state(const Topology& topology, TaskId task) const;
+  /// Asks whether an input has got more partitions.
+  Result<bool> has_grown(client::Session& session, const Topology& topology) const;
+
   /// A task commits its start offsets before it writes. So records in an internal topic, without offsets of the
   /// task that wrote them, show that these were lost. Errors: offset_out_of_range, and those of the requests.
   Status check_offsets_not_lost(client::Session& session, const Topology& topology) const;
@@ -37,9 +42,6 @@ struct TopicLayout {
   /// Asks whether the topics still have these ids. Errors: as above, and unknown_topic_or_partition.
   Status check_current(client::Session& session, const Topology& topology) const;
 };
-
-/// Earlier releases let the changelogs of windows expire by the clock. Errors: those of the requests.
-Status remove_changelog_retention(client::Session& session, const Topology& topology);
 
 using Offsets = std::map<client::TopicPartition, int64_t>;
 

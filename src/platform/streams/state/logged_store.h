@@ -45,6 +45,7 @@ class LoggedStore {
   void reset(bool stored);
 
   StoreProgress& progress() { return progress_; }
+  void limit_expiry(int64_t time_ms) { expiry_limit_ms_ = time_ms; }
   bool has_unstored() const { return entries_.has_unstored() || by_time_.has_unstored(); }
   CachedMap& entries() { return entries_; }
   size_t cached_bytes() const { return entries_.cached_bytes() + by_time_.cached_bytes(); }
@@ -65,6 +66,7 @@ class LoggedStore {
 
   const StoreSetting setting_;
   StoreProgress progress_;
+  int64_t expiry_limit_ms_ = INT64_MAX;
   CachedMap entries_;
   CachedMap by_time_;  // empty unless StoreSpec::time_ordered
 

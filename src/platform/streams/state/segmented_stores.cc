@@ -19,6 +19,7 @@ namespace millrace::streams {
 namespace {
 
 constexpr int64_t kSegmentMsMin = 60'000;
+constexpr int64_t kSegmentsTriedMax = 4;
 constexpr size_t kSegmentHeadBytes = sizeof(int64_t) + sizeof(uint32_t);
 
 /// Builds a key, on the stack unless it is long.
@@ -99,6 +100,11 @@ class SegmentedStore : public LoggedStore {
     const int64_t last = to / segment_ms_;
     const auto visit_decoded = [&](const StoreEntry& entry) { return visit(decode(entry)); };
     for (int64_t i = 0; i <= last - first; ++i) {
+      // While the expiry is limited, the range can have millions of segments, and most are empty.
+      if (order == ScanOrder::ascending && last - first - i > kSegmentsTriedMax) {
+        i = std::max(i, next_filled_segment((first + i) * segment_ms_) / segment_ms_ - first);
+        if (i > last - first) return;
+      }
       const int64_t segment = (order == ScanOrder::ascending ? first + i : last - i) * segment_ms_;
       SegmentKey begin, end;
       add_head(begin, segment, key).number(from);
@@ -135,9 +141,20 @@ class SegmentedStore : public LoggedStore {
   }
 
  private:
+  int64_t next_filled_segment(int64_t from) {
+    int64_t found = INT64_MAX;
+    entries_.scan(SegmentKey().number(from).view(), std::nullopt, ScanOrder::ascending,
+                  [&](const StoreEntry& entry) {
+                    found = load_be<int64_t>(entry.key.data());
+                    return false;
+                  });
+    return found;
+  }
+
   int64_t earliest_time() const {
     const int64_t retention_ms = std::max<int64_t>(setting_.spec.retention_ms, 0);
-    return progress_.latest_time < retention_ms ? 0 : saturating_add(progress_.latest_time - retention_ms, 1);
+    const int64_t now_ms = std::min(progress_.latest_time, expiry_limit_ms_);
+    return now_ms < retention_ms ? 0 : saturating_add(now_ms - retention_ms, 1);
   }
   bool limit_to_retention(int64_t& from, int64_t& to) const {
     from = std::max(from, earliest_time());

@@ -14,7 +14,6 @@ namespace millrace::streams {
 namespace {
 
 constexpr uint8_t kCheckpointKey[] = {0xff, 0xff};
-constexpr size_t kFieldsWithoutMark = 3;  // of StoreProgress, in the checkpoints of earlier releases
 constexpr size_t kTaskStoresMax = 10'000;
 constexpr size_t kTaskCacheBytesMax = size_t{4} << 30;
 // A cache grows if at least this share of it was read from the backend. Keys that never return gain nothing from more.
@@ -40,13 +39,10 @@ class CachedTaskState final : public TaskState {
   Status load() {
     const std::optional<ByteView> saved = backend_->get(kCheckpointKey);
     if (!saved) return status();
-    const auto has_fields = [&](size_t count) {
-      return saved->size() == description_.size() + stores_.size() * count * sizeof(int64_t);
-    };
-    const size_t count =
-        has_fields(kFieldsWithoutMark) ? kFieldsWithoutMark : StoreProgress().fields().size();
+    const size_t count = StoreProgress().fields().size();
+    const size_t size = description_.size() + stores_.size() * count * sizeof(int64_t);
     // State of another origin, or for other stores, is dropped and then restored from the changelogs.
-    if (!has_fields(count) || !as_text(*saved).starts_with(description_)) return wipe();
+    if (saved->size() != size || !as_text(*saved).starts_with(description_)) return wipe();
     const uint8_t* at = saved->data() + description_.size();
     for (const auto& store : stores_)
       for (size_t i = 0; i < count; ++i)
@@ -105,6 +101,10 @@ class CachedTaskState final : public TaskState {
 
   ChangelogMark& mark(size_t store) override { return stores_[store]->progress().mark; }
   int64_t latest_time(size_t store) const override { return stores_[store]->progress().latest_time; }
+
+  void limit_expiry(int64_t time_ms) override {
+    for (const auto& store : stores_) store->limit_expiry(time_ms);
+  }
 
   Status checkpoint(Checkpoint when) override {
     TRY(status());

@@ -85,6 +85,8 @@ class TaskState {
   virtual ChangelogMark& mark(size_t store) = 0;
   /// The greatest window start or session end in the store, or -1. Entries expire StoreSpec::retention_ms before it.
   virtual int64_t latest_time(size_t store) const = 0;
+  /// Entries expire as if no latest_time() were beyond this time.
+  virtual void limit_expiry(int64_t time_ms) = 0;
   /// Makes state and positions durable, and enlarges or empties a full cache. Blocks. Every write so far must be flushed
   /// and committed. A checkpoint is due if full(), or after StateOptions::checkpoint_records.
   virtual Status checkpoint(Checkpoint when) = 0;

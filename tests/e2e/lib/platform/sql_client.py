@@ -65,6 +65,13 @@ class Sql(Http):
             return None
 
 
+class DefaultSql(Sql):
+    """A client that sets no property."""
+
+    def _body(self, text, properties):
+        return {"ksql": text, "streamsProperties": properties or {}}
+
+
 def websocket(sql, text, origin=None):
     """The messages with which /ws/query answers. With `origin`, the request is that of a page which this server has sent."""
     host = f"Host: {urllib.parse.urlsplit(origin).netloc}\r\nOrigin: {origin}" if origin else "Host: localhost"

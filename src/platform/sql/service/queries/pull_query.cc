@@ -81,7 +81,7 @@ class TablePull {
     return static_cast<int64_t>(*parse_integer<uint64_t>(properties_.at(key)));
   }
   bool covers(const streams::TableQuery& query, int32_t partition) const {
-    return !query.key ||
+    return !query.key || !selection_.lookup.placed ||
            client::partition_of_key(*query.key, static_cast<int32_t>(hosts_.size())) == partition;
   }
   void emit(Value row) {
@@ -96,6 +96,7 @@ class TablePull {
     while (true) {
       const Status outcome = attempt();
       if (outcome.ok()) return {};
+      if (outcome.code() == ErrorCode::invalid_record) return bad_statement(outcome.error().message);
       if (!emitted_ && call_.engine.session.mono_ms() - begun_ms < number(kPullWaitKey) &&
           call_.job.pause(25))
         continue;

@@ -40,12 +40,18 @@ Status run_push_query(ClientCall& call, const std::string& id, const ast::Statem
       {.on_started = [&out] { out.begin(); },
        .on_problem =
            [&out, report = engine.log.reporter(id, properties)](const streams::Problem& problem) {
-             if (problem.kind == streams::ProblemKind::deserialization) out.count_skipped();
-             return report(problem);
+             Status verdict = report(problem);
+             if (verdict.ok()) out.count_skipped();
+             return verdict;
            },
        .on_ended = [&call](const Status& outcome) { call.job.stop(outcome); }});
   if (!application.ok()) return refusal(Refusal::overloaded, application.error().message);
-  while (call.job.pause(kKeepAliveMs)) out.keep_alive();
+  while (call.job.pause(kKeepAliveMs)) {
+    // The consumer would try for ever to log in again as a user who was deleted.
+    const Status allowed = call.check_read(selection.sources);
+    if (!allowed.ok() && !client::is_temporary(allowed.code())) call.job.stop(allowed);
+    out.keep_alive();
+  }
   return {};
 }
 
@@ -65,8 +71,9 @@ Status run_select(ClientCall& call, const Json& body, const ast::Statement& stat
   const bool pushes = selection.kind == Selection::Kind::push;
   const std::string id = new_query_id(pushes ? "transient" : "pull");
   if (selection.kind == Selection::Kind::table_pull) out.end_with_last_row();
+  const auto start = properties.find(kOffsetResetKey);
   TRY(out.describe(id, selection.columns,
-                   pushes && properties.at("ksql.streams.auto.offset.reset") == "latest"));
+                   pushes && (start == properties.end() || start->second == "latest")));
   out.set_limit(selection.limit);
   if (selection.kind == Selection::Kind::table_pull)
     return run_pull_query(call, *state, statement, selection, out);

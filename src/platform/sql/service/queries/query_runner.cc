@@ -1,5 +1,7 @@
 #include "platform/sql/service/queries/query_runner.h"
 
+#include "platform/sql/planner/query_plan.h"
+
 #include <algorithm>
 
 #include "base/binary/crc32c.h"
@@ -120,7 +122,8 @@ void QueryRunner::reconcile(const ServiceState& state) {
   Queries outdated = all();
   Queries next;
   for (const auto& [id, query] : catalog.queries) {
-    if (find(*query)) next.insert(outdated.extract(id));
+    if (const auto running = find(*query); running && running->skipped_ == query->skipped)
+      next.insert(outdated.extract(id));
   }
   // All are asked to stop before the first is waited for, so that they stop in parallel.
   for (const auto& [id, running] : outdated) {
@@ -155,6 +158,7 @@ void QueryRunner::reconcile(const ServiceState& state) {
 
 Status QueryRunner::start(const PersistentQuery& query, const ServiceState& state, RunningQuery& running) {
   running.plan_ = query.plan;
+  running.skipped_ = query.skipped;
   running.sampled_mono_ms_ = server_.session().mono_ms();
   std::vector<SourcePtr> sources;
   for (const std::string& name : query.sources) {
@@ -164,8 +168,9 @@ Status QueryRunner::start(const PersistentQuery& query, const ServiceState& stat
   running.sink_topic_ = sink->topic;
   const SqlSettings properties = config_.with(query.overrides);
   TRY_ASSIGN(running.topology_, build_topology(query.plan, config_.application_id(query), server_.schemas()));
-  TRY_ASSIGN(streams::ApplicationOptions options,
-             runtime_options(properties, sources, running.topology_->needs_transactions));
+  TRY_ASSIGN(streams::ApplicationOptions options, runtime_options(properties, sources));
+  // A reader sees a result only after its commit. A table gains from waiting, because it combines the updates of a key.
+  if (options.commits_when_idle && !query.plan->table) options.commit_interval_ms /= 2;
   options.endpoint = url_;
   options.paused = query.paused;
   if (config_.headless) {  // no command topic makes the servers agree
@@ -176,7 +181,11 @@ Status QueryRunner::start(const PersistentQuery& query, const ServiceState& stat
   if (state.starts.contains(query.id)) options.start_offsets = *state.starts.at(query.id);
   // A table that is derived from only the newer rows of another would be wrong.
   options.from_beginning |= std::ranges::all_of(sources, &Source::table);
-  streams::ApplicationEvents events{.on_problem = log_.reporter(query.id, properties)};
+  // A query of the first plan version that has lost its offsets begins where it first began.
+  options.from_beginning |= query.plan->places_keys && !properties.contains(kOffsetResetKey);
+  streams::ApplicationEvents events{
+      .on_problem = log_.reporter(query.id, properties,
+                                  config_.headless ? std::nullopt : std::optional(query.skipped))};
   events.on_started = [this, &running] {
     running.started_ = true;
     changed_.notify_all();

@@ -30,6 +30,7 @@ class RunningQuery {
   void sample_output(int64_t mono_ms);
 
   std::shared_ptr<const QueryPlan> plan_;
+  std::vector<ast::RecordAddress> skipped_;
   streams::TopologyPtr topology_;
   std::string sink_topic_;
   streams::ApplicationStatus without_application_{.state = streams::ApplicationState::stopped};

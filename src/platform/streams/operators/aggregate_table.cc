@@ -1,0 +1,42 @@
+#include "platform/streams/operators/aggregate_table.h"
+
+namespace millrace::streams {
+
+AggregateTable::AggregateTable(const Setup& setup, const Aggregation& aggregation)
+    : StoredTable(setup, aggregation.store.formats, aggregation.emit),
+      aggregator_(aggregation.aggregator()),
+      can_open_(aggregator_.open && defers_updates() && aggregation.windows.kind != WindowKind::sliding) {}
+
+AggregateTable::OpenRow* AggregateTable::search(ByteView key, Window window) {
+  const auto found = open_rows_.find(place_of(key, window));
+  return found == open_rows_.end() ? nullptr : &found->second;
+}
+
+void AggregateTable::open_row(ByteView key, Window window, const TableRow& row) {
+  if (row.value.is_null()) return;
+  open_rows_.insert_or_assign(place_of(key, window),
+                              OpenRow{aggregator_.open(row.value), window, window, row.timestamp_ms});
+}
+
+void AggregateTable::write_back(ByteView key, OpenRow& row) {
+  if (row.window != row.stored) store(key, row.stored, {}, row.timestamp_ms, row.timestamp_ms);
+  store(key, row.window, row.state->state(context_), row.timestamp_ms, row.timestamp_ms);
+}
+
+void AggregateTable::close_row(ByteView key, Window window) {
+  if (const auto closed = open_rows_.extract(place_of(key, window))) write_back(key, closed.mapped());
+}
+
+void AggregateTable::close_rows(int64_t anchor_ms) {
+  for (auto at = open_rows_.begin(); at != open_rows_.end() && at->first.first <= anchor_ms;) {
+    if (sessions_ && at->second.stored.end_ms > anchor_ms) {
+      ++at;
+      continue;
+    }
+    const Scratch scratch(*this);
+    write_back(as_bytes(at->first.second), at->second);
+    at = open_rows_.erase(at);
+  }
+}
+
+}  // namespace millrace::streams

@@ -1,0 +1,98 @@
+-- Cases in which ksqlDB's result differs from PostgreSQL's.
+
+--@test: a condition with NULL selects no row, also under NOT
+CREATE STREAM s (id INT, n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+INSERT INTO s VALUES (1, NULL);
+INSERT INTO s VALUES (2, 4);
+SELECT id FROM s WHERE n NOT IN (5) OR NOT (n = 5) OR n NOT BETWEEN 5 AND 6;
+--@rows: [2]
+
+--@test: a new table counts the records that exist
+CREATE STREAM s (k STRING KEY, n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+INSERT INTO s VALUES ('a', 1500000000);
+CREATE TABLE t AS SELECT k, COUNT(*) AS c, SUM(n) AS total FROM s GROUP BY k;
+INSERT INTO s VALUES ('a', 1500000000);
+SELECT * FROM t;
+--@rows: ["a",2,3000000000]
+
+--@test: NULL is a group, unless it would be the whole key of a record
+CREATE STREAM s (a STRING, b STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE TABLE two WITH (KEY_FORMAT='JSON') AS SELECT a, b, COUNT(*) AS c FROM s GROUP BY a, b;
+SELECT a, COUNT(*) FROM s GROUP BY a EMIT CHANGES;
+INSERT INTO s VALUES (NULL, 'x');
+--@rows: [null,1]
+ASSERT VALUES two VALUES (NULL, 'x', 1);
+--@logged:
+CREATE TABLE one AS SELECT a, COUNT(*) AS c FROM s GROUP BY a;
+--@logged: the value of GROUP BY is NULL
+
+--@test: a group of a table ends with its last row, and its sum with its last value
+CREATE TABLE t (id INT PRIMARY KEY, g STRING, n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');
+CREATE TABLE sums AS SELECT g, SUM(n) AS total FROM t GROUP BY g;
+INSERT INTO t VALUES (1, 'a', 5);
+INSERT INTO t VALUES (1, 'a', NULL);
+SELECT * FROM sums;
+--@rows: ["a",null]
+INSERT INTO t VALUES (1, 'b', 7);
+SELECT * FROM sums;
+--@rows: ["b",7]
+
+--@test: zero is one group, whatever its sign
+CREATE STREAM s (x DOUBLE) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE TABLE t AS SELECT x, COUNT(*) AS c FROM s GROUP BY x;
+--@produce: s | null | {"X":0.0}
+--@produce: s | null | {"X":-0.0}
+SELECT c FROM t;
+--@rows: [2]
+
+--@test: NULL and the empty string survive Protobuf and CSV
+CREATE STREAM s (id INT, n INT, a STRING, b STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='PROTOBUF');
+CREATE STREAM csv WITH (VALUE_FORMAT='DELIMITED') AS SELECT * FROM s;
+INSERT INTO s VALUES (0, NULL, '', NULL);
+ASSERT VALUES csv VALUES (0, NULL, '', NULL);
+
+--@test: a value is not changed on its way in
+CREATE STREAM s (n INT, x DOUBLE) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE STREAM csv (b BOOLEAN) WITH (KAFKA_TOPIC='csv', VALUE_FORMAT='DELIMITED');
+CREATE TABLE t (id STRING PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');
+CREATE STREAM s2 AS SELECT * FROM s;
+CREATE STREAM csv2 AS SELECT * FROM csv;
+CREATE TABLE t2 AS SELECT * FROM t;
+--@produce: s | null | {"N":5.7}
+--@logged: field N
+--@produce: s | null | {"X":1e999}
+--@logged: field X
+--@produce: s | null | {"N":1}{"N":2}
+--@logged: invalid JSON
+--@produce: csv | null | 1x
+--@logged: expected boolean
+--@produce: csv | null | true\x0afalse
+--@logged: found more
+--@produce: t | null | {"N":1}
+--@logged: a row of a table needs one
+--@end: s2
+--@end: csv2
+--@end: t2
+
+--@test: a late record is dropped only if the statement says when windows close
+CREATE STREAM s (k STRING KEY, n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE TABLE told AS SELECT k, COUNT(*) AS c FROM s WINDOW TUMBLING (SIZE 1 HOUR, GRACE PERIOD 1 HOUR) GROUP BY k;
+INSERT INTO s (ROWTIME, k, n) VALUES (200000000, 'a', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 1);
+--@logged:
+CREATE TABLE untold AS SELECT k, COUNT(*) AS c FROM s WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY k;
+--@logged: too late for its window
+
+--@test: an outer join of streams sends no unmatched row for a record whose match follows
+CREATE STREAM l (k STRING KEY, a INT) WITH (KAFKA_TOPIC='l', VALUE_FORMAT='JSON');
+CREATE STREAM r (k STRING KEY, b INT) WITH (KAFKA_TOPIC='r', VALUE_FORMAT='JSON');
+SELECT a, b FROM l FULL JOIN r WITHIN 1 SECOND ON l.k = r.k EMIT CHANGES;
+INSERT INTO l (ROWTIME, k, a) VALUES (0, 'x', 1);
+INSERT INTO l (ROWTIME, k, a) VALUES (0, 'y', 2);
+INSERT INTO l (ROWTIME, k, a) VALUES (0, 'y', 3);
+INSERT INTO r (ROWTIME, k, b) VALUES (500, 'x', 4);
+INSERT INTO r (ROWTIME, k, b) VALUES (600, 'z', 5);
+--@rows: [1,4]
+--@restart
+INSERT INTO r (ROWTIME, k, b) VALUES (2000, 'x', 6);
+--@rows: [2,null], [3,null], [null,5]
