@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
+import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
 import org.apache.avro.*;
 import org.apache.avro.generic.*;
@@ -67,7 +68,10 @@ public class SqlBaseline {
           .toStream().mapValues(n -> new Count(n)).to(output, Produced.with(key, json(Count.class)));
       case "count" -> builder.stream("visits", Consumed.with(key, json(Unread.class)))
           .groupByKey().count().toStream().mapValues(n -> new Count(n)).to(output, Produced.with(key, json(Count.class)));
-      case "tumbling" -> builder.stream("events", Consumed.with(key, json(Unread.class)))
+      case "moved" -> builder.stream("strewn", Consumed.with(key, json(Unread.class))).mapValues(event -> "")
+          .repartition(Repartitioned.with(key, key)).groupByKey(Grouped.with(key, key)).count()
+          .toStream().mapValues(n -> new Count(n)).to(output, Produced.with(key, json(Count.class)));
+case "tumbling" -> builder.stream("events", Consumed.with(key, json(Unread.class)))
           .groupByKey().windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofMinutes(1), Duration.ofSeconds(10))).count()
           .toStream().mapValues(n -> new Count(n))
           .to(output, Produced.with(WindowedSerdes.timeWindowedSerdeFrom(String.class, 60_000), json(Count.class)));
@@ -148,7 +152,10 @@ public class SqlBaseline {
             : "\"page\":\"" + event.get(0) + "\",\"status\":" + event.get(1) + ",\"bytes\":" + event.get(2)
                 + ",\"agent\":\"" + event.get(3) + "\",\"session\":" + event.get(4) + "}";
         byte[] value = avro != null ? avro.serialize(topic[0], event) : ("{" + fields).getBytes();
-        producer.send(new ProducerRecord<>(topic[0], null, start + i / 10, key, value));
+        var librdkafkaHash = new CRC32();
+        librdkafkaHash.update(key.getBytes());
+        Integer partition = topic[0].equals("strewn") ? Integer.valueOf((int) (librdkafkaHash.getValue() % 4)) : null;
+        producer.send(new ProducerRecord<>(topic[0], partition, start + i / 10, key, value));
         if (avro == null) lines.write("{\"id\":\"" + key + "\",\"at_ms\":" + (start + i / 10) + "," + fields + "\n");
       }
     }
