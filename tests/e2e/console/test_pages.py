@@ -236,7 +236,8 @@ def test_the_sql_editor(tab):
 
 def test_from_a_query_through_the_processing_log_to_the_record(tab, dev):
     text = "CREATE STREAM raw (n INT) WITH (KAFKA_TOPIC='raw', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE STREAM tidy AS SELECT * FROM raw;"
-    assert "error" not in dev.console.lines("sql", {"text": text})[-1]
+    skipping = "SET 'ksql.fail.on.deserialization.error'='false';"
+    assert "error" not in dev.console.lines("sql", {"text": skipping + text})[-1]
     produce(dev.servers, "raw", ['{"n": 1}', MARKUP])
     tab.go("/sql?tab=queries")
     tab.page.get_by_role("link", name="CSAS_TIDY").click()

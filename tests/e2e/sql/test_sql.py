@@ -378,7 +378,7 @@ def test_two_servers(node, sums):
                 for kind in ("activePartitions", "standByPartitions")
                 for host in a.sql.get("/clusterStatus")[1]["clusterStatus"].values()
             ],
-            [4] * 4,  # half of the tasks that move the keys, and half of those that add
+            [4] * 4,  # two tasks, each with its input and the topic for misplaced keys
             "/clusterStatus",
         )
         for one in (a, b):
