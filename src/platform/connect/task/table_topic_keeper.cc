@@ -25,6 +25,12 @@ bool chooses_cleanup(const TopicSettings& settings) {
          settings.contains("retention.bytes");
 }
 
+/// A topic with tiered storage cannot be compacted.
+bool is_tiered_topic(const TopicSettings& settings) {
+  const auto found = settings.find("remote.storage.enable");
+  return found != settings.end() && lower_case(found->second) == "true";
+}
+
 }  // namespace
 
 client::NewTopic TableTopicKeeper::completed(client::NewTopic topic) const {
@@ -33,7 +39,8 @@ client::NewTopic TableTopicKeeper::completed(client::NewTopic topic) const {
   const auto policy = topic.configs.find("cleanup.policy");
   const bool asks_for_compaction = policy != topic.configs.end() && policy->second == "compact";
   if (chooses_cleanup(topic.configs) && !asks_for_compaction) return topic;
-  TopicSettings settings = table_settings(asks_for_compaction || target->second.keeping == Keeping::latest);
+  const bool can_compact = target->second.keeping == Keeping::latest && !is_tiered_topic(topic.configs);
+  TopicSettings settings = table_settings(asks_for_compaction || can_compact);
   if (topic.configs.contains("max.compaction.lag.ms")) settings.erase("min.compaction.lag.ms");
   topic.configs.merge(settings);
   return topic;
@@ -106,11 +113,19 @@ Result<bool> TableTopicKeeper::adjust(const std::string& topic, Keeping keeping)
     return false;
   }
   // The history stays at least as long as before, and a policy that the user has set on the topic stays, too.
-  const bool compacts = keeping == Keeping::latest && retention_ms >= 0 && !own.contains("cleanup.policy");
+  const bool compacts = keeping == Keeping::latest && retention_ms >= 0 && !own.contains("cleanup.policy") &&
+                        !is_tiered_topic(all);
   TopicSettings wanted = table_settings(compacts, std::max(retention_ms, kHistoryMs));
   if (own.contains("max.compaction.lag.ms")) wanted.erase("min.compaction.lag.ms");
   const client::ConfigChanges changes(wanted.begin(), wanted.end());
-  TRY(client::change_configs(session, {.topic = topic}, changes));
+  const Status changed = client::change_configs(session, {.topic = topic}, changes);
+  if (changed.code() == ErrorCode::invalid_config || changed.code() == ErrorCode::policy_violation)
+    return Error(
+        changed.code(),
+        fmt::format("the brokers refuse the settings with which topic {} would keep every row: {}. Set "
+                    "cleanup.policy=compact or retention.ms on the topic yourself",
+                    topic, changed.error().message));
+  TRY(changed);
   output_.context.trace().info("has changed the settings of topic {}, so that it keeps every row", topic);
   TRY_ASSIGN(const TopicOffsets starts, topic_bounds(session, std::vector{topic}, client::kEarliest, false));
   return !is_compacted && std::ranges::any_of(starts, [](const auto& start) { return start.second > 0; });
