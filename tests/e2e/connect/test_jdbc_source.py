@@ -80,6 +80,9 @@ def test_a_topic_that_began_with_milliseconds_keeps_them(platform, db):
     worker.expect((200,), "PATCH", "/connectors/in/offsets", {"offsets": [stored]})
     worker.set_state("in", "resume")
     assert worker.wait("in", lambda: values(platform)) == [{"id": 2, "at": 1002}]
+    worker.expect((202,), "POST", path := worker.path("in", "/verification"), {"repair": True})
+    worker.wait("in", lambda: "has its times in milliseconds" in worker.get(path)[1].get("error", ""))
+    assert len(values(platform)) == 1, "a repair writes no other unit"
 
 
 def test_sqlite_cuts_no_time(platform, folder):

@@ -288,6 +288,7 @@ class JdbcSourceVerifier final : public connect::SourceVerifier {
     if (is_reading_) {
       TRY_ASSIGN(is_reading_, current_->reader.read(batch));
     }
+    if (!batch.records.empty()) current_->has_fine_times = has_fine_times(*batch.records.back().value.schema);
     if (!is_reading_) tables_[next_++].end = current_->reader.position();
     return true;
   }
@@ -302,6 +303,11 @@ class JdbcSourceVerifier final : public connect::SourceVerifier {
     for (Scanned& table : tables_) {
       TRY(table.reader.restore(stored));
       const Position& at = table.reader.position();
+      if (table.has_fine_times && !at.exact_times)
+        return Error(ErrorCode::invalid_config,
+                     fmt::format("the topic of {} has its times in milliseconds; set "
+                                 "timestamp.granularity=connect_logical to compare them in that form",
+                                 table.reader.title()));
       if (std::tie(at.time, at.number) < std::tie(table.end.time, table.end.number))
         return "it has not read all rows of " + table.reader.title();
     }
@@ -322,7 +328,14 @@ class JdbcSourceVerifier final : public connect::SourceVerifier {
     TableReader reader;
     Key key{};
     Position end{};
+    bool has_fine_times = false;
   };
+
+  static bool has_fine_times(const serde::Schema& row) {
+    return std::ranges::any_of(row.fields, [](const serde::Field& field) {
+      return field.schema->non_null().name.starts_with("io.debezium.time.");
+    });
+  }
 
   const SourceSettings settings_;
   std::unique_ptr<database::Connection> connection_;
