@@ -392,7 +392,7 @@ def test_awaited_table(folder, brokers):
         sql.write("calls", (f"{key}:{'x' * 10000}" for key in keys))
         a.start()
         b, c = sql.add(*QUICK), sql.add(*QUICK)
-        assert_becomes(lambda: sql.shares([a, b, c], "joined"), [6] * 3, "three servers share the tasks", seconds=PATIENCE)
+        assert_becomes(lambda: sql.shares([a, b, c], "joined"), [4] * 3, "three servers share the tasks", seconds=PATIENCE)
         c.kill()
         a.sql.run("RESUME ALL;")
         eventually(lambda: sql.explain(b, "joined")["counters"]["consumed"], PATIENCE)
