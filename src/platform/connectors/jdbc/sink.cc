@@ -104,7 +104,7 @@ class JdbcSinkTask final : public connect::SinkTask {
     const bool is_tombstone = record.value.value.is_null();
     if (change_.kind == Change::Kind::none) {
       has_skipped_ = has_skipped_ || change_.skip == Change::Skip::by_setting;
-      if (change_.skip == Change::Skip::without_table) note_skipped_tombstone(record);
+      if (change_.skip == Change::Skip::without_table) return skip_tombstone(record);
       return {};
     }
     if (change_.kind == Change::Kind::truncate) TRY(check_truncation(record));
@@ -112,7 +112,7 @@ class JdbcSinkTask final : public connect::SinkTask {
       last_deletes_[*record.origin.where] = key_checksum(record);
     if (layout_ == nullptr || !layout_->fits(change_)) TRY(find_layout());
     if (layout_ == nullptr) {
-      if (change_.is_table_guessed) note_skipped_tombstone(record);
+      if (change_.is_table_guessed) return skip_tombstone(record);
       return {};
     }
 
@@ -173,9 +173,12 @@ class JdbcSinkTask final : public connect::SinkTask {
   }
 
   /// No harm is done if it follows the event of its delete.
-  void note_skipped_tombstone(const connect::Record& record) {
+  Status skip_tombstone(const connect::Record& record) {
     const auto last = last_deletes_.find(*record.origin.where);
-    if (last == last_deletes_.end() || last->second != key_checksum(record)) ++lone_tombstones_;
+    if (last != last_deletes_.end() && last->second == key_checksum(record)) return {};
+    ++lone_tombstones_;
+    return context_.skip(
+        record, Error(ErrorCode::invalid_record, "the tombstone names no table, so its row may remain"));
   }
 
   Status find_layout() {
