@@ -19,6 +19,8 @@ TlsMode tls_mode_for(const Address& address, const Host& host) {
 
 Status with_tls_hint(const Address& address, const Host& host, Status login) {
   if (login.ok() || tls_mode_for(address, host) == address.tls) return login;
+  // The libraries have no code for it. After a wrong password, the hint would talk the user out of TLS.
+  if (!login.error().message.contains("SSL") && !login.error().message.contains("TLS")) return login;
   return Error(login.code(),
                login.error().message +
                    " (TLS is required beyond loopback; if the server has none, set the SSL mode to disable)");
