@@ -36,6 +36,8 @@ def in_sync(cluster, topic):
 
 
 def test_topics_get_three_replicas_also_if_the_third_broker_comes_late(plain):
+    plain.voters = plain.voters.rpartition(",")[0]
+    plain.nodes[3] = PlainNode(plain, 3, "broker")
     run(plain, 1, 2)
     assert plain.tool("topic", "create", "early")[0] == 0
     assert_becomes(lambda: in_sync(plain, "early"), [[1, 2]], "one replica on each broker")

@@ -58,7 +58,7 @@ def test_another_encoding_must_be_named(broker, folder):
 @pytest.mark.roles("registry", "rest", "connect", "sql")
 def test_every_kind_of_file(node, folder):
     connector = {"name": "c", "connector.class": "DatagenConnector", "kafka.topic": "Koeln", "quickstart": "users"}
-    worker = ["--connect-url", node.worker.url]
+    worker = ["--url", node.worker.url]
     files = {
         "A.AVSC": (SCHEMA, ["schema", "register", "s"]),
         "c.json": (json.dumps(connector, indent=1), ["connect", "validate", *worker]),
@@ -109,7 +109,7 @@ def test_typed_values(broker):
     assert stored(broker, "t", "--from", f"@{now + 60}") == []
     reset = ["group", "reset-offsets", "g", "--topic", "t", "--json"]
     for option, value, offset in ("--to-timestamp", now + 60, 2), ("--to-datetime", "2020-01-01T00:00:00.000", 0):
-        assert json.loads(millrace(broker, *reset, option, value)[1])[0]["new_offset"] == offset
+        assert json.JSONDecoder().raw_decode(millrace(broker, *reset, option, value)[1])[0][0]["new_offset"] == offset
     assert millrace(broker, *reset, "--to-timestamp", now * 1_000_000)[0] == 2
     assert millrace(broker, "topic", "alter", "t", "--set", "retention.ms=999,000,000")[0] == 0
     assert "999000000" in millrace(broker, "config", "get", "--topic", "t", "retention.ms", "--json")[1]

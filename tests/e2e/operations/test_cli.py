@@ -236,10 +236,10 @@ def test_produce_and_consume():
         f.write(b"\x00\xffone\nrecord\n")
         f.flush()
         expect("produce --file", OK, "produce", "cli-1", "--file", f.name, "--key", "whole")
-        expect("produce --file --lines", OK, "produce", "cli-1", "--file", f.name, "--lines")
+        expect("produce --file --lines", OK, "produce", "cli-1", "--file", f.name, "--lines", "--encoding", "binary")
     expect("produce --tombstone", OK, "produce", "cli-1", "--tombstone", stdin=b"dead\n")
     expect("produce --tombstone --key", OK, "produce", "cli-1", "--tombstone", "--key", "gone")
-    expect("produce --timestamp", OK, "produce", "cli-1", "--timestamp", "1700000000000", stdin=b"old\n")
+    expect("produce --timestamp", OK, "produce", "cli-1", "--timestamp", "1700000000000", "--allow-expired", stdin=b"old\n")
     records = consume_all("cli-1")
     assert len(records) == 16, f"what is there now: {len(records)} records"
     whole = [r for r in records if r["key"] == "whole"][0]
@@ -269,7 +269,7 @@ def test_produce_and_consume():
     assert "MESSAGE_TOO_LARGE" in r.err, f"MESSAGE_TOO_LARGE: {r}"
 
     # Where to begin, and formats.
-    expect("topic for positions", OK, "topic", "create", "cli-pos", "-p", "1")
+    expect("topic for positions", OK, "topic", "create", "cli-pos", "--config", "retention.ms=-1", "-p", "1")
     for i in range(5):
         expect(
             "produce at a time",

@@ -67,7 +67,9 @@ def test_transactions(tool):
         if end:
             end(20)
     tool.run("produce t", data="plain\n")
-    assert tool.run("consume t --exit-at-end").split() == ["aborted", "committed", "open", "plain"], "consume prints no markers"
+    assert tool.run("consume t -e --read-uncommitted").split() == ["aborted", "committed", "open", "plain"], (
+        "consume prints no markers"
+    )
     assert tool.committed("t --group reader") == ["committed"], "--read-committed ends at the open transaction"
     assert tool.rows("group describe reader", "total_lag") == [(2,)], "the commit passes the marker"
     assert tool.rows("transaction list", "transactional_id", "state") == [("writer", "Ongoing")], "list"

@@ -196,7 +196,7 @@ def encoded_record(key, value, headers):
 def test_a_copy_has_the_same_records(tool, broker):
     contents = [None, b"", b"null", b'"x"', b"4.50", b"two\nlines\0", "é€😀".encode(), bytes(range(256)), b"\xed\xa0\x80"]
     headers = [(b"same", content) for content in contents] + [(b"", b"no name")]
-    tool("topic create a b c -p 2")
+    tool("topic create a b c -p 2 --config retention.ms=-1")
     with broker.connect() as c:
         for n, (key, value) in enumerate((k, v) for k in contents for v in contents):
             c.produce("a", batch([value], records=encoded_record(key, value, headers[: n % 11]), timestamp=1 + n * 10**10), n % 2)
@@ -226,7 +226,7 @@ def test_records_with_schemas(node, in_folder):
     pathlib.Path("text.avsc").write_text('"string"')
     schemas = "--value-schema payment.avsc --key-schema text.avsc"
     tool(f"produce paid -K = {schemas}", given=b'"ada"={"amount":9.5}\n')
-    tool("produce paid -k plain", given=b"\x1b[2J\xff\n")
+    tool("produce paid -k plain --encoding binary", given=b"\x1b[2J\xff\n")
     with tool.on_terminal("consume paid -e -f '%k=%s;'") as (_, shows):
         assert shows("plain.*;") == r'"ada"={"amount":9.5};plain=\x1b[2J\xff;'
     assert tool("consume paid -n 1").startswith("\0"), "a pipe gets the bytes"
@@ -260,7 +260,7 @@ def test_a_decoded_copy_keeps_the_meaning_of_its_records(node, in_folder):
     assert (copy["value"], copy["headers"]) == ({"amount": 9.5}, line["headers"][1:])
 
     pathlib.Path("narrow.avsc").write_text('{"type":"record","name":"Payment","fields":[]}')
-    tool("produce narrow --input json --convert --value-schema narrow.avsc", USAGE, "no field amount", given=decoded("paid"))
+    tool("produce narrow --input json --convert --value-schema narrow.avsc", USAGE, "no such field", given=decoded("paid"))
 
     for file, names in {"money": ["Pay", "Refund"], "reversed": ["Refund", "Pay"], "other": ["Fee"]}.items():
         messages = "".join(f"message {name} {{ int32 cents = 1; }}" for name in names)

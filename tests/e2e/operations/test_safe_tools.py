@@ -46,7 +46,7 @@ def test_a_copy_that_has_already_expired_is_refused(broker):
     assert code != 0 and "expired" in said and "--timestamp now" in said
     assert values(broker, "copy") == []
     assert millrace(broker, "produce", "copy", "--input", "json", "--timestamp", "now", given=lines)[0] == 0
-    assert json.loads("".join(values(broker, "copy", "--json")))["timestamp"] > MONTH_AGO_MS + 86_400_000
+    assert json.loads("".join(values(broker, "copy", "--json")))["timestamp_ms"] > MONTH_AGO_MS + 86_400_000
     assert millrace(broker, "produce", "table", "--input", "json", given=lines)[0] == 0, "compaction keeps old records"
 
 

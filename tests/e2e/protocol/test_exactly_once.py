@@ -221,7 +221,7 @@ class Copying:
         for n in got:
             routes[n % PARTITIONS, output_partition(n)].append(n)
         assert all(route == sorted(route) for route in routes.values()), f"{output}: the order is kept"
-        aborted = len(self.read(output)) - len(got)
+        aborted = len(self.read(output, "--read-uncommitted")) - len(got)
         assert aborted > 0, f"{output}: the faults aborted transactions"
         assert self.cluster.asked("transaction", "find-hanging") == [], f"{output}: hanging transactions"
         assert [e for e in errors if not re.search(EXPECTED_ERRORS, e)] == [], f"{output}: unexpected errors"

@@ -47,7 +47,7 @@ def test_sessions(broker):
         "another member's record, a bad type, a renewal without its flag"
     )
     assert a.take(1, acks=[(0, 2, ACCEPT, RELEASE, REJECT)]) == [(1, 1, 2)], "a released record comes again"
-    assert a.progress() == [(1, 18)], "complete records are no lag"
+    assert_becomes(a.progress, [(1, 18)], "complete records are no lag, and a rejected one is complete with its dead letter")
     assert (a.acknowledge((1, 1, ACCEPT), epoch=-1), a.take(epoch=9)) == (0, 122), "the session is closed"
     assert b.take() == [(3, 9, 2), (12, 19, 1)], "its other records are released"
     b.socket.close()

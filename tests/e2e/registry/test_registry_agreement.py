@@ -135,10 +135,19 @@ def test_tags_are_in_the_text(api, schema, field, record_path, written):
     api.ok("GET /subjects/t/versions/4?findTags=*", {"schemaTags": [public]})
 
 
-def test_unknown_formats_and_tags_outside_an_array_are_ignored(api):
+def test_tags_that_would_tag_nothing_are_rejected(api):
+    for schema in (
+        avro({"name": "rider", "type": "string", "confluent:tags": "PII"}),
+        avro({"name": "rider", "type": {"type": "string", "confluent:tags": ["PII"]}}),
+        {"schemaType": "JSON", "schema": '{"type":"object","properties":{"rider":{"confluent:tags":"PII"}}}'},
+    ):
+        api.no("POST /subjects/s/versions", 42201, schema)
+
+
+def test_unknown_formats_are_ignored(api):
     schemas = {
-        "avro": avro({"name": "rider", "type": "string", "confluent:tags": "PII"}),
-        "json": {"schemaType": "JSON", "schema": '{"type":"object","properties":{"rider":{"confluent:tags":"PII"}}}'},
+        "avro": avro({"name": "rider", "type": "string"}),
+        "json": {"schemaType": "JSON", "schema": '{"type":"object","properties":{"rider":{}}}'},
         "protobuf": proto("message Trip { string rider = 1; }"),
     }
     for subject, schema in schemas.items():
@@ -181,10 +190,10 @@ def test_metadata_and_groups(api):
     api.no("POST /subjects/g/versions", 40901, {**record(amount="boolean"), **properties()})
 
 
-def test_the_nearest_config_applies_as_a_whole(api):
+def test_a_config_inherits_what_it_does_not_set(api):
     api.ok("PUT /config", {}, {"compatibility": "NONE"})
     api.ok("PUT /config/c", {"normalize": True, "compatibility": None}, {"normalize": True})
-    api.ok("GET /config/c?defaultToGlobal=true", {"normalize": True, "compatibilityLevel": "BACKWARD"})
+    api.ok("GET /config/c?defaultToGlobal=true", {"normalize": True, "compatibilityLevel": "NONE"})
     api.ok("PUT /config/c", {"normalize": True, "compatibility": "FULL"}, {"compatibility": "FULL"})
 
 

@@ -115,7 +115,7 @@ def conversions(rest):
     units = {"type": "object", "properties": {"unit": {"type": "string", "default": "kg"}}}
     assert stored("loads", "jsonschema", units, {"n": 2}, {"unit": "t"}) == [b'{"n":2,"unit":"kg"}', b'{"unit":"t"}']
     count = {"type": "record", "name": "Count", "fields": [{"name": "n", "type": "int", "default": 0}]}
-    assert stored("counts", "avro", count, {"n": 3, "host": "a"}, {"m": 3}) == [b"\x06", 400]
+    assert stored("counts", "avro", count, {"n": 3}, {"n": 3, "host": "a"}, {"m": 3}) == [b"\x06", 400, 400]
     assert code(rest.produce("counts", [{"value": "a"}], "avro", value_schema='"string"')) == 42207, "an incompatible schema"
 
 

@@ -117,14 +117,19 @@ def configs(rest):
 def acls(rest):
     path = rest.cluster + "/acls"
     assert (
-        [code(rest.post(path, acl("a&b", "READ"))), code(rest.post(path + ":batch", {"data": [acl(n, "WRITE") for n in "cd"]}))]
+        [
+            code(rest.post(path, acl("a&b", "READ", kind="GROUP"))),
+            code(rest.post(path + ":batch", {"data": [acl(n, "WRITE") for n in "cd"]})),
+        ]
     ) == [201, 201], "created"
     assert_becomes(
         lambda: [a["resource_name"] for a in rest.ok("GET", path + "?operation=WRITE")["data"]], ["c", "d"], "a search"
     )
     assert [code(rest.post(path, acl("a", "FLY"))), code(rest.delete(path))] == [400, 400], "refusals"
     first, *others = rest.ok("GET", path)["data"]
-    assert rest.ok("DELETE", first["metadata"]["self"]) == {"data": [{**first, **acl("a&b", "READ")}]}, "deleted by its URL"
+    assert rest.ok("DELETE", first["metadata"]["self"]) == {"data": [{**first, **acl("a&b", "READ", kind="GROUP")}]}, (
+        "deleted by its URL"
+    )
     assert_becomes(lambda: rest.ok("GET", path)["data"], others, "the others stay")
 
 

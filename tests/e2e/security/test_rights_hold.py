@@ -50,7 +50,7 @@ def test_acls_match_address_ranges(secured, hosts, matches):
 def test_an_acl_that_matches_nobody_is_refused(secured):
     for entry in (
         *(acl(READING, host=host) for host in ("10.0.0.0/33", "::/129", "10.0.0.0/", "10.0.0/8", "example.com/8")),
-        *(acl(READING, principal, DENY) for principal in ("Group:payments", "User:Group:payments")),
+        *(acl(READING, principal, DENY) for principal in ("Group:payments", "User: ann")),
     ):
         assert found(ask(secured.admin, "CreateAcls", 3, Creations=[entry]), "ErrorCode") == [users.INVALID_REQUEST], entry
     assert users.acls(secured.admin) == []
@@ -67,7 +67,7 @@ def test_a_deleted_user_loses_its_connections_and_tokens(secured):
     token = ask(ann, "CreateDelegationToken", 3)
     by_token = eventually(lambda: users.token_session(secured, token))
     eventually(lambda: ann.fetch("t", 0)["error"] == by_token.fetch("t", 0)["error"] == 0)
-    deletions = [{"Name": "ann", "Mechanism": 1}]
+    deletions = [{"Name": "ann", "Mechanism": 1}, {"Name": "ann", "Mechanism": 2}]
     assert not errors(ask(secured.admin, "AlterUserScramCredentials", 0, Deletions=deletions))
     eventually(lambda: is_closed(ann) and is_closed(by_token))
     assert users.token_session(secured, token) is None

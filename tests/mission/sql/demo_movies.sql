@@ -1,6 +1,6 @@
 -- DS-8: Demo streams-movie-demo, its SQL variant: movies with an average above 8
 -- Open: Confluent's serializers in the Spring application; a StatefulSet as an alternative to its Deployment
---$ printf '%s\n' '1::The Mill::Drama|War' '2::Low Water::Comedy' | millrace produce raw-movies --timestamp 1
+--$ printf '%s\n' '1::The Mill::Drama|War' '2::Low Water::Comedy' | millrace produce raw-movies --timestamp 1 --allow-expired
 --$ printf '%s\n' 7::2::9 7::1::8 8::2::5 8::1::9 | millrace produce raw-ratings
 CREATE STREAM raw_movies (line VARCHAR) WITH (KAFKA_TOPIC='raw-movies', VALUE_FORMAT='KAFKA');
 CREATE STREAM raw_ratings (line VARCHAR) WITH (KAFKA_TOPIC='raw-ratings', VALUE_FORMAT='KAFKA');

@@ -21,7 +21,7 @@ CREATE STREAM CUSTOMERS_STREAM (CUSTOMER_ID VARCHAR KEY) WITH (KAFKA_TOPIC='asga
 SELECT CLUB_STATUS FROM CUSTOMERS_STREAM WHERE ID=2 EMIT CHANGES;
 --> "platinum"
 --> "bronze"
---$ sed -n 2p data/ratings.txt | millrace produce ratings --avro --timestamp 1594050362000
+--$ sed -n 2p data/ratings.txt | millrace produce ratings --avro --timestamp 1594050362000 --allow-expired
 SELECT CLUB_STATUS FROM RATINGS_WITH_CUSTOMER_DATA WHERE CAST(CUSTOMER_ID AS INT)=2 EMIT CHANGES;
 --> "platinum"
 --> "bronze"

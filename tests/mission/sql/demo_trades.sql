@@ -1,5 +1,5 @@
 -- DS-1: Demo kafka-ecosystem: trades by 15 minutes
---$ millrace produce trades --value-schema data/trades.avsc --timestamp 1594050360000 < data/trades.txt
+--$ millrace produce trades --value-schema data/trades.avsc --timestamp 1594050360000 --allow-expired < data/trades.txt
 --$ curl -s $SQL/info
 --~ "serverStatus":"RUNNING"
 CREATE STREAM TRADES WITH (KAFKA_TOPIC='trades', VALUE_FORMAT='AVRO');

@@ -1,1 +1,1 @@
---$ millrace produce asgard.demo.CUSTOMERS --value-schema data/customers.avsc --key-separator '|' --timestamp 1 < data/customers.txt
+--$ millrace produce asgard.demo.CUSTOMERS --value-schema data/customers.avsc --key-separator '|' --timestamp 1 --allow-expired < data/customers.txt
