@@ -126,7 +126,7 @@ def acls(rest):
         lambda: [a["resource_name"] for a in rest.ok("GET", path + "?operation=WRITE")["data"]], ["c", "d"], "a search"
     )
     assert [code(rest.post(path, acl("a", "FLY"))), code(rest.delete(path))] == [400, 400], "refusals"
-    first, *others = rest.ok("GET", path)["data"]
+    first, *others = sorted(rest.ok("GET", path)["data"], key=lambda entry: entry["resource_name"])
     assert rest.ok("DELETE", first["metadata"]["self"]) == {"data": [{**first, **acl("a&b", "READ", kind="GROUP")}]}, (
         "deleted by its URL"
     )
