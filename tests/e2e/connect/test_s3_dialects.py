@@ -68,5 +68,5 @@ def test_an_empty_page_of_a_listing_hides_no_object(sink, store):
     store.objects[name := f"/lake/topics/{sink.topic}/partition=0/{sink.topic}+0+0000000000.json"] = "older"
     sink.produce([1])
     sink.create(store.settings(1))
-    sink.connect.await_task(sink.name, "FAILED", "already exists")
+    sink.connect.await_task("sink", "FAILED", "already exists")
     assert store.objects == {name: "older"}

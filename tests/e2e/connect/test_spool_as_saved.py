@@ -13,13 +13,13 @@ TEXT = {"type": "STRING", "isOptional": True}
 DECLARED = {"value.schema": json.dumps({"type": "STRUCT", "fieldSchemas": {"order_id": TEXT, "city": TEXT}})}
 
 
-def read(sink, files, settings=()):
+def read(sink, files, config=()):
     paths = {f"{name}.path": sink.files / name for name in ("input", "finished")}
     for path in paths.values():
         path.mkdir()
     for number, content in enumerate(files):
         (paths["input.path"] / f"{number:02}.csv").write_bytes(content)
-    return Source(sink, "SpoolDirCsvSourceConnector", paths, {"empty.poll.wait.ms": 20}, dict(settings)).start()
+    return Source(sink, "SpoolDirCsvSourceConnector", paths, {"empty.poll.wait.ms": 20}, dict(config)).start()
 
 
 def test_every_usual_way_to_save_a_table(sink):
@@ -32,7 +32,7 @@ def test_every_usual_way_to_save_a_table(sink):
 
 
 @pytest.mark.parametrize(
-    ("content", "settings", "rows"),
+    ("content", "config", "rows"),
     [
         (TABLE.replace(",", "þ").encode(), {"csv.separator.char": 254}, ROWS),
         (TABLE.encode("utf-16-be"), {"file.charset": "UTF-16BE"}, ROWS),
@@ -40,14 +40,14 @@ def test_every_usual_way_to_save_a_table(sink):
         (b"note\na;b\n", {}, [{"note": "a;b"}]),
     ],
 )
-def test_settings_that_fit_the_file(sink, content, settings, rows):
-    source = read(sink, [content], settings)
+def test_settings_that_fit_the_file(sink, content, config, rows):
+    source = read(sink, [content], config)
     source.messages(len(rows))
     assert source.values() == rows
 
 
 @pytest.mark.parametrize(
-    ("content", "settings", "says"),
+    ("content", "config", "says"),
     [
         (b"id;city\n1;Leeds\n", {}, "csv.separator.char=59"),
         (b"id\tcity\n1\tLeeds\n", DECLARED, "csv.separator.char=9"),
@@ -62,8 +62,8 @@ def test_settings_that_fit_the_file(sink, content, settings, rows):
         (TABLE.encode("utf-16-le"), {}, "UTF-16"),
     ],
 )
-def test_a_file_that_would_be_misread_is_refused(sink, content, settings, says):
-    read(sink, [content], settings)
+def test_a_file_that_would_be_misread_is_refused(sink, content, config, says):
+    read(sink, [content], config)
     sink.connect.await_task("source", "FAILED", says, 20)
 
 
