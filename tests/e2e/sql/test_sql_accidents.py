@@ -113,7 +113,7 @@ def test_replaced_repartition(sql):
     has_rows("a count by another key runs", server, [[1]], "c")
     topic = internal(sql, "repartition")
     server.stop(60)
-    sql.cli("topic", "delete", "--yes", topic, "--yes")
+    sql.cli("topic", "delete", "--yes", "--destroy-service-state", topic)
     server.start()
     fails("a repartition topic that was deleted is an error", sql, server, f"{topic} was created again")
 

@@ -173,7 +173,7 @@ def test_the_life_of_one_server(folder, brokers):
         expect("and leaves no files", lambda: [name for name in os.listdir(server.state) if "transient" in name], [])
         join = "SELECT city FROM clicks LEFT JOIN people ON clicks.who = people.who EMIT CHANGES LIMIT 1;"
         assert server.sql.rows(join, {"max.task.idle.ms": "50"}) == [[None]], "max.task.idle.ms ends"
-        with server.sql.query(join, {"max.task.idle.ms": "600000"}) as (_, rows):
+        with server.sql.query(join, {"max.task.idle.ms": "15000"}) as (_, rows):
             server.sql.run("INSERT INTO people (rowtime, who, city) VALUES (1, 'ann', 'Oslo');")
             sql.write("people", ["bob:Rome"])
             assert list(rows) == [["Oslo"]], "until then a join waits for its other input"
@@ -320,7 +320,9 @@ def test_replay(folder, brokers):
 
         def written(topic, what="%s"):
             """Also the records of open and aborted transactions."""
-            return sql.cli("consume", topic, "--from", "beginning", "--exit-at-end", "-f", what + r"\n").split()
+            return sql.cli(
+                "consume", topic, "--from", "beginning", "--exit-at-end", "--read-uncommitted", "-f", what + r"\n"
+            ).split()
 
         def vote(*seconds):
             sql.write("votes", [f"a:{start_ms + 1000 * s}" for s in seconds])

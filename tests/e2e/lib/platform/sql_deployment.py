@@ -64,7 +64,7 @@ class Deployment:
 
     def read(self, topic):
         """The committed records as "key:value"."""
-        return self.cli("consume", topic, "--from", "beginning", "--exit-at-end", "--read-committed", "-f", r"%k:%s\n").split()
+        return self.cli("consume", topic, "--from", "beginning", "--exit-at-end", "-f", r"%k:%s\n").split()
 
     def counts(self, topic):
         return {key: int(count) for key, count in dict(line.split(":") for line in self.read(topic)).items()}
