@@ -100,7 +100,7 @@ def test_settings_that_would_lose_records_are_rejected(tiered):
     off = "topic", "alter", "t", "--set", "remote.storage.enable=false", "--set", "remote.log.delete.on.disable=true"
     for change in off, ("topic", "alter", "t", "--set", "retention.bytes=100"):
         assert "deletes up to 3 records" in tiered.tool(*change, "--dry-run").stderr
-    assert offset(tiered, "t", EARLIEST) == 0 == tiered.tool(*off).returncode and offset(tiered, "t", EARLIEST) == 3
+    assert offset(tiered, "t", EARLIEST) == 0 == tiered.tool(*off, "--yes").returncode and offset(tiered, "t", EARLIEST) == 3
     assert_becomes(tiered.objects, [], "the objects")
 
 
