@@ -5,6 +5,8 @@
 #include "wire/messages/create_partitions.h"
 #include "wire/messages/create_topics.h"
 #include "wire/messages/delete_topics.h"
+#include "wire/reader.h"
+#include "wire/writer.h"
 
 namespace millrace::broker {
 namespace {

@@ -6,12 +6,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 
 #include "base/binary/crc32c.h"
 #include "io/local_file.h"
+#include "io/posix_host.h"
 
 namespace millrace::server {
 namespace {
@@ -19,10 +19,10 @@ namespace {
 namespace fs = std::filesystem;
 
 fs::path state_directory() {
-  if (const char* state = std::getenv("XDG_STATE_HOME"); state != nullptr && *state == '/')
-    return fs::path(state) / "millrace";
-  const char* home = std::getenv("HOME");
-  return home == nullptr || *home != '/' ? fs::path() : fs::path(home) / ".local/state/millrace";
+  const fs::path state = io::environment_variable("XDG_STATE_HOME").value_or("");
+  if (state.is_absolute()) return state / "millrace";
+  const fs::path home = io::environment_variable("HOME").value_or("");
+  return home.is_absolute() ? home / ".local/state/millrace" : fs::path();
 }
 
 /// Where the file system is mounted that holds `path`, or that would hold it if it were created.

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "client/session.h"
+#include "client/topic_partition.h"
 
 namespace millrace::cli {
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/strings/text.h"
 #include "base/strings/topic_name.h"
 #include "security/ip_address.h"
