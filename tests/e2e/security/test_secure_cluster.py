@@ -213,8 +213,8 @@ def schema_validation():
     millrace("topic create _schemas --partitions 1 --config cleanup.policy=compact")
     expect("produce _schemas --key-separator |", given="|".join(stored_schema("checked-value", 99)))
     for partition in range(4):
-        expect(f"produce checked --partition {partition}", given=tag(99).decode(), poll=True)
-    expect("produce checked", 5, "^[^;]*schema 98 is not registered[^;]*$", given=tag(98).decode(), poll=True)
+        expect(f"produce checked --partition {partition} --encoding binary", given=tag(99).decode(), poll=True)
+    expect("produce checked --encoding binary", 5, "^[^;]*schema 98 is not registered[^;]*$", given=tag(98).decode(), poll=True)
 
 
 @pytest.mark.alone

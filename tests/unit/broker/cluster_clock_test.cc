@@ -22,7 +22,6 @@ struct SkewedMachine final : io::Clock {
   const io::Clock& truth;
   int64_t skew_ms;
   bool answers = true;
-  bool old_release = false;
   broker::ClusterClock clock{*this, 10'000, Trace()};
 };
 
@@ -39,7 +38,7 @@ struct SkewedMachines {
         for (size_t i = 0; i < nodes.size(); ++i) {
           if (&nodes[i] == &node) continue;
           others.emplace_back(static_cast<int32_t>(i));
-          const auto reading = nodes[i].old_release ? ledger::ClockReading() : nodes[i].clock.reading();
+          const auto reading = nodes[i].clock.reading();
           if (nodes[i].answers) node.clock.learn(others.back(), truth.now().mono_ms, reading);
         }
         node.clock.compare(others);
@@ -131,17 +130,12 @@ TEST_CASE("a single node accepts a jump after as long as the jump was large") {
   CHECK(m[0].clock.trusted(jumped) == (m[0].skew_ms != 0));
 }
 
-TEST_CASE("silent nodes and earlier releases do not stop retention for ever") {
+TEST_CASE("a silent node does not stop retention for ever") {
   SkewedMachines m{0, 0};
-  SECTION("an earlier release") {
-    m[1].old_release = true;
-  }
-  SECTION("a silent node") {
-    m[1].answers = false;
-    m.pass(3'599);
-    CHECK_FALSE(m[0].trusted());
-    CHECK_FALSE(m[0].clock.problem().empty());
-  }
+  m[1].answers = false;
+  m.pass(3'599);
+  CHECK_FALSE(m[0].trusted());
+  CHECK_FALSE(m[0].clock.problem().empty());
   m.pass(1);
   CHECK(m[0].trusted());
 }

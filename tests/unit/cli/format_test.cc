@@ -137,7 +137,7 @@ TEST_CASE("times as people write them") {
   CHECK(*parse_time("0", kNow) == 0);
   for (const char* bad : {"", "2023", "2023-13-01", "2023-02-29", "2023-11-14T", "2023-11-14T25:00",
                           "2023-11-14T22:13:61", "2023-11-14T22:13:20.Z", "2023-11-14T22:13:20+2",
-                          "2023-11-14x", "-", "-m", "-5", "-5y", "--5m", "-99999999999d", "now"}) {
+                          "2023-11-14x", "-", "-m", "-5", "-5y", "--5m", "-99999999999d", "soon"}) {
     CAPTURE(bad);
     CHECK(parse_time(bad, kNow).code() == ErrorCode::invalid_argument);
   }

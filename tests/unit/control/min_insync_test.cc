@@ -39,7 +39,7 @@ TEST_CASE("a topic with two replicas goes on with one, and a set number holds") 
   CHECK(shown(c, "two") == "1");
   CHECK(shown(c, "set") == "2");
   CHECK(shown(c, "three") == "2");
-  CHECK(shown(c, "not there") == "1");  // what it would have
+  CHECK(shown(c, "not there") == "2");  // what it would have, with three replicas
 }
 
 TEST_CASE("a reassignment changes the number, and the eligible replicas go with it") {

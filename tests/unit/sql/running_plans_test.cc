@@ -72,7 +72,7 @@ TEST_CASE("plans: between the partitions of a table, the later timestamp wins") 
   RunningPlan query({kPlanTable, std::string(kPlanResult) + "SELECT * FROM t;"}, {.partitions = 3});
   for (int32_t partition = 0; partition < 3; ++partition) {
     const int32_t other = (partition + 1) % 3;
-    const int64_t time_ms = 100 * partition;
+    const int64_t time_ms = int64_t{100} * partition;
     query.write("t", "a", "1", time_ms + 20, partition);
     query.write("t", "a", "2", time_ms + 10, other);
     CHECK(query.rows() == RunningPlan::Rows{{"a", R"({"N":1})"}});
