@@ -12,7 +12,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewPartitions
 
 from lib.harness import BINARY, OWN_ENVIRONMENT, assert_becomes, eventually
-from lib.peers.java_programs import Program
+from lib.peers.java_programs import JARS, Program
 from lib.pipelines.connect import consume, produce
 from lib.platform.sql_client import DefaultSql
 from lib.platform.sql_expressions import COLUMNS, TYPES, Generator, parsed
@@ -106,7 +106,8 @@ def by_kcat(node, topic, records):
 def by_java(node, topic, records):
     options = ["parse.key=true", "null.marker="]
     arguments = ["--bootstrap-server", node.bootstrap, "--topic", topic, *(f"--reader-property={option}" for option in options)]
-    with Program(node.folder, "producer", "org.apache.kafka.tools.ConsoleProducer", *arguments) as program:
+    tools = JARS.with_name("tools") / "*"
+    with Program(node.folder, "producer", "org.apache.kafka.tools.ConsoleProducer", *arguments, classes=tools) as program:
         program.process.communicate(lines_of(records), PATIENCE)
         assert program.process.returncode == 0, program.log()
 
