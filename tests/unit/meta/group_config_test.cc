@@ -19,13 +19,13 @@ TEST_CASE("group config: the strategies of share.auto.offset.reset") {
 
 TEST_CASE("group config: a group's value overrides the broker's") {
   Image image;
-  REQUIRE(
-      image.apply(ConfigRecord{{ResourceType::group, "g"}, "share.isolation.level", " read_committed"}).ok());
+  REQUIRE(image.apply(ConfigRecord{{ResourceType::group, "g"}, "share.isolation.level", " read_uncommitted"})
+              .ok());
   REQUIRE(image.apply(ConfigRecord{{ResourceType::group, "g"}, "streams.num.standby.replicas", "2"}).ok());
   const ConfigValues file{{"group.streams.num.standby.replicas", "1"}};
   const ConfigView view(image, BrokerId(1), file);
-  CHECK(share_group_config(view, "g").read_committed);
-  CHECK(!share_group_config(view, "h").read_committed);
+  CHECK(!share_group_config(view, "g").read_committed);
+  CHECK(share_group_config(view, "h").read_committed);
   CHECK(streams_group_config(view, "g").standby_replicas == 2);
   CHECK(streams_group_config(view, "h").standby_replicas == 1);
   CHECK(membership_config(view, "g", "share").size_max == 200);
