@@ -54,6 +54,7 @@ TEST_CASE("cached ids expire, but outlast a registry that is down") {
   std::atomic<bool> changed{false};
   const http::Handler handler = [&](const http::Request&) -> http::Response {
     ++requests;
+    if (status == 404 && changed) return {404, R"({"error_code":40403})"};
     return {status, changed ? R"({"id":2,"schema":"\"long\""})" : R"({"id":1,"schema":"\"int\""})"};
   };
   const http::Api api{
@@ -72,6 +73,8 @@ TEST_CASE("cached ids expire, but outlast a registry that is down") {
   CHECK((meaning() == "\"long\"" && id() == 2));
   status = 404;
   CHECK(client.by_id(1).code() == ErrorCode::not_found);
+  changed = false;  // a 404 without the registry's code comes from a wrong URL
+  CHECK(client.by_id(1).code() == ErrorCode::invalid_argument);
 }
 
 }  // namespace millrace::registry
