@@ -1,6 +1,9 @@
 #include "cli/arguments.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <cstdlib>
 #include <limits>
 
 #include "base/strings/text.h"
@@ -12,6 +15,14 @@ namespace millrace::cli {
 namespace {
 
 constexpr size_t kPartitionsMax = 100'000;
+constexpr int64_t kNearTimeMs = int64_t{366} * 86'400'000;
+
+/// As "20270101" or "20270101180000".
+bool is_compact_date(std::string_view digits) {
+  return digits.size() >= 8 && digits.size() % 2 == 0 && digits.starts_with("20") &&
+         serde::parse_iso_time(
+             fmt::format("{}-{}-{}", digits.substr(0, 4), digits.substr(4, 2), digits.substr(6, 2)));
+}
 
 }  // namespace
 
@@ -22,8 +33,9 @@ Result<int64_t> parse_time(std::string_view text, int64_t wall_now_ms) {
     if (ago.ok() && *ago <= wall_now_ms) return wall_now_ms - *ago;
   } else if (const auto ms = parse_integer(text); ms && text.size() != 4) {
     // As milliseconds, nine or ten digits would be early in 1970, and more than 15 beyond the year 30000.
-    if (text.size() == 9 || text.size() == 10) return *ms * 1000;
-    if (text.size() <= 15) return *ms;
+    const int64_t time_ms = text.size() == 9 || text.size() == 10 ? *ms * 1000 : *ms;
+    if (text.size() <= 15 && (!is_compact_date(text) || std::abs(time_ms - wall_now_ms) < kNearTimeMs))
+      return time_ms;
   } else if (const auto calendar = serde::parse_iso_time(text)) {
     return *calendar;
   }
@@ -36,7 +48,7 @@ Result<int64_t> parse_time(std::string_view text, int64_t wall_now_ms) {
 Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms) {
   if (text == "beginning" || text == "earliest" || text == "start")
     return OffsetSpec{OffsetSpec::Kind::beginning, 0};
-  if (text == "end" || text == "latest") return OffsetSpec{OffsetSpec::Kind::end, 0};
+  if (text == "end" || text == "latest" || text == "-0") return OffsetSpec{OffsetSpec::Kind::end, 0};
   if (!text.empty() && text.front() == '@') {
     TRY_ASSIGN(const int64_t ms, parse_time(text.substr(1), wall_now_ms));
     return OffsetSpec{OffsetSpec::Kind::timestamp, ms};

@@ -183,7 +183,8 @@ client::ProducerRecord bare_record(const Produce& options) {
 
 Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInput json, int descriptor) {
   std::optional<TextDecoder> decoder;
-  if (options.encoding != "binary") {
+  const bool is_text = options.encoding != "binary";
+  if (is_text) {
     TRY_ASSIGN(decoder, TextDecoder::of(options.encoding));
   }
   LineReader lines(std::move(decoder));
@@ -194,6 +195,8 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, JsonInpu
                                  options.schemas.format;
   const std::function<Status(std::string_view)> one = [&](std::string_view line) -> Status {
     const int64_t number = lines.number();
+    if (is_text)
+      (void)take_prefix(line, "\xef\xbb\xbf");  // each of several concatenated files can have the mark
     if (skips_blank_lines && trim(line).empty() &&
         (options.key_separator.empty() || !line.contains(options.key_separator)))
       return {};
@@ -241,6 +244,10 @@ Status feed_whole(const Produce& options, Feed& feed, int descriptor) {
     content.append(buffer.data(), static_cast<size_t>(n));
     if (content.size() > kFileBytesMax)
       return Error(ErrorCode::limit_exceeded, options.file + " is too large for a record");
+  }
+  const bool is_json = !options.schemas.value.empty() || options.schemas.format;
+  if (options.encoding != "binary" && (is_json || options.encoding != Produce().encoding)) {
+    TRY_ASSIGN(content, decode_text(content, options.file, options.encoding));
   }
   client::ProducerRecord r = bare_record(options);
   r.value = to_bytes(content);

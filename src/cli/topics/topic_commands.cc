@@ -5,6 +5,7 @@
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
+#include "cli/output/terminal.h"
 #include "cli/topics/config_commands.h"
 #include "cli/topics/topic_durability.h"
 #include "cli/topics/topic_names.h"
@@ -250,6 +251,10 @@ Result<ExitCode> execute(const TopicDeleteRecords& options, const CommandContext
   if (before.kind == OffsetSpec::Kind::beginning || before.kind == OffsetSpec::Kind::before_end) {
     return Error(ErrorCode::invalid_argument, "--before must be an offset, @TIME or \"end\"");
   }
+  constexpr int64_t kClockDifferenceMs = 60'000;
+  if (before.kind == OffsetSpec::Kind::timestamp && before.value > session->wall_ms() + kClockDifferenceMs)
+    return Error(ErrorCode::invalid_argument, "--before is in the future, at " + utc_time(before.value) +
+                                                  "; to delete all records, use \"end\"");
   TRY_ASSIGN(const auto topic, topic_named(*session, options.name));
   std::vector<int32_t> partitions;
   if (options.partitions.empty()) {
