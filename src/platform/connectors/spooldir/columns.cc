@@ -225,6 +225,12 @@ Result<Value> Columns::value_of(const Schema& field, Value cell, serde::Arena& a
   }
   if (type.logical == Logical::none || type.logical == Logical::decimal)
     return serde::scalar_from_text(type, text, arena);
+  if (type.logical == Logical::timestamp_millis && formats_.empty() && text.size() >= 8 &&
+      text.size() <= 10 && parse_integer(text))
+    return bad_record(
+        "'{}' would be early in 1970, because a number counts milliseconds. For a date, set "
+        "parser.timestamp.date.formats; for seconds, declare an INT64 and add a TimestampConverter",
+        text);
   if (const auto time = time_of(type.logical, text); time && serde::in_range(type.type, *time))
     return Value::integer(*time);
   return bad_record("'{}' does not fit parser.timestamp.date.formats", bounded_text(text));

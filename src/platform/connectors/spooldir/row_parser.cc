@@ -14,6 +14,42 @@ namespace millrace::connectors::spooldir {
 using connect::converters::bad_record;
 using serde::Value;
 
+namespace {
+
+constexpr int kRowsBelowTitleMax = 20;
+
+/// A usual separator that splits `row` into at least as many columns as that of `style`, which gives `columns`.
+std::optional<char> other_separator(std::string_view row, size_t columns, const CsvStyle& style) {
+  for (const char other : std::string_view(",;\t|")) {
+    size_t count = 0;
+    for (bool is_quoted = false; const char c : row) {
+      is_quoted ^= c == style.quote;
+      count += c == other && !is_quoted ? 1 : 0;
+    }
+    if (other != style.separator.front() && count > 0 && count + 1 >= columns) return other;
+  }
+  return std::nullopt;
+}
+
+/// A header of one column is often a title, and more lines of text may stand between it and the table.
+Status check_one_column(std::string_view rest, bool at_end, const CsvStyle& style, serde::Arena& arena) {
+  const auto has_value = [](Value cell) { return !cell.is_null() && !cell.as_string().empty(); };
+  std::vector<Value> cells;
+  for (int below = 1; below <= kRowsBelowTitleMax && !rest.empty(); ++below) {
+    const Result<size_t> bytes = split_row(rest, at_end, style, arena, cells);
+    if (!bytes.ok() || *bytes == 0) break;
+    if (std::ranges::any_of(cells | std::views::drop(1), has_value) ||
+        other_separator(rest.substr(0, *bytes), 1, style))
+      return bad_record(
+          "it names one column, but a row below it has several: set csv.skip.lines if it is a title, or "
+          "csv.separator.char=0 if there is only one column");
+    rest.remove_prefix(*bytes);
+  }
+  return {};
+}
+
+}  // namespace
+
 Status RowParser::configure(const service::Options& options) {
   if (const auto decoder = TextDecoder::of(options.text("file.charset")); !decoder.ok())
     return connect::wrong_setting("file.charset", decoder.error().message);
@@ -85,18 +121,16 @@ Result<RowParser::Row> RowParser::parse(std::string_view text, bool at_end, serd
 Result<RowParser::Row> RowParser::parse_csv(std::string_view text, bool at_end, serde::Arena& arena,
                                             connect::Record& record) {
   TRY_ASSIGN(const size_t bytes, split_row(text, at_end, style_, arena, cells_));
-  // With a single column, an empty line is a row.
-  if (cells_.empty() && names_.size() == 1)
-    cells_.push_back(style_.empty_is_null ? Value() : Value::string(""));
   if (bytes == 0 || cells_.empty()) return Row{bytes};
   const std::string_view row = text.substr(0, bytes);
   // Spreadsheets write an empty row as separators alone.
   const auto is_blank = [](Value cell) { return cell.is_null() || trim(cell.as_string()).empty(); };
-  if (names_.size() != 1 && std::ranges::all_of(cells_, is_blank) &&
-      !(style_.quote && row.contains(*style_.quote)))
+  if (std::ranges::all_of(cells_, is_blank) && !(style_.quote && row.contains(*style_.quote)))
     return Row{bytes};
   if (names_.empty()) {
     TRY(read_first_row(row));
+    if (has_header_ && generates_ && named_columns_ == 1 && style_.separator.front() != '\0')
+      TRY(check_one_column(text.substr(bytes), at_end, style_, arena));
     if (has_header_) return Row{bytes};
   }
   if (std::exchange(follows_header_, false)) TRY(check_row_after_header());
@@ -109,18 +143,11 @@ Result<RowParser::Row> RowParser::parse_csv(std::string_view text, bool at_end, 
 Status RowParser::read_first_row(std::string_view row) {
   const bool may_have_other_separator =
       (has_header_ || cells_.size() == 1) && style_.separator.front() != '\0';
-  for (const char other : std::string_view(may_have_other_separator ? ",;\t|" : "")) {
-    size_t count = 0;
-    for (bool is_quoted = false; const char c : row) {
-      is_quoted ^= c == style_.quote;
-      count += c == other && !is_quoted ? 1 : 0;
-    }
-    if (other != style_.separator.front() && count > 0 && count + 1 >= cells_.size())
-      return bad_record(
-          "its columns seem to be separated by {:?}: set csv.separator.char={}, or 0 if there is only one "
-          "column",
-          other, int{other});
-  }
+  if (const auto other = other_separator(row, cells_.size(), style_); other && may_have_other_separator)
+    return bad_record(
+        "its columns seem to be separated by {:?}: set csv.separator.char={}, or 0 if there is only one "
+        "column",
+        *other, int{*other});
   std::vector<std::string> texts;
   for (const Value cell : cells_) texts.emplace_back(cell.is_null() ? "" : trim(cell.as_string()));
   if (!has_header_ && !generates_) {
@@ -143,8 +170,35 @@ Status RowParser::read_first_row(std::string_view row) {
 Status RowParser::check_row_after_header() const {
   const auto has_value = [](Value cell) { return !cell.is_null() && !cell.as_string().empty(); };
   if (std::ranges::none_of(cells_ | std::views::drop(named_columns_), has_value)) return {};
-  return bad_record("it has {} columns, but the header names {}; if that line is a title, set csv.skip.lines",
-                    cells_.size(), named_columns_);
+  return bad_record(
+      "it has {} columns, but the header names {}; if the header is a title, set csv.skip.lines",
+      cells_.size(), named_columns_);
+}
+
+// A member that first appears in a later row extends a generated schema, and is reported as left out of a declared one.
+Status RowParser::learn_members(std::string_view text, serde::Arena& arena) {
+  TRY_ASSIGN(const Value object, any_json_->decode(as_bytes(text), arena));
+  const size_t known = names_.size();
+  const std::vector<std::string> fields = columns_->declared();
+  const auto is_member = [&](const std::string& name) { return object.find(name) != nullptr; };
+  for (size_t i = 0; i < object.items().size(); i += 2) {
+    const std::string_view member = object[i].as_string();
+    if (std::ranges::contains(names_, member)) continue;
+    if (const auto field = std::ranges::find(fields, loose_name(member), loose_name);
+        field != fields.end() && !is_member(*field))
+      return bad_record("the member '{}' is spelled '{}' in the schema", bounded_text(member), *field);
+    if (names_.size() < kColumnsMax) {
+      names_.emplace_back(member);
+    } else if (generates_) {
+      return bad_record("the objects have too many different members");
+    }
+  }
+  if (!generates_ && !object.items().empty() && std::ranges::none_of(fields, is_member))
+    return bad_record("no member has the name of a field of value.schema");
+  if (json_cells_ && names_.size() == known) return {};
+  TRY(columns_->set_names(names_, false));
+  json_cells_ = serde::json_decoder(*struct_of_strings("", names_, context_.schemas()), {}, {.coerce = true});
+  return {};
 }
 
 Status RowParser::parse_json(std::string_view text, serde::Arena& arena, connect::Record& record) {
@@ -154,28 +208,11 @@ Status RowParser::parse_json(std::string_view text, serde::Arena& arena, connect
     return {};
   }
   if (!text.starts_with('{')) return bad_record("it is not a JSON object");
-  if (generates_) {  // a member that first appears in a later row extends the schema
-    TRY_ASSIGN(const Value object, any_json_->decode(as_bytes(text), arena));
-    for (size_t i = 0; i < object.items().size(); i += 2) {
-      if (std::ranges::find(names_, object[i].as_string()) != names_.end()) continue;
-      if (names_.size() == kColumnsMax) return bad_record("the objects have too many different members");
-      names_.emplace_back(object[i].as_string());
-      json_cells_.reset();
-    }
-  }
-  if (!json_cells_) {
-    if (!generates_) names_ = columns_->declared();
-    TRY(columns_->set_names(names_, false));
-    json_cells_ =
-        serde::json_decoder(*struct_of_strings("", names_, context_.schemas()), {}, {.coerce = true});
-  }
+  if (!json_cells_) names_ = columns_->declared();
+  if (generates_ || !json_cells_) TRY(learn_members(text, arena));
   TRY_ASSIGN(const Value cells, json_cells_->decode(as_bytes(text), arena));
-  if (std::ranges::all_of(cells.items(), &Value::is_null)) {
-    TRY_ASSIGN(const Value object, any_json_->decode(as_bytes(text), arena));
-    const auto is_member = [&](const std::string& name) { return object.find(name) != nullptr; };
-    if (!object.items().empty() && std::ranges::none_of(names_, is_member))
-      return bad_record("no member has the name of a field of value.schema");
-  }
+  // A field may be null because its member is spelled differently.
+  if (!generates_ && std::ranges::any_of(cells.items(), &Value::is_null)) TRY(learn_members(text, arena));
   return columns_->fill(cells.items(), arena, record);
 }
 

@@ -29,6 +29,7 @@ class RowParser {
  private:
   Result<Row> parse_csv(std::string_view text, bool at_end, serde::Arena& arena, connect::Record& record);
   Status parse_json(std::string_view text, serde::Arena& arena, connect::Record& record);
+  Status learn_members(std::string_view text, serde::Arena& arena);
   Status read_first_row(std::string_view row);
   Status check_row_after_header() const;
 
