@@ -11,15 +11,19 @@ TABLE = "id,city\n1,Köln\n2,€5\n"
 ROWS = [{"id": "1", "city": "Köln"}, {"id": "2", "city": "€5"}]
 TEXT = {"type": "STRING", "isOptional": True}
 DECLARED = {"value.schema": json.dumps({"type": "STRUCT", "fieldSchemas": {"order_id": TEXT, "city": TEXT}})}
+TIME = {"type": "INT64", "name": "org.apache.kafka.connect.data.Timestamp"}
+TIMED = {"value.schema": json.dumps({"type": "STRUCT", "fieldSchemas": {"at": TIME}})}
 
 
-def read(sink, files, config=()):
+def read(sink, files, config=(), kind="Csv"):
     paths = {f"{name}.path": sink.files / name for name in ("input", "finished")}
     for path in paths.values():
         path.mkdir()
     for number, content in enumerate(files):
         (paths["input.path"] / f"{number:02}.csv").write_bytes(content)
-    return Source(sink, "SpoolDirCsvSourceConnector", paths, {"empty.poll.wait.ms": 20}, dict(config)).start()
+    return Source(
+        sink, f"SpoolDir{kind}SourceConnector", paths, {"empty.poll.wait.ms": 20, "input.file.pattern": ".*"}, dict(config)
+    ).start()
 
 
 def test_every_usual_way_to_save_a_table(sink):
@@ -37,7 +41,8 @@ def test_every_usual_way_to_save_a_table(sink):
         (TABLE.replace(",", "þ").encode(), {"csv.separator.char": 254}, ROWS),
         (TABLE.encode("utf-16-be"), {"file.charset": "UTF-16BE"}, ROWS),
         (b"Order ID,CITY\n1,Leeds\n", DECLARED, [{"order_id": "1", "city": "Leeds"}]),
-        (b"note\na;b\n", {}, [{"note": "a;b"}]),
+        (b"note\na;b\n", {"csv.separator.char": 0}, [{"note": "a;b"}]),
+        (b'id\n1\n\n""\n2\n\n', {}, [{"id": "1"}, {"id": ""}, {"id": "2"}]),
     ],
 )
 def test_settings_that_fit_the_file(sink, content, config, rows):
@@ -54,6 +59,9 @@ def test_settings_that_fit_the_file(sink, content, config, rows):
         (b'"id";"city"\n', {}, "csv.separator.char"),
         (b"Orders,\nid,city\n1,Leeds\n", {}, "csv.skip.lines"),
         (b"Orders\nid,city\n1,Leeds\n", {}, "csv.skip.lines"),
+        (b"Orders\n\nid;city\n1;Leeds\n", {}, "csv.skip.lines"),
+        (b"# Exported\n# Source\nid,city\n1,Leeds\n", {}, "csv.skip.lines"),
+        (b"at\n1799523422\n", TIMED, "early in 1970"),
         (b"Orders,\norder_id,city\n", DECLARED, "the columns are Orders"),
         (b"order_id,town\n1,Leeds\n", DECLARED, "no column for city"),
         (b"order_id,city\n1,Leeds\n", DECLARED | {"csv.first.row.as.header": "false"}, "csv.first.row.as.header=true"),
@@ -74,3 +82,11 @@ def test_a_task_continues_a_file_after_its_encoding_is_corrected(sink):
     sink.connect.await_task("source")
     source.messages(3)
     assert source.values() == [{"id": "0", "city": "Leeds"}, *ROWS]
+
+
+def test_a_json_member_is_not_dropped_silently(sink):
+    source = read(sink, [b'{"order_id":"1","city":"York"}\n{"order_id":"2","town":"Leeds"}\n'], DECLARED, "Json")
+    source.messages(2)
+    source.await_activity("town")
+    (sink.files / "input/later.json").write_text('{"order_id":"3","City":"Leeds"}')
+    sink.connect.await_task("source", "FAILED", "'City' is spelled 'city'", 20)

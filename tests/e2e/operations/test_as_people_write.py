@@ -127,3 +127,24 @@ def test_the_last_records_are_counted_without_markers(broker):
         (producer.abort_transaction if value == "x" else producer.commit_transaction)(20)
     for count in 1, 3, 5, 7, 100:
         assert [value for _, value in stored(broker, "t", f"--from=-{count}")] == list("12345")[-count:]
+
+
+@pytest.mark.parametrize("typed", ["20270101180000", "2020010118", "20200101", "2999-01-01"])
+def test_a_mistaken_time_deletes_nothing(broker, typed):
+    assert produce(broker, "t -K:", b"a:1\n")[0] == 0
+    assert millrace(broker, "topic", "delete-records", "t", "--before", f"@{typed}", "--yes")[0] == 2
+    assert stored(broker, "t") == [("a", "1")]
+
+
+def test_concatenated_files_with_marks(broker):
+    assert produce(broker, "t -K:", "a:1\r\n".encode("utf-8-sig") + "b:2\r\n".encode("utf-8-sig"))[0] == 0
+    assert stored(broker, "t") == [("a", "1"), ("b", "2")]
+    assert stored(broker, "t", "--from", "-0") == []
+
+
+def test_a_whole_file_with_a_schema_is_text(node, folder):
+    (folder / "r.avsc").write_text(SCHEMA)
+    for way in WAYS:
+        (folder / "r.json").write_bytes(saved('{\n"city": "Bonn"\n}\n', *way))
+        assert produce(node, f"whole --file {folder}/r.json --value-schema {folder}/r.avsc", b"")[0] == 0, way
+    assert millrace(node, "consume", "whole", "-e")[1].count('{"city":"Bonn"}') == len(WAYS)
