@@ -4,6 +4,7 @@ import base64
 import contextlib
 import http.client
 import json
+import re
 import subprocess
 import urllib.parse
 
@@ -113,7 +114,8 @@ def millrace(node, *words, given=""):
         timeout=120,
         env=command_environment(node),
     )
-    return done.returncode, done.stdout
+    # This note of `consume` depends on the moment, and callers take the other lines for records.
+    return done.returncode, re.sub(r"(?m)^millrace: .* where an open transaction begins\n", "", done.stdout)
 
 
 class Service(Broker):
