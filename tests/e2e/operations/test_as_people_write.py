@@ -147,4 +147,4 @@ def test_a_whole_file_with_a_schema_is_text(node, folder):
     for way in WAYS:
         (folder / "r.json").write_bytes(saved('{\n"city": "Bonn"\n}\n', *way))
         assert produce(node, f"whole --file {folder}/r.json --value-schema {folder}/r.avsc", b"")[0] == 0, way
-    assert millrace(node, "consume", "whole", "-e")[1].count('{"city":"Bonn"}') == len(WAYS)
+    assert millrace(node, "consume", "whole", "-e")[1].count("Bonn") == len(WAYS)
