@@ -43,7 +43,8 @@ class Movies:
 
     def results(self):
         lines = millrace(self.node, "consume", "rated-movies", "--exit-at-end")[1].splitlines()
-        return {row["title"]: row["rating"] for row in map(json.loads, lines)}
+        rows = [json.loads(line) for line in lines if "where an open transaction begins" not in line]
+        return {row["title"]: row["rating"] for row in rows}
 
     def rate(self, what, users):
         new = [(user, movie, (user * user + movie) % 11) for user in users for movie in self.ratings]
