@@ -43,8 +43,7 @@ class Movies:
 
     def results(self):
         lines = millrace(self.node, "consume", "rated-movies", "--exit-at-end")[1].splitlines()
-        rows = [json.loads(line) for line in lines if "where an open transaction begins" not in line]
-        return {row["title"]: row["rating"] for row in rows}
+        return {row["title"]: row["rating"] for row in map(json.loads, lines)}
 
     def rate(self, what, users):
         new = [(user, movie, (user * user + movie) % 11) for user in users for movie in self.ratings]
