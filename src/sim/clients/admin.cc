@@ -109,7 +109,7 @@ void SimAdmin::configure_share_group() {
   };
   set("share.auto.offset.reset", "earliest");
   set("share.delivery.count.limit", std::to_string(world_.knobs.coordinated.share_delivery_limit));
-  if (world_.knobs.coordinated.share_read_committed) set("share.isolation.level", "read_committed");
+  if (!world_.knobs.coordinated.share_read_committed) set("share.isolation.level", "read_uncommitted");
   client().call<wire::IncrementalAlterConfigsRequest>(
       client::Target::controller(), std::move(request), {}, nullptr, [this](const auto& r) {
         prepared_ = r.ok() && r->responses.at(0).error_code == 0;
