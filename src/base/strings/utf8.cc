@@ -1,6 +1,7 @@
 #include "base/strings/utf8.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "base/binary/short_bytes.h"
 #include "base/strings/text.h"
@@ -32,7 +33,10 @@ bool is_utf8(ByteView bytes) {
   if (is_ascii(as_text(bytes))) return true;
   for (size_t i = 0; i < bytes.size();) {
     if (bytes[i] < 0x80) {
-      ++i;
+      // Most text has long runs of ASCII between its other characters.
+      uint64_t word = UINT64_MAX;
+      if (bytes.size() - i >= sizeof(word)) std::memcpy(&word, &bytes[i], sizeof(word));
+      i += (word & 0x8080'8080'8080'8080) == 0 ? sizeof(word) : 1;
       continue;
     }
     const size_t size = character_size(bytes[i]);
