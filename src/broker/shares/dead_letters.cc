@@ -51,8 +51,9 @@ Result<LetterTarget> letter_target(LoopState& state, const std::string& name, bo
   const meta::TopicConfig own = meta::topic_config({image, config.node_id, *config.settings}, name);
   if (!own.takes_dead_letters) return refuse(" lacks errors.deadletterqueue.group.enable=true");
   const size_t number = static_cast<size_t>(source.v) % topic->partitions.size();
+  const int32_t segment_bytes = config.segment_bytes.value_or(own.log.segment_bytes);
   return LetterTarget{name, static_cast<int32_t>(number), topic->partitions[number].leader,
-                      static_cast<size_t>(std::min(own.validation.max_message_bytes, own.log.segment_bytes))};
+                      static_cast<size_t>(std::min(own.validation.max_message_bytes, segment_bytes))};
 }
 
 // Decompresses the batches. Records that are deleted or damaged get letters without key and value.
