@@ -14,9 +14,9 @@ namespace millrace::serde {
 struct JsonOptions {
   bool ignore_case = false;  ///< of ASCII letters in field names
   bool coerce = false;       ///< read numbers and booleans from strings, and any JSON as a string
-  /// With the two others, it reads as ksqlDB does. The fraction of a number is cut off for an integer. Text that is not
-  /// valid gets a second try (json/repair.h). A member fills only the field with its own name, or with that name in
-  /// upper case. JSON that becomes a string is laid out as by Java, and a time must be within a day.
+  /// With the two others, it reads as SQL does. Text that is not valid gets a second try (json/repair.h). A member
+  /// fills only the field with its own name, or with that name in upper case. JSON that becomes a string is compact,
+  /// and a time must be within a day.
   bool lenient = false;
   /// With `coerce`: the value of a date, time or timestamp from a string that is not a number.
   std::optional<int64_t> (*parse_time)(Logical, std::string_view) = nullptr;
