@@ -32,7 +32,9 @@ Status check_new(const Acl& acl) {
   if (acl.host != kWildcard && !AddressRange::parse(acl.host))
     return matches_nothing("host", acl.host, "write an IP address, a range such as 10.0.0.0/8, or *");
   if (acl.resource_type == ResourceType::topic && !can_match_a_topic(acl))
-    return matches_nothing("topic", acl.resource_name, "write one name, a prefix without '*', or '*' alone");
+    return matches_nothing(
+        "topic", acl.resource_name,
+        "write one name, '*' alone, or a prefix without '*' (--prefix on the command line)");
   return {};
 }
 

@@ -194,7 +194,7 @@ def acls():
     expect("acl add --user ann --topic a* --consumer", 2, "--prefix")
     expect("acl remove", 2)
     expect("acl remove --topic a --yes", 4, "no ACL matches")
-    for words in ("remove --user ann --dry-run", "remove --user ann"):
+    for words in ("remove --user ann --dry-run", "remove --user ann --yes"):
         assert_becomes(lambda: listed(words), allowed, words)
     assert_becomes(lambda: listed("list --user ann"), ["DENY ALL ab"], "the denial stays")
 
